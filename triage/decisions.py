@@ -7,12 +7,13 @@ import pathlib
 import shutil
 from collections.abc import Callable, Iterable
 
-from fuzzfarm.harness.crashes import rulings
+from fuzzfarm.harness.crashes import input_records, regressions, rulings
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import AS, Crash
 from fuzzfarm.harness.crashes.folder import read
 from fuzzfarm.harness.crashes.rulings import Accepted, Rulings
 from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.jobs.replay_conditions import needs_of_stored
 from fuzzfarm.targets.discovery.registry import Found, discover
 from fuzzfarm.targets.support.errors import FarmError
 
@@ -55,6 +56,17 @@ def decide(
             crashes.change(home, crash.id, decided.ruled)
             moved[crash.id] = into
     return path, moved
+
+
+def keep_input(found: Found, folder: str, crash: Crash, *, is_accepted: bool) -> pathlib.Path:
+    """Store a crash's input in the repository, with what a replay needs, and return its path."""
+    earlier = regressions.copies_of(found, folder, crash)
+    was_kept = any(not input_records.read(path).is_from_accept for path in earlier)
+    path = regressions.keep(found, folder, crash.id, crash.data)
+    is_from_accept = is_accepted and not was_kept
+    record = input_records.Record(crash.package, needs_of_stored(crash), is_from_accept)
+    input_records.write(path, record)
+    return path
 
 
 def without(decided: Rulings, crash: Crash, what: str) -> Rulings:

@@ -10,10 +10,12 @@ from collections.abc import Sequence
 from fuzzfarm.harness.crashes import rulings
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import Crash, Trial, tried, with_sample
+from fuzzfarm.harness.crashes.facts import Gap
 from fuzzfarm.harness.engines.interface import PASSES_FOR_A_FIX
 from fuzzfarm.harness.home import Home
-from fuzzfarm.harness.jobs import replay_cases
+from fuzzfarm.harness.jobs import replay_cases, replay_evidence
 from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.jobs.replay import Outcome
 from fuzzfarm.harness.jobs.replay_cases import Case
 from fuzzfarm.targets.discovery.registry import Registry
 
@@ -31,6 +33,8 @@ class Verified:
     crash: Crash
     trial: Trial
     others: tuple[str, ...] = ()
+    gap: Gap | None = None
+    """The reason why replays that did not show the crash are no evidence of a fix."""
 
 
 def verify(home: Home, registry: Registry, crash: Crash, case: Case, times: int) -> Verified:
@@ -38,11 +42,13 @@ def verify(home: Home, registry: Registry, crash: Crash, case: Case, times: int)
 
     Raise FarmError or MissingError if it cannot be run.
     """
+    case = dataclasses.replace(case, selection=replay_cases.as_configured(case.selection))
     job = replay_cases.job_of(case, registry, home)
-    crash, by_process, others = _replayed(home, job, crash, case.data, times)
+    outcomes: list[Outcome] = []
+    crash, by_process, others = _replayed(home, job, crash, case.data, times, outcomes)
     # An unnamed crash may be several bugs, so it is fixed only if all its samples pass.
     for sample in () if any(map(any, by_process)) else crash.other_samples:
-        crash, results, more = _replayed(home, job, crash, sample.data, times)
+        crash, results, more = _replayed(home, job, crash, sample.data, times, outcomes)
         others += more
         if any(map(any, results)):
             crashes.change(home, crash.id, functools.partial(with_sample, data=sample.data))
@@ -53,15 +59,18 @@ def verify(home: Home, registry: Registry, crash: Crash, case: Case, times: int)
     reason = suspected(crash.kind, by_process)
     if reason and job.usual_engine.capabilities.repeats_trials:
         reason = "the result depends on the timing of the nodes"
-    trial = replay_cases.trial(job, failed, times, reason)
-    known = crashes.change(home, crash.id, lambda stored: tried(stored, trial))
-    return Verified(known, trial, tuple(dict.fromkeys(others)))
+    trial = replay_cases.trial(job, failed, times, reason, crash.example.failure)
+    if failed:
+        known, gap = crashes.change(home, crash.id, lambda stored: tried(stored, trial)), None
+    else:
+        known, gap = replay_evidence.record(home, job, crash, outcomes, times, reason)
+    return Verified(known, trial, tuple(dict.fromkeys(others)), gap)
 
 
 def _replayed(
-    home: Home, job: Job, crash: Crash, data: bytes, times: int
+    home: Home, job: Job, crash: Crash, data: bytes, times: int, outcomes: list[Outcome]
 ) -> tuple[Crash, list[list[bool]], list[str]]:
-    """Replay an input of a crash, and store the other crashes that it shows.
+    """Replay an input of a crash, append to `outcomes`, and store the other crashes it shows.
 
     Return the crash under its current ID, whether each replay of each process showed it, and the
     IDs of the others.
@@ -78,7 +87,8 @@ def _replayed(
         same: list[bool] = []
         with replay_cases.replaying(home, job) as replays:
             for _ in range(share):
-                failure = replays.run(data).failure
+                outcomes.append(replays.run(data))
+                failure = outcomes[-1].failure
                 if failure is None:
                     same.append(False)
                     continue

@@ -18,7 +18,7 @@ from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.failures.fingerprint import title
 from fuzzfarm.harness.failures.masked import Scope, line_of, masked
 from fuzzfarm.harness.home import Home, default_root, open_home
-from fuzzfarm.harness.jobs import input_files, replay_cases
+from fuzzfarm.harness.jobs import input_files, replay_cases, replay_evidence
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Outcome
 from fuzzfarm.harness.jobs.replay_cases import Case
@@ -98,7 +98,7 @@ def command(
     outcomes: list[Outcome] = []
     for _ in range(times):
         with replay_cases.replaying(store, job) as replays:
-            outcomes.append(replays.run(case.data))
+            outcomes.append(replay_evidence.required(replays.run(case.data), job, case.crash))
         if not as_json and (len(outcomes) == 1 or outcomes[-1].failure is None):
             _print_outcome(job, case, outcomes[-1])
     failed = sum(outcome.failure is not None for outcome in outcomes)

@@ -13,15 +13,16 @@ import time
 from collections.abc import Collection, Iterator, Mapping, Sequence
 
 from fuzzfarm.harness.confirmation import preceding_inputs, rechecks
+from fuzzfarm.harness.confirmation.earlier_inputs import UNSEEN, EarlierInputs
 from fuzzfarm.harness.confirmation.reproduction import Suspect, Trials, Verdict
 from fuzzfarm.harness.corpora import corpus_secrets
-from fuzzfarm.harness.crashes import regressions, rulings, withheld
+from fuzzfarm.harness.crashes import rulings, withheld
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import Crash, with_sample
-from fuzzfarm.harness.crashes.rulings import Accepted, Rulings
+from fuzzfarm.harness.crashes.rulings import Rulings
 from fuzzfarm.harness.crashes.store import Occurrence
 from fuzzfarm.harness.crashes.succession import shared_ids
-from fuzzfarm.harness.events.events import CrashFound, CrashTold, Noticed
+from fuzzfarm.harness.events.events import CrashFound, CrashTold, Evidence, Noticed
 from fuzzfarm.harness.failures.exit_cause import EXTERNAL
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.fingerprint import title
@@ -45,8 +46,6 @@ EXAMPLES = 8
 _LOCATION = re.compile(r" in \S+?(?=: |$)")
 TRIED_OUT = "-"
 """The placeholder crash ID of a replayed input that belongs to no crash."""
-UNSEEN = Failure("regression", "")
-"""The placeholder failure of an input that has not been seen to fail yet."""
 
 
 @dataclasses.dataclass(slots=True)
@@ -83,18 +82,15 @@ class Findings:
         self._unrepeated: set[tuple[str, str]] = set()
         """The failures that their workers have reported, but not tried again yet."""
         self._jobs: dict[str, Job] = {}
-        self._kept: dict[str, tuple[str, ...]] = {}
-        """The names of each selection's regression inputs."""
-        self._not_passed: dict[tuple[str, str], set[str]] = {}
-        """For each regression input and package, the jobs in which it has not passed."""
+        self._earlier = EarlierInputs(home, trials)
         self._variety = Variety()
         self._rulings: dict[str, Rulings] = {}
         self.found: dict[str, CrashFound] = {}
         """The event that was reported for each crash, by crash ID."""
-        self.fixed: list[str] = []
+        self.fixed = self._earlier.fixed
         """The IDs of stored crashes that do not reproduce on the current code."""
-        self.unreplayed: list[tuple[Job, str]] = []
-        """The regression inputs that could not be replayed, with the IDs of their crashes."""
+        self.unreplayed = self._earlier.unreplayed
+        """The regression inputs whose replays gave no verdict, with the IDs of their crashes."""
         self.error: OSError | None = None
         """The error that prevented a crash from being stored."""
         self.trusts_store = False
@@ -233,20 +229,11 @@ class Findings:
         current code. Resting jobs replay only their regression inputs. Return a notice
         if any crash folders cannot be read.
         """
-        names = {name for job in jobs for name in rechecks.names_of(job)}
-        stored = list(crashes.crashes(self._home, names))
+        stored = rechecks.stored_for(self._home, jobs)
         known = [one for one in stored if isinstance(one, Crash)]
         for job in jobs:
-            if job.lane > 1:
-                continue
-            kept = {**options.inherited.get(job.name, {}), **dict(regressions.of(job.selected))}
-            self._kept[job.selected.name] = tuple(kept)
-            for crash, data in kept.items():
-                self._not_passed.setdefault((crash, job.package), set()).add(job.name)
-                self._trials.add(Suspect(job, "", UNSEEN, data, crash))
-            for old in rechecks.due(known, job) if job.name not in options.resting else ():
-                if old.id not in kept:
-                    self._trials.add(Suspect(job, "", UNSEEN, old.data, old.id, stored=True))
+            if job.lane == 1:
+                self._earlier.queue(job, known, options)
         damaged = [one for one in stored if not isinstance(one, Crash)]
         more = f"; `triage list{self._suffix}` shows {len(damaged) - 1} more" if damaged[1:] else ""
         return [Noticed(f"{first}; it was left unchanged{more}") for first in damaged[:1]]
@@ -276,28 +263,23 @@ class Findings:
         others = {known.crash for (of, _), known in self._known.items() if of not in jobs}
         return {crash for crash in mine - others if crash}
 
-    def judge(self, verdicts: list[Verdict]) -> Iterator[tuple[Job, CrashFound | Noticed]]:
+    def judge(
+        self, verdicts: list[Verdict]
+    ) -> Iterator[tuple[Job, CrashFound | Noticed | Evidence]]:
         """Store the results of reproduction attempts, and yield the events for them.
 
         Each crash is yielded the first time that it occurs in this run. A notice is yielded for
-        each accepted or stored crash that has stopped reproducing.
+        each accepted or stored crash that has stopped reproducing, and evidence for each
+        regression input.
         """
         while self._trusted:
             yield self._trusted.pop(0)
         for verdict in verdicts:
             suspect = verdict.suspect
+            for report in self._earlier.judge(verdict, self._decided(suspect.job)):
+                yield suspect.job, report
             is_open = not verdict.tries and suspect.failure is not UNSEEN
             if suspect.regression and not verdict.failed and not is_open:
-                if verdict.tries and (accepted := self._tolerated(suspect)):
-                    # A package can have several subjects, of which only one has the bug.
-                    others = self._not_passed.get((accepted.crash, accepted.package), set())
-                    others.discard(suspect.job.name)
-                    if not others:
-                        yield suspect.job, Noticed(_no_more(suspect.job, accepted))
-                elif verdict.tries and suspect.stored:
-                    yield from self._passed(suspect, verdict.tries)
-                elif not (verdict.tries or suspect.stored or suspect.regression == TRIED_OUT):
-                    self.unreplayed.append((suspect.job, suspect.regression))
                 continue
             key = (suspect.job.selected.name, suspect.fingerprint or verdict.fingerprint)
             known = self._known.setdefault(key, _Known(doubts.size(suspect.data)))
@@ -359,7 +341,7 @@ class Findings:
             replay_cases.occurrence(job, verdict.failure, suspect.data, self._run, time.time()),
             failed=verdict.failed,
             tries=verdict.tries,
-            taken_ids=self._kept.get(job.selected.name, ()),
+            taken_ids=self._earlier.kept.get(job.selected.name, ()),
         )
         decided = self._decided(job)
         is_older_id = suspect.regression and suspect.regression in shared_ids(occurrence)
@@ -408,28 +390,11 @@ class Findings:
         self.found[crash.id] = event
         return event
 
-    def _passed(self, suspect: Suspect, tries: int) -> Iterator[tuple[Job, Noticed]]:
-        """Record that a stored crash passed on this code, and yield a notice if it is now fixed."""
-        if (
-            sample := rechecks.next_sample(self._home, suspect.regression, suspect.data)
-        ) is not None:
-            self._trials.add(dataclasses.replace(suspect, data=sample))
-            return
-        crash = rechecks.passed(self._home, suspect.job, suspect.regression, tries)
-        if crash.state == "fixed":
-            self.fixed.append(crash.id)
-            yield suspect.job, Noticed(f"{crash.id} is fixed: {crash.title}")
-
     def _decided(self, job: Job) -> Rulings:
         found = job.selected.found
         if found.name not in self._rulings:
             self._rulings[found.name] = rulings.read(rulings.place(found))
         return self._rulings[found.name]
-
-    def _tolerated(self, suspect: Suspect) -> Accepted | None:
-        accepted = self._decided(suspect.job).accepted
-        mine = (item for item in accepted if item.crash == suspect.regression)
-        return next((item for item in mine if item.package == suspect.job.package), None)
 
 
 def _is_accepted_elsewhere(suspect: Suspect, occurrence: Occurrence, decided: Rulings) -> bool:
@@ -444,13 +409,4 @@ def _is_accepted_elsewhere(suspect: Suspect, occurrence: Occurrence, decided: Ru
         # A function's package is its module. A target's other subjects have their own bugs.
         for it in decided.accepted
         if it.package == job.package or job.selected.found.runs_named_code
-    )
-
-
-def _no_more(job: Job, accepted: Accepted) -> str:
-    version = f" {job.subject_version}" if job.subject_version else ""
-    return (
-        f"{accepted.crash} ({accepted.title}) no longer reproduces in {job.package}{version}; it "
-        f"was accepted: {accepted.reason}; withdraw that with `triage accept {accepted.crash} "
-        "--undo`"
     )

@@ -8,11 +8,12 @@ from typing import Final
 
 from fuzzfarm.harness.crashes import pending
 from fuzzfarm.harness.crashes import store as crashes
-from fuzzfarm.harness.crashes.crash import Crash, Trial, tried
+from fuzzfarm.harness.crashes.crash import Crash, Trial
 from fuzzfarm.harness.crashes.succession import is_outdated
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.targets.discovery.own_code import named_in
 
 MOST: Final = 50
 """The maximum number of crashes per job that a run replays. The smallest inputs come first."""
@@ -28,6 +29,14 @@ def names_of(job: Job) -> list[str]:
     return [f"{selected.found.name}:{selected.check_name}@{subject}" for subject in subjects]
 
 
+def stored_for(home: Home, jobs: Sequence[Job]) -> list[Crash | crashes.Problem]:
+    """Return the stored crashes among which those of the jobs are."""
+    names = {name for job in jobs for name in names_of(job)}
+    # A crash that was found before its exception was allowed has another selection.
+    allows = any(key in named_in(name)[1] for name in names for key in replay_cases.ALLOWING)
+    return list(crashes.crashes(home, () if allows else names))
+
+
 def due(stored: Sequence[Crash], job: Job) -> list[Crash]:
     """Return the crashes of the job's check and subject that were never replayed on this code,
     or not under the current fingerprint rules.
@@ -36,15 +45,20 @@ def due(stored: Sequence[Crash], job: Job) -> list[Crash]:
     whole time limit.
     """
     names = names_of(job)
-    mine = [
-        crash
-        for crash in stored
-        if crash.example.selection.partition("==")[0] in names
-        and not crash.example.requirements
-        and (crash.kind != "hang" or not crash.trials)
-        and not (_was_replayed(crash, job) and (crash.state == "fixed" or not is_outdated(crash)))
-    ]
+    mine = [crash for crash in stored if _is_due(crash, job, names)]
     return sorted(mine, key=lambda crash: (len(crash.data), crash.id))[:MOST]
+
+
+def _is_due(crash: Crash, job: Job, names: Sequence[str]) -> bool:
+    if crash.example.requirements or (crash.kind == "hang" and crash.trials):
+        return False
+    selection = crash.example.selection.partition("==")[0]
+    has_new_settings = selection not in names
+    if has_new_settings and replay_cases.as_configured(selection) not in names:
+        return False
+    if not _was_replayed(crash, job) or crash.gap is not None:
+        return True
+    return crash.state != "fixed" and (has_new_settings or is_outdated(crash))
 
 
 def reproduced(job: Job) -> tuple[str, ...]:
@@ -63,12 +77,6 @@ def confirmed(home: Home, job: Job, crash: str) -> Crash | None:
     return known if trials and all(trial.failed for trial in trials) else None
 
 
-def passed(home: Home, job: Job, crash: str, tries: int) -> Crash:
-    """Record that the crash did not reproduce on the job's code, and return the updated crash."""
-    trial = replay_cases.trial(job, 0, tries)
-    return crashes.add(home, crash, lambda known: tried(known, trial))
-
-
 def next_sample(home: Home, crash: str, data: bytes) -> bytes | None:
     """Return the input of an unnamed crash to replay after `data` has passed, or None."""
     known = pending.known(home, (crash,))
@@ -79,8 +87,16 @@ def next_sample(home: Home, crash: str, data: bytes) -> bytes | None:
 
 
 def _was_replayed(crash: Crash, job: Job) -> bool:
-    return any(_is_of(trial, job) for trial in crash.trials.values())
+    """Return whether the latest replay ran this code. An earlier one no longer sets the state."""
+    trials = [
+        trial
+        for trial in crash.trials.values()
+        if trial.version == job.subject_version or (trial.packages and job.packages)
+    ]
+    return bool(trials) and _is_of(max(trials, key=lambda trial: trial.time_s), job)
 
 
 def _is_of(trial: Trial, job: Job) -> bool:
+    if job.packages and job.packages.differ_from(trial.packages, trial.time_s):
+        return False
     return (trial.version, trial.source) == (job.subject_version, job.source)

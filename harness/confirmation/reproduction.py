@@ -79,6 +79,8 @@ class Verdict:
     fingerprint: str
     failed: int
     tries: int
+    outcome: Outcome | None = None
+    """The outcome of the last replay if none failed, or None if the replays did not finish."""
 
     @property
     def same(self) -> bool:
@@ -215,7 +217,7 @@ class Trials:
             tries = trial.tries if outcome.refused is None else trial.tries - 1
             if trial.suspect.stored and outcome.refused is not None:
                 tries = 0  # too few replays have passed to count as a fix
-            yield _not_again(trial.suspect, tries)
+            yield dataclasses.replace(_not_again(trial.suspect, tries), outcome=outcome)
 
     def _dismiss(self, suspect: Suspect) -> None:
         """Handle a failure that the sandbox caused. It gets no verdict, because it is no crash."""

@@ -8,23 +8,22 @@ its facts.
 from __future__ import annotations
 
 import dataclasses
-import hashlib
 import json
 from collections.abc import Iterable, Mapping
 from typing import Any, TypeVar
 
 from fuzzfarm.harness.crashes import samples
-from fuzzfarm.harness.crashes.facts import Bisection, Example, Issue, Seen
-from fuzzfarm.harness.crashes.lifecycle import STATES, Trial, state
-from fuzzfarm.harness.crashes.provenance import UNKNOWN, Provenance
+from fuzzfarm.harness.crashes.facts import Bisection, Example, Gap, Issue, Seen
+from fuzzfarm.harness.crashes.lifecycle import SETTLED, STATES, Trial, state
+from fuzzfarm.harness.crashes.occurrence import Occurrence
 from fuzzfarm.harness.crashes.samples import Sample
 from fuzzfarm.harness.failures import fingerprint
-from fuzzfarm.harness.failures.failure import Failure, plain, to_record
+from fuzzfarm.harness.failures.failure import plain, to_record
 from fuzzfarm.harness.failures.masked import Scope, exact_line, ids_of, line_of, masked, with_part
 from fuzzfarm.harness.failures.unnamed import is_unnamed
 from fuzzfarm.targets.support.secrets.masking import mask
 
-__all__ = ["FORMAT", "STATES", "Bisection", "Example", "Issue", "Seen", "Trial"]
+__all__ = ["FORMAT", "STATES", "Bisection", "Example", "Issue", "Occurrence", "Seen", "Trial"]
 
 FORMAT = 2
 """The format version of `crash.json`.
@@ -39,54 +38,6 @@ REPORT_TARGET, REPORT_PACKAGE = "report", "imported"
 AS = " as "
 """The separator between a run's name and the original crash ID of occurrences that were merged
 in."""
-
-
-@dataclasses.dataclass(frozen=True, slots=True)
-class Occurrence:
-    """An occurrence of a crash.
-
-    `count` is the number of such failures since this run last recorded one.
-    """
-
-    target: str
-    check: str
-    subject: str
-    package: str
-    """The distribution of the subject, or the subject's name if it is part of the farm."""
-    subject_version: str | None
-    failure: Failure
-    own: tuple[str, ...]
-    """The prefixes of the subject's modules, whose stack frames identify the crash."""
-    data: bytes
-    run: str
-    time_s: float
-    count: int = 1
-    requirements: tuple[str, ...] = ()
-    """The requirements that `--with` added to the subject's environment."""
-    failed: int = 0
-    """The number of the `tries` replays in clean processes that failed, if the input was
-    replayed."""
-    tries: int = 0
-    source: str = ""
-    """The digest of the subject's code, if it came from a local folder."""
-    former_packages: tuple[str, ...] = ()
-    """The addresses that stand for this server in the IDs of older crashes."""
-    former_ids: tuple[str, ...] = ()
-    """The IDs that the crash had before its code was renamed."""
-    taken_ids: tuple[str, ...] = ()
-    """The IDs of the regression inputs, each of which belongs to the bug of that input."""
-    provenance: Provenance = UNKNOWN
-
-    @property
-    def crash(self) -> str:
-        """The ID of the crash that this is an occurrence of."""
-        line = fingerprint.fingerprint(self.failure, self.own)
-        return fingerprint.crash_id(self.target, self.package, line)
-
-    @property
-    def sha256(self) -> str:
-        """The SHA-256 of the input, in hexadecimal."""
-        return hashlib.sha256(self.data).hexdigest()
 
 
 _Fact = TypeVar("_Fact", Trial, Issue, Bisection)
@@ -119,6 +70,21 @@ class Crash:
     """The bisections, by the history that was searched: `package NAME` or `git PATH`."""
     samples: tuple[Sample, ...] = ()
     """The distinct inputs of an unnamed crash, which may be several bugs."""
+    last_gap: Gap | None = None
+    """The latest replay that neither showed the crash nor was evidence of a fix."""
+
+    @property
+    def gap(self) -> Gap | None:
+        """The reason why the latest replay gave no verdict, or None if it gave one."""
+        gap = self.last_gap
+        if gap is None or any(trial.time_s > gap.time_s for trial in self.trials.values()):
+            return None
+        return gap
+
+    @property
+    def is_open(self) -> bool:
+        """Whether the crash is neither fixed nor allowed."""
+        return self.state not in SETTLED
 
     @property
     def scope(self) -> Scope:
@@ -135,6 +101,8 @@ class Crash:
     @property
     def state(self) -> str:
         """The state of the crash, which is one of `STATES`."""
+        if self.gap and self.gap.is_allowed:
+            return "allowed"
         return state(
             self.trials.values(),
             seen_s=self.first_s,
@@ -234,6 +202,8 @@ def of(occurrence: Occurrence) -> Crash:
         occurrence.tries,
         source=occurrence.source,
         provenance=occurrence.provenance,
+        packages=occurrence.packages,
+        needs=occurrence.needs,
     )
     crash = Crash(
         id="",
@@ -382,6 +352,7 @@ def merge(a: Crash, b: Crash) -> Crash:
         issues=_newest(a.issues, b.issues),
         bisections=_newest(a.bisections, b.bisections),
         samples=samples.distinct((*a.samples, *b.samples)),
+        last_gap=max(filter(None, (a.last_gap, b.last_gap)), key=dataclasses.astuple, default=None),
     )
 
 
@@ -469,6 +440,8 @@ def to_json(crash: Crash) -> dict[str, Any]:
         "subjects": crash.subjects,
         "checks": crash.checks,
         "state": crash.state,
+        **({"unverified": crash.gap.reason} if crash.gap else {}),
+        **({"last_gap": plain(crash.last_gap)} if crash.last_gap else {}),
         "reproduced": crash.reproduced,
         "replay": crash.replay,
         "size_bytes": len(crash.data),
@@ -485,10 +458,16 @@ def to_json(crash: Crash) -> dict[str, Any]:
 
 
 def _trial_records(trials: Mapping[str, Trial]) -> dict[str, Any]:
-    """Return the fields `trials` and `provenance`. Older versions reject new fields in a trial."""
+    """Return `trials` and the tables next to it. Older versions reject new fields in a trial."""
     records = _records(trials)
     provenance = {key: plain(record.pop("provenance")) for key, record in records.items()}
-    return {"trials": records, "provenance": provenance}
+    conditions = {}
+    for key, record in records.items():
+        packages, needs = record.pop("packages"), record.pop("needs")
+        if packages or needs is not None:
+            conditions[key] = {"packages": packages and plain(packages), "needs": needs}
+    tables = {"trials": records, "provenance": provenance}
+    return tables | {"conditions": conditions} if conditions else tables
 
 
 def _records(facts: Mapping[str, Any]) -> dict[str, dict[str, Any]]:

@@ -23,6 +23,16 @@ class Seen:
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
+class Gap:
+    """The reason why a replay at `time_s`, which did not show a crash, is no evidence of a fix."""
+
+    time_s: float
+    reason: str
+    is_allowed: bool = False
+    """Whether the failure is one that the settings now permit."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
 class Issue:
     """The crash's issue in one repository, as last seen at `time_s`."""
 

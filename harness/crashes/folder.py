@@ -19,7 +19,7 @@ import tempfile
 from collections.abc import Collection, Mapping
 from typing import Any, TypeVar
 
-from fuzzfarm.harness.crashes import migration, provenance, samples
+from fuzzfarm.harness.crashes import migration, needs, packages, provenance, samples
 from fuzzfarm.harness.crashes.crash import (
     FORMAT,
     Bisection,
@@ -33,6 +33,7 @@ from fuzzfarm.harness.crashes.crash import (
     to_json,
     without_secrets,
 )
+from fuzzfarm.harness.crashes.facts import Gap
 from fuzzfarm.harness.crashes.files import Files, InMemory, OnDisk
 from fuzzfarm.harness.crashes.old_evidence import with_evidence
 from fuzzfarm.harness.crashes.scrubbing import scrub
@@ -237,6 +238,7 @@ def _decoded(record: dict[str, Any], files: Files) -> Crash:
         bisections=_facts(Bisection, record["bisections"]),
         example=example,
         samples=samples.distinct(map(samples.from_record, record.get("samples", ())[:100])),
+        last_gap=_gap(record.get("last_gap")),
     )
     if not crash.runs:
         raise ValueError("the field `runs` is empty")
@@ -246,11 +248,23 @@ def _decoded(record: dict[str, Any], files: Files) -> Crash:
 
 
 def _trials(record: dict[str, Any]) -> dict[str, Trial]:
-    known = record.get("provenance", {})
-    return {
-        key: dataclasses.replace(trial, provenance=provenance.from_record(known.get(key, {})))
-        for key, trial in _facts(Trial, record["trials"]).items()
-    }
+    trials = {}
+    for key, trial in _facts(Trial, record["trials"]).items():
+        conditions = record.get("conditions", {}).get(key, {})
+        needed = conditions.get("needs")
+        trials[key] = dataclasses.replace(
+            trial,
+            provenance=provenance.from_record(record.get("provenance", {}).get(key, {})),
+            packages=packages.from_record(conditions.get("packages")),
+            needs=None if needed is None else needs.from_records(needed),
+        )
+    return trials
+
+
+def _gap(record: dict[str, Any] | None) -> Gap | None:
+    if record is None:
+        return None
+    return Gap(_moment(record["time_s"]), str(record["reason"]), bool(record["is_allowed"]))
 
 
 def _example(record: dict[str, Any], files: Files) -> Example:

@@ -12,9 +12,11 @@ from collections.abc import Iterable, Sequence
 
 from packaging.version import InvalidVersion, Version
 
+from fuzzfarm.harness.crashes.needs import Need
+from fuzzfarm.harness.crashes.packages import Packages
 from fuzzfarm.harness.crashes.provenance import UNKNOWN, Provenance
 
-STATES = ("new", "flaky", "confirmed", "minimized", "filed", "fixed", "regressed")
+STATES = ("new", "flaky", "confirmed", "minimized", "filed", "fixed", "regressed", "allowed")
 """The states of a crash.
 
 - `new`: it has not been replayed.
@@ -24,7 +26,10 @@ STATES = ("new", "flaky", "confirmed", "minimized", "filed", "fixed", "regressed
 - `filed`: it also has an issue.
 - `fixed`: it does not fail in the newest version that was tried.
 - `regressed`: it failed again after it was fixed.
+- `allowed`: it still happens, but the settings now permit it.
 """
+SETTLED = ("fixed", "allowed")
+"""The states of a crash that is no longer open."""
 RELEASED = "+"
 """The prefix of a source digest that covers only a harness, whose package is a released version."""
 
@@ -47,6 +52,10 @@ class Trial:
     reason: str = ""
     source: str = ""
     provenance: Provenance = UNKNOWN
+    packages: Packages | None = None
+    """The installed packages, or None if they are unknown or the code does not use them."""
+    needs: tuple[Need, ...] | None = None
+    """The detectors and limits that showed the failure, or None if they were not recorded."""
 
     @property
     def key(self) -> str:
@@ -73,6 +82,8 @@ def state(
     ordered = sorted(trials, key=_order)
     if not ordered:
         return "filed" if filed else "minimized" if minimized else "new"
+    if _is_downgraded(ordered):
+        return "regressed"
     last = ordered[-1]
     failing = [trial for trial in ordered if trial.failed]
     if not last.failed:
@@ -86,6 +97,19 @@ def state(
     ):
         return "regressed"
     return "filed" if filed else "minimized" if minimized else "confirmed"
+
+
+def _is_downgraded(ordered: Sequence[Trial]) -> bool:
+    """Return whether an environment in which the input passed is back on a failing version."""
+    installed = [(trial, trial.packages.environment) for trial in ordered if trial.packages]
+    if not installed:
+        return False
+    latest, place = max(installed, key=lambda pair: pair[0].time_s)
+    return latest.failed == latest.tries and any(
+        not trial.failed and version_key(trial.version) > version_key(latest.version)
+        for trial, environment in installed
+        if environment == place
+    )
 
 
 def _order(trial: Trial) -> tuple[Version, float, int]:
@@ -104,7 +128,8 @@ def _is_later(
     An attempt on the same version or the same code that failed before is no evidence of a fix.
     """
     bad = {version_key(text) for text in (*seen_in, *(trial.version for trial in failing))}
-    if is_local(passed.source) or (passed.source and version_key(passed.version) in bad):
+    is_identified = passed.source or (passed.version and passed.packages)
+    if is_local(passed.source) or (is_identified and version_key(passed.version) in bad):
         return seen_s < passed.time_s and all(_differ(passed, trial) for trial in failing)
     if passed.version is None:
         times_s = [trial.time_s for trial in failing if trial.version is None]
@@ -118,6 +143,10 @@ def _differ(one: Trial, other: Trial) -> bool:
     """Return whether two attempts may have run different code."""
     if not is_local(one.source) and one.version != other.version:
         return True
+    if one.packages and one.packages.differ_from(other.packages, other.time_s):
+        return True
+    if one.packages and one.version and not one.source:
+        return False  # the same release ran with the same dependencies
     return not one.source or one.source != other.source
 
 

@@ -13,7 +13,7 @@ import re
 import shlex
 from collections.abc import Iterator
 
-from fuzzfarm.harness.crashes import rulings
+from fuzzfarm.harness.crashes import input_records, rulings
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.engines.registry import engine_of
 from fuzzfarm.harness.home import write_atomic
@@ -23,6 +23,7 @@ from fuzzfarm.targets.discovery.registry import Found, Registry
 from fuzzfarm.targets.discovery.selection import Selected, select
 from fuzzfarm.targets.support import git
 from fuzzfarm.targets.support.user_code import corpus_name, project_root
+from fuzzfarm.targets.toolkit.kinds import spelled
 
 FOLDER = "regressions"
 _ID = re.compile(r"crash-[0-9a-f]{12}")
@@ -48,6 +49,9 @@ def folders_of(selected: Selected) -> list[pathlib.Path]:
     found = selected.found
     roots = dict.fromkeys((found.corpus, rulings.place(found)))
     names = dict.fromkeys((_folder_of(selected), _folder_of(selected) + oracles_of(selected)))
+    if not found.runs_named_code:
+        # Earlier versions kept the inputs of all servers and applications under the check's name.
+        names[selected.check_name] = None
     return [root / FOLDER / name for root in roots for name in names]
 
 
@@ -95,13 +99,15 @@ def has_test(test: str) -> bool:
 def folder_for(crash: Crash, registry: Registry) -> str:
     """Return the name of the folder for a crash's input, to pass to `keep` and `remove`.
 
-    Raise FarmError if the crash's harness or function no longer exists.
+    Raise FarmError if the crash's harness, function or server no longer exists.
     """
-    selection = crash.example.selection
-    if registry.found[crash.target].runs_named_code:
-        (selected,) = select([selection.partition("==")[0]], registry)
-        return _folder_of(selected) + (oracles_of(selected) if crash.kind == "oracle" else "")
-    return parse(selection).check or crash.checks[0]
+    selection = crash.example.selection.partition("==")[0]
+    pattern = parse(selection)
+    subject = registry.found[crash.target].target.subjects.get(spelled(pattern.subject or "").name)
+    if subject is None or subject.describe is None:  # it need not be installed or running
+        return pattern.check or crash.checks[0]
+    (selected,) = select([selection], registry)
+    return _folder_of(selected) + (oracles_of(selected) if crash.kind == "oracle" else "")
 
 
 def _folder_of(selected: Selected) -> str:
@@ -144,6 +150,17 @@ def git_problem(path: pathlib.Path) -> str:
     return ""
 
 
-def remove(found: Found, check: str, crash: str) -> None:
-    """Remove a regression input from the repository, if it is there."""
-    (rulings.place(found) / FOLDER / check / crash).unlink(missing_ok=True)
+def copies_of(found: Found, check: str, crash: Crash) -> list[pathlib.Path]:
+    """Return the project's regression inputs of a crash, under any of its IDs and in any folder."""
+    root = rulings.place(found) / FOLDER
+    folders = dict.fromkeys((root / check, *sorted(root.glob("[!.]*/"))))
+    paths = (folder / name for folder in folders for name in (crash.id, *crash.aliases))
+    return [path for path in paths if path.is_file()]
+
+
+def remove(path: pathlib.Path) -> None:
+    """Remove a regression input with its record, and its folder if that is empty then."""
+    path.unlink()
+    input_records.write(path, input_records.Record())
+    if not any(path.parent.iterdir()):
+        path.parent.rmdir()

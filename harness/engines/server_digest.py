@@ -35,14 +35,7 @@ def digest(entry: ServerSettings) -> str:
     sources count as well.
     """
     project = pathlib.Path(entry.project)
-    words = [filled(word, {"project": project}) for word in entry.command]
-    named = [shutil.which(words[0]) or "", *_WORD.findall(" ".join(words)), *words]
-    files = _existing(project, named)
-    for script in [it for it in files if _head(it).startswith(_SCRIPT) or it.suffix == ".sh"]:
-        words = _WORD.findall(_head(script, 1 << 16).decode(errors="replace"))
-        # A script may name logs and data, which change without a rebuild.
-        candidates = _existing(project, [*words, *(word.lstrip("/") for word in words)])
-        files += [it for it in candidates if _head(it).startswith((_ELF, _SCRIPT))]
+    files = _named_files(entry, project)
     if not any(_is_built(file, project) for file in files):
         files += itertools.islice(_sources(project), MOST_FILES)
     settings = json.dumps([entry.command, entry.files, entry.environment], default=str)
@@ -65,6 +58,24 @@ def cluster_digest(entry: ClusterSettings) -> str:
             files=settings,
         )
     )
+
+
+def binaries_of(entry: ServerSettings) -> list[pathlib.Path]:
+    """Return the project's binaries that a server's command or its scripts name."""
+    project = pathlib.Path(entry.project)
+    return [file for file in _named_files(entry, project) if _is_built(file, project)]
+
+
+def _named_files(entry: ServerSettings, project: pathlib.Path) -> list[pathlib.Path]:
+    words = [filled(word, {"project": project}) for word in entry.command]
+    named = [shutil.which(words[0]) or "", *_WORD.findall(" ".join(words)), *words]
+    files = _existing(project, named)
+    for script in [it for it in files if _head(it).startswith(_SCRIPT) or it.suffix == ".sh"]:
+        words = _WORD.findall(_head(script, 1 << 16).decode(errors="replace"))
+        # A script may name logs and data, which change without a rebuild.
+        candidates = _existing(project, [*words, *(word.lstrip("/") for word in words)])
+        files += [it for it in candidates if _head(it).startswith((_ELF, _SCRIPT))]
+    return files
 
 
 def _existing(project: pathlib.Path, names: list[str]) -> list[pathlib.Path]:

@@ -61,7 +61,7 @@ def groups_of(home: Home, crashes: Sequence[Crash]) -> list[Group]:
     parts: dict[tuple[bool, bool, bool, str, str, str], list[Crash]] = collections.defaultdict(list)
     for crash in sorted(crashes, key=_simplicity):
         ruled = decided.get(crash.target, rulings.NONE)
-        is_fixed, is_accepted = crash.state == "fixed", ruled.acceptance(crash) is not None
+        is_fixed, is_accepted = not crash.is_open, ruled.acceptance(crash) is not None
         alone = crash.id if crash.split or ruled.keeps_apart(crash) else ""
         is_security = severity_of(crash) == SEVERITIES[0]
         parts[is_fixed, is_accepted, is_security, crash.target, crash.package, alone].append(crash)

@@ -31,7 +31,7 @@ from fuzzfarm.harness.protocol.messages import (
 from fuzzfarm.harness.workers import doubts
 from fuzzfarm.harness.workers.fork_watchdog import BEYOND_S
 from fuzzfarm.harness.workers.limits import SANITIZER_MIB, limit_signal
-from fuzzfarm.harness.workers.replay import NOTES, PROBE_LIMIT_S, PROGRAM, SMALLER
+from fuzzfarm.harness.workers.replay import NOTES, PROBE_LIMIT_S, PROGRAM, SMALLER, caveats_in
 from fuzzfarm.harness.workers.timing.import_time import SILENCE_S
 from fuzzfarm.harness.workers.timing.watchdog import SWALLOWED
 from fuzzfarm.targets.support.platform import host
@@ -270,7 +270,7 @@ class ForkReplayer(Replayer):
                     self._loaded_s = running.user_s(self._pid)
                     self._nudges = [*_NUDGES]
             case messages.Outcome(failure=None):
-                self._outcome = Outcome()
+                self._outcome = Outcome(caveats=caveats_in(folder))
             case messages.Outcome(failure=dict(record), fingerprint=identity):
                 smaller = (folder / SMALLER).read_bytes() if self._is_leak else b""
                 self._outcome = Outcome(from_record(record), identity, smaller=smaller)

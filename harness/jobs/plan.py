@@ -7,6 +7,7 @@ import pathlib
 import sys
 from collections.abc import Sequence
 
+from fuzzfarm.harness.crashes import packages
 from fuzzfarm.harness.engines.interface import Engine, Forking, Setting
 from fuzzfarm.harness.engines.registry import engine_named, engine_of, name_for, require_usable
 from fuzzfarm.harness.home import Home
@@ -166,6 +167,21 @@ class Job:
 
         files = of_files([*map(pathlib.Path, described.files)])
         return RELEASED + files if self.subject_version else files
+
+    @property
+    def packages(self) -> packages.Packages | None:
+        """The installed packages, or None if the code under test does not run with them."""
+        # A node's environment cannot be compared with the user's.
+        if self.users_package or self.environment.python != pathlib.Path(sys.executable):
+            return None
+        if self.server_names:
+            from fuzzfarm.targets.toolkit.servers import python_probe
+
+            entry = server_subjects.entry_of(self.selected.subject)
+            if not (entry and entry.command and python_probe.is_python(entry)):
+                return None
+        is_python = self.usual_engine.is_python and not clusters.entry_of(self.selected.subject)
+        return packages.current() if is_python else None
 
     def spec(self, folder: pathlib.Path) -> Spec:
         """Return the specification for a child process of this job that works in `folder`."""

@@ -14,6 +14,7 @@ from fuzzfarm.harness.jobs.worker import Worker
 from fuzzfarm.harness.protocol.outlines import Outline
 from fuzzfarm.harness.sandbox.attempts import UNFINISHED
 from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.toolkit.caveats import Caveat
 
 START_LIMIT_S = 60.0
 """The time that a replay process has for its imports, in wall-clock seconds."""
@@ -41,6 +42,8 @@ class Outcome:
     """Whether the subject cannot be started, so that every input would be refused."""
     is_doubtful: bool = False
     """Whether the sandbox may have caused the failure; see `workers.doubts`."""
+    caveats: tuple[Caveat, ...] = ()
+    """The observations that limit what a pass proves; see `replay_evidence`."""
 
     @property
     def is_blocked(self) -> bool:

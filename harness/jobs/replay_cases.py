@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import functools
+import pathlib
 import time
 from collections.abc import Iterator, Sequence
 
@@ -15,15 +17,20 @@ from fuzzfarm.harness.failures.extension_reports import PYTHON_STACK
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.fingerprint import former
 from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.jobs import replay_conditions
 from fuzzfarm.harness.jobs.plan import Job, make_jobs, with_instrumented_builds
 from fuzzfarm.harness.jobs.replay import Outcome, Replayer
 from fuzzfarm.harness.jobs.replayers import replayer_for
-from fuzzfarm.targets.discovery.own_code import selection_of
+from fuzzfarm.targets.discovery.own_code import named_in, selection_of
 from fuzzfarm.targets.discovery.registry import Found, Registry
 from fuzzfarm.targets.discovery.requirements import installed
 from fuzzfarm.targets.discovery.selection import select
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
+from fuzzfarm.targets.support.user_code import with_options
+
+ALLOWING = ("allow", "only-allow")
+"""The options that turn an exception into a rejection."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -141,14 +148,42 @@ def occurrence(job: Job, failure: Failure, data: bytes, run: str, time_s: float)
         source=job.source,
         former_packages=job.server_names[1:],
         provenance=provenance.current(),
+        packages=job.packages,
+        needs=replay_conditions.needs_of(job, failure),
     )
 
 
-def trial(job: Job, failed: int, tries: int, reason: str = "") -> Trial:
+def trial(
+    job: Job, failed: int, tries: int, reason: str = "", failure: Failure | None = None
+) -> Trial:
     """Return the record of replays that have just run on this job's code."""
-    return Trial(
-        job.subject_version, time.time(), failed, tries, reason, job.source, provenance.current()
-    )
+    needs = None if failure is None else replay_conditions.needs_of(job, failure)
+    circumstances = (job.source, provenance.current(), job.packages, needs)
+    return Trial(job.subject_version, time.time(), failed, tries, reason, *circumstances)
+
+
+def as_configured(selection: str) -> str:
+    """Return a function's selection with the exceptions that the settings allow it today."""
+    name, options = named_in(selection)
+    allowed = _allowed(pathlib.Path.cwd()).get(name) if ":" in name else None
+    if not allowed:
+        return selection
+    head, _, version = selection.partition("==")
+    configured = f"{head.partition('://')[0]}://{with_options(name, options | allowed)}"
+    return f"{configured}=={version}" if version else configured
+
+
+@functools.cache
+def _allowed(_working_directory: pathlib.Path) -> dict[str, dict[str, list[str]]]:
+    """Return the options `allow` and `only-allow` of each function in the settings."""
+    from fuzzfarm.targets.discovery.project_code import own_functions
+
+    found = {}
+    with contextlib.suppress(FarmError):  # a mistake in another entry must not prevent a replay
+        for function in own_functions():
+            name, options = named_in(function.selections[0])
+            found[name] = {key: options[key] for key in ALLOWING if key in options}
+    return found
 
 
 @contextlib.contextmanager

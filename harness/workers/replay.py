@@ -46,13 +46,16 @@ from fuzzfarm.harness.workers.timing import import_time
 from fuzzfarm.harness.workers.timing.watchdog import Watch
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.platform import end_own_group
-from fuzzfarm.targets.toolkit import input_sequences, notes, remarks, resource
+from fuzzfarm.targets.toolkit import caveats, input_sequences, notes, remarks, resource
 
 INTERNAL_ERROR = 70
+_API = "fuzzfarm.targets.frontends.api"
 PROGRAM = "program.txt"
 """The file, in an execution's folder, with the steps that a Hypothesis test case performed."""
 NOTES = "notes.txt"
 """The file, in an execution's folder, with the notes of a check that takes bytes."""
+CAVEATS = "caveats.json"
+"""The file, in an execution's folder, with the caveats of an input that passed."""
 SMALLER = "smaller"
 """The file, in an execution's folder, with a smaller input that causes the same leak.
 
@@ -95,13 +98,42 @@ def execute_one(spec: Spec, loaded: Loaded, channel: Channel, request: dict[str,
     with (folder / "fault.txt").open("w", encoding="utf-8") as fault:
         sanitizer.write_faults_to(fault.fileno())
         delayed = [*filter(servers.is_failure, map(execute, earlier))]
-        undecided = remarks.untested_counts()
+        undecided, rejected = remarks.untested_counts(), remarks.rejection_counts()
         if case is None:
             _record_notes(folder / NOTES)
+        caveats.observed.clear()
         error = execute(data)
         if error is None:
             error = delayed[-1] if delayed else servers.late_failure()
+        if error is None:
+            _write_caveats(spec, loaded, folder, data, rejected)
     _report(loaded, channel, None if servers.is_undecided(error) else error, undecided)
+
+
+def caveats_in(folder: pathlib.Path) -> tuple[caveats.Caveat, ...]:
+    """Return the caveats that an execution has left in its folder."""
+    if not (folder / CAVEATS).is_file():
+        return ()
+    records = json.loads((folder / CAVEATS).read_bytes())
+    return tuple(caveats.Caveat(caveats.Kind(kind), text) for kind, text in records)
+
+
+def _write_caveats(
+    spec: Spec, loaded: Loaded, folder: pathlib.Path, data: bytes, rejected: dict[str, int]
+) -> None:
+    """Store the caveats of a pass. `rejected` has the counts of rejections before the input."""
+    if spec.package == _API:
+        from fuzzfarm.harness.workers.replay_requests import why_not_handled
+
+        if reason := why_not_handled(data, loaded.adapter):
+            caveats.not_run(reason)
+    found = [*caveats.observed]
+    for key, count in remarks.rejection_counts().items():
+        rejection = remarks.Rejection.from_key(key)
+        if count > rejected.get(key, 0) and rejection.rule == "allowed":
+            found.append(caveats.Caveat(caveats.Kind.ALLOWED_ERROR, rejection.exception))
+    if found:
+        (folder / CAVEATS).write_text(json.dumps(found), encoding="utf-8")
 
 
 def _report(

@@ -104,7 +104,7 @@ def describe_targets(inputs: ActionInputs) -> None:
     # A test contains its input, so only crashes that the artifact holds anyway get one.
     for entry in entries(crashes(inputs.folder), registry):
         crash = entry.crash
-        if entry.accepted or crash.doubt or crash.state == "fixed":
+        if entry.accepted or crash.doubt or not crash.is_open:
             continue  # it gets no issue, and a test may take a process to write
         source, error = attached_test(crash, registry, library, Home(inputs.home.absolute()))
         descriptions.write_test(folder, crash.id, source=source, error=error)

@@ -100,7 +100,7 @@ class Triage:
         likely = [
             crash
             for crash in self._stored()
-            if crash.trials and crash.state not in ("flaky", "fixed") and not crash.is_optional
+            if crash.trials and crash.is_open and crash.state != "flaky" and not crash.is_optional
         ]
         return [entry.crash for entry in entries(likely, discover()) if not entry.accepted]
 

@@ -26,6 +26,7 @@ URGENCY: Final = (
     "filed",
     "flaky",
     "accepted",
+    "allowed",
     "fixed",
 )
 """The crash states, from most to least urgent."""

@@ -8,14 +8,15 @@ import pathlib
 import click
 
 from fuzzfarm.harness import completion
-from fuzzfarm.harness.crashes import regressions
+from fuzzfarm.harness.crashes import input_records, regressions
 from fuzzfarm.harness.crashes import store as crashes
+from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.rulings import Accepted, Rulings
 from fuzzfarm.harness.home import default_root, open_home
 from fuzzfarm.harness.jobs.replay_cases import target_of
-from fuzzfarm.targets.discovery.registry import discover
+from fuzzfarm.targets.discovery.registry import Found, Registry, discover
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.triage.decisions import decide, without
+from fuzzfarm.triage.decisions import decide, keep_input, without
 from fuzzfarm.triage.github import sensitive
 from fuzzfarm.triage.text import safe
 
@@ -66,6 +67,7 @@ def command(
     if undo:
         path, _ = decide(store, found, lambda decided: without(decided, crash, "accepted"))
         click.echo(f"{crash.id}  no longer accepted; updated {safe(str(path))}")
+        _withdraw_input(found, crash, registry)
         return
     if not (reason or "").strip():
         raise FarmError(f"a reason is required: triage accept {crash.id} --reason 'TEXT'")
@@ -85,9 +87,11 @@ def command(
             err=True,
         )
     elif private:
-        regressions.remove(found, check, crash.id)
+        for copy in regressions.copies_of(found, check, crash):
+            if copy.name == crash.id:
+                regressions.remove(copy)
     else:
-        if problem := regressions.git_problem(regressions.keep(found, check, crash.id, crash.data)):
+        if problem := regressions.git_problem(keep_input(found, check, crash, is_accepted=True)):
             click.echo(f"{crash.id}  {safe(problem)}", err=True)
         if why := sensitive.reason(crash, registry):
             click.echo(
@@ -96,3 +100,22 @@ def command(
                 err=True,
             )
     click.echo(f"{crash.id}  accepted; updated {safe(str(path))}")
+
+
+def _withdraw_input(found: Found, crash: Crash, registry: Registry) -> None:
+    """Remove the input that the acceptance stored, and name any that stays."""
+    try:
+        folder = regressions.folder_for(crash, registry)
+    except FarmError:  # the code is gone, but its input must still be found
+        folder = crash.checks[0]
+    copies = regressions.copies_of(found, folder, crash)
+    own = [path for path in copies if input_records.read(path).is_from_accept]
+    for path in copies:
+        if path in own:
+            regressions.remove(path)
+            click.echo(f"{crash.id}  removed {safe(str(path))}")
+        else:
+            click.echo(
+                f"{crash.id}  {safe(str(path))} stays as a regression input; delete it if runs "
+                "should not replay it"
+            )

@@ -300,6 +300,10 @@ def _candidates(request: Request, home: Home, registry: Registry) -> Iterator[Ca
         elif crash.doubt and not crash.issues:
             reason = f"only a possible bug, because {crash.doubt}"
             yield Candidate(crash, leave=f"{reason}; give the crash ID to file it anyway")
+        elif crash.state == "allowed":
+            yield Candidate(
+                crash, leave="the settings allow it; give the crash ID to file it anyway"
+            )
         elif crash.state in ("new", "flaky"):
             yield Candidate(
                 crash,

@@ -15,12 +15,13 @@ from fuzzfarm.harness.home import default_root, find_home
 from fuzzfarm.harness.jobs.replay_cases import target_of
 from fuzzfarm.targets.discovery import harness_arguments, project_functions
 from fuzzfarm.targets.discovery.own_code import named_in
-from fuzzfarm.targets.discovery.project_code import own_functions
+from fuzzfarm.targets.discovery.project_code import Own, own_functions, own_packages
 from fuzzfarm.targets.discovery.registry import Registry, discover
 from fuzzfarm.targets.discovery.selection import select
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.user_code import located
 from fuzzfarm.targets.toolkit import front_ends
+from fuzzfarm.triage.decisions import keep_input
 from fuzzfarm.triage.text import safe
 
 
@@ -55,18 +56,12 @@ def command(crash_ids: tuple[str, ...], home: pathlib.Path | None) -> None:
     registry = discover()
     for crash in chosen:
         found = target_of(crash, registry)
-        path = regressions.keep(
-            found, regressions.folder_for(crash, registry), crash.id, crash.data
-        )
+        path = keep_input(found, regressions.folder_for(crash, registry), crash, is_accepted=False)
         click.echo(f"{crash.id}  {len(crash.data)} bytes written to {safe(str(path))}")
         if problem := regressions.git_problem(path):
             click.echo(f"{crash.id}  {safe(problem)}", err=True)
-        if front_ends.named(found.name).generates_calls and not _is_in_settings(crash, registry):
-            click.echo(
-                f"{crash.id}  the gate needs the function in order to replay the input: add it to "
-                f"[[{project_functions.TABLE}]] in pyproject.toml",
-                err=True,
-            )
+        if advice := _advice(crash, registry):
+            click.echo(f"{crash.id}  {safe(advice)}", err=True)
         name, options = named_in(crash.example.selection)
         needed = options.get(harness_arguments.OPTION)
         if needed and needed != harness_arguments.in_settings(located(name)):
@@ -77,9 +72,29 @@ def command(crash_ids: tuple[str, ...], home: pathlib.Path | None) -> None:
             )
 
 
-def _is_in_settings(crash: Crash, registry: Registry) -> bool:
-    """Return whether one of the project's functions takes the regression inputs of this crash."""
-    texts = [text for own in own_functions() for text in own.selections]
+def _advice(crash: Crash, registry: Registry) -> str:
+    """Return what the user must do so that the gate replays the input, or "" if it does anyway."""
+    if not front_ends.named(crash.target).generates_calls:
+        return ""
+    if crash.example.is_of_package:
+        if _is_replayed_by(own_packages(), crash, registry):
+            return ""
+        name = named_in(crash.example.selection)[0]
+        return (
+            f"{name} is not one of the project's top-level packages, so the gate replays the "
+            f"input only if you name it: fuzz gate {name}"
+        )
+    if _is_replayed_by(own_functions(), crash, registry):
+        return ""
+    return (
+        "the gate needs the function in order to replay the input: add it to "
+        f"[[{project_functions.TABLE}]] in pyproject.toml"
+    )
+
+
+def _is_replayed_by(code: list[Own], crash: Crash, registry: Registry) -> bool:
+    """Return whether any of this code takes the regression inputs of the crash."""
+    texts = [text for own in code for text in own.selections]
     items = select(texts, registry) if texts else []
     folders = (it.name for item in items for it in regressions.folders_of(item))
     return regressions.folder_for(crash, registry) in folders

@@ -110,6 +110,7 @@ def _lines(
     facts = {
         "kind": crash.kind,
         "state": f"{crash.state}{tried}",
+        "last replay": crash.gap.reason if crash.gap else "",
         "doubt": crash.doubt,
         "accepted": f"{accepted.reason} {accepted.upstream}".strip() if accepted else "",
         "aliases": ", ".join(crash.aliases),

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import json
 import pathlib
 
@@ -12,8 +13,8 @@ from fuzzfarm.harness.commands.sandbox_option import no_sandbox
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.lifecycle import Trial
-from fuzzfarm.harness.home import default_root, open_home
-from fuzzfarm.harness.jobs import replay_cases
+from fuzzfarm.harness.home import Home, default_root, open_home
+from fuzzfarm.harness.jobs import replay_cases, replay_evidence
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.triage import damaged_folders
@@ -57,9 +58,10 @@ def command(
       triage verify --all      # replay every stored crash
 
     Each crash runs on the version in which it was found, and also on the installed version if that
-    differs. Its state becomes confirmed, flaky (with the suspected reason), fixed or regressed.
+    differs. Its state becomes confirmed, flaky (with the suspected reason), fixed, regressed or
+    allowed. It is fixed only if the same test ran, its detector was active, and the input passed.
 
-    Exits with code 1 if a crash regressed, and with code 3 if a crash could not be replayed.
+    Exits with code 1 if a crash regressed, and with code 3 if a replay gave no verdict.
     """
     if times < 1:
         raise FarmError(f"--times {times}: give a number of at least 1")
@@ -81,11 +83,26 @@ def command(
             except FarmError as refused:
                 click.echo(f"triage: {crash.id}: {safe(str(refused))}", err=True)
                 code = max(code, MissingError.exit_code)
+                _note_refusal(store, crash, refused, is_stored=not on, as_json=as_json)
                 continue
             click.echo(json.dumps(_record(done)) if as_json else _line(done))
-            if done.crash.state == "regressed":
+            if done.gap and not (done.gap.is_allowed or done.others):
+                code = max(code, MissingError.exit_code)
+            elif done.crash.state == "regressed":
                 code = max(code, 1)
     return code or damaged_folders.exit_code()
+
+
+def _note_refusal(
+    home: Home, crash: Crash, error: FarmError, *, is_stored: bool, as_json: bool
+) -> None:
+    """Record why a crash could not be replayed, for `triage show` and for the JSON."""
+    gap = replay_evidence.gap(str(error))
+    if is_stored and crash.is_open:
+        with contextlib.suppress(FarmError):  # the store itself may be the cause
+            crash = replay_evidence.record_gap(home, crash, gap)
+    if as_json:
+        click.echo(json.dumps(_record(Verified(crash, Trial(None, gap.time_s, 0, 0), gap=gap))))
 
 
 def _selections(crash: Crash) -> list[str | None]:
@@ -105,6 +122,9 @@ def _line(done: Verified) -> str:
     trial, crash = done.trial, done.crash
     version = f" on {trial.version}" if trial.version else ""
     why = f" ({trial.reason})" if trial.reason and crash.state == "flaky" else ""
+    if done.gap:
+        prefix = "" if done.gap.is_allowed else "no verdict: "
+        why = f" ({prefix}{safe(done.gap.reason)})"
     others = f"; the same input also triggers {', '.join(done.others)}" if done.others else ""
     return (
         f"{crash.id}  {crash.state}{why}: {trial.failed} of {trial.tries} replays failed{version}"
@@ -120,6 +140,7 @@ def _record(done: Verified) -> dict[str, object]:
         "version": trial.version,
         "failed": trial.failed,
         "tries": trial.tries,
-        "reason": trial.reason,
+        "reason": done.gap.reason if done.gap else trial.reason,
+        "unverified": done.gap.reason if done.gap else "",
         "others": done.others,
     }

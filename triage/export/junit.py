@@ -40,7 +40,7 @@ def document(entries: Sequence[Entry], home: pathlib.Path | None = None) -> str:
 
 
 def _outcome(entry: Entry) -> str:
-    if entry.accepted is not None:
+    if entry.accepted is not None or entry.crash.state == "allowed":
         return "skipped"
     if entry.crash.state == "fixed":
         return "passed"
@@ -73,6 +73,8 @@ def _case(suite: ET.Element, entry: Entry, home: pathlib.Path | None) -> None:
         ET.SubElement(
             case, "skipped", message=_safe(f"accepted: {entry.accepted.reason}{upstream}")
         )
+    elif outcome == "skipped":
+        ET.SubElement(case, "skipped", message="allowed by the settings")
     elif outcome != "passed":
         kind = _safe(crash.example.failure.type or crash.kind)
         element = ET.SubElement(case, outcome, type=kind, message=_safe(crash.title))

@@ -36,7 +36,7 @@ GitHub accepts 10,000 locations, but fewer are readable.
 MAX_TEXT: Final = 2_000
 MAX_INPUT: Final = 16 * 1024
 """The size in bytes up to which an input is embedded in the file."""
-_LEVEL: Final = {"fixed": "none", "flaky": "warning"}
+_LEVEL: Final = {"fixed": "none", "allowed": "note", "flaky": "warning"}
 _HELP: Final = {
     "exception": "The subject (the code under test) raised an exception that the check does "
     "not allow.",
@@ -83,8 +83,8 @@ def alerts(
     left: dict[str, int] = {}
     for entry in entries:
         why = "accepted" if entry.accepted is not None else ""
-        if entry.crash.state == "fixed":
-            why = "" if "fixed" in states else "fixed"
+        if not entry.crash.is_open:
+            why = "" if entry.crash.state in states else entry.crash.state
         if why and not named:
             left[why] = left.get(why, 0) + 1
         else:

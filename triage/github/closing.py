@@ -67,7 +67,7 @@ def regression(crash: Crash, thread: Thread, last: markers.Step | None) -> Trial
         return failed if crash.state == "regressed" and failed.version != last.version else None
     if crash.state == "regressed":
         return failed
-    if crash.state in ("fixed", "flaky"):
+    if crash.state in ("fixed", "flaky", "allowed"):
         return None
     if last is None:
         # A person or a commit message closed it, and the change has not fixed the crash.
@@ -88,6 +88,8 @@ def _is_since(failed: Trial, fix: markers.Step) -> bool:
 
 def skip_reason(crash: Crash, thread: Thread, rules: Rules) -> str:
     """Return the reason why an existing issue needs no action."""
+    if crash.gap and thread.is_open:
+        return f"not shown to be fixed: {crash.gap.reason}"
     if crash.state == "fixed" and thread.is_open:
         passed = [one for one in crash.trials.values() if not one.failed]
         tries = max(passed, key=roster.order).tries

@@ -102,7 +102,7 @@ def order(result: Result | Trial) -> tuple[Version, float]:
 
 def passed(crash: Crash, close_after: int) -> Trial | None:
     """Return the verification that shows the fix, or None if it has too few replays."""
-    if crash.state != "fixed":
+    if crash.state != "fixed" or crash.gap:
         return None
     last = max((one for one in crash.trials.values() if not one.failed), key=order)
     return last if last.tries >= close_after else None
@@ -118,7 +118,7 @@ def _later(recorded: Result | None, crash: Crash, close_after: int) -> Result | 
 
     The newest failing version is recorded, so that an outdated fix cannot count as one.
     """
-    is_failing = crash.state not in ("fixed", "flaky")
+    is_failing = crash.state not in ("fixed", "flaky", "allowed")
     trial = failed(crash) if is_failing else passed(crash, close_after)
     if trial is None:
         return recorded

@@ -28,7 +28,7 @@ from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.fingerprint import title
 from fuzzfarm.harness.failures.masked import exact_line
 from fuzzfarm.harness.home import Home, write_atomic
-from fuzzfarm.harness.jobs import replay_cases
+from fuzzfarm.harness.jobs import replay_cases, replay_evidence
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
@@ -138,13 +138,26 @@ class _Save:
             self._waiting = None
 
 
+def _store_pass(home: Home, crash: Crash, job: Job, tries: int) -> Crash:
+    """Store that the crash did not reproduce. A minimizer does not observe why its inputs pass."""
+    inputs = (crash.data, *(sample.data for sample in crash.other_samples))
+    with replay_cases.replaying(home, job) as replays:
+        outcomes = [replays.run(data) for data in inputs]
+    if any(outcome.fingerprint == exact_fingerprint(crash) for outcome in outcomes):
+        trial = replay_cases.trial(job, 1, tries + 1, "", crash.example.failure)
+        return crashes.change(home, crash.id, lambda known: tried(known, trial))
+    return replay_evidence.record(home, job, crash, outcomes, tries)[0]
+
+
 def _store(home: Home, crash: Crash, job: Job, result: Result) -> Crash:
-    trial = replay_cases.trial(job, result.failed, result.tries)
+    if not result.failed:
+        return _store_pass(home, crash, job, result.tries)
     failure = result.failure
+    trial = replay_cases.trial(job, result.failed, result.tries, "", crash.example.failure)
 
     def changed(known: Crash) -> Crash:
         example = known.example
-        if example.data == crash.data and failure is not None and result.failed:
+        if example.data == crash.data and failure is not None:
             original = example.original_bytes or (home.crash(crash.id) / ORIGINAL).stat().st_size
             example = dataclasses.replace(
                 example,

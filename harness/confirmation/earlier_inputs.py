@@ -1,0 +1,139 @@
+"""Replays the regression inputs and the stored crashes in a run, and judges those that pass."""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Iterator, Sequence
+
+from fuzzfarm.harness.confirmation import rechecks
+from fuzzfarm.harness.confirmation.reproduction import Suspect, Trials, Verdict
+from fuzzfarm.harness.crashes import input_records, pending, regressions
+from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.crashes.rulings import Accepted, Rulings
+from fuzzfarm.harness.events.events import Evidence, Noticed
+from fuzzfarm.harness.failures.failure import Failure
+from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.jobs import replay_conditions, replay_evidence
+from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.jobs.replay import Outcome
+from fuzzfarm.harness.planning.options import Options
+from fuzzfarm.harness.protocol.evidence import Owed
+
+UNSEEN = Failure("regression", "")
+"""The placeholder failure of an input that has not been seen to fail yet."""
+
+
+class EarlierInputs:
+    """The inputs of earlier crashes in one run."""
+
+    def __init__(self, home: Home, trials: Trials) -> None:
+        self._home = home
+        self._trials = trials
+        self._not_passed: dict[tuple[str, str], set[str]] = {}
+        """For each regression input and package, the jobs in which it has not passed."""
+        self._records: dict[tuple[str, str], input_records.Record] = {}
+        self._due: set[tuple[str, str]] = set()
+        """The jobs and stored crashes for which a regression input stands in."""
+        self.kept: dict[str, tuple[str, ...]] = {}
+        """The names of each selection's regression inputs."""
+        self.fixed: list[str] = []
+        self.unreplayed: list[tuple[Job, str]] = []
+
+    def queue(self, job: Job, stored: Sequence[Crash], options: Options) -> None:
+        """Queue a job's regression inputs, and unless it rests, the stored crashes that are due."""
+        kept = {**options.inherited.get(job.name, {}), **dict(regressions.of(job.selected))}
+        self.kept[job.selected.name] = tuple(kept)
+        folder = regressions.folder_to_keep_in(job.selected)
+        for name, data in kept.items():
+            self._records[job.name, name] = input_records.read(folder / name)
+            self._not_passed.setdefault((name, job.package), set()).add(job.name)
+            self._trials.add(Suspect(job, "", UNSEEN, data, name))
+        if job.name in options.resting:
+            return
+        for crash in rechecks.due(stored, job):
+            if crash.id in kept:
+                self._due.add((job.name, crash.id))
+            else:
+                self._recheck(job, crash)
+
+    def judge(self, verdict: Verdict, decided: Rulings) -> Iterator[Evidence | Noticed]:
+        """Yield what a verdict shows about a regression input, or about a crash that it lacks."""
+        suspect = verdict.suspect
+        if suspect.stored:
+            if verdict.outcome is not None:
+                yield from self._judge_stored(suspect, verdict.outcome, verdict.tries)
+                is_kept = suspect.regression in self.kept[suspect.job.selected.name]
+                if suspect.regression in self.fixed and not is_kept:
+                    yield from self._withdrawals(suspect, decided)
+        elif suspect.regression in self.kept.get(suspect.job.selected.name, ()):
+            yield from self._judge_kept(verdict, decided)
+
+    def _recheck(self, job: Job, crash: Crash) -> None:
+        self._trials.add(Suspect(job, "", UNSEEN, crash.data, crash.id, stored=True))
+
+    def _stored(self, name: str) -> Crash | None:
+        known = pending.known(self._home, (name,))
+        return known if isinstance(known, Crash) else None
+
+    def _judge_kept(self, verdict: Verdict, decided: Rulings) -> Iterator[Evidence | Noticed]:
+        job, name, outcome = verdict.suspect.job, verdict.suspect.regression, verdict.outcome
+        if verdict.failed:
+            yield Evidence(Owed.KEPT_INPUT, (name,), True, "it was replayed and failed")
+            return
+        if outcome is None:
+            self.unreplayed.append((job, name))
+            reason = "the run ended before it was replayed: give the run more time"
+            yield Evidence(Owed.KEPT_INPUT, (name,), False, reason)
+            return
+        crash = self._stored(name)
+        if crash is not None and (job.name, name) in self._due:
+            self._recheck(job, crash)
+        # The input runs on every subject of its check, but the needs are those of one package.
+        kept = self._records[job.name, name]
+        needs = kept.needs if kept.package == job.package else ()
+        if not kept.package and crash is not None and crash.package == job.package:
+            needs = replay_conditions.needs_of_stored(crash, job)
+        if gap := replay_evidence.gap_in(outcome, job, None, needs):
+            self.unreplayed.append((job, name))
+            reason = f"{gap.reason}; if that is intended, delete the input"
+            yield Evidence(Owed.KEPT_INPUT, (name,), False, reason)
+            return
+        yield Evidence(Owed.KEPT_INPUT, (name,), True, "it was replayed and passed")
+        # A package can have several subjects, of which only one has the bug.
+        others = self._not_passed[name, job.package]
+        others.discard(job.name)
+        if not others:
+            yield from self._withdrawals(verdict.suspect, decided)
+
+    def _withdrawals(self, suspect: Suspect, decided: Rulings) -> Iterator[Noticed]:
+        """Yield the advice to withdraw the acceptance of a crash whose input has passed."""
+        job, name = suspect.job, suspect.regression
+        for accepted in decided.accepted:
+            if (accepted.crash, accepted.package) == (name, job.package):
+                yield Noticed(_no_more(job, accepted))
+
+    def _judge_stored(self, suspect: Suspect, outcome: Outcome, tries: int) -> Iterator[Noticed]:
+        before = self._stored(suspect.regression)
+        if before is None:  # it was removed or merged in the meantime
+            return
+        sample = rechecks.next_sample(self._home, before.id, suspect.data)
+        if sample is not None and not replay_evidence.gap_in(outcome, suspect.job, before):
+            self._trials.add(dataclasses.replace(suspect, data=sample))
+            return
+        crash, gap = replay_evidence.record(self._home, suspect.job, before, [outcome], tries)
+        if gap is None:
+            if crash.state == "fixed" and before.state != "fixed":
+                self.fixed.append(crash.id)
+                yield Noticed(f"{crash.id} is fixed: {crash.title}")
+        elif crash.state != "fixed" and not (before.gap and before.gap.reason == gap.reason):
+            state = "is allowed" if gap.is_allowed else "stays open"
+            yield Noticed(f"{crash.id} {state}: {gap.reason}")
+
+
+def _no_more(job: Job, accepted: Accepted) -> str:
+    version = f" {job.subject_version}" if job.subject_version else ""
+    return (
+        f"{accepted.crash} ({accepted.title}) no longer reproduces in {job.package}{version}; it "
+        f"was accepted: {accepted.reason}; withdraw that with `triage accept {accepted.crash} "
+        "--undo`"
+    )

@@ -1,0 +1,54 @@
+"""The facts that are kept with a regression input, for clones that lack its crash.
+
+A record is a hidden file one folder above the input, because Go takes every file next to an input
+for another one. Most inputs need no record.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import json
+import pathlib
+
+from fuzzfarm.harness.crashes.needs import Need, from_records
+from fuzzfarm.harness.home import write_atomic
+from fuzzfarm.targets.support.errors import FarmError
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Record:
+    """The origin of a regression input."""
+
+    package: str = ""
+    needs: tuple[Need, ...] = ()
+    """The detectors and limits with which the input failed in `package`."""
+    is_from_accept: bool = False
+    """Whether only `triage accept` has asked for the input, so that its undo removes it."""
+
+
+def read(input_path: pathlib.Path) -> Record:
+    """Return the record of an input, which may be empty. Raise FarmError if it is damaged."""
+    path = _path_of(input_path)
+    if not path.is_file():
+        return Record()
+    try:
+        fields = json.loads(path.read_bytes())
+        needs = from_records(fields["needs"])
+        return Record(str(fields["package"]), needs, bool(fields["is_from_accept"]))
+    except (OSError, ValueError, KeyError, TypeError) as error:
+        raise FarmError(
+            f"{path} is invalid ({error}): revert its last change, or delete it"
+        ) from None
+
+
+def write(input_path: pathlib.Path, record: Record) -> None:
+    """Replace the record of an input, or remove it if the new one has no facts."""
+    path = _path_of(input_path)
+    if record.needs or record.is_from_accept:
+        write_atomic(path, f"{json.dumps(dataclasses.asdict(record))}\n".encode())
+    else:
+        path.unlink(missing_ok=True)
+
+
+def _path_of(input_path: pathlib.Path) -> pathlib.Path:
+    return input_path.parent.with_name(f".{input_path.name}.json")

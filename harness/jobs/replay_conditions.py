@@ -1,0 +1,205 @@
+"""Finds the detectors and limits of a job, and those among them on which a failure depends."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+from collections.abc import Iterable, Iterator
+from typing import Final
+
+from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.crashes.needs import Need, Rule
+from fuzzfarm.harness.failures.extension_reports import PYTHON_STACK
+from fuzzfarm.harness.failures.failure import Failure
+from fuzzfarm.harness.jobs import replay_sanitizers
+from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.targets.discovery.own_code import named_in
+from fuzzfarm.targets.frontends.cluster import describing as clusters
+from fuzzfarm.targets.support.user_code import located, portable
+from fuzzfarm.targets.toolkit import injection
+from fuzzfarm.targets.toolkit.front_ends import CommonSettings
+from fuzzfarm.targets.toolkit.servers.settings import ServerSettings, from_record
+
+# These names are stored with crashes and regression inputs.
+TIME: Final = "the time limit in seconds"
+MEMORY: Final = "the memory limit in MiB"
+ALLOCATION: Final = "`malloc_limit_mb`"
+SERVER_MEMORY: Final = "`memory_mib`"
+LATE: Final = "`late_seconds`"
+LOG: Final = "the server's `log`"
+OUTPUT: Final = "the watch on the server's output or `log`"
+LEAKS: Final = "`detect_leaks`"
+ROOT: Final = "`root`"
+EXTENSION: Final = "the sanitizer of `fuzz instrument`"
+SCHEMA: Final = "`response_schema`"
+CREDENTIALS: Final = "`login` or `password`"
+PRIVATE: Final = "`private`"
+PUBLIC: Final = "`public`"
+_DETECTOR: Final = "the {} injection detector"
+_PROMISE: Final = "the promise {}"
+_DEADLINE: Final = "`limits.{}`"
+_ACCESS: Final = "the access check of {}"
+
+Conditions = dict[str, str | float]
+
+
+def needs_of(job: Job, failure: Failure) -> tuple[Need, ...]:
+    """Return the conditions of a job without which one of its failures would go unnoticed."""
+    needs = [*_shown_by(failure, job.selected.name)]
+    now = _conditions(job)
+    for name, rule in _relevant(failure, job):
+        if now.get(name):
+            needs.append(Need(name, rule, "" if rule is Rule.ON else now[name]))
+    # A detector that seems off although it has just reported cannot be observed in this job.
+    return tuple(need for need in needs if not unmet(job, [need]))
+
+
+def needs_of_stored(crash: Crash, job: Job | None = None) -> tuple[Need, ...]:
+    """Return the needs of a crash's latest failure, or those that an older record implies."""
+    failing = [trial for trial in crash.trials.values() if trial.failed]
+    for trial in sorted(failing, key=lambda trial: -trial.time_s):
+        if trial.needs is not None:
+            return trial.needs
+    failure = crash.example.failure
+    needs = [*_shown_by(failure, crash.example.selection)]
+    if failure.kind == "hang" and (limit := re.search(r"after (\d+\.?\d*) s", failure.message)):
+        needs.append(Need(TIME, Rule.AT_MOST, float(limit[1])))
+    server = _server_of(job) if job else None
+    if server and _is_logged(failure) and re.search(r"\.log\b|log.?file", _start_of(server)):
+        needs.append(Need(LOG))  # the server is told to write to a file
+    return tuple(needs)
+
+
+def unmet(job: Job, needs: Iterable[Need]) -> str:
+    """Return why a job cannot notice a failure with these needs, or "" if it can."""
+    for need in needs:
+        if reason := need.unmet_by(_value(job, need)):
+            return reason
+    return ""
+
+
+def _value(job: Job, need: Need) -> str | float | None:
+    server = _server_of(job)
+    if need.name in replay_sanitizers.NAMES:
+        return not replay_sanitizers.lacks(job, need.name)
+    if need.name == EXTENSION:
+        return bool(job.extensions)
+    if need.name == LOG and server and server.log and server.log in _start_of(server):
+        return need.value or server.log  # the command and the setting have moved it together
+    if server and need.name.startswith(_ACCESS.format("")):
+        return _checks_access(server, need.name.removeprefix(_ACCESS.format("")), need.value)
+    return _conditions(job).get(need.name)
+
+
+def _checks_access(server: ServerSettings, operation: str, setting: str | float) -> bool:
+    """Return whether an operation is still listed in `private`, or still missing from `public`."""
+    from fuzzfarm.targets.frontends.api.operations import _matches  # Schemathesis is optional
+
+    if setting == PRIVATE:
+        return any(_matches(operation, pattern) for pattern in server.private)
+    return not any(_matches(operation, pattern) for pattern in server.public)
+
+
+def _shown_by(failure: Failure, selection: str) -> Iterator[Need]:
+    """Yield the detectors that a failure itself names, or the selection that found it."""
+    if detector := injection.detector_of(failure.about):
+        yield Need(_DETECTOR.format(detector))
+    if PYTHON_STACK in failure.text:
+        yield Need(EXTENSION)
+    elif sanitizer := replay_sanitizers.needed_for(failure):
+        yield Need(sanitizer)
+    if failure.kind == "leak":
+        yield Need(LEAKS)
+    if _is_logged(failure):
+        yield Need(OUTPUT)
+    operation, is_unauthorized, what = failure.about.partition(": unauthorized: ")
+    if is_unauthorized:
+        yield Need(CREDENTIALS)
+        yield Need(_ACCESS.format(operation), Rule.ON, PRIVATE if "private" in what else PUBLIC)
+    options = named_in(selection)[1]
+    if failure.kind == "exception" and options.get("only-allow"):
+        yield Need("`only-allow`")
+    for key in ("inverse", "same-as"):
+        functions = {name.partition("@")[0].rpartition(":")[2] for name in options.get(key, ())}
+        is_in_partner = any(frame.function in functions for frame in failure.frames)
+        is_violation = failure.kind == "oracle" and not detector
+        if functions and (is_violation or (is_in_partner and key == "inverse")):
+            yield Need(f"`{key}`")
+
+
+def _relevant(failure: Failure, job: Job) -> Iterator[tuple[str, Rule]]:
+    """Yield the settings that decide whether a failure of this kind is seen."""
+    if failure.kind == "hang":
+        yield TIME, Rule.AT_MOST
+    if failure.kind == "memory":
+        yield from ((name, Rule.AT_MOST) for name in (MEMORY, ALLOCATION, SERVER_MEMORY))
+    if failure.server:
+        yield LATE, Rule.AT_LEAST
+    if _is_logged(failure):
+        yield LOG, Rule.SAME
+    if injection.detector_of(failure.about) == "path":
+        yield ROOT, Rule.SAME
+    if failure.kind != "oracle" or failure.server:
+        return
+    if re.search(r": 2\d\d ", failure.about):  # a successful response broke its schema
+        yield SCHEMA, Rule.ON
+    if cluster := clusters.entry_of(job.selected.subject):
+        named = [name for name in cluster.promises if name in failure.about]
+        for name in named or cluster.promises:
+            yield _PROMISE.format(name), Rule.ON
+        for name in named or (*cluster.promises, *cluster.limits):
+            yield _DEADLINE.format(name), Rule.AT_MOST
+
+
+def _conditions(job: Job) -> Conditions:
+    """Return the settings of a job that can hide a failure."""
+    check, server = job.selected.check, _server_of(job)
+    flags = CommonSettings.of_subject(job.selected.subject).flags or {}
+    variables = {**os.environ, **(server.environment if server else {})}
+    sanitizer_options = f"{variables.get('ASAN_OPTIONS')} {variables.get('LSAN_OPTIONS')}"
+    found: Conditions = {
+        TIME: check.timeout_s,
+        MEMORY: check.memory_mib,
+        ALLOCATION: flags.get("malloc_limit_mb") or check.memory_mib,
+        LEAKS: flags.get("detect_leaks", 1) and "detect_leaks=0" not in sanitizer_options,
+        ROOT: ", ".join(sorted(portable(located(root)) for root in check.roots)),
+        OUTPUT: server is None or bool(server.command or server.log or server.app),
+        CREDENTIALS: server is None or bool(server.login or server.password),
+    }
+    found |= {f"`{key}`": True for key in named_in(job.selected.name)[1] if f"`{key}`" not in found}
+    detectors = set(injection.KINDS if check.detect is None else check.detect)
+    if server is not None:
+        off = injection.KINDS if injection.ALL in server.no_detect else server.no_detect
+        detectors = set(injection.KINDS).difference(off) if not server.address else set()
+        found |= {LOG: server.log, LATE: server.late_seconds, SERVER_MEMORY: server.memory_mib}
+        found[SCHEMA] = server.response_schema
+    if cluster := clusters.entry_of(job.selected.subject):
+        from fuzzfarm.targets.frontends.cluster.promises.waiting import LIMITS
+
+        found[SERVER_MEMORY] = cluster.memory_mib
+        found |= {_PROMISE.format(name): True for name in cluster.promises}
+        for name, limit_s in {**LIMITS, **cluster.limits}.items():
+            found[_DEADLINE.format(name)] = limit_s
+    return found | {_DETECTOR.format(name): True for name in detectors}
+
+
+def _server_of(job: Job) -> ServerSettings | None:
+    """Return the entry of the job's server or application, if it has one."""
+    described = job.selected.subject.described
+    settings = described.settings if described else {}
+    record = settings.get("server") or settings.get("application")
+    return from_record({"server": record}) if record else None
+
+
+def _start_of(server: ServerSettings) -> str:
+    return json.dumps([server.command, server.files, server.environment], default=str)
+
+
+def _is_logged(failure: Failure) -> bool:
+    """Return whether only the output of a server, which kept running, showed the failure."""
+    if not failure.server:
+        return False
+    from fuzzfarm.targets.toolkit.servers.failures import LOST_WORKER, REPORTED
+
+    return failure.server.endswith((REPORTED, LOST_WORKER))

@@ -1,0 +1,113 @@
+"""Decides whether a replay is evidence that a crash is fixed.
+
+It is if the same test ran, the detector that saw the crash was active, and the input passed.
+Only `record` stores a replay without a failure, so no other code can make a crash `fixed`.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import time
+from collections.abc import Sequence
+
+from fuzzfarm.harness.crashes import store as crashes
+from fuzzfarm.harness.crashes.crash import Crash, tried
+from fuzzfarm.harness.crashes.facts import Gap
+from fuzzfarm.harness.crashes.needs import Need
+from fuzzfarm.harness.failures.fingerprint import title
+from fuzzfarm.harness.failures.masked import Scope, masked
+from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.jobs import replay_cases, replay_conditions
+from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.jobs.replay import Outcome
+from fuzzfarm.targets.discovery.own_code import named_in, recognized, short_form
+from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.support.secrets.masking import mask
+from fuzzfarm.targets.toolkit.caveats import Kind
+
+
+def gap_in(
+    outcome: Outcome, job: Job, crash: Crash | None, needs: Sequence[Need] = ()
+) -> Gap | None:
+    """Return why a replay that did not show a crash is no evidence of a fix, or None if it is.
+
+    A regression input may have no stored crash, but only the `needs` that were kept with it.
+    """
+    if outcome.refused is not None:
+        return gap(outcome.refused)
+    if outcome.failure is not None:
+        own = job.selected.subject.instrument
+        other = title(masked(outcome.failure, Scope(own=own)), own)
+        return gap(f"the input now fails in another way, which may hide this crash: {other}")
+    for kind, text in outcome.caveats:
+        if kind is Kind.NOT_RUN:
+            return gap(text)
+        if kind is Kind.FALSE_PROPERTY:
+            return gap(f"`false-properties` lists {text}", is_allowed=True)
+    if crash is not None:
+        if _is_another_test(job, crash):
+            found_on = short_form(crash.example.selection)
+            return gap(f"the crash was found on {found_on}, which did not run: replay it there")
+        error = crash.example.failure.type.rpartition(".")[2]
+        if any(caveat.text.rpartition(".")[2] == error for caveat in outcome.caveats):
+            return gap(f"the input still raises {error}, which is allowed", is_allowed=True)
+        needs = replay_conditions.needs_of_stored(crash, job)
+    reason = replay_conditions.unmet(job, needs)
+    return gap(reason) if reason else None
+
+
+def required(outcome: Outcome, job: Job, crash: Crash | None) -> Outcome:
+    """Return an outcome. Raise MissingError if it is a pass that shows nothing.
+
+    The user may try a crash's input on other code, where it only has to run.
+    """
+    if outcome.failure is None:
+        is_own = crash is not None and not _is_another_test(job, crash)
+        found = gap_in(outcome, job, crash if is_own else None)
+        if found and not found.is_allowed:
+            raise MissingError(f"the input neither passed nor failed, because {found.reason}")
+    return outcome
+
+
+def gap(reason: str, *, is_allowed: bool = False) -> Gap:
+    """Return the record of a replay that has just ended without evidence."""
+    return Gap(time.time(), mask(reason), is_allowed)
+
+
+def record(
+    home: Home, job: Job, crash: Crash, outcomes: Sequence[Outcome], tries: int, reason: str = ""
+) -> tuple[Crash, Gap | None]:
+    """Store that `tries` replays did not show a crash. Return the crash, and the gap if any.
+
+    `reason` is the suspected cause, in case the crash turns out to be flaky.
+    """
+    for outcome in outcomes:
+        if found := gap_in(outcome, job, crash):
+            return record_gap(home, crash, found), found
+    trial = replay_cases.trial(job, 0, tries, reason)
+    return crashes.add(home, crash.id, lambda known: tried(known, trial)), None
+
+
+def record_gap(home: Home, crash: Crash, found: Gap) -> Crash:
+    """Store why a crash is not fixed, and return the updated crash."""
+    return crashes.add(home, crash.id, lambda known: dataclasses.replace(known, last_gap=found))
+
+
+def _is_another_test(job: Job, crash: Crash) -> bool:
+    """Return whether the user has chosen other code than that of the crash, or its new name."""
+    selected = job.selected
+    if selected.found.name != crash.target or selected.check_name not in crash.checks:
+        return True
+    if selected.subject_name in crash.subjects or job.engine.capabilities.tests_project:
+        return False
+    if job.server_names:
+        return crash.package not in job.server_names and not crash.has_address
+    then = named_in(crash.example.selection)[0]
+    if not then:
+        return True
+    if then == named_in(selected.name)[0] or not job.usual_engine.is_python:
+        return False  # another build of a binary may have any path
+    try:
+        return bool(recognized(then))
+    except FarmError:
+        return False

@@ -1,0 +1,41 @@
+"""Observations that limit what a passing replay proves. A search does not collect them."""
+
+from __future__ import annotations
+
+import enum
+from typing import Final, NamedTuple
+
+from fuzzfarm.targets.toolkit import notes
+
+
+class Kind(enum.StrEnum):
+    """The way in which an input passed."""
+
+    NOT_RUN = "not run"
+    """It did not reach the test. The text has the cause and the fix."""
+    ALLOWED_ERROR = "allowed error"
+    """It raised an exception that the user allows. The text is the name of the class."""
+    FALSE_PROPERTY = "false property"
+    """Its property was not checked, because the user rejects it. The text is its label."""
+
+
+class Caveat(NamedTuple):
+    """One observation."""
+
+    kind: Kind
+    text: str
+
+
+observed: Final[list[Caveat]] = []
+"""The caveats of the input that this process replays."""
+
+
+def add(kind: Kind, text: str) -> None:
+    """Record a caveat if the running execution is a replay."""
+    if notes.is_recording():
+        observed.append(Caveat(kind, text))
+
+
+def not_run(reason: str) -> None:
+    """Record that a replayed input did not reach the test."""
+    add(Kind.NOT_RUN, reason)
