@@ -165,10 +165,11 @@ def with_project(plan: Plan, registry: Registry, *, is_whole: bool) -> Plan:
         return plan
     from fuzzfarm.harness.corpora import inheritance
     from fuzzfarm.harness.events.events import Noticed
-    from fuzzfarm.harness.planning import unused_parts
+    from fuzzfarm.harness.planning import unmatched_settings, unused_parts
 
     chosen = [job.selected for job in plan.jobs if job.lane == 1]
     inherited = inheritance.of(chosen, plan.home)
+    inherited.notices += unmatched_settings.notices()
     unused = unused_parts.of_selection(chosen, inherited.paths)
     unused += unused_parts.of_project(chosen, registry, inherited.paths) if is_whole else []
     options = dataclasses.replace(plan.options, inherited=inherited.inputs)

@@ -24,6 +24,10 @@ def is_ignored(name: str | pathlib.Path) -> bool:
     )
     if isinstance(name, pathlib.Path) and patterns:
         name = os.path.relpath(name.parent.resolve() / name.name, file.parent)
-    text = str(name).removeprefix("./")
-    globs = (it.removeprefix("./").rstrip("/") + end for it in patterns for end in ("", "[/:]*"))
-    return any(fnmatch.fnmatchcase(text, glob) for glob in globs)
+    return any(covers(pattern, str(name)) for pattern in patterns)
+
+
+def covers(pattern: str, name: str) -> bool:
+    """Return whether one entry covers a name, or a path that is relative to the settings."""
+    start = pattern.removeprefix("./").rstrip("/")
+    return any(fnmatch.fnmatchcase(name.removeprefix("./"), start + end) for end in ("", "[/:]*"))

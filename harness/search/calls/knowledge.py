@@ -5,7 +5,6 @@ from __future__ import annotations
 import collections
 import dataclasses
 import dis
-import fnmatch
 import inspect
 import ipaddress
 import itertools
@@ -133,6 +132,8 @@ class Knowledge:
         """Whether a parameter that takes anything also gets bytes, tuples and sets."""
         self.left_out: dict[str, str] = {}
         """The reason for each callable that is not called, by name."""
+        if not calls.is_single:
+            calls.skipped.check_settings()
         self.targets = [self.of_member(it) for it in calls.targets]
         if calls.signature is not None:
             self.targets[0].signature = Signature(calls.signature, 0)
@@ -141,7 +142,7 @@ class Knowledge:
         dotted, attribute = member.name.replace(":", "."), member.name.rpartition(":")[2]
         if self._calls.is_single or member.function is None:
             return
-        if any(fnmatch.fnmatchcase(dotted, it) for it in self._calls.patterns_to_skip):
+        if self._calls.skipped.covers(member.name):
             self.leave_out(member.name, SKIPPED)
         elif self._calls.settings.is_package and _COMMAND.search(dotted):
             self.leave_out(member.name, COMMAND)

@@ -72,6 +72,7 @@ def _describe(argument: str, _working_directory: pathlib.Path) -> Subject:
         **({METHODS: True} if single[METHODS] else {}),
         **preparation.needs(),
         **of_project(),
+        "is_release": bool(single[PACKAGE]),
     }
     described = Described(
         project=names.canonical(name.module.partition(".")[0]),

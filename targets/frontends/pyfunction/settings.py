@@ -47,6 +47,10 @@ class FunctionSettings(Settings):
     false_properties: Sequence[str] = ()
     record_seconds: float = 0.0
     """See `PackageSettings`."""
+    settings_folder: str = ""
+    """The folder of the project whose settings name callables."""
+    is_release: bool = False
+    """Whether the code is a pinned release, which may lack some of those."""
 
     @property
     def is_package(self) -> bool:
@@ -59,7 +63,7 @@ class PackageSettings:
     """The table `[tool.fuzzfarm.package]`."""
 
     skip: tuple[str, ...] = ()
-    """The patterns for the dotted names of callables that are never called."""
+    """The patterns for the callables that are never called; see `programs.skipping`."""
     false_properties: tuple[str, ...] = ()
     """The labels of the properties that need not hold."""
     record_seconds: float = 10.0
@@ -72,4 +76,7 @@ def of_project() -> dict[str, Any]:
     given = read(PackageSettings, table.get("package", {}), f"{file}: [{TABLE}]", dashes=True)
     if not 0 <= given.record_seconds < math.inf:
         raise FarmError(f"{file}: [{TABLE}]: record-seconds must be 0 or more, such as 60")
-    return dataclasses.asdict(given)
+    record = dataclasses.asdict(given)
+    if given.skip or given.false_properties:
+        record["settings_folder"] = str(pathlib.Path(file).parent)
+    return record

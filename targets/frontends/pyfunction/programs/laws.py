@@ -99,6 +99,11 @@ def title(law: Law) -> str:
     return _TITLES[law.kind].format(*map(short, (law.subject, *law.partners)))
 
 
+def is_kind(name: str) -> bool:
+    """Return whether there is a kind of property with this name."""
+    return name in _TITLES
+
+
 def label(law: Law) -> str:
     """Return the name by which the settings reject a property."""
     return " ".join((law.kind, *map(short, (law.subject, *law.partners))))

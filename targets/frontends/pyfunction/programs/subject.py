@@ -3,24 +3,28 @@
 from __future__ import annotations
 
 import inspect
+import re
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any, Final
 
-from fuzzfarm.targets.frontends.pyfunction import names
+from fuzzfarm.targets.frontends.pyfunction import names, rejections
 from fuzzfarm.targets.frontends.pyfunction.contents import Content, Form
-from fuzzfarm.targets.frontends.pyfunction.programs import source
+from fuzzfarm.targets.frontends.pyfunction.programs import laws, source
 from fuzzfarm.targets.frontends.pyfunction.programs.api import Api, Member
-from fuzzfarm.targets.frontends.pyfunction.programs.program import CALL, METHOD, loads
+from fuzzfarm.targets.frontends.pyfunction.programs.program import CALL, METHOD, Program, loads
 from fuzzfarm.targets.frontends.pyfunction.programs.running import Runner
+from fuzzfarm.targets.frontends.pyfunction.programs.skipping import Skipped
 from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
 from fuzzfarm.targets.frontends.pyfunction.source_code import Code
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.toolkit import notes, remarks
+from fuzzfarm.targets.toolkit import caveats, notes, remarks
 
 if TYPE_CHECKING:
     from fuzzfarm.targets.frontends.pyfunction.calling import Prepared
 
 DAMAGED: Final = "the input is not a complete program"
+_UNFIT: Final = re.compile(r"\(\) (missing \d|takes |got (an unexpected|multiple|some posit))")
+"""The messages with which Python rejects the arguments of a call before it begins."""
 _FORMS: Final[dict[type, Form]] = {str: Form.TEXT, bytes: Form.BYTES}
 
 
@@ -32,7 +36,6 @@ class Calls:
         self.settings, self._prepared = settings, prepared
         self.api = Api(settings.module, settings.own, is_whole=settings.is_package)
         self.is_single = not (settings.is_package or settings.methods)
-        self.patterns_to_skip = [it for text in settings.skip for it in (text, f"{text}.*")]
         self.targets: Sequence[Member] = self._targets()
         self.signature: Any = None
         """For a function with an oracle, a stand-in with the parameters that the oracle takes."""
@@ -41,6 +44,7 @@ class Calls:
             self.targets = [Member(CALL, prepared.name.unpinned, prepared.function.callee.function)]
             self.signature, oracles = self._flattened(), {self.targets[0].name: self._with_oracle}
         self.runner = Runner(settings, oracles)
+        self.skipped = Skipped(settings, self.api, self.runner.builder.resolve)
         if not settings.is_package:
             self.runner.rules(self.targets[0].name)  # a misspelled --allow is reported at once
 
@@ -91,6 +95,8 @@ class Calls:
                 Content(_FORMS[type(it)], it) if type(it) in _FORMS else it for it in arguments
             )
             self._prepared.run(dict(zip(parameters, values, strict=True)))
+        else:
+            caveats.not_run("the function has other parameters now: restore them")
 
     def check(self, data: bytes) -> None:
         """Run a stored program. Raise the error of a bug, or a Violation."""
@@ -99,6 +105,37 @@ class Calls:
             for line in source.lines_of(data):
                 notes.note("call", Code(line))
         if program is not None:
+            if self.settings.skip and not self.is_single:
+                self._forbid_skipped(program)
             self.runner.run(program)
-        if notes.is_recording() and (program is None or self.runner.missing):
-            remarks.untested(self.runner.missing if program else DAMAGED)
+        if not notes.is_recording():
+            return
+        if program is None:
+            remarks.untested(DAMAGED)
+        elif self.runner.missing:
+            remarks.untested(f"{self.runner.missing}: restore it")
+        else:
+            self._add_caveats(program)
+
+    def _forbid_skipped(self, program: Program) -> None:
+        """Apply `skip` to a stored program, which may know a callable by another name."""
+        used = [step.name for step in program.steps]
+        if program.law is not None:
+            used += [name.removesuffix("?") for name in program.law.partners]
+        self.runner.forbidden.update(filter(self.skipped.covers, used))
+
+    def _add_caveats(self, program: Program) -> None:
+        """Record what keeps a replay that has just passed from showing a fix."""
+        runner, step = self.runner, self.runner.current()
+        if program.law and laws.label(program.law) in self.settings.false_properties:
+            caveats.add(caveats.Kind.FALSE_PROPERTY, laws.label(program.law))
+        if step is None:
+            return
+        if step.name in runner.forbidden:
+            caveats.not_run(f"`skip` keeps {step.name} from being called: remove that entry")
+        elif runner.rejection is None or runner.error is None:
+            caveats.not_run(f"{step.name} or one of its arguments no longer exists: restore it")
+        elif runner.rejection.rule == rejections.ALLOWED:
+            caveats.add(caveats.Kind.ALLOWED_ERROR, runner.rejection.exception)
+        elif isinstance(runner.error, TypeError) and _UNFIT.search(str(runner.error)):
+            caveats.not_run(f"{step.name} has other parameters now: restore them")
