@@ -49,7 +49,8 @@ def gap_in(
             found_on = short_form(crash.example.selection)
             return gap(f"the crash was found on {found_on}, which did not run: replay it there")
         error = crash.example.failure.type.rpartition(".")[2]
-        if any(caveat.text.rpartition(".")[2] == error for caveat in outcome.caveats):
+        allowed = (text for kind, text in outcome.caveats if kind is Kind.ALLOWED_ERROR)
+        if any(name.rpartition(".")[2] == error for name in allowed):
             return gap(f"the input still raises {error}, which is allowed", is_allowed=True)
         needs = replay_conditions.needs_of_stored(crash, job)
     reason = replay_conditions.unmet(job, needs)

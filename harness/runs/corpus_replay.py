@@ -31,6 +31,7 @@ from fuzzfarm.harness.jobs import input_files, replay_cases
 from fuzzfarm.harness.jobs.input_files import Input
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Outcome
+from fuzzfarm.harness.jobs.replay_evidence import gap_in
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.harness.planning.options import Options, Stop
 from fuzzfarm.harness.protocol.evidence import Owed
@@ -99,8 +100,9 @@ class CorpusReplay:
                     left_out += outcome.refused is not None and self._is_named(item)
                     yield from self._judge(job, item, outcome)
                     if names := tuple(owed.get(item.data, ())):
-                        detail = outcome.refused or "it was replayed"
-                        yield Evidence(Owed.KEPT_INPUT, names, outcome.refused is None, detail)
+                        gap = None if outcome.failure else gap_in(outcome, job, None)
+                        detail = gap.reason if gap else "it was replayed"
+                        yield Evidence(Owed.KEPT_INPUT, names, gap is None, detail)
                     if time.monotonic() - reported_s >= REPORT_S:
                         reported_s = time.monotonic()
                         yield self._progress(job, executions, reported_s - began_s)

@@ -49,7 +49,6 @@ from fuzzfarm.targets.support.platform import end_own_group
 from fuzzfarm.targets.toolkit import caveats, input_sequences, notes, remarks, resource
 
 INTERNAL_ERROR = 70
-_API = "fuzzfarm.targets.frontends.api"
 PROGRAM = "program.txt"
 """The file, in an execution's folder, with the steps that a Hypothesis test case performed."""
 NOTES = "notes.txt"
@@ -106,7 +105,7 @@ def execute_one(spec: Spec, loaded: Loaded, channel: Channel, request: dict[str,
         if error is None:
             error = delayed[-1] if delayed else servers.late_failure()
         if error is None:
-            _write_caveats(spec, loaded, folder, data, rejected)
+            _write_caveats(loaded, folder, data, rejected)
     _report(loaded, channel, None if servers.is_undecided(error) else error, undecided)
 
 
@@ -119,14 +118,11 @@ def caveats_in(folder: pathlib.Path) -> tuple[caveats.Caveat, ...]:
 
 
 def _write_caveats(
-    spec: Spec, loaded: Loaded, folder: pathlib.Path, data: bytes, rejected: dict[str, int]
+    loaded: Loaded, folder: pathlib.Path, data: bytes, rejected: dict[str, int]
 ) -> None:
     """Store the caveats of a pass. `rejected` has the counts of rejections before the input."""
-    if spec.package == _API:
-        from fuzzfarm.harness.workers.replay_requests import why_not_handled
-
-        if reason := why_not_handled(data, loaded.adapter):
-            caveats.not_run(reason)
+    if isinstance(loaded.adapter, caveats.Witness) and (reason := loaded.adapter.why_not_run(data)):
+        caveats.not_run(reason)
     found = [*caveats.observed]
     for key, count in remarks.rejection_counts().items():
         rejection = remarks.Rejection.from_key(key)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import abc
 import enum
 from typing import Final, NamedTuple
 
@@ -15,6 +16,8 @@ class Kind(enum.StrEnum):
     """It did not reach the test. The text has the cause and the fix."""
     ALLOWED_ERROR = "allowed error"
     """It raised an exception that the user allows. The text is the name of the class."""
+    REJECTED = "rejected"
+    """The code rejected it on purpose, which is a fix, but shows that the input is not valid."""
     FALSE_PROPERTY = "false property"
     """Its property was not checked, because the user rejects it. The text is its label."""
 
@@ -24,6 +27,14 @@ class Caveat(NamedTuple):
 
     kind: Kind
     text: str
+
+
+class Witness(abc.ABC):
+    """An adapter that can examine a replay after it has passed."""
+
+    @abc.abstractmethod
+    def why_not_run(self, data: bytes) -> str:
+        """Return why the input did not reach the code that it tests, or "" if it did."""
 
 
 observed: Final[list[Caveat]] = []

@@ -15,9 +15,10 @@ from fuzzfarm.harness.home import default_root, find_home
 from fuzzfarm.harness.jobs.replay_cases import target_of
 from fuzzfarm.targets.discovery import harness_arguments, project_functions
 from fuzzfarm.targets.discovery.own_code import named_in
-from fuzzfarm.targets.discovery.project_code import Own, own_functions, own_packages
+from fuzzfarm.targets.discovery.project_code import Part, PartKind, own_functions
 from fuzzfarm.targets.discovery.registry import Registry, discover
 from fuzzfarm.targets.discovery.selection import select
+from fuzzfarm.targets.frontends.project_parts import Parts
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.user_code import located
 from fuzzfarm.targets.toolkit import front_ends
@@ -77,7 +78,7 @@ def _advice(crash: Crash, registry: Registry) -> str:
     if not front_ends.named(crash.target).generates_calls:
         return ""
     if crash.example.is_of_package:
-        if _is_replayed_by(own_packages(), crash, registry):
+        if _is_replayed_by(Parts(registry).of(PartKind.PACKAGE), crash, registry):
             return ""
         name = named_in(crash.example.selection)[0]
         return (
@@ -92,7 +93,7 @@ def _advice(crash: Crash, registry: Registry) -> str:
     )
 
 
-def _is_replayed_by(code: list[Own], crash: Crash, registry: Registry) -> bool:
+def _is_replayed_by(code: list[Part], crash: Crash, registry: Registry) -> bool:
     """Return whether any of this code takes the regression inputs of the crash."""
     texts = [text for own in code for text in own.selections]
     items = select(texts, registry) if texts else []

@@ -15,9 +15,9 @@ from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.jobs import replay_cases, replay_evidence
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Outcome
-from fuzzfarm.harness.workers.replay_requests import UNKNOWN_PATH, why_turned_away
 from fuzzfarm.targets.discovery.own_code import selection_of
 from fuzzfarm.targets.discovery.registry import discover
+from fuzzfarm.targets.frontends.api.replayed_requests import UNKNOWN_PATH, why_turned_away
 from fuzzfarm.targets.frontends.api.transport import Reply
 from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import require
 from fuzzfarm.targets.toolkit.servers.failures import DIED, REPORTED

@@ -11,6 +11,7 @@ import contextlib
 import functools
 import inspect
 import sys
+import traceback
 from collections.abc import Callable, Sequence, Sized
 from typing import TYPE_CHECKING, Any, Final
 
@@ -29,7 +30,7 @@ from fuzzfarm.harness.engines.choices.internals import (
 from fuzzfarm.harness.engines.choices.outline import Outliner
 from fuzzfarm.harness.instrumentation.changed_statements import Watching
 from fuzzfarm.harness.workers import uncaught_errors
-from fuzzfarm.targets.toolkit import hypothesis_tests
+from fuzzfarm.targets.toolkit import caveats, hypothesis_tests, notes
 from fuzzfarm.targets.toolkit.kinds import Machine, Property
 
 if TYPE_CHECKING:
@@ -146,18 +147,31 @@ class Case:
                 self.detectors.run_test(test, lambda: data.choices)
             if uncaught_errors.noted:
                 uncaught_errors.raise_first()
-        except StopTest:
+        except StopTest as stop:
+            if notes.is_recording() and self._is_rejected(data, stop):
+                caveats.not_run("the input no longer fits the test's strategies: restore them")
             return data.status
         except UnsatisfiedAssumption:
+            caveats.not_run("the test rejects the input with `assume`: remove that condition")
             return Status.INVALID
         except self._skips as skip:
             self.skipped = str(skip).strip().partition("\n")[0] or type(skip).__name__
+            caveats.not_run(f"the test is skipped ({self.skipped}): let it run")
             return Status.INVALID
         except Exception as error:  # only a changed Hypothesis is handled; the rest is raised
             if guidance.is_mismatch(error):
                 guidance.give_up(error)
             raise
         return Status.VALID
+
+    def _is_rejected(self, data: ConjectureData, stop: StopTest) -> bool:
+        """Return whether Hypothesis has stopped a test case before it could show a fix.
+
+        A test that draws as it runs is out of choices once it gets past its former failure.
+        """
+        codes = {frame.f_code for frame, _ in traceback.walk_tb(stop.__traceback__)}
+        has_begun = getattr(self._state.test, "__code__", None) in codes
+        return not (has_begun and data.status == Status.OVERRUN)
 
 
 def skips() -> tuple[type[BaseException], ...]:

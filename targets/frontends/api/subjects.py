@@ -15,10 +15,12 @@ from fuzzfarm.targets.frontends.api import documents, logins, transport
 from fuzzfarm.targets.frontends.api.applications import Application
 from fuzzfarm.targets.frontends.api.handlers import Handlers
 from fuzzfarm.targets.frontends.api.operations import Operations
+from fuzzfarm.targets.frontends.api.replayed_requests import why_not_handled
 from fuzzfarm.targets.frontends.api.responses import Exchange
 from fuzzfarm.targets.frontends.api.transport import Reply, Request
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import faults
+from fuzzfarm.targets.toolkit.caveats import Witness
 from fuzzfarm.targets.toolkit.kinds import Running
 from fuzzfarm.targets.toolkit.servers.launcher import open_server
 from fuzzfarm.targets.toolkit.servers.settings import TABLE, ServerSettings, from_record
@@ -27,7 +29,7 @@ REMEMBERED: Final = 60
 """The number of requests that the report of a replay can show."""
 
 
-class Api(Running):
+class Api(Running, Witness):
     """An HTTP API under test. The constructor raises FarmError if its document cannot be used."""
 
     def __init__(self, settings: ServerSettings) -> None:
@@ -80,6 +82,10 @@ class Api(Running):
     def base_path(self) -> str:
         """The prefix of every path."""
         return documents.base_path(self.settings, self.document)
+
+    def why_not_run(self, data: bytes) -> str:
+        """Return why the input that has just passed did not reach its handlers, or ""."""
+        return why_not_handled(data, self)
 
     def send(self, request: Request) -> Reply:
         """Return the response. Raise OSError or HTTPException if there is no complete one."""

@@ -13,6 +13,7 @@ from fuzzfarm.targets.frontends.pytest.suite import TestSuite
 from fuzzfarm.targets.frontends.pytest.watcher import Ended
 from fuzzfarm.targets.support.stored_choices import bound_of
 from fuzzfarm.targets.support.unpatched import unpatched
+from fuzzfarm.targets.toolkit import caveats
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.injection.watch import Watch as Detectors
@@ -52,6 +53,7 @@ class Replays(abc.ABC):
     def _once(self, stored: bytes, emit: Callable[[object], None] | None) -> None:
         test, choices = test_of(stored), stored.partition(b"\0")[2]
         if test is None or test not in self.suite.tests:
+            caveats.not_run(f"pytest does not collect {test or 'its test'}: restore the test")
             return
         if choices:
             self.require(choices)
@@ -83,6 +85,9 @@ class Replays(abc.ABC):
         error = raised or (None if label and ended.in_call else ended.error)
         if error is not None:
             raise error
+        if not reached and (ended.reason or choices or label):
+            cause = ended.reason or "it no longer makes this call to Hypothesis"
+            caveats.not_run(f"{test} did not run ({cause}): let it run")
 
     def _after_earlier_calls(self, test: str, label: str, target: Callable[[Call], None]) -> Ended:
         """Run a test that only reaches the call `label` if Hypothesis really runs the earlier ones.

@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from hypothesis import Phase, Verbosity, reject
 from hypothesis import strategies as st
 from hypothesis.database import ExampleDatabase
-from hypothesis.errors import HypothesisException
+from hypothesis.errors import HypothesisException, UnsatisfiedAssumption
 
 from fuzzfarm.harness.engines.choices import guidance
 from fuzzfarm.harness.engines.choices.unguided.calls import GIVEN, GivenCall
@@ -33,6 +33,7 @@ from fuzzfarm.targets.support.stored_choices import (
     choices_to_bytes,
 )
 from fuzzfarm.targets.support.unpatched import Patches
+from fuzzfarm.targets.toolkit import caveats
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.injection.watch import Watch as Detectors
@@ -208,6 +209,9 @@ class _Replay:
         self._report(self._heading)
         try:
             error = self._body.failure(self._call.test, arguments, named)
+        except UnsatisfiedAssumption:
+            caveats.not_run("the test skips the input, or rejects it with `assume`: let it run")
+            raise
         finally:
             self._is_inside = False
         if self.count == self._position:

@@ -139,3 +139,5 @@ class Calls:
             caveats.add(caveats.Kind.ALLOWED_ERROR, runner.rejection.exception)
         elif isinstance(runner.error, TypeError) and _UNFIT.search(str(runner.error)):
             caveats.not_run(f"{step.name} has other parameters now: restore them")
+        else:
+            caveats.add(caveats.Kind.REJECTED, "")

@@ -1,0 +1,77 @@
+"""The crash of a Hypothesis test is fixed only if its test case ran."""
+
+from __future__ import annotations
+
+import pathlib
+
+import pytest
+from hypothesis.database import choices_to_bytes
+
+from fuzzfarm.harness.home import open_home
+from fuzzfarm.harness.jobs import replay_cases, replay_evidence
+from fuzzfarm.targets.discovery.registry import discover
+from fuzzfarm.targets.frontends.pytest.stored import stored
+
+TESTS = """
+import pytest
+from hypothesis import assume, given, strategies as st
+
+@given(st.integers())
+def test_fixed(n): pass
+
+@given(st.data())
+def test_draws_on(data): data.draw(st.integers()), data.draw(st.integers())
+
+@given(st.integers())
+def test_assumes(n): assume(n != 7)
+
+@given(st.integers().filter(lambda n: str(n) != "7"))
+def test_filters(n): pass
+
+@given(st.integers(), st.integers())
+def test_takes_more(n, m): pass
+
+@given(st.integers())
+def test_skips(n): pytest.skip("later")
+
+@pytest.mark.skip(reason="marked")
+@given(st.integers())
+def test_marked(n): pass
+
+@pytest.mark.xfail
+@given(st.integers())
+def test_xfail(n): pass
+
+@given(n=st.integers())
+def test_lacks_fixture(absent, n): pass
+"""
+REASONS = {
+    "fixed": "",
+    "draws_on": "",
+    "assumes": "`assume`",
+    "filters": "strategies",
+    "takes_more": "strategies",
+    "skips": "skipped (later)",
+    "marked": "test_marked",
+    "xfail": "test_xfail",
+    "lacks_fixture": "setup failed",
+    "deleted": "does not collect",
+}
+
+
+@pytest.mark.integration
+def test_only_a_test_case_that_ran_is_evidence(
+    tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    (tmp_path / "pyproject.toml").touch()
+    (tmp_path / "test_lab.py").write_text(TESTS)
+    monkeypatch.chdir(tmp_path)
+    home = open_home(tmp_path / ".fuzz")
+    case = replay_cases.Case(b"", "pytest:tests@suite://test_lab.py")
+    job = replay_cases.job_of(case, discover(), home)
+    with replay_cases.replaying(home, job) as replays:
+        for name, reason in REASONS.items():
+            outcome = replays.run(stored(f"test_lab.py::test_{name}", choices_to_bytes([7])))
+            gap = replay_evidence.gap_in(outcome, job, None)
+            assert (gap is not None) == bool(reason), (name, gap)
+            assert gap is None or reason in gap.reason, name
