@@ -55,6 +55,8 @@ class Attempt:
     """Whether that failure has the fingerprint of the crash."""
     is_accepted: bool = False
     """Whether the version ran the whole input, and neither failed nor rejected it."""
+    is_unfit: bool = False
+    """Whether the version runs, but not with this input, as when it lacks a called function."""
 
 
 def attempt(home: Home, crash: Crash, selected: Selected, environment: Environment) -> Attempt:
@@ -76,7 +78,7 @@ def attempts(
     *,
     deterministic: bool = False,
 ) -> Generator[Attempt]:
-    """Yield the verdict of `attempt` for each example of one crash, until one cannot be run."""
+    """Yield the verdict of `attempt` for each example of one crash, unless the version cannot run."""
     job = Job(selected, environment, crashes[0].example.requirements, home=home.root)
     try:
         if not environment.builds:  # a git revision brings its own
@@ -85,7 +87,11 @@ def attempts(
             for crash in crashes:
                 yield _verdict_of(crash, job, replays)
     except FarmError as error:  # for example, the adapter imports a module that this version lacks
-        yield Attempt(Verdict.SKIP, mask(str(error)).partition("; see ")[0])
+        yield _skipped(error)
+
+
+def _skipped(error: FarmError) -> Attempt:
+    return Attempt(Verdict.SKIP, mask(str(error)).partition("; see ")[0])
 
 
 def tries_of(failed: int, tries: int) -> int:
@@ -99,15 +105,22 @@ def tries_of(failed: int, tries: int) -> int:
 
 def _verdict_of(crash: Crash, job: Job, replays: Replayer) -> Attempt:
     other: Outcome | None = None
+    is_accepted = False
     for _ in range(tries_of(crash.example.failed, crash.example.tries)):
-        outcome = replays.run(crash.data)
+        replays.submit(crash.data)
+        while (outcome := replays.poll_briefly()) is None:
+            pass
+        if outcome.refused is not None:
+            skipped = _skipped(replays.error_of(outcome))
+            return dataclasses.replace(skipped, is_unfit=not outcome.is_unloadable)
         if outcome.failure is None:
+            is_accepted = not outcome.caveats
             continue
         if _is_known(crash, outcome):
             return Attempt(Verdict.BAD, failure=outcome.failure, is_exact=True)
         other = outcome
     if other is None or other.failure is None:
-        return Attempt(Verdict.GOOD, is_accepted=True)
+        return Attempt(Verdict.GOOD, is_accepted=is_accepted)
     failure = masked(other.failure, crash.scope)
     summary = title(failure, job.selected.subject.instrument)
     with contextlib.suppress(FarmError):  # Go rejects the empty input that stands in for seeds

@@ -32,6 +32,7 @@ from fuzzfarm.targets.discovery.selection import Selected
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.support.processes import running
+from fuzzfarm.targets.toolkit import front_ends
 from fuzzfarm.targets.toolkit.binaries.builds import BuildError
 
 GRACE_S: Final = 5.0
@@ -186,7 +187,8 @@ class _Base:
         without = OnBase.LACKS
         with contextlib.closing(found):
             for seen in found:
-                if seen.failure is None and seen.verdict is Verdict.SKIP:
+                lacks_callable = seen.is_unfit and front_ends.is_of_package(selected.name)
+                if seen.failure is None and seen.verdict is Verdict.SKIP and not lacks_callable:
                     return Answer(OnBase.UNKNOWN, seen.note)
                 if seen.failure and (file := self._tree.runs_in(seen.failure)):
                     return self._leaked(file)

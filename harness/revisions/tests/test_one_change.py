@@ -243,3 +243,15 @@ def test_the_gate_tests_an_application_without_an_entry_or_names_it(tmp_path):
     edit(farm, "lab/main.py", {"// 0": "// 2", "/openapi.json": "/elsewhere"})
     done = farm.fuzz(*GATE)
     assert (done.code, "lab.main:app: did not run" in done.stdout) == (3, True), done
+
+
+@integration
+def test_the_package_job_allows_what_the_entry_of_a_function_allows(tmp_path):
+    farm = repository(tmp_path, LAB)
+    entry = '[[tool.fuzzfarm.functions]]\nname = "lab:first"\nallow = ["IndexError"]\n'
+    source = OTHER + FIRST.replace("[:1]", "[0]")
+    write(
+        farm.project, {"pyproject.toml": LAB["pyproject.toml"] + entry, "lab/__init__.py": source}
+    )
+    done = farm.fuzz(*GATE)
+    assert (done.code, "tested 2 of 2 jobs" in done.stdout) == (0, True), done

@@ -100,7 +100,9 @@ class _Version:
         self._side, self._spec = side, entered(side)
         self._check, subject = check_and_subject(self._spec)
         self._settings = FunctionSettings.of_subject(subject)
-        self._runner = Runner(dataclasses.replace(self._settings, allow=(), only_allow=()), {})
+        self._runner = Runner(
+            dataclasses.replace(self._settings, allow=(), only_allow=(), allowed_in=()), {}
+        )
         self._litter: list[Any] = []
 
     def load(self) -> None:

@@ -21,7 +21,11 @@ from fuzzfarm.targets.frontends.pyfunction import (
 from fuzzfarm.targets.frontends.pyfunction.definitions import Sources
 from fuzzfarm.targets.frontends.pyfunction.names import Name
 from fuzzfarm.targets.frontends.pyfunction.naming import FOLDER, PACKAGE
-from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings, of_project
+from fuzzfarm.targets.frontends.pyfunction.settings import (
+    FunctionSettings,
+    allowed_in_functions,
+    of_project,
+)
 from fuzzfarm.targets.support import user_code
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import injection
@@ -74,6 +78,8 @@ def _describe(argument: str, _working_directory: pathlib.Path) -> Subject:
         **of_project(),
         "is_release": bool(single[PACKAGE]),
     }
+    if not name.qualname and (allowed := allowed_in_functions()):
+        settings["allowed_in"] = allowed
     described = Described(
         project=names.canonical(name.module.partition(".")[0]),
         settings=settings,

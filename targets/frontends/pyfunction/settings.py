@@ -8,6 +8,7 @@ import pathlib
 from collections.abc import Sequence
 from typing import Any, Final
 
+from fuzzfarm.targets.discovery.project_functions import entries_in
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.project import find_project
 from fuzzfarm.targets.support.settings_tables import read
@@ -36,6 +37,8 @@ class FunctionSettings(Settings):
     """The folders that come before and after that interpreter's own `sys.path`."""
     allow: Sequence[str] = ()
     only_allow: Sequence[str] = ()
+    allowed_in: Sequence[Sequence[str]] = ()
+    """For a package, each function of the settings, followed by the errors that it may raise."""
     root: Sequence[str] = ()
     methods: bool = False
     """Whether the subject is meant for the check `methods`."""
@@ -80,3 +83,11 @@ def of_project() -> dict[str, Any]:
     if given.skip or given.false_properties:
         record["settings_folder"] = str(pathlib.Path(file).parent)
     return record
+
+
+def allowed_in_functions() -> list[list[str]]:
+    """Return the value of `allowed_in` for the project. Raise FarmError if an entry is invalid."""
+    project = find_project(pathlib.Path.cwd())
+    entries = entries_in(*project) if project else []
+    named = [[entry.name, *entry.allow, *entry.only_allow] for entry in entries]
+    return [names for names in named if names[1:]]

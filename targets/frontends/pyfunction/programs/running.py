@@ -192,7 +192,13 @@ class Runner:
             function = self.builder.resolve(name)
         member = Member(Name(module, qualname), function, owner)
         settings = self._settings
-        return Rejections(member, settings.own, settings.allow, settings.only_allow)
+        allowed = [*settings.allow]
+        for saved, *errors in settings.allowed_in:
+            with contextlib.suppress(LookupError):  # it may be in another package
+                thing = self.builder.resolve(saved)
+                if thing is function or thing is owner:
+                    allowed += errors
+        return Rejections(member, settings.own, allowed, settings.only_allow)
 
     def _check(self, steps: Sequence[Step], law: Law) -> bool:
         """Return whether a law applies and holds. Raise Violation if it applies and does not."""
