@@ -1,0 +1,45 @@
+"""Exit codes and crash states agree with a plain model, in any order of edits and commands."""
+
+from __future__ import annotations
+
+import collections
+import os
+import pathlib
+import time
+
+import pytest
+
+from fuzzfarm.harness.tests.verdicts.machine import explore
+from fuzzfarm.harness.tests.verdicts.session import Session
+
+COMMANDS = {"run", "diff", "gate", "keep", "accept", "undo", "verify"}
+COMMANDS_IN_A_SESSION = 12
+
+
+@pytest.mark.integration
+def test_every_command_agrees_with_the_model(tmp_path: pathlib.Path) -> None:
+    used: set[str] = set()
+    for seed in (1, 2, 3):
+        session = Session(tmp_path / str(seed))
+        explore(session, seed, COMMANDS_IN_A_SESSION)
+        if session.mismatches:
+            pytest.fail(session.mismatches[0], pytrace=False)
+        used.update(session.counts)
+    assert used >= COMMANDS, "choose seeds whose sessions use every command"
+
+
+@pytest.mark.nightly
+def test_a_long_search_finds_no_mismatch(tmp_path: pathlib.Path) -> None:
+    deadline_s = time.monotonic() + 60 * float(os.environ.get("VERDICTS_MINUTES", "10"))
+    seed = int(os.environ.get("VERDICTS_SEED", "100"))
+    counts: collections.Counter[str] = collections.Counter()
+    mismatches = 0
+    while time.monotonic() < deadline_s:
+        session = Session(tmp_path / str(seed))
+        explore(session, seed, COMMANDS_IN_A_SESSION)
+        print(f"seed {seed}: {dict(session.counts)}", *session.mismatches, sep="\n", flush=True)
+        counts += session.counts
+        mismatches += len(session.mismatches)
+        seed += 1
+    print(f"in all: {dict(counts)}")
+    assert mismatches == 0, "the output has the steps of each mismatch"
