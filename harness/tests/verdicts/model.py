@@ -133,6 +133,9 @@ class Model:
         """Predict the state after a run, which can also reach the bug with another input."""
         if crash.state is State.FIXED and crash.bug in self.project.bugs:
             return {State.REGRESSED} if self._is_in_place(crash) else {State.REGRESSED, State.FIXED}
+        if any(kept.bug == crash.bug for kept in self.kept.values()):
+            # A run replays a kept input as a test, and may leave the state to `triage verify`.
+            return {crash.state, *self.states_after_replay(crash)}
         return self.states_after_replay(crash)
 
     def states_after_diff(self, crash: Crash) -> set[State]:

@@ -93,11 +93,10 @@ class Project:
         return f"{PACKAGE if module.is_exported else module.name}:{self.functions[function].name}"
 
     def site(self, function: int) -> tuple[str, ...]:
-        """Return the functions on the stack of a bug, on which its crash ID may depend."""
+        """Return the modules on the stack of a bug, on which its crash ID may depend."""
         module = self.module_of(function)
         wrapper = [module.name] if module.layout is Layout.WRAPPED else []
-        name = self.functions[function].name
-        return tuple(f"{owner}:{name}" for owner in (*wrapper, module.implementation))
+        return (*wrapper, module.implementation)
 
     def names(self, *, private: bool = False) -> dict[str, int]:
         """Return the function behind each MODULE:FUNCTION that can be imported."""
