@@ -2,7 +2,7 @@
 
 import pytest
 
-from fuzzfarm.harness.diff.tests.projects import BRIEFLY, edit, events, repository
+from fuzzfarm.harness.revisions.diff.tests.projects import BRIEFLY, edit, events, repository
 from fuzzfarm.harness.protocol.evidence import Owed
 from fuzzfarm.harness.search.calls.knowledge import EFFECTS
 from fuzzfarm.harness.tests.evidence import with_evidence

@@ -4,7 +4,7 @@ import os
 
 import pytest
 
-from fuzzfarm.harness.diff.tests.projects import repository
+from fuzzfarm.harness.revisions.diff.tests.projects import repository
 from fuzzfarm.harness.protocol.evidence import Owed
 from fuzzfarm.harness.tests.evidence import with_evidence
 from fuzzfarm.targets.discovery import requirements

@@ -3,7 +3,7 @@
 import pytest
 
 from fuzzfarm.harness.changes.focus import with_share
-from fuzzfarm.harness.diff.tests.projects import BRIEFLY, edit, repository
+from fuzzfarm.harness.revisions.diff.tests.projects import BRIEFLY, edit, repository
 
 DURATIONS = """
 SECONDS = {"s": 1, "m": 60, "h": 3600}

@@ -2,7 +2,7 @@
 
 import pytest
 
-from fuzzfarm.harness.diff.tests.projects import BRIEFLY, edit, events, repository
+from fuzzfarm.harness.revisions.diff.tests.projects import BRIEFLY, edit, events, repository
 from fuzzfarm.harness.search.differences.batches import Executed
 from fuzzfarm.harness.search.differences.investigation import LAST_LOOKS
 from fuzzfarm.harness.search.differences.suspects import Suspects
