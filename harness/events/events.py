@@ -391,7 +391,9 @@ class DiffFinished(NamedTuple):
     """The numbers of programs, of those whose error has other words, of those that did not
     repeat, and of those that differ but have arguments of the wrong type."""
     unconfirmed: int = 0
-    """The number of groups that were left out, because there were too many to repeat."""
+    """The number of possible differences that there was no time to examine or to repeat."""
+    uncompared: int = 0
+    """The number of programs for which the base gave no outcome."""
 
 
 class Accounted(NamedTuple):

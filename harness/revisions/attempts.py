@@ -78,7 +78,7 @@ def attempts(
     *,
     deterministic: bool = False,
 ) -> Generator[Attempt]:
-    """Yield the verdict of `attempt` for each example of one crash, unless the version cannot run."""
+    """Yield the verdict of `attempt` for each example of one crash."""
     job = Job(selected, environment, crashes[0].example.requirements, home=home.root)
     try:
         if not environment.builds:  # a git revision brings its own

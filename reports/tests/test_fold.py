@@ -9,6 +9,7 @@ from hypothesis import strategies as st
 from fuzzfarm.harness.crashes.crash import Crash, Occurrence, of
 from fuzzfarm.harness.events.events import (
     KINDS,
+    Accounted,
     AttemptBlocked,
     Compared,
     CrashesGrouped,
@@ -18,6 +19,7 @@ from fuzzfarm.harness.events.events import (
     DiffFinished,
     Envelope,
     Event,
+    Evidence,
     InputKept,
     JobFinished,
     JobNotTested,
@@ -38,6 +40,7 @@ from fuzzfarm.harness.events.events import (
     to_json,
 )
 from fuzzfarm.harness.failures.failure import Failure, Frame
+from fuzzfarm.harness.planning.obligations import not_tested
 from fuzzfarm.reports.fold import Run, fold
 from fuzzfarm.reports.markdown import markdown
 
@@ -204,6 +207,9 @@ def map_json(events: list[Event], job: str | None) -> list[str]:
 SHORTCOMINGS = {
     "the sandbox blocked an attempt to create /a": AttemptBlocked("create", "/a", "s", None, 0, ""),
     "1 package was not instrumented": LeftOut("package", ("fast",), "it is compiled"),
+    "not tested: shop.cli: a script": Accounted(
+        (not_tested("public module", "shop.cli", "a script"),)
+    ),
     "did not test its subject: the cause; the fix": JobNotTested("blind", "the cause", "the fix"),
     "node a was lost: it left": NodeLost("a", "it left"),
     "node b is left out: it is too old": NodeLeftOut("b", "it is too old"),
@@ -220,7 +226,7 @@ def test_every_kind_of_event_is_known_here() -> None:
     gate = (Compared("main (0123)", ("a.py",)), TargetChosen("resp", True, "a.py changed"))
     gate += (NodeJoined("a", 1, 1), CrashesGrouped((CRASH.id,)))
     gate += (DifferenceFound("diff-1", "result", "", "f differs", "new", "", (), ()),)
-    gate += (DiffFinished("main", 1, 1),)
+    gate += (DiffFinished("main", 1, 1), Evidence("operation", (), True, ""))
     others = [event for _, event in EVENTS] + list(SHORTCOMINGS.values())
     assert set(KINDS) == {type(event).__name__ for event in (*gate, *others)}
     assert not fold("r", journal([(None, event) for event in gate])).jobs

@@ -23,6 +23,7 @@ from fuzzfarm.harness.archive.push import Push
 from fuzzfarm.harness.archive.remote import Folder
 from fuzzfarm.harness.events import events
 from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.planning.obligations import not_tested
 from fuzzfarm.reports.action import public_events
 from fuzzfarm.reports.action.encryption import PublicKeys
 from fuzzfarm.reports.command import CODE
@@ -372,6 +373,7 @@ def test_no_message_of_an_affected_check_is_published(state) -> None:
         events.WorkerDied(1, "SIGSEGV", text),
         events.AttemptBlocked("write", text, "write", text, 6, text),
         events.LeftOut("function", (text,), text),
+        events.Accounted((not_tested("job", "a", text), not_tested("changed statement", text, ""))),
         events.JobRefused(text, 2),
         events.JobNotTested("unconfirmed", text, text),
         events.SuiteTestFinished("test_a", 1, 1.0, 1, (text,), text),

@@ -9,7 +9,9 @@ from fuzzfarm.harness.tests.farm import Farm, git
 from fuzzfarm.reports.nightly import jobs
 from fuzzfarm.reports.tests import action_steps
 from fuzzfarm.targets.discovery import project_code
+from fuzzfarm.targets.discovery.project_code import PartKind
 from fuzzfarm.targets.discovery.registry import discover
+from fuzzfarm.targets.frontends.project_parts import Parts
 from fuzzfarm.targets.support.errors import FarmError
 
 HARNESS = """
@@ -134,10 +136,12 @@ def test_each_harness_and_function_is_a_nightly_job(capsys):
 def test_settings_apply_in_a_subfolder_and_to_a_named_function(monkeypatch):
     table = '[[tool.fuzzfarm.functions]]\nname = "pairs.py:parse"\nallow = ["KeyError"]\n'
     configure(f"[tool.fuzzfarm]\nharnesses = []\n{table}")
-    (at_root,) = project_code.own_code(print)
+    (at_root,) = Parts().of(PartKind.HARNESS, PartKind.FUNCTION)
     assert "allow=KeyError" in at_root.selections[0]
     monkeypatch.chdir("fuzz")
-    assert [own.selections for own in project_code.own_code(print)] == [at_root.selections]
+    assert [own.selections for own in Parts().of(PartKind.HARNESS, PartKind.FUNCTION)] == [
+        at_root.selections
+    ]
     assert project_code.with_settings("../pairs.py:parse") == at_root.selections
     overridden = project_code.with_settings("../pairs.py:parse", {"allow": ["OSError"]})
     assert overridden == tuple(it.replace("KeyError", "OSError") for it in at_root.selections)
@@ -151,7 +155,7 @@ def test_settings_apply_in_a_subfolder_and_to_a_named_function(monkeypatch):
 def test_a_wrong_harness_setting_is_explained(value, message):
     configure(f"[tool.fuzzfarm]\nharnesses = {value}\n")
     with pytest.raises(FarmError, match=message):
-        project_code.own_code(print)
+        Parts().of(PartKind.HARNESS, PartKind.FUNCTION)
 
 
 @pytest.mark.integration

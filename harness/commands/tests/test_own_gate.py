@@ -2,7 +2,7 @@
 
 import types
 
-from fuzzfarm.harness.commands import gate
+from fuzzfarm.harness.revisions.gate import planning
 from fuzzfarm.harness.tests.farm import ROOT
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.discovery.selection import select
@@ -10,7 +10,6 @@ from fuzzfarm.targets.discovery.selection import select
 
 def test_each_default_selection_has_a_check_to_run():
     registry = discover(ROOT)
-    arguments, change = types.SimpleNamespace(selections=()), types.SimpleNamespace(root=ROOT)
-    names = gate._given(arguments, registry, change)
+    names = planning._built_in_targets(registry, types.SimpleNamespace(root=ROOT))
     assert "resp" in names
     assert {selected.found.name for selected in select(names, registry)} == set(names)

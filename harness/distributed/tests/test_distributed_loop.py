@@ -16,6 +16,7 @@ from fuzzfarm.harness.output.console import Console
 from fuzzfarm.harness.planning.options import Stop
 from fuzzfarm.harness.planning.planning import planned
 from fuzzfarm.harness.planning.request import RunRequest
+from fuzzfarm.harness.runs.account import settled
 from fuzzfarm.reports.action.public_events import screen
 
 JOB, OTHER = "resp:parse@reference", "resp:parse@hiredis"
@@ -93,7 +94,7 @@ def run(tmp_path, monkeypatch):
             with contextlib.closing(Hub(plan)) as hub:
                 parts = loop.Parts(cluster, cluster, hub, Merger(plan, hub))
                 coordinator = loop.Coordinator(parts, cluster.stop, jobs, cluster.clock)
-                cluster.envelopes = list(coordinator.events())
+                cluster.envelopes = list(settled(plan, coordinator.events()))
         assert isinstance(cluster.envelopes[0].event, events.RunStarted)
         return cluster.envelopes[-1].event[:2]
 
@@ -156,7 +157,7 @@ def test_a_job_that_no_node_can_run_is_rejected_at_once(run, selection, code):
     cluster = Cluster("a", "b")
     cluster.missing = {name: {OTHER: "it lacks hiredis"} for name in "ab"}
     assert run(cluster, (JOB, selection), seconds=200) == ("budget", code)
-    assert cluster.of(events.JobRefused) == [("no node can run it: it lacks hiredis", 3)]
+    assert cluster.of(events.JobRefused) == [("no node can run it: it lacks hiredis", 3, not code)]
     kinds = [type(envelope.event) for envelope in cluster.envelopes]
     assert kinds.index(events.JobRefused) < kinds.index(events.JobFinished)
     assert not any(OTHER in order.weights for _, order in cluster.orders)

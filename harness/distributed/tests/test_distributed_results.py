@@ -22,6 +22,7 @@ from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.planning.planning import planned
 from fuzzfarm.harness.planning.request import RunRequest
 from fuzzfarm.harness.protocol.corpus_index import CorpusIndex
+from fuzzfarm.harness.runs.account import settled
 
 JOB, KEY = "resp:parse@reference", Key("resp", "parse")
 FINISHED = events.JobFinished(100, 7, 9, 1, 0, 2.0, 1.0, 0.0, None, 0, 0)
@@ -98,7 +99,7 @@ class Cluster:
         return crash, line(found)
 
     def finish(self, reason="budget"):
-        self.envelopes += self.merger.finish(reason)
+        self.envelopes = [*settled(self.plan, [*self.envelopes, *self.merger.finish(reason)])]
         self.hub.close()
         return self.envelopes[-1].event
 

@@ -2,8 +2,8 @@
 
 import pytest
 
-from fuzzfarm.harness.revisions.diff.tests.projects import BRIEFLY, edit, events, repository
 from fuzzfarm.harness.protocol.evidence import Owed
+from fuzzfarm.harness.revisions.diff.tests.projects import BRIEFLY, edit, events, repository
 from fuzzfarm.harness.search.calls.knowledge import EFFECTS
 from fuzzfarm.harness.tests.evidence import with_evidence
 

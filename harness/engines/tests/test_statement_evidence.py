@@ -4,8 +4,8 @@ import os
 
 import pytest
 
-from fuzzfarm.harness.revisions.diff.tests.projects import repository
 from fuzzfarm.harness.protocol.evidence import Owed
+from fuzzfarm.harness.revisions.diff.tests.projects import repository
 from fuzzfarm.harness.tests.evidence import with_evidence
 from fuzzfarm.targets.discovery import requirements
 

@@ -114,7 +114,8 @@ def _extent(extent: DiffFinished, most: int | None) -> Iterator[str]:
         (extent.reworded, "program", "with an error that was only reworded"),
         (extent.unstable, "difference", "that did not repeat"),
         (extent.invalid, "difference", "for arguments that the call does not take"),
-        (extent.unconfirmed, "further group", "that there was no time to repeat"),
+        (extent.unconfirmed, "possible difference", "that there was no time to examine"),
+        (extent.uncompared, "program", "that the base did not answer"),
     )
     yield from (f"  not listed: {counted(n, noun)} {why}" for n, noun, why in left_out if n)
     if extent.unreached:
@@ -144,6 +145,8 @@ def verdict(found: Sequence[DifferenceFound], extent: DiffFinished, items: Seque
     for status in _MARKS:
         if count := sum(group.status == status for group in found):
             parts.append(f"{count} {status}")
+    if extent.unconfirmed and not new:
+        parts.append(f"{extent.unconfirmed:,} not examined")
     text = ", ".join(parts)
     if extent.statements:
         text += f"; reached {extent.reached:,} of {counted(extent.statements, 'changed statement')}"

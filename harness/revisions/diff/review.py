@@ -205,4 +205,5 @@ class Review:
             tuple(sorted(total.callables)),
             tuple(sorted(name for name, keyword in self.lost if not keyword)),
             *(counts[it] for it in ("compared", "reworded", "unstable", "invalid", "unconfirmed")),
+            counts["uncompared"],
         )

@@ -104,7 +104,7 @@ def test_a_history_holds_only_for_its_code(tmp_path):
 
 
 def test_a_branch_that_another_node_has_is_no_discovery():
-    totals = JobTotals(is_optional=False, is_finite=False)
+    totals = JobTotals(is_finite=False)
     for edges, found_at in ((40, (10, 20)), (40, (30, 900)), (41, (50, 600))):
         event = Progress(1000, 1.0, edges, 0, 0, 0, 0.0, 2.0, discovered_at=found_at)
         totals.follow(Lane("node"), event)

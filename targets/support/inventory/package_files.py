@@ -114,7 +114,10 @@ class Package:
             # A subpackage `samples` may have tests of its own, which does not make it one.
             is_plain = folder.name in ("test", "tests") or folder.is_file()
             files = _sources(folder) if is_plain else sorted(folder.glob("*.py"))
-            self._test_folders[folder] = any(self.signs(file).has_tests for file in files)
+            self._test_folders[folder] = any(
+                (is_plain and roles.is_collected(file)) or self.signs(file).has_tests
+                for file in files
+            )
         return self._test_folders[folder]
 
     @functools.cached_property

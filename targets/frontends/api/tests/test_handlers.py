@@ -4,8 +4,8 @@ import os
 
 import pytest
 
-from fuzzfarm.harness.revisions.diff.tests.projects import BRIEFLY, repository
 from fuzzfarm.harness.protocol.evidence import Owed
+from fuzzfarm.harness.revisions.diff.tests.projects import BRIEFLY, repository
 from fuzzfarm.harness.tests.evidence import with_evidence
 from fuzzfarm.targets.discovery import requirements
 from fuzzfarm.targets.frontends.api.handlers import Handlers
