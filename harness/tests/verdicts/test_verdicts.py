@@ -19,7 +19,7 @@ COMMANDS_IN_A_SESSION = 12
 @pytest.mark.integration
 def test_every_command_agrees_with_the_model(tmp_path: pathlib.Path) -> None:
     used: set[str] = set()
-    for seed in (1, 2, 3):
+    for seed in (3, 5, 7):
         session = Session(tmp_path / str(seed))
         explore(session, seed, COMMANDS_IN_A_SESSION)
         if session.mismatches:

@@ -126,7 +126,10 @@ def _signature(function: Function) -> str:
 
 
 def _definition(number: int, function: Function) -> str:
-    bug = f"    if len(text) > 1:\n        text.bug{number}()\n" if function.has_bug else ""
+    # The attribute keeps the crash IDs of two bugs apart, and the key shows in the title.
+    bug = ""
+    if function.has_bug:
+        bug = f"    if len(text) > 1:\n        {{}}['bug{number}'].bug{number}()\n"
     terms = [f"{number} * len(text)", str(function.offset)]
     if function.keyword:
         terms.append(f"bool({function.keyword})")
