@@ -16,8 +16,13 @@ import urllib.request
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from fuzzfarm import targets
+from fuzzfarm.targets.discovery.registry import FARM
+from fuzzfarm.targets.support.inventory.package_files import Package
+
 DIGITS: Final = 12
 """The number of hexadecimal digits in a digest."""
+_TARGETS: Final = pathlib.Path(targets.__file__).resolve().parent
 _CODE: Final = (".py", ".pyx", ".so", ".pyd")
 _NO_CODE: Final = frozenset(("__pycache__", "node_modules", "site-packages", "build", "dist"))
 
@@ -37,7 +42,28 @@ def digest(package: str | None, modules: tuple[str, ...], folders: tuple[str, ..
     own = [] if folder is None else [folder, folder / "src"]
     roots = [*own, *map(pathlib.Path, (*folders, *sys.path))]
     found = [path for name in modules for path in _module(name, roots)] or own[:1]
-    return of_files(found)
+    return of_files(_with_local_imports(found, roots))
+
+
+def _with_local_imports(
+    paths: Sequence[pathlib.Path], roots: Sequence[pathlib.Path]
+) -> list[pathlib.Path]:
+    """Add the imported code that has no version either, such as a sibling in a workspace."""
+    found, seen = [*paths], {FARM, *sys.stdlib_module_names}
+    local = [root for root in roots if not root.name.endswith("-packages")]
+    for path in found:
+        if (
+            path.suffix not in ("", ".py")
+            or path in roots
+            or path.resolve().is_relative_to(_TARGETS)
+        ):
+            continue
+        tops = {name.partition(".")[0] for name in Package(path.stem, path).imports} - seen
+        seen |= tops
+        for name in sorted(filter(None, tops)):
+            others = _module(name, local)
+            found += [it for it in others if not any(own.is_relative_to(it) for own in paths)]
+    return found
 
 
 @functools.cache

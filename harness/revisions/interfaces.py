@@ -93,9 +93,8 @@ def _at_risk(pair: Pair, code: ChangedCode) -> tuple[dict[str, pathlib.Path], di
     owners = {file: code.package_of(file) for file in code.entries if file.suffix == ".py"}
     changed = {package.module_of(file) for file, package in owners.items() if package}
     packages: dict[pathlib.Path, Package] = {it.location: it for it in pair.packages}
-    used = {name.partition(".")[0] for package in pair.packages for name in package.imports}
     for package in filter(None, owners.values()):
-        if package.name in used:
+        if any(own.depends_on(package.name) for own in pair.packages):
             packages.setdefault(package.location, package)
     files: dict[str, pathlib.Path] = {}
     programs: dict[str, bool] = {}

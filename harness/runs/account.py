@@ -108,7 +108,8 @@ class Account:
         code = INTERRUPTED if end.reason == "interrupted" else NOT_TESTED
         fuzzed = [job for name, job in self._jobs.items() if name not in self._options.resting]
         jobs = [self._job(job, code) for job in fuzzed]
-        excused = [job.name for job in fuzzed if self._is_excused(job, end)]
+        untested = [item["name"] for item in jobs if not item["tested"]]
+        excused = [name for name in untested if self._is_excused(self._jobs[name], end)]
         for item in jobs:
             if item["name"] in excused and len(excused) < len(self._jobs):
                 item["exit_code"] = 0

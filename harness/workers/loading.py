@@ -23,6 +23,7 @@ from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.secrets import subject_environment
 from fuzzfarm.targets.toolkit import awaiting, faults, resource
 from fuzzfarm.targets.toolkit.callbacks import Callback
+from fuzzfarm.targets.toolkit.front_ends import CommonSettings
 from fuzzfarm.targets.toolkit.kinds import (
     Check,
     Inputs,
@@ -135,7 +136,8 @@ def load_job(
     faults.plant(chosen.fault)
     on_demand = instrumented and subject.described is not None and subject.described.on_demand
     if instrumented and not on_demand:
-        import_hook.install(subject.instrument, rewrite, hooks)
+        siblings = CommonSettings.of_subject(subject).siblings
+        import_hook.install((*subject.instrument, *siblings), rewrite, hooks)
     name = spec.package.rpartition(".")[2]
     watch = subject_environment.begin(spec.started_in, send_environment, last_input.running)
     adapter = _adapter(subject, chosen.argument, f"subject {spec.subject} of {name}")

@@ -54,6 +54,8 @@ class CommonSettings(Settings):
 
     path: str = ""
     """The source file of a harness in Python."""
+    siblings: Sequence[str] = ()
+    """The modules that are instrumented like the subject's, without being part of crash IDs."""
     seeds: Sequence[str] = ()
     """The folders and zip files with the user's own seeds."""
     flags: Mapping[str, int] | None = None

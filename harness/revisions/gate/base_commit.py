@@ -6,6 +6,7 @@ import contextlib
 import json
 import os
 import pathlib
+import re
 import subprocess
 import sys
 from collections.abc import Sequence
@@ -102,8 +103,9 @@ def _earlier_identities(part: Part, item: Selected) -> set[str]:
 def _lives_on(old: Part, added: dict[Part, Selected], renamed: set[str]) -> bool:
     """Return whether one of the added parts is the old one under another name."""
     if old.identity:
-        file = pathlib.PurePath(old.identity).name
-        is_moved = any(pathlib.PurePath(it.identity).name == file for it in added)
+        # A moved file keeps its last part, and so does a function that another module offers now.
+        last = re.split("[/:]", old.identity)[-1]
+        is_moved = any(re.split("[/:]", new.identity)[-1] == last for new in added)
         return old.identity in renamed or is_moved
     others = (it for it in added if not it.identity)
     return any(it.target == old.target or it.check == old.check for it in others)

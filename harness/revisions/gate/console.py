@@ -60,13 +60,17 @@ class GateConsole:
                 pass
 
     def _end(self, run: RunFinished) -> None:
-        record = self._record
+        record, run = self._record, _without_possible_bugs(run)
         for found in filter(None, map(record.found.get, run.flaky_crashes)):
             is_flaky = found.state != "unconfirmed"
             reason = "flaky, so it does not fail the gate" if is_flaky else "not replayed in time"
             _print_stderr(f"{reason}: {crash_line(found)}")
         width = fitting.columns()
         lines = [*crashes(record, run._replace(flaky_crashes=()), Layout(terminal=width))]
+        if first := next(filter(None, map(record.found.get, run.possible_crashes)), None):
+            listing = f"triage list{first.replay.partition(first.crash)[2]}"
+            count = counted(len(run.possible_crashes), "possible bug")
+            lines.append(f"{count} with unusual input did not count; see `{listing}`")
         for line in blocked_attempts(record):
             _print_stderr(line)
         names = shortened([*record.finished])
@@ -81,6 +85,20 @@ class GateConsole:
         _print_stderr(f"{run.wall_s:.1f} s")
 
 
+def _without_possible_bugs(run: RunFinished) -> RunFinished:
+    """Return the result without the possible bugs, which the base has not shown to be new."""
+
+    def likely(names: tuple[str, ...]) -> tuple[str, ...]:
+        return tuple(name for name in names if name not in run.possible_crashes)
+
+    return run._replace(
+        new_crashes=likely(run.new_crashes),
+        known_crashes=likely(run.known_crashes),
+        regressed_crashes=likely(run.regressed_crashes),
+        old_crashes=likely(run.old_crashes),
+    )
+
+
 def _compared(compared: Compared) -> str:
     if compared.unknown:
         return f"all targets run, because {compared.unknown}"
@@ -89,9 +107,7 @@ def _compared(compared: Compared) -> str:
 
 def _verdict(run: RunFinished, items: Sequence[Item]) -> str:
     new, regressed = len(run.new_crashes), len(run.regressed_crashes)
-    possible = len({*run.new_crashes} & {*run.possible_crashes})
-    only = f" ({possible} only possible)" if possible else ""
-    counts = f"{counted(new, 'new crash', 'es')}{only}, {len(run.known_crashes)} known"
+    counts = f"{counted(new, 'new crash', 'es')}, {len(run.known_crashes)} known"
     counts += f", {regressed} of them regressed" if regressed else ""
     counts += f", {len(run.old_crashes)} of them old" if run.old_crashes else ""
     if broken := account_lines.broken_modules(items):

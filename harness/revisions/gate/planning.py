@@ -81,10 +81,11 @@ class Gate:
         options = dataclasses.replace(options, resting=resting, is_required=self._is_required)
         if self._is_default:
             has_others = len(packages) < len(jobs) or bool(self._failed)
+            needed = [job for job in packages if not has_others and self._has_changed(job)]
             options = dataclasses.replace(
                 options,
                 optional=planning.optional(usual) | self.added,
-                supplementary=frozenset(job.name for job in packages if has_others),
+                supplementary=frozenset(job.name for job in packages if job not in needed),
             )
 
         def conclude(results: obligations.Results) -> Iterator[Item]:
@@ -136,12 +137,15 @@ class Gate:
         imports = Imports()
         running = {name for choice in choices if choice.runs for name in choice.jobs}
         for job in packages:
-            pair = Pair(job, Base.of_commit(self._changes))
-            is_affected = job.name in running or any(map(pair.contains, self._changes.files))
-            if is_affected and self._changes.commit:
+            if self._changes.commit and (job.name in running or self._has_changed(job)):
                 with temporary_folder("fuzzfarm-imports-") as scratch:
-                    imports.check(pair, code, scratch)
+                    imports.check(Pair(job, Base.of_commit(self._changes)), code, scratch)
         return imports
+
+    def _has_changed(self, package: Job) -> bool:
+        """Return whether a package's own files may have changed."""
+        pair = Pair(package, Base.of_commit(self._changes))
+        return bool(self._changes.unknown) or any(map(pair.contains, self._changes.files))
 
     def _prepared(
         self, jobs: Sequence[Job], resting: frozenset[str], code: ChangedCode, home: Home

@@ -63,8 +63,23 @@ class WorkingTree:
         `copy` is the folder with the base. The same error at a statement that the change has left
         where it was is another crash.
         """
-        parts = [fingerprint.parts(it, own) for it in (now, before)]
         new, old = (fingerprint.where(it, own) or _last(it) for it in (now, before))
+        if self._is_moved_at((new, old), (now, before), own, copy):
+            return True
+        # The package may only pass the call on to another one of the project, which fails.
+        innermost = _last(now), _last(before)
+        is_deeper = now.kind == "exception" and innermost != (new, old)
+        return is_deeper and self._is_moved_at(innermost, (now, before), own, copy)
+
+    def _is_moved_at(
+        self,
+        frames: tuple[Frame | None, Frame | None],
+        failures: tuple[Failure, Failure],
+        own: tuple[str, ...],
+        copy: pathlib.Path,
+    ) -> bool:
+        (new, old), (now, before) = frames, failures
+        parts = [fingerprint.parts(failure, own) for failure in failures]
         is_same_error = (parts[0].kind, parts[0].type) == (parts[1].kind, parts[1].type)
         is_same_error &= now.kind != "oracle" or now.about == before.about
         if not (is_same_error and new and old and (new_file := self.file_of(new))):

@@ -255,3 +255,14 @@ def test_the_package_job_allows_what_the_entry_of_a_function_allows(tmp_path):
     )
     done = farm.fuzz(*GATE)
     assert (done.code, "tested 2 of 2 jobs" in done.stdout) == (0, True), done
+
+
+@integration
+def test_a_function_of_a_private_sibling_is_called_and_its_fix_counts(tmp_path):
+    files = {"lab/__init__.py": "from _lab import first\n", "_lab/__init__.py": FIRST}
+    farm = repository(tmp_path, LAB | files)
+    edit(farm, "_lab/__init__.py", BUG)
+    (crash,) = named(farm.fuzz("run", *BRIEFLY, "300"))
+    assert "IndexError in _lab.first" in farm.crashes[crash]["title"]
+    git(farm.project, "checkout", ".")
+    assert f"{crash}  fixed" in farm.triage("verify", crash).stdout

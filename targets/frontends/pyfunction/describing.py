@@ -28,6 +28,7 @@ from fuzzfarm.targets.frontends.pyfunction.settings import (
 )
 from fuzzfarm.targets.support import user_code
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.inventory.project_files import Inventory
 from fuzzfarm.targets.toolkit import injection
 from fuzzfarm.targets.toolkit.kinds import Described, Inputs, Subject
 from fuzzfarm.targets.toolkit.references import is_dotted
@@ -78,8 +79,8 @@ def _describe(argument: str, _working_directory: pathlib.Path) -> Subject:
         **of_project(),
         "is_release": bool(single[PACKAGE]),
     }
-    if not name.qualname and (allowed := allowed_in_functions()):
-        settings["allowed_in"] = allowed
+    if not name.qualname:
+        settings |= _of_package(own, module)
     described = Described(
         project=names.canonical(name.module.partition(".")[0]),
         settings=settings,
@@ -102,6 +103,18 @@ def _describe(argument: str, _working_directory: pathlib.Path) -> Subject:
         describe=None,
         described=described,
     )
+
+
+def _of_package(own: Sequence[str], module: locating.Module | None) -> dict[str, Any]:
+    """Return the further settings of a whole package."""
+    settings: dict[str, Any] = {}
+    if allowed := allowed_in_functions():
+        settings["allowed_in"] = allowed
+    if module is not None and "site-packages" not in str(module.file):
+        internals = Inventory(user_code.project_root()).internals_of(module.name)
+        if siblings := [package.name for package in internals if package.name not in own]:
+            settings |= {"own": [*own, *siblings], "siblings": siblings}
+    return settings
 
 
 def _single_values(text: str, options: Mapping[str, Sequence[str]]) -> dict[str, str]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import functools
 import os
 import pathlib
+import sys
 from collections.abc import Iterator
 from typing import Final
 
@@ -78,6 +79,12 @@ class Package:
         """The names that its public and internal modules import."""
         files = (file for file in self.modules.values() if self.entry(file).is_library)
         return frozenset(name for file in files for name in self.signs(file).imports)
+
+    def depends_on(self, package: str) -> bool:
+        """Return whether it imports from a package, other than one of the standard library."""
+        if package in sys.stdlib_module_names:
+            return False
+        return any(f"{name}.".startswith(f"{package}.") for name in self.imports)
 
     def _by_content(self, file: pathlib.Path) -> Entry:
         """Return the role of a module that no other one imports."""

@@ -15,7 +15,6 @@ from fuzzfarm.targets.support.inventory.package_files import (
     BY_FORMAT,
     PRIVATE,
     Package,
-    with_parents,
 )
 from fuzzfarm.targets.support.inventory.roles import Entry, Role
 
@@ -48,6 +47,16 @@ class Inventory:
     def code(self) -> list[Package]:
         """All top-level code apart from the tests."""
         return [package for package in self._tops if self._entry_of(package).role is not Role.TEST]
+
+    def internals_of(self, name: str) -> list[Package]:
+        """Return the top-level code that a package imports, and that no user is meant to."""
+        found = [package for package in self._tops if f"{name}.".startswith(f"{package.name}.")][:1]
+        others = [
+            it for it, entry in self._tops.items() if entry.role in (Role.INTERNAL, Role.SCRIPT)
+        ]
+        for importer in found:
+            found += [it for it in others if it not in found and importer.depends_on(it.name)]
+        return found[1:]
 
     def package_of(self, file: pathlib.Path) -> Package | None:
         """Return the innermost top-level package or module that a file belongs to."""
@@ -93,10 +102,8 @@ class Inventory:
         importers: dict[Package, str] = {}
         library = [package for package, entry in self._tops.items() if entry.is_library]
         for importer in library:
-            names = {name for imported in importer.imports for name in with_parents(imported)}
-            names -= sys.stdlib_module_names
             for package in self._tops:
-                if package.name in names and package not in library:
+                if package not in library and importer.depends_on(package.name):
                     importers[package] = importer.name
                     library.append(package)
         return importers
@@ -171,7 +178,11 @@ def _top_level_entry(
         return Entry(Role.PUBLIC, "the project's metadata names it")
     if roles.names_tests(top.name):
         # A Django project may have an app `samples`, which only its settings name.
-        return _LIKE_TESTS if "test" in top.name and package.holds_tests(top) else _UNUSED
+        return (
+            _LIKE_TESTS
+            if "test" in top.name and Package(top.stem, top).holds_tests(top)
+            else _UNUSED
+        )
     if top.name in declared.targets or (top.is_file() and package.signs(top).uses(_FUZZERS)):
         return Entry(Role.SCRIPT, "it defines a fuzz target")
     if roles.names_tool(top.name):

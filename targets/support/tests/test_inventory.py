@@ -71,6 +71,7 @@ WORKSPACE = '[tool.uv.workspace]\nmembers = ["packages/*"]\n'
     ("settings", "files", "packages"),
     [
         ("", "a/__init__.py b/__init__.py tests/__init__.py docs/conf.py release.py", "a b"),
+        ("", "a/__init__.py tests/x/__init__.py tests/y/__init__.py", "a"),
         ("", "src/a/core.py src/b.py", "a"),
         ("", "a.py setup.py test_a.py", "a"),
         ("", "space/a/__init__.py", "space.a"),
