@@ -110,7 +110,11 @@ def _own_selections(registry: Registry, found: list[Finding]) -> dict[str, list[
             found.append(of_error(_HEADINGS[kind], error))
 
     groups: dict[str, list[str]] = {}
-    parts = Parts(registry, left_out, on_error=mistaken).default()
+    project = Parts(registry, left_out, on_error=mistaken)
+    parts = project.default()
+    if applications := [part.name for part in project.of(PartKind.APPLICATION)]:
+        detail = f"{_listed(applications)}; without an entry, only the gate tests them"
+        found.append(Finding("applications", "ok", detail, required=True))
     for part in parts:
         subjects = registry.found[part.name].target.subjects if part.kind is PartKind.TARGET else {}
         # A subject that takes an argument is checked through the entry of its server.

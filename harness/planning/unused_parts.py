@@ -20,6 +20,7 @@ from fuzzfarm.harness.protocol.evidence import Owed
 from fuzzfarm.targets.discovery import attached_servers, cluster_tables, project_code
 from fuzzfarm.targets.discovery.former_names import C_SUFFIXES
 from fuzzfarm.targets.discovery.ignored import SETTING, is_ignored
+from fuzzfarm.targets.discovery.project_code import PartKind
 from fuzzfarm.targets.discovery.registry import Found, Registry
 from fuzzfarm.targets.discovery.selection import Selected, select
 from fuzzfarm.targets.frontends.project_parts import DISCOVERED, Parts
@@ -29,6 +30,7 @@ from fuzzfarm.targets.support.project import find_project
 from fuzzfarm.targets.support.user_code import project_root
 from fuzzfarm.targets.toolkit.binaries.companions import SEED_PARENTS
 from fuzzfarm.targets.toolkit.front_ends import CommonSettings
+from fuzzfarm.targets.toolkit.servers.settings import TABLE
 
 REGRESSIONS: Final = "regression input"
 """The kind of omission with which a gate gives no verdict."""
@@ -54,6 +56,7 @@ def of_project(
     """Return what a run without a selection does not use, in addition to `of_selection`."""
     return [
         *_entries(selected),
+        *_applications(selected, registry),
         *_unlisted_harnesses(selected),
         *_unbuilt_sources(selected),
         *_regressions(selected, registry, taken),
@@ -83,6 +86,13 @@ def _entries(selected: Sequence[Selected]) -> Iterator[LeftOut]:
     servers = [it for it in attached_servers.entries().values() if it.address]
     reason = "a server that you start yourself runs only if you select it by name"
     yield from _event("target", (f"{it.target}@{it.name}" for it in servers), reason)
+
+
+def _applications(selected: Sequence[Selected], registry: Registry) -> Iterator[LeftOut]:
+    chosen = {item.subject_name.partition("://")[2] for item in selected}
+    names = (part.name for part in Parts(registry).of(PartKind.APPLICATION))
+    reason = f"an application needs an entry in [{TABLE}], and the extra `api`"
+    yield from _event("target", (name for name in names if name not in chosen), reason)
 
 
 def _unlisted_harnesses(selected: Sequence[Selected]) -> Iterator[LeftOut]:

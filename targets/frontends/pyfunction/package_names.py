@@ -57,7 +57,9 @@ def own_packages(options: Options | None = None, *, needs_metadata: bool = True)
         is_packaged = any(map(has_metadata, (inventory.root, *folders)))
         if is_ignored(package.location) or is_ignored(package.name):
             continue
-        if is_packaged or not needs_metadata:
+        # A service may have only a list of requirements, but a loose file there is a script.
+        is_versioned = (inventory.root / ".git").exists() and package.location.is_dir()
+        if is_packaged or is_versioned or not needs_metadata:
             for text in _of_source(packages.source_of(package), options or {}):
                 found[package.name] = text
     return found
