@@ -257,6 +257,10 @@ class Findings:
         """Return the inputs that have shown a crash in this run."""
         return {data for it in self._known.values() if it.crash == crash for data in it.inputs}
 
+    def failure_of(self, crash: str) -> Failure:
+        """Return the latest failure of a crash in this run."""
+        return self._occurrences[crash].failure
+
     def only_of(self, jobs: Collection[str]) -> set[str]:
         """Return the crashes that only the jobs with these names found."""
         mine = {known.crash for (of, _), known in self._known.items() if of in jobs}
@@ -385,7 +389,8 @@ class Findings:
             accepted=accepted.reason if accepted else "",
             regressed=accepted is None and crash.state == "regressed",
             doubt=doubt,
-            is_optional=crash.is_optional,
+            # Whoever has kept its input takes a possible bug for a real one.
+            is_optional=crash.is_optional and crash.id not in occurrence.taken_ids,
         )
         self.found[crash.id] = event
         return event

@@ -45,11 +45,12 @@ class Junit:
         """Add an event of the run to the JUnit report, and write the file when the run finishes."""
         job = envelope.job or ""
         match envelope.event:
-            case CrashFound() as found if found.failed_again and not (
-                found.accepted or found.is_optional
-            ):
-                others = [it for it in self._crashes.get(job, ()) if it.crash != found.crash]
-                self._crashes[job] = [*others, found]
+            case CrashFound() as found:
+                self._crashes[job] = [
+                    it for it in self._crashes.get(job, ()) if it.crash != found.crash
+                ]
+                if found.failed_again and not (found.accepted or found.is_optional):
+                    self._crashes[job].append(found)
             case CrashTold(crash=crash, test=name):
                 self._tests[crash] = name
             case SuiteTestFinished() as test:

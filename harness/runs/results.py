@@ -9,16 +9,14 @@ from fuzzfarm.harness.events.events import (
     Event,
     JobFinished,
     JobNotTested,
-    Noticed,
     Progress,
     RunStarted,
 )
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.output import rejections
-from fuzzfarm.harness.planning.comparison import Failing
 from fuzzfarm.harness.planning.options import Options
 from fuzzfarm.harness.project_python import entry
-from fuzzfarm.harness.runs import health
+from fuzzfarm.harness.runs import base_verdicts, health
 from fuzzfarm.harness.runs.instrumentation_fallback import InstrumentationFallback
 from fuzzfarm.harness.runs.run_status import is_error, sorted_crashes
 from fuzzfarm.harness.runs.running_job import RunningJob
@@ -184,22 +182,7 @@ def run_finished(
     # A check that fails before it calls the subject has not found a bug in the subject.
     broken = {job.selected.name for job, problem in unhealthy if problem.reason == health.UNREACHED}
     excused = findings.only_of(broken)
-    if options.compare_with_base is not None and not is_error(reason):
-        names = sorted({*crashes.unaccepted} - excused)
-        comparison = options.compare_with_base([_failing(findings, name) for name in names])
-        yield from ((job, Noticed(text)) for job, text in comparison.notices)
-        for name in comparison.new:
-            before = findings.found[name]
-            event = before._replace(new=before.new or not before.regressed, is_optional=False)
-            if event != before:
-                findings.found[name] = event = event._replace(doubt="")
-                yield findings.jobs[name], event
-        crashes = sorted_crashes(findings.found, options).with_old(comparison.old)
+    if not is_error(reason):
+        crashes = yield from base_verdicts.compared(findings, options, excused)
     failing = crashes.failing(options, excused)
     yield None, crashes.finished(reason, failing, slots.passed_s(), findings.fixed)
-
-
-def _failing(findings: Findings, crash: str) -> Failing:
-    event, inputs = findings.found[crash], findings.inputs_of(crash)
-    is_known = not (event.new or event.regressed)
-    return Failing(crash, findings.jobs[crash], inputs, is_known, event.is_optional)

@@ -165,7 +165,7 @@ def test_another_thread_stops_a_run_in_order(farm: Farm) -> None:
     until("JobReady", events)
     in_thread(events.stop)
     rest = list(events)
-    assert kinds(rest)[-2:] == ["JobFinished", "RunFinished"]
+    assert kinds(rest)[-3:] == ["JobFinished", "Accounted", "RunFinished"]
     assert rest[-1]["exit_code"] == 130
     assert_stopped_in_order(farm)
     events.stop()

@@ -102,6 +102,12 @@ class Judge:
 
     def of_input(self, sample: Sample) -> str:
         """Return "", `REJECTED` or a reason for which no caller may run this program."""
+        steps = sample.program.steps if self._is_package else ()
+        reasons = (it for step in steps for it in self._of_callable(self._knowledge.of(step)))
+        return self.of_arguments(sample) or next(reasons, "")
+
+    def of_arguments(self, sample: Sample) -> str:
+        """Return "", `REJECTED` or a reason for which no caller may pass a program's values."""
         reasons = []
         for place in self._knowledge.places(sample):
             known = self._knowledge.of(sample.program.steps[place.path[0]])
@@ -114,8 +120,6 @@ class Judge:
                 reasons.append(REJECTED if is_hinted else "no test passes an iterator there")
             else:
                 reasons.append(REJECTED if doubt and is_shown else of_value(place, error))
-        for step in sample.program.steps if self._is_package else ():
-            reasons += self._of_callable(self._knowledge.of(step))
         return REJECTED if REJECTED in reasons else next(filter(None, reasons), "")
 
     def _of_novelty(self, place: Place, program: Program) -> str:
@@ -207,9 +211,8 @@ class Judge:
         rule = answer(program) if texts else ""
         kind = type(error)
         is_usual = isinstance(error, ValueError | OverflowError) or kind.__module__ != "builtins"
-        if rule in (rejections.DEPENDENCY, rejections.NATIVE) or (
-            rule == FAILS and kind is KeyError
-        ):
+        is_lookup = kind is KeyError and program.steps[-1].key not in self.offered
+        if rule in (rejections.DEPENDENCY, rejections.NATIVE) or (rule == FAILS and is_lookup):
             return "it needs malformed input, and the call checks no input itself"
         is_expected = rule and is_usual and not kind.__module__.startswith(rejections.TYPE_CHECKERS)
         return (

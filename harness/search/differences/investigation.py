@@ -195,9 +195,10 @@ class Investigation:
         return _Seen(program, difference, before, executed.outcome, self._doubt(sample, before))
 
     def _doubt(self, sample: Sample, before: Outcome) -> str:
-        doubt = self._session.judge.of_input(sample)
-        # The base had no answer to such input either.
-        return REJECTED if doubt and before.status == outcomes.FAILED else doubt
+        judge = self._session.judge
+        if before.status == outcomes.FAILED and judge.of_arguments(sample):
+            return REJECTED  # the base had no answer to such input either
+        return judge.of_input(sample)
 
     def _first_difference(self, program: Program) -> _Seen | None:
         cosmetic = None

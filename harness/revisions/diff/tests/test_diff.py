@@ -228,7 +228,7 @@ def test_a_release_is_compared_with_the_working_tree(tmp_path):
     new = {"words/__init__.py": LOOSE["words.py"].replace("strip", "lstrip")}
     done = repository(tmp_path, new, **variables).fuzz("diff", "word-tools==1.0", *BRIEFLY, "600")
     assert (done.code, "clean returns another result" in done.stdout) == (0, True), done.stderr
-    assert "no longer exported: gone" in done.stdout
+    assert "words.gone is gone" in done.stdout
 
 
 def test_two_releases_are_compared(tmp_path):
