@@ -261,6 +261,10 @@ class Findings:
         """Return the latest failure of a crash in this run."""
         return self._occurrences[crash].failure
 
+    def is_kept(self, crash: str) -> bool:
+        """Return whether a crash of this run has a regression input."""
+        return crash in self._occurrences[crash].taken_ids
+
     def only_of(self, jobs: Collection[str]) -> set[str]:
         """Return the crashes that only the jobs with these names found."""
         mine = {known.crash for (of, _), known in self._known.items() if of in jobs}
