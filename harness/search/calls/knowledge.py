@@ -8,8 +8,10 @@ import dis
 import inspect
 import ipaddress
 import itertools
+import pathlib
 import random
 import re
+import sys
 import types
 from collections.abc import Iterator, Sequence
 from typing import Any, Final, NamedTuple
@@ -31,11 +33,12 @@ from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     Value,
 )
 from fuzzfarm.targets.frontends.pyfunction.programs.subject import Calls
+from fuzzfarm.targets.support.inventory.roles import names_program
+from fuzzfarm.targets.support.inventory.signs import Signs
 
 EFFECTS: Final = "attempted to reach a server, a process or a file outside the sandbox"
 WAITS, GLOBAL, SKIPPED = "waits or sleeps", "changes global state", "skipped by the settings"
 COMMAND: Final = "belongs to a command-line interface"
-_COMMAND: Final = re.compile(r"\.(cli|cmdline|__main__)\.|\.main$")
 MOST_SAMPLES, MOST_MAKERS, LONGEST_MAKER = 60, 120, 14
 _WAITING: Final = re.compile(r"(^|_)(wait|sleep|serve|listen|acquire|forever|mainloop)(_|$)")
 # Methods called on a shared object would change the results of all later programs.
@@ -146,7 +149,7 @@ class Knowledge:
             return
         if self._calls.skipped.covers(member.name):
             self.leave_out(member.name, SKIPPED)
-        elif self._calls.settings.is_package and _COMMAND.search(dotted):
+        elif self._calls.settings.is_package and _is_command(member):
             self.leave_out(member.name, COMMAND)
         elif _WAITING.search(attribute.rpartition(".")[2]):
             self.leave_out(member.name, WAITS)
@@ -313,3 +316,14 @@ def _changes_globals(member: Member) -> bool:
     is_global = any(it.opname == "STORE_GLOBAL" for it in steps) or "activate" in member.name
     uses_class = inspect.ismethod(member.function) or "." not in member.name.rpartition(":")[2]
     return is_global or (returns_nothing and uses_class)
+
+
+def _is_command(member: Member) -> bool:
+    """Return whether a callable is a `main`, or lies in the entry point of a program."""
+    module, _, qualname = member.name.partition(":")
+    if qualname.rpartition(".")[2] == "main":
+        return True
+    file = getattr(sys.modules.get(module), "__file__", None)
+    if not (file and any(map(names_program, module.split(".")[1:]))):
+        return False
+    return Signs(pathlib.Path(file), module).parses_arguments

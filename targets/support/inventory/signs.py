@@ -97,10 +97,15 @@ class Signs:
         return any(without_parameters) or (bool(without_parameters) and "assert" in self.text)
 
     @property
+    def parses_arguments(self) -> bool:
+        """Whether it imports a parser for command lines."""
+        return self.uses(_ARGUMENT_PARSERS)
+
+    @property
     def is_entry_point(self) -> bool:
         """Whether it reads a command line, or sets up a web application."""
         reads_arguments = "sys.argv" in self.text or bool(_MAIN_GUARD.search(self.text))
-        return reads_arguments or self.uses(_ARGUMENT_PARSERS | WEB_FRAMEWORKS)
+        return reads_arguments or self.parses_arguments or self.uses(WEB_FRAMEWORKS)
 
     @property
     def acts_on_import(self) -> bool:

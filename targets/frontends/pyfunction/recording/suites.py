@@ -166,6 +166,9 @@ class Suite:
 
     def _in_time(self, groups: Sequence[Sequence[Any]]) -> Iterator[tuple[Any, Any]]:
         """Yield tests, each with the next one or None, so that each file gets some of the time."""
+        if hypothesis := sys.modules.get("hypothesis.core"):
+            # This is --hypothesis-seed. Random calls would make the gate's verdict vary.
+            vars(hypothesis)["global_force_seed"] = 0
         if self._edited:  # these must not be left out, and their calls must not be sampled away
             first = [[*filter(self._is_edited, it)] for it in groups]
             groups = [*first, *([*itertools.filterfalse(self._is_edited, it)] for it in groups)]
