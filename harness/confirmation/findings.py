@@ -91,6 +91,8 @@ class Findings:
         """The IDs of stored crashes that do not reproduce on the current code."""
         self.unreplayed = self._earlier.unreplayed
         """The regression inputs whose replays gave no verdict, with the IDs of their crashes."""
+        self.kept: set[str] = set()
+        """The crashes that a regression input shows, whose name may be an earlier ID."""
         self.error: OSError | None = None
         """The error that prevented a crash from being stored."""
         self.trusts_store = False
@@ -261,10 +263,6 @@ class Findings:
         """Return the latest failure of a crash in this run."""
         return self._occurrences[crash].failure
 
-    def is_kept(self, crash: str) -> bool:
-        """Return whether a crash of this run has a regression input."""
-        return crash in self._occurrences[crash].taken_ids
-
     def only_of(self, jobs: Collection[str]) -> set[str]:
         """Return the crashes that only the jobs with these names found."""
         mine = {known.crash for (of, _), known in self._known.items() if of in jobs}
@@ -365,6 +363,8 @@ class Findings:
         new = new and not withheld.has(self._home, crash)
         for warning in corpus_secrets.warnings(crash, self._home.crash(crash.id)):
             self._notice(warning)
+        if not {crash.id, suspect.regression}.isdisjoint(occurrence.taken_ids):
+            self.kept.add(crash.id)
         accepted = decided.acceptance(crash)
         known.inputs.add(suspect.data)
         known.unrecorded = max(known.unrecorded - 1, 0)
@@ -394,7 +394,7 @@ class Findings:
             regressed=accepted is None and crash.state == "regressed",
             doubt=doubt,
             # Whoever has kept its input takes a possible bug for a real one.
-            is_optional=crash.is_optional and crash.id not in occurrence.taken_ids,
+            is_optional=crash.is_optional and crash.id not in self.kept,
         )
         self.found[crash.id] = event
         return event

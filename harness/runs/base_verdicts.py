@@ -55,7 +55,7 @@ def _twins(findings: Findings, names: Collection[str], options: Options) -> dict
     added = [name for name in names if findings.jobs[name].name in options.supplementary]
     others = (name for name in names if name not in added and not findings.found[name].is_optional)
     firsts = {location(name): name for name in others}
-    undecided = (name for name in added if not findings.is_kept(name))
+    undecided = (name for name in added if name not in findings.kept)
     return {name: firsts[location(name)] for name in undecided if location(name) in firsts}
 
 

@@ -13,6 +13,7 @@ from fuzzfarm.harness.crashes import pending, store
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.output.crash_description import describe
 from fuzzfarm.harness.planning.comparison import Comparison, Failing
 from fuzzfarm.harness.revisions.changed_code import ChangedCode
 from fuzzfarm.harness.revisions.gate import base_environment, base_questions, base_replay
@@ -43,7 +44,7 @@ class Base:
             return Comparison([])
         crashes = [crash for crash in crashes if self._is_in_question(crash)]
         answers = self._answers(crashes)
-        old, new, reasons = [], [], {}
+        old, new, reasons, doubts = [], [], {}, []
         for crash in crashes:
             answer = answers[crash.crash]
             if answer.outcome is OnBase.SAME:
@@ -51,7 +52,18 @@ class Base:
             elif self._is_brought(crash, answer.outcome):
                 new.append(crash.crash)
                 reasons[crash.crash] = answer.reason
-        return Comparison(old, new, _notices(crashes, reasons))
+            elif crash.is_possible:
+                doubts.append((crash.job, self._doubt(crash)))
+        return Comparison(old, new, [*_notices(crashes, reasons), *doubts])
+
+    def _doubt(self, failing: Failing) -> str:
+        """Return the notice for a possible bug near the change, which the base does not share."""
+        crash = store.load(self.home, failing.crash)
+        place = describe(crash, failing.job, "").place
+        return (
+            f"{crash.id} at {place} may be new, but the base does not accept its input either, so "
+            f"it does not count: {crash.title}"
+        )
 
     def _is_in_question(self, crash: Failing) -> bool:
         """Return whether the base's answer can change the verdict on a crash."""

@@ -144,7 +144,7 @@ class Knowledge:
             self.targets[0].signature = Signature(calls.signature, 0)
 
     def _screen(self, member: Member) -> None:
-        dotted, attribute = member.name.replace(":", "."), member.name.rpartition(":")[2]
+        attribute = member.name.rpartition(":")[2]
         if self._calls.is_single or member.function is None:
             return
         if self._calls.skipped.covers(member.name):

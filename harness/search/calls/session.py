@@ -53,6 +53,8 @@ MOST_POSSIBLE, MOST_GUESSED = 50, 12
 The second is for calls of which nothing shows how they are meant to be made.
 """
 UNPREPARED: Final = "a test makes such a call, but may prepare more for it"
+MANY_FAILURES: Final = 32
+"""The number of calls after which one would have had arguments of the right types."""
 SAMPLED: Final = 23
 """The number of programs that return, for each one that is kept as evidence for properties."""
 
@@ -209,6 +211,8 @@ class Session:
             ):
                 return program, REJECTED
         doubt = self.judge.doubt(Sample(program, kinds), error)
+        if doubt == REJECTED and self._always_fails(program, error):
+            doubt = "no call with any arguments has returned"
         unprepared = self.knowledge.of(program.steps[-1]).unprepared
         if type(error).__name__ in unprepared and not isinstance(error, Violation):
             doubt = doubt or UNPREPARED
@@ -218,6 +222,13 @@ class Session:
             return program, REJECTED
         program = program._replace(law=program.law._replace(evidence=learned.evidence, cause=""))
         return program, doubt or self.properties.doubt(program, learned)
+
+    def _always_fails(self, program: Program, error: BaseException) -> bool:
+        """Return whether a defect in changed code may be why no valid arguments are known."""
+        if not isinstance(error, AssertionError | NameError) or not self.is_from_change(error):
+            return False
+        count = self._seen.get(self._key(error), _Seen()).count
+        return count >= MANY_FAILURES and not self.knowledge.of(program.steps[-1]).returns
 
     def _failed(self, error: BaseException) -> Outcome:
         seen = self._seen.setdefault(key := self._key(error), _Seen())

@@ -95,7 +95,11 @@ class Project:
     def site(self, function: int) -> tuple[str, ...]:
         """Return the modules on the stack of a bug, on which its crash ID may depend."""
         module = self.module_of(function)
-        wrapper = [module.name] if module.layout is Layout.WRAPPED else []
+        # The statement of a wrapper has the function's name and its keyword.
+        called = self.functions[function]
+        wrapper = (
+            [module.name, called.name, called.keyword] if module.layout is Layout.WRAPPED else []
+        )
         return (*wrapper, module.implementation)
 
     def names(self, *, private: bool = False) -> dict[str, int]:

@@ -180,7 +180,9 @@ class Session:
         stored = dict(self._read_crashes())
         for name, before in self.model.stored.items():
             if name not in stored:
-                self._report(f"{name} has disappeared")
+                # An accepted crash whose code has moved lives on under a new ID.
+                if not any(name in record["aliases"] for record in self.farm.crashes.values()):
+                    self._report(f"{name} has disappeared")
             elif stored[name].state not in states(before):
                 expected = " or ".join(sorted(state.value for state in states(before)))
                 self._report(f"{name} is {stored[name].state.value}, not {expected}")
