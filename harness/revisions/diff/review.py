@@ -44,6 +44,7 @@ EXAMPLES, CANDIDATES = 3, 5
 MOST_GROUPS, MOST_SLOW = 120, 6
 """The numbers of groups that are confirmed, and of those among them that take seconds each."""
 CRASHES, DIFFERENCES, NOTHING = FAIL_ON = ("crashes", "differences", "nothing")
+_COUNTS: Final = ("compared", "reworded", "unstable", "invalid", "unconfirmed", "uncompared")
 _TITLES: Final = {
     outcomes.CRASH: "{} now crashes",
     outcomes.HANG: "{} now hangs",
@@ -204,6 +205,5 @@ class Review:
             tuple(unreached),
             tuple(sorted(total.callables)),
             tuple(sorted(name for name, keyword in self.lost if not keyword)),
-            *(counts[it] for it in ("compared", "reworded", "unstable", "invalid", "unconfirmed")),
-            counts["uncompared"],
+            **{name: counts[name] for name in _COUNTS},
         )
