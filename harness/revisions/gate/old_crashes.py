@@ -53,17 +53,15 @@ class Base:
                 new.append(crash.crash)
                 reasons[crash.crash] = answer.reason
             elif crash.is_possible:
-                doubts.append((crash.job, self._doubt(crash)))
+                doubts.append((crash.job, self._doubt(crash, answer)))
         return Comparison(old, new, [*_notices(crashes, reasons), *doubts])
 
-    def _doubt(self, failing: Failing) -> str:
+    def _doubt(self, failing: Failing, answer: Answer) -> str:
         """Return the notice for a possible bug near the change, which the base does not share."""
         crash = store.load(self.home, failing.crash)
         place = describe(crash, failing.job, "").place
-        return (
-            f"{crash.id} at {place} may be new, but the base does not accept its input either, so "
-            f"it does not count: {crash.title}"
-        )
+        reason = answer.reason or "the base does not accept its input either"
+        return f"{crash.id} at {place} may be new ({crash.title}), but {reason}"
 
     def _is_in_question(self, crash: Failing) -> bool:
         """Return whether the base's answer can change the verdict on a crash."""
