@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import functools
+import importlib.machinery
 import importlib.util
 import os
 import pathlib
@@ -73,9 +74,20 @@ def _package_folders(change: Changes) -> list[pathlib.Path]:
         while package.parent != change.root and (package.parent / "__init__.py").is_file():
             package = package.parent
         is_package = package.name.isidentifier() and (package / "__init__.py").is_file()
-        if is_package and package.parent.is_relative_to(change.root) and origin_of(package.name):
+        if is_package and package.parent.is_relative_to(change.root) and _is_installed(package):
             folders.add(package.parent)
     return sorted(folders)
+
+
+def _is_installed(package: pathlib.Path) -> bool:
+    """Return whether a folder is a top-level package. `space/json` must not hide another `json`."""
+    origin = origin_of(package.name)
+    if not origin or package.name in sys.stdlib_module_names:
+        return False
+    if pathlib.Path(origin).is_relative_to(package):
+        return True
+    parent = package.parent.name
+    return not (parent.isidentifier() and importlib.machinery.PathFinder.find_spec(parent))
 
 
 def origin_of(top: str) -> str:

@@ -22,6 +22,7 @@ from fuzzfarm.harness.jobs.other_versions import release_python
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.protocol.comparisons import Side
 from fuzzfarm.harness.workers.analysis import observer
+from fuzzfarm.targets.frontends.pyfunction import locating
 from fuzzfarm.targets.frontends.pyfunction.names import canonical
 from fuzzfarm.targets.frontends.pyfunction.oracles.other_version import OtherVersion
 from fuzzfarm.targets.frontends.pyfunction.seeds import files
@@ -116,11 +117,16 @@ class Pair:
         """The job's packages in the new version."""
         subject, found = self.job.selected.subject, []
         folders = subject.described.folders if subject.described else ()
-        if str(self.job.environment.python) != sys.executable:
+        is_local = str(self.job.environment.python) == sys.executable
+        if not is_local:
             folders = (str(_site_packages(str(self.job.environment.python))),)
         for name in subject.instrument:
             top, *rest = name.split(".")
-            if (location := files.locate(top, folders)) is not None:
+            # Several distributions may have a part of one namespace.
+            module = locating.find(name, folders) if rest and is_local else None
+            if module and module.locations:
+                found.append(Package(name, pathlib.Path(module.locations[0])))
+            elif (location := files.locate(top, folders)) is not None:
                 found.append(Package(name, _below(location, rest)))
         return found
 

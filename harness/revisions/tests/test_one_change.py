@@ -266,3 +266,10 @@ def test_a_function_of_a_private_sibling_is_called_and_its_fix_counts(tmp_path):
     assert "IndexError in _lab.first" in farm.crashes[crash]["title"]
     git(farm.project, "checkout", ".")
     assert f"{crash}  fixed" in farm.triage("verify", crash).stdout
+
+
+def test_a_package_in_a_namespace_hides_no_module_of_its_name_on_the_base(changed):
+    name = "space/functools/__init__.py"
+    _, code = changed({name: FIRST}, {name: OTHER})
+    checkout = checkout_of(code.changes)
+    assert checkout.import_path() == [str(checkout.folder)]
