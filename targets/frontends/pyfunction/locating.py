@@ -148,6 +148,11 @@ def _installed(name: str) -> Module | None:
     found = _below(name, path, "")
     if found is not None and not found.is_namespace:
         return found
+    if found is not None and str(pathlib.Path.cwd()) in os.getenv("PYTHONPATH", "").split(
+        os.pathsep
+    ):
+        # In the copy of a base, its own part of a namespace hides that of the working tree.
+        return _below(name, sys.path, "")
     # An editable install may have a finder of its own.
     others = (it for it in sys.meta_path if it is not importlib.machinery.PathFinder)
     specs = (it.find_spec(name, None) for it in others if hasattr(it, "find_spec"))
