@@ -373,14 +373,12 @@ class Findings:
         self._occurrences[crash.id] = occurrence
         self._jobs.setdefault(crash.id, job)
         before = self.found.get(crash.id)
-        doubt = crash.doubt
-        replaces |= before is not None and bool(before.doubt) and not doubt
+        replaces |= before is not None and bool(before.doubt) and not crash.doubt
         if before is not None and not replaces and not (verdict.failed and not before.failed_again):
             return None
         if not verdict.tries and crash.example.failed and crash.state != "fixed":
             # An earlier run has judged this crash, so its stored rate applies.
-            example = crash.example
-            verdict = dataclasses.replace(verdict, failed=example.failed, tries=example.tries)
+            verdict = _with_stored_rate(verdict, crash)
         event = CrashFound(
             crash=crash.id,
             new=accepted is None and (new if before is None else before.new),
@@ -392,7 +390,7 @@ class Findings:
             replay=crash.replay + self._suffix,
             accepted=accepted.reason if accepted else "",
             regressed=accepted is None and crash.state == "regressed",
-            doubt=doubt,
+            doubt=crash.doubt,
             # Whoever has kept its input takes a possible bug for a real one.
             is_optional=crash.is_optional and crash.id not in self.kept,
         )
@@ -404,6 +402,10 @@ class Findings:
         if found.name not in self._rulings:
             self._rulings[found.name] = rulings.read(rulings.place(found))
         return self._rulings[found.name]
+
+
+def _with_stored_rate(verdict: Verdict, crash: Crash) -> Verdict:
+    return dataclasses.replace(verdict, failed=crash.example.failed, tries=crash.example.tries)
 
 
 def _is_accepted_elsewhere(suspect: Suspect, occurrence: Occurrence, decided: Rulings) -> bool:

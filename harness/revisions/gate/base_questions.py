@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import itertools
 import os
 import pathlib
 import re
@@ -77,7 +78,7 @@ def question(home: Home, code: ChangedCode, tree: WorkingTree, failing: Failing)
     ways = [Way(own, inputs)] if today.is_native or not missing else []
     if today.command:  # the change may be the one that adds the command to the settings
         ways.append(Way(dataclasses.replace(own, command=today.command), inputs))
-    ways += _under_earlier_names(job, own, inputs)
+    ways += _under_earlier_names(job, own, inputs, code)
     if missing and not _lies_in(tree.failing_file(crash.example.failure), harness):
         ways.append(Way(dataclasses.replace(own, harness=missing), inputs))
     if not ways:
@@ -144,7 +145,9 @@ def _lies_in(file: pathlib.Path | None, harness: Sequence[pathlib.Path]) -> bool
     return any(map(file.is_relative_to, harness))
 
 
-def _under_earlier_names(job: Job, builder: Builder, inputs: tuple[bytes, ...]) -> Iterator[Way]:
+def _under_earlier_names(
+    job: Job, builder: Builder, inputs: tuple[bytes, ...], code: ChangedCode
+) -> Iterator[Way]:
     """Yield the ways to run a harness, function or test that may have been renamed."""
     described, name = job.selected.subject.described, builder.name
     if test_of := job.usual_engine.inputs.test_name:
@@ -157,7 +160,11 @@ def _under_earlier_names(job: Job, builder: Builder, inputs: tuple[bytes, ...]) 
             renamed = tuple(it.replace(new_id, old_id, 1) for it in inputs)
             yield Way(dataclasses.replace(builder, name=name.replace(file, old.file)), renamed)
     elif described is not None and described.identity:
-        for identity in sorted(former_names.identities(described)):
+        identities = sorted(former_names.identities(described))
+        if front_ends.of(name).generates_calls and not front_ends.is_of_package(name):
+            # Git cannot follow a function that its module only imports.
+            identities += itertools.islice(moved_calls.earlier_names(described.identity, code), 1)
+        for identity in identities:
             new, earlier = described.identity, identity
             if new not in name:  # Go and cargo-fuzz have its last part in an option
                 new, earlier = (f"={re.split('[/.:]', it)[-1]}" for it in (new, earlier))

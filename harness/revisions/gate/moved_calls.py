@@ -23,7 +23,7 @@ def variants(data: bytes, code: ChangedCode) -> list[bytes]:
     if program is None:
         return []
     names = [*dict.fromkeys(step.name for step in program.steps)]
-    choices = [[*_earlier_names(name, code)] or [name] for name in names]
+    choices = [[*earlier_names(name, code)] or [name] for name in names]
     found: list[bytes] = []
     for chosen in itertools.islice(itertools.product(*choices), MOST):
         renamed = dict(zip(names, chosen, strict=True))
@@ -37,7 +37,7 @@ def _by_position(step: Step) -> Step:
     return step._replace(arguments=[*step.arguments, *step.keywords.values()], keywords={})
 
 
-def _earlier_names(name: str, code: ChangedCode) -> Iterator[str]:
+def earlier_names(name: str, code: ChangedCode) -> Iterator[str]:
     """Yield the definition behind a name, or if that is new, those that the change removes."""
     module_name, _, qualname = name.partition(":")
     first, dot, rest = qualname.partition(".")

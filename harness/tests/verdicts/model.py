@@ -74,7 +74,12 @@ class Model:
         fails = [{self.project.has_application_bug and not self.base.has_application_bug}]
         fails += [self._fails_gate(bug) for bug in self.project.bugs]
         for name, crash in self.kept.items():
-            if self.replay(crash) in (Replay.PASSES, Replay.IMPOSSIBLE):
+            outcome = self.replay(crash)
+            # The search finds the crash of a stranded input again if its function was renamed.
+            is_found = name in changed_files and crash.bug in self.project.bugs
+            if outcome is Replay.IMPOSSIBLE and not (is_found and self._is_in_place(crash)):
+                continue
+            if outcome is Replay.PASSES:
                 continue
             if name in changed_files:
                 fails.append(self._is_unknown(crash.bug, self.accepted.values()))
