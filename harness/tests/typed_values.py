@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import collections.abc
 import dataclasses
+import enum
 import types
 import typing
 
@@ -41,6 +42,8 @@ def values_of(hint, special=None, within=()):
         return st.tuples(*inner)
     if origin in (dict, collections.abc.Mapping):
         return st.dictionaries(*inner, max_size=2)
+    if isinstance(hint, enum.EnumType):
+        return st.sampled_from(hint)
     assert dataclasses.is_dataclass(hint) or typing.is_typeddict(hint) or hasattr(hint, "_fields")
     fields = {
         name: special[key]
