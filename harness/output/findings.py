@@ -51,6 +51,13 @@ def crash_line(found: CrashFound, old: Collection[str] = ()) -> str:
     return f"{found.crash} {state}, {found.kind}, {size}: {found.title}  {found.replay}"
 
 
+def triage_options(found: CrashFound) -> str:
+    """Return what follows the ID in a crash's replay command, which any `triage` command needs."""
+    if not found.crash:
+        return ""
+    return found.replay.partition(found.crash)[2]
+
+
 def _age(found: CrashFound, old: Collection[str]) -> str:
     if found.crash in old:
         return OLD
@@ -86,7 +93,7 @@ def crashes(
     ending += packages.possible_bugs([record.found[it.crashes[0]] for it in possible])
     if len(shown) < (total if layout.is_verbose else len(groups)):
         first = record.found[groups[0].crashes[0]]
-        option = first.replay.partition(first.crash)[2]
+        option = triage_options(first)
         left = len(groups) - len(shown)
         hidden = f", of which the last {left:,} are not shown" if left else ""
         listing = f"`triage list --all{option}` lists every crash"

@@ -16,6 +16,7 @@ from hypothesis import strategies as st
 
 from fuzzfarm.harness.crashes import folder, rulings, store
 from fuzzfarm.harness.crashes.crash import Crash, Seen, merge, named
+from fuzzfarm.harness.crashes.needs import Need, Rule
 from fuzzfarm.harness.distributed.results import parcel, untrusted
 from fuzzfarm.harness.events import event_log, events
 from fuzzfarm.harness.events.events import KINDS, Envelope, RunFinished, RunStarted
@@ -64,10 +65,15 @@ def with_its_id(crash):
     return merge(crash, crash)
 
 
+NEEDS = st.one_of(
+    st.builds(Need, TEXTS, st.sampled_from([Rule.ON, Rule.SAME]), TEXTS),
+    st.builds(Need, TEXTS, st.sampled_from([Rule.AT_MOST, Rule.AT_LEAST]), values_of(float)),
+)
 CRASHES = values_of(
     Crash,
     {
         **FAILURES,
+        Need: NEEDS,
         # The reader drops malformed values of these.
         "Provenance.commit": st.binary(min_size=20, max_size=20).map(bytes.hex),
         "Provenance.run_url": st.sampled_from(["", "https://github.com/a/b/actions/runs/1"]),

@@ -18,7 +18,13 @@ from fuzzfarm.harness.events.events import (
 from fuzzfarm.harness.events.records import Item
 from fuzzfarm.harness.exit_status import INTERRUPTED
 from fuzzfarm.harness.output import account_lines, fitting
-from fuzzfarm.harness.output.findings import Layout, blocked_attempts, crash_line, crashes
+from fuzzfarm.harness.output.findings import (
+    Layout,
+    blocked_attempts,
+    crash_line,
+    crashes,
+    triage_options,
+)
 from fuzzfarm.harness.output.job_names import shortened
 from fuzzfarm.harness.output.run_record import RunRecord
 from fuzzfarm.harness.output.summary import shortcomings
@@ -68,7 +74,7 @@ class GateConsole:
         width = fitting.columns()
         lines = [*crashes(record, run._replace(flaky_crashes=()), Layout(terminal=width))]
         if first := next(filter(None, map(record.found.get, run.possible_crashes)), None):
-            listing = f"triage list{first.replay.partition(first.crash)[2]}"
+            listing = f"triage list{triage_options(first)}"
             count = counted(len(run.possible_crashes), "possible bug")
             lines.append(f"{count} with unusual input did not count; see `{listing}`")
         for line in blocked_attempts(record):
