@@ -67,7 +67,8 @@ def needs_of_stored(crash: Crash, job: Job | None = None) -> tuple[Need, ...]:
         needs.append(Need(TIME, Rule.AT_MOST, float(limit[1])))
     server = _server_of(job) if job else None
     if server and _is_logged(failure) and re.search(r"\.log\b|log.?file", _start_of(server)):
-        needs.append(Need(LOG))  # the server is told to write to a file
+        # The start command names a log file, so a replay must read it to see the failure.
+        needs.append(Need(LOG))
     return tuple(needs)
 
 

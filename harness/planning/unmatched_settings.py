@@ -86,7 +86,8 @@ def _exists(root: pathlib.Path, pattern: str) -> bool:
         return True
     if glob.escape(pattern) == pattern:
         return False
-    if next(glob.iglob(pattern, root_dir=root, recursive=True), None):  # noqa: PTH207 - any text
+    # `Path.glob` raises for some patterns that a user may write, such as absolute ones.
+    if next(glob.iglob(pattern, root_dir=root, recursive=True), None):  # noqa: PTH207
         return True
     # In `ignore`, an asterisk also matches slashes.
     for parent, folders, files in os.walk(root):

@@ -65,7 +65,7 @@ class Part:
     """One thing of the project that can be fuzzed."""
 
     name: str
-    """Its name, or its path relative to the working directory."""
+    """The name of the part, or its path relative to the working directory."""
     kind: PartKind
     selections: tuple[str, ...]
     arguments: tuple[str, ...]

@@ -13,13 +13,13 @@ class Kind(enum.StrEnum):
     """The way in which an input passed."""
 
     NOT_RUN = "not run"
-    """It did not reach the test. The text has the cause and the fix."""
+    """The input did not reach the test. The text has the cause and the fix."""
     ALLOWED_ERROR = "allowed error"
-    """It raised an exception that the user allows. The text is the name of the class."""
+    """The code raised an exception that the user allows. The text is the name of the class."""
     REJECTED = "rejected"
-    """The code rejected it on purpose, which is a fix, but shows that the input is not valid."""
+    """The code rejected the input on purpose. That is a fix, but shows the input is invalid."""
     FALSE_PROPERTY = "false property"
-    """Its property was not checked, because the user rejects it. The text is its label."""
+    """The user rejects the property, so it was not checked. The text is the property's label."""
 
 
 class Caveat(NamedTuple):

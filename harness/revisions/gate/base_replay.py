@@ -47,9 +47,9 @@ class OnBase(enum.StrEnum):
 
     SAME = "same"
     PASSES = "passes"
-    """It accepts one of them, and fails for none in the same way."""
+    """The base accepts at least one input, and no input causes the same failure."""
     LACKS = "lacks"
-    """It fails in another way, rejects the input, or does not have the code."""
+    """The base fails in another way, rejects the input, or does not have the code."""
     UNKNOWN = "unknown"
 
 
