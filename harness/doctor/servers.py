@@ -12,9 +12,9 @@ from fuzzfarm.harness.doctor.finding import Finding, of_error
 from fuzzfarm.targets.discovery import attached_servers
 from fuzzfarm.targets.frontends.cluster.settings import ClusterSettings
 from fuzzfarm.targets.support.errors import FarmError, MissingError
-from fuzzfarm.targets.toolkit.servers import python_probe
+from fuzzfarm.targets.toolkit.servers import postgresql, prerequisites, python_probe
 from fuzzfarm.targets.toolkit.servers.coverage import build_flags, programs
-from fuzzfarm.targets.toolkit.servers.settings import ServerSettings, filled
+from fuzzfarm.targets.toolkit.servers.settings import POSTGRESQL, ServerSettings, filled
 
 NOT_INSTRUMENTED: Final = "`fuzz doctor --all` prints the flags that add coverage"
 _BUILD_FILES: Final = {
@@ -78,12 +78,12 @@ def _server(entry: ServerSettings) -> Finding:
         entry.secret()
     except FarmError as error:
         return of_error(what, error)
+    if not entry.address and (absent := _absent_for_start(what, entry)):
+        return absent
     if entry.app:
         return Finding(what, "ok", f"{entry.app} runs in process, with coverage")
     if not entry.command:
         return Finding(what, "ok", "unguided at its address", "give it a `command` for coverage")
-    if absent := _absent(what, (entry.command, entry.backend), entry):
-        return absent
     if python_probe.is_python(entry):
         return Finding(what, "ok", "Python code is instrumented when it starts", required=True)
     found = [_program(word, entry) for word in entry.command]
@@ -94,6 +94,20 @@ def _server(entry: ServerSettings) -> Finding:
             return Finding(what, "ok", f"{file.path} is instrumented ({file.kind})", required=True)
     detail = f"{found[0] or entry.command[0]} is not instrumented (a program that it starts may be)"
     return Finding(what, "ok", detail, NOT_INSTRUMENTED, required=True)
+
+
+def _absent_for_start(what: str, entry: ServerSettings) -> Finding | None:
+    """Return the finding for a missing program of the entry's command, backend or setup."""
+    commands = [entry.command]
+    if entry.backend != POSTGRESQL:
+        commands.append(entry.backend)
+    elif postgresql.programs_folder() is None:
+        return Finding(
+            what, "missing", "PostgreSQL was not found", postgresql.INSTALL, required=True
+        )
+    if entry.setup:
+        commands.append((prerequisites.setup_program(entry.setup[0]), *entry.setup[1:]))
+    return _absent(what, commands, entry)
 
 
 def _absent(

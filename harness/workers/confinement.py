@@ -18,6 +18,7 @@ from fuzzfarm.harness.instrumentation import code_cache
 from fuzzfarm.harness.protocol import last_input
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.sandbox import attempts, policy
+from fuzzfarm.harness.workers import servers
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.sandbox.process import Sandbox
@@ -68,6 +69,8 @@ def run_driver(function: Callable[[], int]) -> int:
 
 def can_fork() -> bool:
     """Return whether forks of this process would lack no thread, and share no database."""
+    if not servers.can_fork():
+        return False
     return threading.active_count() == 1 and (_sandbox is None or _sandbox.copies.can_fork())
 
 

@@ -24,6 +24,11 @@ def are_used() -> bool:
     return _LAUNCHER in sys.modules and sys.modules[_LAUNCHER].has_servers()
 
 
+def can_fork() -> bool:
+    """Return whether forks of this process would share no backend."""
+    return _LAUNCHER not in sys.modules or sys.modules[_LAUNCHER].can_fork()
+
+
 def is_failure(error: BaseException | None) -> TypeGuard[ServerFailure]:
     """Return whether an error is the failure of a server."""
     return _FAILURES in sys.modules and isinstance(error, sys.modules[_FAILURES].ServerFailure)

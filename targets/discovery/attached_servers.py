@@ -17,7 +17,7 @@ from fuzzfarm.targets.support.project import find_project
 from fuzzfarm.targets.support.settings_tables import as_table, read
 from fuzzfarm.targets.toolkit import injection
 from fuzzfarm.targets.toolkit.servers import ports
-from fuzzfarm.targets.toolkit.servers.settings import TABLE, ServerSettings
+from fuzzfarm.targets.toolkit.servers.settings import POSTGRESQL, TABLE, ServerSettings
 
 
 def entries(start: pathlib.Path | None = None) -> dict[str, ServerSettings]:
@@ -87,6 +87,13 @@ def _read(file: pathlib.Path, name: str, table_value: Any) -> list[ServerSetting
     where = f"{file}: [{TABLE}.{name}]"
     if isinstance(table_value, Mapping) and not isinstance(table_value.get("password", ""), str):
         raise FarmError(f"{where}: password must be the name of an environment variable, in quotes")
+    if isinstance(table_value, Mapping) and isinstance(table_value.get("backend"), str):
+        if (table_value["backend"],) != POSTGRESQL:
+            raise FarmError(
+                f'{where}: backend = {table_value["backend"]!r} is unknown: write "postgresql", or '
+                'a command such as ["redis-server", "--port", "{backend_port}", "--dir", "{dir}"]'
+            )
+        table_value = {**table_value, "backend": [*POSTGRESQL]}
     entry = read(ServerSettings, table_value, where, name=name, project=str(file.parent), port="")
     found = ports.entries(entry, dict(table_value), where) if entry.ports else [entry]
     return [_checked(it, where) for it in found]
@@ -113,11 +120,24 @@ def _checked(entry: ServerSettings, where: str) -> ServerSettings:
         raise FarmError(f"{where}: start_seconds, late_seconds and memory_mib must be positive")
     if any(name.startswith("/") or ".." in name.split("/") for name in entry.files):
         raise FarmError(f"{where}: files are written into {{dir}}: use relative names without ..")
-    if any("\0" in word for word in (*entry.command, *entry.backend)):
+    if any("\0" in word for word in (*entry.command, *entry.backend, *entry.setup)):
         raise FarmError(f"{where}: a command has a NUL character: remove it")
     if entry.address and entry.command:
         raise FarmError(
             f"{where} has an address and a command: keep the command if the farm should start the "
             "server, and the address if you start it"
         )
+    _check_prerequisites(entry, where)
     return entry
+
+
+def _check_prerequisites(entry: ServerSettings, where: str) -> None:
+    if entry.address and entry.setup:
+        raise FarmError(f"{where}: setup does not run for a server at an address: remove it")
+    for name in ("backend_url", "backend_password"):
+        if entry.mentions(name) and entry.backend != POSTGRESQL:
+            raise FarmError(f'{where}: {{{name}}} has no value: write backend = "postgresql"')
+    if entry.app and entry.mentions("backend_port") and not entry.backend:
+        raise FarmError(
+            f'{where}: {{backend_port}} has no value: add a backend, such as "postgresql"'
+        )

@@ -22,7 +22,7 @@ from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.toolkit.servers import liveness
 from fuzzfarm.targets.toolkit.servers.launcher import open_server
 from fuzzfarm.targets.toolkit.servers.settings import TABLE, ServerSettings, from_record
-from fuzzfarm.targets.toolkit.servers.usage import mentions, watched
+from fuzzfarm.targets.toolkit.servers.usage import watched
 
 _LOST: Final = (CR.CR_CONN_HOST_ERROR, CR.CR_SERVER_GONE_ERROR, CR.CR_SERVER_LOST)
 """The client error codes which mean that the server is unreachable."""
@@ -77,7 +77,7 @@ def _of_entry(entry: ServerSettings) -> Rig:
 
 def _require_private_servers(entry: ServerSettings) -> None:
     where = f"[{TABLE}.{entry.name}]"
-    if not mentions(entry, "primary_port"):
+    if not entry.mentions("primary_port"):
         raise FarmError(
             f"{where} does not give the proxy a server: use {{primary_port}} in its command or "
             'files for a private MariaDB, or write primary = "127.0.0.1:3306" for your own'
@@ -124,7 +124,7 @@ class _OnPrivateServers(OnMariaDB):
         self._proxy, entry = proxy, proxy.entry
         self.taps = ()
         self.pool, self.sticky_s = entry.connections, entry.sticky_seconds
-        if not mentions(entry, "replica_port"):
+        if not entry.mentions("replica_port"):
             self.endpoints = dataclasses.replace(self.endpoints, replicas=())
         self.endpoints = proxy.before(self.endpoints)
         _knock("proxy", self.endpoints.proxy, self.endpoints.login, was_up=False)

@@ -58,6 +58,8 @@ class Case:
     @property
     def is_isolated(self) -> bool:
         """Whether the test needs its own process. A harness runs as `__main__`, so it does."""
+        if self.server and self.server.app and self.server.has_prerequisites:
+            return True  # another test may have imported the application with another database
         return bool(self.harness or (self.call and self.detector)) or isolated.is_wanted(self.crash)
 
     @property

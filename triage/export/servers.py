@@ -6,7 +6,7 @@ import dataclasses
 import re
 from typing import Final
 
-from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
+from fuzzfarm.targets.toolkit.servers.settings import POSTGRESQL, ServerSettings
 
 SETTLE: Final = "fuzzfarm.targets.toolkit.servers.launcher:settle"
 """The function that waits for a server's delayed failure."""
@@ -24,13 +24,17 @@ def record(entry: ServerSettings) -> str:
 
 def needs(entry: ServerSettings) -> str:
     """Return the sentences that name the programs, files and variables that the test needs."""
-    programs = [words[0] for words in (entry.command, entry.backend) if words]
+    programs = [words[0] for words in (entry.command, entry.backend, entry.setup) if words]
+    if entry.backend == POSTGRESQL:
+        programs.remove(entry.backend[0])
     texts = (*entry.command, *entry.backend, *entry.files.values(), *entry.environment.values())
     paths = [*_PATH.findall(" ".join(map(str, texts))), entry.root]
     paths += [entry.log] if entry.address else []
     found = [f"a running server at {entry.address}"] if entry.address else [_FARM]
     found += [f"the program {it}" + " on PATH" * ("/" not in it) for it in programs]
     found += [f"the path {it}" for it in dict.fromkeys(paths) if it and it not in programs]
+    if entry.backend == POSTGRESQL:
+        found.append("an installed PostgreSQL server")
     if entry.password:
         found.append("the environment variable that `password` in SERVER names")
     listed = "; ".join(found).replace("{project}/", "")

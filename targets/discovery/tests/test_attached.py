@@ -86,6 +86,9 @@ def test_other_targets_do_not_know_the_server(project: pathlib.Path) -> None:
         (STAGING.replace('"kv"', '"KV"'), 'target = "KV" is unknown: write "kv"'),
         (STAGING.replace(":6400", ""), "address must be HOST:PORT"),
         (STAGING + 'backend = ["", "x"]', "has the wrong type"),
+        (STAGING + 'backend = "postgres"', 'is unknown: write "postgresql", or a command'),
+        (STAGING + 'setup = ["true"]', "setup does not run for a server at an address"),
+        (STAGING + 'environment = {A = "{backend_url}"}', "{backend_url} has no value"),
         (STAGING + 'files = {"../x" = ""}', "use relative names"),
         ('[tool.fuzzfarm]\nservers = "x"\n', "must be a table"),
         (

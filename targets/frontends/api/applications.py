@@ -11,9 +11,12 @@ from typing import Any, Final
 
 from fuzzfarm.targets.frontends.api import gateways
 from fuzzfarm.targets.frontends.api.transport import Reply, Request
-from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support import temporary_folders
+from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.toolkit.servers.launcher import Server
+from fuzzfarm.targets.toolkit.servers.prerequisites import Prerequisites
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings, filled
+from fuzzfarm.targets.toolkit.servers.starting import NotStarted
 
 DOCUMENTS: Final = (
     *("/openapi.json", "/api/openapi.json", "/api/v1/openapi.json", "/api/schema/?format=json"),
@@ -29,8 +32,8 @@ class Application(Server):
 
     def __init__(self, settings: ServerSettings) -> None:
         super().__init__(settings)
-        values = {"project": settings.project}
-        os.environ.update({k: filled(str(it), values) for k, it in settings.environment.items()})
+        self._prerequisites: Prerequisites | None = None
+        os.environ.update(self._provide())
         folders = (settings.project, f"{settings.project}/src")  # an exported test lacks them
         sys.path += [it for it in folders if it not in sys.path]
         self._application = _imported(settings.app)
@@ -45,8 +48,35 @@ class Application(Server):
         """The host and port that the application receives, on which nothing listens."""
         return gateways.ADDRESS
 
+    @property
+    def can_fork(self) -> bool:
+        """Whether the application has no backend or folder, whose address a fork would keep."""
+        return self._prerequisites is None
+
     def examine(self, *, suspect: bool = False) -> None:
-        """Do nothing, because `call` raises every failure."""
+        """Raise MissingError if the backend has ended. `call` raises the application's failures."""
+        del suspect
+        if self._prerequisites is not None and self._prerequisites.has_lost_backend():
+            raise MissingError(
+                f"server {self.settings.name}: its backend has ended: raise memory_mib, or "
+                "exclude the operation that stops it"
+            )
+
+    def _provide(self) -> dict[str, str]:
+        """Start the backend, run the setup, and return the application's variables."""
+        settings = self.settings
+        if not settings.has_prerequisites:
+            values = {"project": settings.project}
+            return {name: filled(str(text), values) for name, text in settings.environment.items()}
+        prerequisites = Prerequisites(settings, temporary_folders.own_folder("fuzzfarm-server-"))
+        prerequisites.clear()
+        try:
+            prerequisites.provide({}, settings.start_seconds)
+        except NotStarted as problem:
+            prerequisites.stop()
+            raise self.not_started(problem) from None
+        self._prerequisites = prerequisites
+        return prerequisites.configure()
 
     def documents(self) -> list[str]:
         """Return the paths at which the application may serve its document, likeliest first."""
@@ -102,10 +132,12 @@ class Application(Server):
                 logging.setLogRecordFactory(usual)
 
     def close(self) -> None:
-        """Run the application's shutdown."""
+        """Run the application's shutdown, and stop its backend."""
         gateway, self._gateway = self._gateway, None
         if gateway is not None:
             gateway.close()
+        if self._prerequisites is not None:
+            self._prerequisites.stop()
 
 
 def _imported(name: str) -> Any:

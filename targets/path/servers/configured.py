@@ -16,7 +16,7 @@ from fuzzfarm.targets.path.vitals import Vitals
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.servers.launcher import open_server
 from fuzzfarm.targets.toolkit.servers.settings import TABLE, ServerSettings, from_record
-from fuzzfarm.targets.toolkit.servers.usage import mentions, watched
+from fuzzfarm.targets.toolkit.servers.usage import watched
 
 PLANT: Final = "run `python -m fuzzfarm.targets.path.canaries ROOT` with the folder in `root`"
 
@@ -36,7 +36,7 @@ class _Configured:
         self._mount = _mount(settings)
         self._own_root = _own_root(settings)
         self._site = test_site
-        self._serves_site = self._own_root is None and mentions(settings, "root")
+        self._serves_site = self._own_root is None and settings.mentions("root")
         self._server = open_server(settings, prepare=self._prepare)
         self._client = (
             tcp.LaunchedClient(self._server)

@@ -18,8 +18,6 @@ from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.processes.log import Log
 from fuzzfarm.targets.support.processes.tree import ProcessTree
 from fuzzfarm.targets.support.processes.waits import polls
-from fuzzfarm.targets.support.removal import remove_tree
-from fuzzfarm.targets.support.user_code import relocated
 from fuzzfarm.targets.toolkit.servers import (
     failures,
     liveness,
@@ -32,6 +30,7 @@ from fuzzfarm.targets.toolkit.servers.coverage import starts
 from fuzzfarm.targets.toolkit.servers.coverage.interface import Coverage, coverage_for
 from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
 from fuzzfarm.targets.toolkit.servers.observation import REPORT_S, Observed
+from fuzzfarm.targets.toolkit.servers.prerequisites import Prerequisites
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings, filled
 from fuzzfarm.targets.toolkit.servers.starting import NotStarted, Ready
 from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
@@ -79,6 +78,11 @@ class Server(abc.ABC):
         """The process ID, or None if the farm did not start the server."""
         return None
 
+    @property
+    def can_fork(self) -> bool:
+        """Whether a fork of this process can use this object without sharing a backend."""
+        return True
+
     @abc.abstractmethod
     def examine(self, *, suspect: bool = False) -> None:
         """Raise ServerFailure if the server has died or reported a panic since the last call.
@@ -91,6 +95,11 @@ class Server(abc.ABC):
 
     def linger(self, seconds: float) -> None:  # noqa: B027 - most kinds have nothing to wait for
         """Wait for a delayed failure, and raise it like `examine`."""
+
+    def not_started(self, problem: NotStarted) -> FarmError:
+        """Return the error for a failed start."""
+        name = self.settings.name
+        return MissingError(f"server {name} did not start ({problem.cause}): {problem.fix}")
 
     def watch(self) -> _Execution:
         """Run one execution. If the server failed, raise ServerFailure in place of its result."""
@@ -131,11 +140,11 @@ class _Execution:
 class _Slot:
     """The folder, processes and coverage of a launched server in one worker."""
 
-    def __init__(self, command: Sequence[str]) -> None:
+    def __init__(self, settings: ServerSettings, command: Sequence[str]) -> None:
         self.owner = os.getpid()
         self.folder = temporary_folders.own_folder("fuzzfarm-server-")
         self.tree = ProcessTree([str(self.folder)])
-        self.backend: ProcessTree | None = None
+        self.prerequisites = Prerequisites(settings, self.folder)
         self.coverage = coverage_for(command, self.folder)
         self.observed: Observed | None = None
 
@@ -159,7 +168,7 @@ class Launched(Server):
     @property
     def folder(self) -> pathlib.Path:
         """The server's scratch folder, `{dir}`. It is emptied before each start."""
-        return self._own().folder / "dir"
+        return self._own().prerequisites.folder
 
     @property
     def coverage(self) -> Coverage | None:
@@ -218,24 +227,17 @@ class Launched(Server):
         if slot is not None and slot.owner == os.getpid():
             slot.observed = None
             starts.forget(self.settings.name)
-            for tree in filter(None, (slot.tree, slot.backend)):
-                tree.kill()
+            slot.tree.kill()
+            slot.prerequisites.stop()
 
     def command_line(self, words: Sequence[str], values: Mapping[str, object]) -> list[str]:
         """Return a command with its placeholders filled, and the program's path made absolute."""
-        program, *arguments = (filled(relocated(word), values) for word in words)
-        path = pathlib.Path(self.settings.project, program)
-        return [str(path) if os.sep in program else program, *arguments]
-
-    def not_started(self, problem: NotStarted) -> FarmError:
-        """Return the error for a failed start."""
-        name = self.settings.name
-        return MissingError(f"server {name} did not start ({problem.cause}): {problem.fix}")
+        return starting.command_line(words, values)
 
     def _own(self) -> _Slot:
         if self._slot is None or self._slot.owner != os.getpid():
             words, values = self.settings.command, {"project": self.settings.project}
-            self._slot = _Slot(self.command_line(words, values) if words else ())
+            self._slot = _Slot(self.settings, self.command_line(words, values) if words else ())
         return self._slot
 
     def _observed(self) -> Observed | None:
@@ -264,41 +266,24 @@ class Launched(Server):
         return observed
 
     def _start(self, slot: _Slot, settings: ServerSettings) -> Observed:
-        folder = self.folder
-        remove_tree(folder)
-        folder.mkdir(parents=True)
-        values: dict[str, object] = {"dir": folder, "project": settings.project}
-        values |= ports.idle_values(settings, folder)
-        values |= self._prepare(folder) if self._prepare else {}
+        prerequisites = slot.prerequisites
+        prerequisites.clear()
+        values = ports.idle_values(settings, self.folder)
+        values |= self._prepare(self.folder) if self._prepare else {}
+        prerequisites.provide(values, settings.start_seconds)
+        self.values = prerequisites.values
 
-        def launch(words: Sequence[str], **chosen: int) -> tuple[list[str], dict[str, str]]:
-            values.update(chosen)
-            if "port" in chosen:
-                values.update(ports.placeholders(settings, chosen["port"]))
-            self.values = values
-            for name, text in settings.files.items():
-                (folder / name).parent.mkdir(parents=True, exist_ok=True)
-                (folder / name).write_text(filled(text, values), encoding="utf-8")
-            own = {name: filled(str(it), values) for name, it in settings.environment.items()}
-            if "port" in chosen:
-                guided = slot.coverage.variables() if slot.coverage else {}
-                own = {**guided, **own, **python_probe.variables(settings, own)}
-            return self.command_line(words, values), own
+        def launch(port: int) -> tuple[list[str], dict[str, str]]:
+            prerequisites.use_port(port)
+            own = prerequisites.configure()
+            guided = slot.coverage.variables() if slot.coverage else {}
+            variables = {**guided, **own, **python_probe.variables(settings, own)}
+            return self.command_line(settings.command, self.values), variables
 
-        if words := settings.backend:
-            if slot.backend is None or slot.backend.is_closed:
-                slot.backend = ProcessTree()
-            try:
-                starting.start(slot.backend, settings, lambda it: launch(words, backend_port=it))
-            except NotStarted as problem:
-                fix = problem.fix.replace("{port}", "{backend_port}")
-                raise NotStarted(f"its backend: {problem.cause}", fix) from None
         if slot.tree.is_closed:
             slot.tree = ProcessTree([str(slot.folder)])
-        log = _log_path(settings, values)
-        return starting.start(
-            slot.tree, settings, lambda it: launch(settings.command, port=it), self._ready, log
-        )
+        log = _log_path(settings, self.values)
+        return starting.start(slot.tree, settings, launch, self._ready, log)
 
 
 class Attached(Server):
@@ -397,6 +382,11 @@ def open_server(
 def has_servers() -> bool:
     """Return whether this process has any server objects."""
     return bool(_servers)
+
+
+def can_fork() -> bool:
+    """Return whether forks of this process would share no backend."""
+    return all(server.can_fork for server in _servers)
 
 
 def settle(*, waits: bool) -> None:

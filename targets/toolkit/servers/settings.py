@@ -12,6 +12,8 @@ from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.settings_tables import COMMAND_LINE
 
 TABLE: Final = "tool.fuzzfarm.servers"
+POSTGRESQL: Final = ("postgresql",)
+"""The value of `backend` that stands for a throwaway PostgreSQL."""
 _VARIABLE: Final = re.compile(r"[A-Z]+(?:_[A-Z0-9_]*)?")
 """The usual form of a variable name.
 
@@ -43,6 +45,8 @@ class ServerSettings:
     """Text files to write into `{dir}` before each start, by name. They may have placeholders."""
     backend: tuple[str, ...] = dataclasses.field(default=(), metadata=COMMAND_LINE)
     """The command line of a second server that this one needs. It listens on `{backend_port}`."""
+    setup: tuple[str, ...] = dataclasses.field(default=(), metadata=COMMAND_LINE)
+    """The command line that runs once the backend is ready, such as a migration."""
     log: str = ""
     """The file to which the server writes its log, if not to stdout or stderr."""
     start_seconds: float = 20.0
@@ -101,6 +105,18 @@ class ServerSettings:
     """
     free_memory_mib: int = 0
     """The free memory of a key-value server that does not report it, or 0 if unknown."""
+
+    def mentions(self, placeholder: str) -> bool:
+        """Return whether the entry uses a placeholder, which is given without its braces."""
+        texts = (*self.command, *self.backend, *self.setup, *self.files.values())
+        return any(
+            f"{{{placeholder}}}" in str(text) for text in (*texts, *self.environment.values())
+        )
+
+    @property
+    def has_prerequisites(self) -> bool:
+        """Whether each start needs a new backend or a new folder."""
+        return bool(self.backend or self.setup or self.mentions("dir"))
 
     def secret(self) -> str:
         """Return the password, which is empty if none is configured.

@@ -14,9 +14,10 @@ from typing import Final
 from fuzzfarm.targets.support.processes import waits
 from fuzzfarm.targets.support.processes.log import Log
 from fuzzfarm.targets.support.processes.tree import ProcessTree
+from fuzzfarm.targets.support.user_code import relocated
 from fuzzfarm.targets.toolkit.servers import private_files
 from fuzzfarm.targets.toolkit.servers.observation import Observed
-from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
+from fuzzfarm.targets.toolkit.servers.settings import ServerSettings, filled
 from fuzzfarm.targets.toolkit.world.process import TRIES, StartError, free_port, listens
 
 Ready = Callable[[int], bool]
@@ -38,6 +39,8 @@ _TAKEN: Final = re.compile(r"(?i)address (?:already )?in use|EADDRINUSE|AddrInUs
 _DENIED: Final = re.compile(
     r"(?i)permission denied|read-only file system|readonly database|unable to open database"
 )
+_DENIED_CONNECTION: Final = re.compile(r"(?i)connect.*permission denied")
+_EXCEPTION: Final = re.compile(r"Traceback \(most recent call last\):\n(?: .*\n)+((?:.+\n?){1,3})")
 SHOWN_CHARACTERS: Final = 400
 
 
@@ -47,6 +50,13 @@ class NotStarted(StartError):
     def __init__(self, cause: str, fix: str) -> None:
         super().__init__(cause)
         self.cause, self.fix = cause, fix
+
+
+def command_line(words: Sequence[str], values: Mapping[str, object]) -> list[str]:
+    """Return a command with its placeholders filled. A program's path starts at `{project}`."""
+    program, *arguments = (filled(relocated(word), values) for word in words)
+    path = pathlib.Path(str(values["project"]), program)
+    return [str(path) if os.sep in program else program, *arguments]
 
 
 def start(
@@ -77,6 +87,26 @@ def start(
         elif not left or not _is_taken(logs, begins):
             break
     raise problem
+
+
+def complete(
+    tree: ProcessTree, settings: ServerSettings, launch: tuple[Sequence[str], Mapping[str, str]]
+) -> None:
+    """Run a command to its end. Raise NotStarted unless it succeeds within `start_seconds`."""
+    begin = tree.log.size()
+    spawn(tree, settings, launch)
+    if all(tree.exit_code() is None for _ in waits.polls(settings.start_seconds)):
+        cause = f"it had not ended after {settings.start_seconds:g} s"
+        raise NotStarted(cause, "raise start_seconds")
+    if tree.exit_code() != 0:
+        raise explained(tree, settings, _output([tree.log], [begin]))
+
+
+def _last_words(output: str) -> str:
+    """Return the exception of the last Python traceback, or else the last lines, as one line."""
+    if exceptions := _EXCEPTION.findall(output):
+        return " ".join(exceptions[-1].split())[:SHOWN_CHARACTERS]
+    return " ".join(" ".join(output.strip().splitlines()[-3:]).split())[-SHOWN_CHARACTERS:]
 
 
 def spawn(
@@ -131,7 +161,7 @@ def _is_taken(logs: Sequence[Log], begins: Sequence[int]) -> bool:
 def explained(tree: ProcessTree, settings: ServerSettings, output: str) -> NotStarted:
     """Return the cause and the fix for a command that has ended or has not become ready."""
     code = tree.exit_code()
-    last = " ".join(" ".join(output.strip().splitlines()[-3:]).split())[-SHOWN_CHARACTERS:]
+    last = _last_words(output)
     if tree.is_too_big:
         return NotStarted(f"it used more than {settings.memory_mib} MiB", "raise memory_mib")
     if code == 0 and tree.members():
@@ -141,6 +171,8 @@ def explained(tree: ProcessTree, settings: ServerSettings, output: str) -> NotSt
         )
     if _TAKEN.search(output):
         return NotStarted(last, "let it listen only on {port}, which is free")
+    if settings.backend and _DENIED_CONNECTION.search(output):
+        return NotStarted(last, "point it at the backend with `environment`")
     if _DENIED.search(output):
         return NotStarted(
             last, "keep its files in {dir}, or allow them with write in [tool.fuzzfarm.sandbox]"

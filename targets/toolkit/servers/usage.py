@@ -9,13 +9,6 @@ from fuzzfarm.targets.support.errors import ServerGoneError
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
 from fuzzfarm.targets.toolkit.servers.launcher import Server
-from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
-
-
-def mentions(settings: ServerSettings, placeholder: str) -> bool:
-    """Return whether the entry uses a placeholder, which is given without its braces."""
-    texts = (*settings.command, *settings.backend, *settings.files.values())
-    return any(f"{{{placeholder}}}" in str(it) for it in (*texts, *settings.environment.values()))
 
 
 @contextlib.contextmanager
