@@ -20,7 +20,7 @@ from fuzzfarm.harness.blockers.analysis import analyze
 from fuzzfarm.harness.blockers.results import Measurement
 from fuzzfarm.harness.blockers.source import short_path
 from fuzzfarm.harness.commands import help_texts
-from fuzzfarm.harness.commands.sandbox_option import no_sandbox
+from fuzzfarm.harness.commands.sandbox_option import consent, no_sandbox
 from fuzzfarm.harness.crashes import regressions
 from fuzzfarm.harness.crashes import store as crash_store
 from fuzzfarm.harness.engines import hit_counts
@@ -64,6 +64,7 @@ MAX_FOLDER_NAME = 120
 @click.option("--home", type=pathlib.Path, metavar="DIR", help=help_texts.HOME)
 @click.option("--json", "as_json", is_flag=True, help=help_texts.JSON_OBJECT)
 @python_option
+@consent
 @no_sandbox
 def command(
     selections: tuple[str, ...], suites: tuple[str, ...], home: pathlib.Path | None, **output: Any

@@ -19,7 +19,7 @@ from fuzzfarm.harness.changes.changed_files import changes
 from fuzzfarm.harness.commands import help_texts, libfuzzer_flags
 from fuzzfarm.harness.commands.interrupted import summarized
 from fuzzfarm.harness.commands.output import sinks
-from fuzzfarm.harness.commands.sandbox_option import no_sandbox
+from fuzzfarm.harness.commands.sandbox_option import consent, no_sandbox
 from fuzzfarm.harness.durations import MINUTES, Typed
 from fuzzfarm.harness.home import default_root, open_home
 from fuzzfarm.harness.output.listeners import Sink
@@ -89,6 +89,7 @@ def _sinks(as_json: bool, junit: pathlib.Path | None) -> list[Callable[[], Sink]
 @click.option("--json", "as_json", is_flag=True, help=help_texts.JSON_EVENTS)
 @click.option("--junit", type=pathlib.Path, metavar="FILE", help=help_texts.JUNIT)
 @python_option
+@consent
 @no_sandbox
 @summarized(_sinks)
 def command(**given: Any) -> int:

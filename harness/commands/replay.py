@@ -13,7 +13,7 @@ import click
 
 from fuzzfarm.harness import completion
 from fuzzfarm.harness.commands import help_texts, libfuzzer_flags, replay_arguments
-from fuzzfarm.harness.commands.sandbox_option import no_sandbox
+from fuzzfarm.harness.commands.sandbox_option import consent, no_sandbox
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.failures.fingerprint import title
 from fuzzfarm.harness.failures.masked import Scope, line_of, masked
@@ -51,6 +51,7 @@ def _complete(ctx: click.Context, parameter: click.Parameter, incomplete: str) -
 @click.option("--home", type=pathlib.Path, metavar="DIR", help=help_texts.HOME)
 @click.option("--json", "as_json", is_flag=True, help=help_texts.JSON_OBJECT)
 @python_option
+@consent
 @no_sandbox
 def command(
     words: tuple[str, ...],

@@ -15,7 +15,7 @@ from fuzzfarm.harness.commands import help_texts, libfuzzer_flags
 from fuzzfarm.harness.commands.distributed_options import distributed_options
 from fuzzfarm.harness.commands.interrupted import summarized
 from fuzzfarm.harness.commands.output import run_console, sinks
-from fuzzfarm.harness.commands.sandbox_option import sandbox_argument
+from fuzzfarm.harness.commands.sandbox_option import YES, sandbox_argument
 from fuzzfarm.harness.durations import MINUTES, SECONDS
 from fuzzfarm.harness.output.listeners import Sink
 from fuzzfarm.harness.planning.planning import planned
@@ -38,7 +38,6 @@ FAIL = (
     "Add 'possible' to count a package's possible bugs, too. Use 'nothing' to ignore all crashes."
 )
 SCALE = "Multiply the size of suite scenarios, such as those of kv:stress, by this factor."
-YES = "Allow the run to write to a server that you started yourself."
 MINUTES_HELP = (
     "Stop the run after this many minutes (default: 1). Durations such as 90s or 1h30m also work."
 )

@@ -1,4 +1,4 @@
-"""The option `--no-sandbox`, shared by all commands that execute the code under test."""
+"""The options `--no-sandbox` and `--yes` of the commands that execute the code under test."""
 
 from __future__ import annotations
 
@@ -7,12 +7,16 @@ import click
 from fuzzfarm.harness.jobs import confinement
 
 HELP = "Disable the sandbox, so that the code under test can change any file and use the network."
+YES = "Allow writes to servers that you started yourself, also by an application in process."
 
 
 def _apply(context: click.Context, _option: click.Parameter, disabled: bool) -> None:
-    if disabled:
-        context.with_resource(confinement.disabled())
+    context.with_resource(confinement.relaxed(is_off=disabled))
     context.call_on_close(_report_attempts)
+
+
+def _consent(context: click.Context, _option: click.Parameter, given: bool) -> None:
+    context.with_resource(confinement.relaxed(has_consent=given))
 
 
 def _is_enabled(context: click.Context, _option: click.Parameter, disabled: bool) -> bool:
@@ -29,6 +33,7 @@ def _report_attempts() -> None:
             click.echo(line, err=True)
 
 
+consent = click.option("--yes", is_flag=True, expose_value=False, callback=_consent, help=YES)
 no_sandbox = click.option(
     "--no-sandbox", is_flag=True, expose_value=False, callback=_apply, help=HELP
 )

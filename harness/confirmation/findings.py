@@ -30,7 +30,7 @@ from fuzzfarm.harness.failures.unnamed import Variety, is_unnamed
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.output.crash_description import describe
+from fuzzfarm.harness.output.crash_description import describe, replay_command
 from fuzzfarm.harness.planning.options import Options
 from fuzzfarm.harness.workers.failure_recorder import is_worth_it
 from fuzzfarm.targets.support.errors import FarmError
@@ -387,7 +387,7 @@ class Findings:
             kind=crash.kind,
             title=crash.title,
             size_bytes=len(crash.data),
-            replay=crash.replay + self._suffix,
+            replay=replay_command(crash, job) + self._suffix,
             accepted=accepted.reason if accepted else "",
             regressed=accepted is None and crash.state == "regressed",
             doubt=crash.doubt,

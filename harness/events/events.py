@@ -225,6 +225,7 @@ class AttemptBlocked(NamedTuple):
     input: str | None
     size_bytes: int
     replay: str
+    is_application: bool = False
 
 
 class LeftOut(NamedTuple):

@@ -16,8 +16,9 @@ from typing import TYPE_CHECKING
 
 from fuzzfarm.harness.jobs import permissions
 from fuzzfarm.harness.protocol import last_input
-from fuzzfarm.harness.sandbox import advice, attempts, folders, policy
-from fuzzfarm.harness.sandbox.attempts import ALLOW_NETWORK, BLOCKED, CONNECT, Attempt
+from fuzzfarm.harness.sandbox import advice, attempts, denials, folders, policy
+from fuzzfarm.harness.sandbox.attempts import BLOCKED, CONNECT, Attempt
+from fuzzfarm.harness.sandbox.denials import Denial, Peer
 from fuzzfarm.harness.sandbox.policy import ATTEMPTS, COPIED, SHARED, USED
 from fuzzfarm.targets.discovery.selection import Selected
 from fuzzfarm.targets.support.platform import host
@@ -26,6 +27,7 @@ from fuzzfarm.targets.support.temporary_folders import own_folder
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.sandbox.rehearsal import View, Write
+    from fuzzfarm.harness.sandbox.seccomp import Client
 
 PREFIX = "fuzzfarm-sandbox-"
 
@@ -52,17 +54,27 @@ class _Command:
                 closed = permissions.closed_addresses()
                 Monitor(str(self.root), self._record_connection, closed).views = self.views
 
-    def _record_connection(self, pid: int, address: str) -> None:
-        """Record a connection attempt by native code or a subprocess, which is suspended
-        meanwhile."""
-        group = os.getpgid(pid)
-        if group not in self._denied_groups:
-            self._denied_groups.add(group)
-            # A server has a process group of its own, so its worker is among its ancestors.
-            workers = (attempts.worker_of(str(self.root), it) for it in _groups_above(pid))
-            job, folder = next((it for it in workers if it[0]), ("", ""))
-            data = last_input.read(pathlib.Path(folder)) if folder else None
-            attempts.record(str(self.root), Attempt(job, CONNECT, address, ALLOW_NETWORK, data))
+    def _record_connection(
+        self, client: Client, pid: int, denial: Denial, expects_reply: bool
+    ) -> None:
+        """Record a connection attempt by native code or a subprocess, which waits meanwhile."""
+        group, is_judged = os.getpgid(pid), client.is_isolated or client.is_application
+        if group in self._denied_groups and not is_judged:
+            return
+        self._denied_groups.add(group)
+        root = str(self.root)
+        # A server has a process group of its own, so its worker is among its ancestors.
+        workers = (attempts.worker_of(root, above) for above in _groups_above(pid))
+        job, folder = next((worker for worker in workers if worker[0]), ("", ""))
+        data = last_input.read(pathlib.Path(folder)) if folder else None
+        if is_judged and expects_reply:
+            denials.add(pathlib.Path(folder or folders.of_process(root, client.pid)), data, denial)
+        if denial.peer is not Peer.ABSENT:  # the worker reports that one if a failure follows
+            resource, setting = denial.resource, denial.setting
+            is_application = client.is_application
+            scope = attempts.scope_of_connection(resource, setting, is_application=is_application)
+            attempt = Attempt(job, CONNECT, resource, setting, data, is_application)
+            attempts.record(root, attempt, scope)
 
 
 def _groups_above(pid: int) -> Iterator[int]:
@@ -76,14 +88,17 @@ _command = functools.cache(_Command)
 
 
 @contextlib.contextmanager
-def disabled() -> Iterator[None]:
-    """Disable the sandbox inside the block, for this process and the commands that it starts."""
-    before = os.environ.get(permissions.VARIABLE, "")
-    os.environ[permissions.VARIABLE] = permissions.OFF
+def relaxed(*, is_off: bool = False, has_consent: bool = False) -> Iterator[None]:
+    """Apply `--no-sandbox` and `--yes` inside the block, also to the commands that it starts."""
+    variables = {permissions.VARIABLE: permissions.OFF} if is_off else {}
+    if has_consent:
+        variables[permissions.CONSENT] = "yes"
+    before = {name: os.environ.get(name, "") for name in variables}
+    os.environ.update(variables)
     try:
         yield
     finally:
-        os.environ[permissions.VARIABLE] = before
+        os.environ.update(before)
 
 
 def sandbox_of(selected: Selected, home: pathlib.Path | None) -> str:
@@ -98,7 +113,7 @@ def sandbox_of(selected: Selected, home: pathlib.Path | None) -> str:
 
 def isolated(sandbox: str) -> str:
     """Return a value of `Spec.sandbox` with isolation, unless the project turns that off."""
-    if not sandbox or not permissions.isolates():
+    if not sandbox or permissions.project().settings.lifts_isolation:
         return sandbox
     return dataclasses.replace(policy.from_json(sandbox), is_isolated=True).to_json()
 

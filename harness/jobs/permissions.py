@@ -1,4 +1,4 @@
-"""Decides the sandbox of a job, from what its target declares and what the project allows."""
+"""Builds the sandbox of a job from its `access`: resolves the paths, and creates missing ones."""
 
 from __future__ import annotations
 
@@ -13,16 +13,16 @@ from collections.abc import Iterable, Iterator
 from typing import Final
 
 from fuzzfarm.harness.engines.registry import engine_of
+from fuzzfarm.harness.jobs.access import Settings, access_of
 from fuzzfarm.harness.sandbox import advice, landlock
 from fuzzfarm.harness.sandbox.attempts import TABLE
 from fuzzfarm.harness.sandbox.policy import Policy, is_within
 from fuzzfarm.targets.discovery.selection import Selected
-from fuzzfarm.targets.discovery.server_subjects import ADDRESS, entry_of
+from fuzzfarm.targets.discovery.server_subjects import entry_of
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.platform import IS_LINUX, lack_of_linux
 from fuzzfarm.targets.support.project import find_project
 from fuzzfarm.targets.support.settings_tables import read
-from fuzzfarm.targets.toolkit.permissions import Permissions
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
 
 VARIABLE: Final = "FUZZ_SANDBOX"
@@ -30,17 +30,14 @@ VARIABLE: Final = "FUZZ_SANDBOX"
 CLOSED: Final = "FUZZ_CLOSED_ADDRESSES"
 """Internal variable with the addresses that no job may reach, as JSON pairs of host and port."""
 ON, PYTHON_ONLY, OFF = "on", "python", "off"
-UNDECLARED: Final = Permissions(network=True, system_folders=True)
-"""Permissions of a user's target that declares none."""
-EVERYTHING: Final = Permissions(write=("/",), network=True)
+CONSENT: Final = "FUZZ_CONSENT"
+"""Internal variable that is set by `--yes`, so that commands started by this one share it."""
 _BUILDS: Final = {
     "cargo": ("$CARGO_TARGET_DIR", "target"),
     "go": ("$GOCACHE", "$XDG_CACHE_HOME/go-build", "~/.cache/go-build"),
     "uv": ("$UV_CACHE_DIR", "$XDG_CACHE_HOME/uv", "~/.cache/uv"),
 }
 """The candidates for the folder that a tool writes to before it runs a server, the best first."""
-ISOLATED: Final = "FUZZ_ISOLATED_APPLICATIONS"
-"""The variable with the applications that nobody has selected, so that they may reach no server."""
 _VARIABLE: Final = re.compile(r"\$\{?(\w+)")
 _TEMPORARY: Final = ("/tmp", "/var/tmp", "$TMPDIR", "$XDG_RUNTIME_DIR")
 _CACHES: Final = ("~/.cache", "$XDG_CACHE_HOME")
@@ -50,25 +47,11 @@ _placeholders: Final[set[str]] = set()
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Settings:
-    """The table `[tool.fuzzfarm.sandbox]`."""
-
-    write: tuple[str, ...] = ()
-    network: bool = False
-    tests: bool = False
-    """Whether the project's Hypothesis tests are confined, too."""
-    isolated: bool = True
-    """Whether recording and package runs may reach only what they have started."""
-
-
-@dataclasses.dataclass(frozen=True, slots=True)
 class Project:
     """The folder that relative paths in permissions start from, and its settings."""
 
     folder: pathlib.Path
-    settings: Settings = Settings()
-    sets_network: bool = False
-    """Whether the table has the key `network`: `false` also applies to undeclared targets."""
+    settings: Settings = dataclasses.field(default_factory=Settings)
 
 
 def mode() -> str:
@@ -77,6 +60,11 @@ def mode() -> str:
     if given not in (ON, PYTHON_ONLY, OFF):
         raise FarmError(f"{VARIABLE}={given} is not a mode: use {ON}, {PYTHON_ONLY} or {OFF}")
     return given
+
+
+def has_consent() -> bool:
+    """Return whether this command, or the one that has started it, was given `--yes`."""
+    return bool(os.environ.get(CONSENT))
 
 
 def lacks_landlock() -> str:
@@ -108,27 +96,7 @@ def project() -> Project:
     settings = read(Settings, table, f"{file}: [{TABLE}]")
     if any("\0" in path for path in settings.write):
         raise FarmError(f"{file}: [{TABLE}]: a path in write has a NUL character: remove it")
-    return Project(file.parent, settings, "network" in table)
-
-
-def permissions_of(selected: Selected, project: Project) -> Permissions:
-    """Return the permissions of a check, before the paths that the project allows are added."""
-    if engine_of(selected.check).capabilities.tests_project:
-        declared = Permissions(write=(_hypothesis_storage(),))
-        declared = declared if project.settings.tests else EVERYTHING
-    else:
-        usual = Permissions() if selected.found.built_in else UNDECLARED
-        declared = selected.check.permissions or selected.found.target.permissions or usual
-    if declared is UNDECLARED and project.sets_network:
-        declared = dataclasses.replace(declared, network=False)
-    if selected.subject_name.partition("://")[2] in os.environ.get(ISOLATED, "").split():
-        declared = dataclasses.replace(declared, is_isolated=True)
-    # A server that the user names may be on another machine.
-    server = entry_of(selected.subject)
-    is_remote = selected.subject.argument == ADDRESS or bool(server and server.address)
-    network = project.settings.network or is_remote
-    declared = dataclasses.replace(declared, write=(*declared.write, *_builds(server, project)))
-    return dataclasses.replace(declared, network=declared.network or network)
+    return Project(file.parent, settings)
 
 
 def _builds(server: ServerSettings | None, project: Project) -> list[str]:
@@ -142,14 +110,16 @@ def _builds(server: ServerSettings | None, project: Project) -> list[str]:
 def policy_of(selected: Selected, home: pathlib.Path | None, root: pathlib.Path) -> Policy:
     """Return the sandbox of a check. `home` is the state directory, `root` the command's folder."""
     here, start = project(), pathlib.Path.cwd()
-    permissions = permissions_of(selected, here)
+    permissions = access_of(selected, here.settings, has_consent=has_consent())
+    writable = [*permissions.write, *_builds(entry_of(selected.subject), here)]
     is_suite = engine_of(selected.check).capabilities.tests_project
     if is_suite and here.settings.tests:
         _make_folders([_hypothesis_storage()], "the example database of Hypothesis")
+        writable.append(_hypothesis_storage())
     # A variable names a folder that the user wants to be used, whether or not it exists yet.
     variables = filter(_VARIABLE.fullmatch, permissions.write)
     _make_folders(_paths(variables, here.folder), selected.name)
-    named = [*_paths(permissions.write, here.folder), *_allowed_by_settings(here)]
+    named = [*_paths(writable, here.folder), *_allowed_by_settings(here)]
     system = _system_folders() if permissions.system_folders else []
     # These folders stay protected even if they are inside a temporary folder.
     repository = [folder for folder in start.parents if (folder / ".git").exists()][:1]
@@ -163,17 +133,12 @@ def policy_of(selected: Selected, home: pathlib.Path | None, root: pathlib.Path)
         protect=tuple(path for path in owned if not any(is_within(path, it) for it in named)),
         network=permissions.network,
         kernel=mode() == ON and IS_LINUX,
-        is_isolated=permissions.is_isolated and isolates(),
+        is_isolated=permissions.is_isolated,
+        is_application=selected.subject.is_application,
         has_closed_addresses=bool(closed_addresses()),
         loads_in_start=is_suite,  # pytest finds its root folder and settings from there
         placeholders=tuple(path for path in named if path in _placeholders),
     )
-
-
-def isolates() -> bool:
-    """Return whether the project leaves isolation on. Allowing the network turns it off too."""
-    settings = project().settings
-    return settings.isolated and not settings.network
 
 
 def _hypothesis_storage() -> str:

@@ -12,6 +12,7 @@ from fuzzfarm.harness.events.events import AttemptBlocked, CrashFound, Noticed
 from fuzzfarm.harness.jobs import confinement, permissions
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.output.crash_description import preview
+from fuzzfarm.harness.sandbox import advice, drivers
 from fuzzfarm.harness.sandbox.attempts import BLOCKED, TABLE, Attempt, remedy
 from fuzzfarm.targets.discovery.server_subjects import entry_of
 
@@ -39,6 +40,7 @@ def event_of(
         input=None if data is None else preview(data, attempt.job.partition(":")[0]),
         size_bytes=len(data or b""),
         replay=replay,
+        is_application=attempt.is_application,
     )
 
 
@@ -57,7 +59,8 @@ def unconfined(jobs: Sequence[Job]) -> Iterator[Noticed]:
         free = "native code and servers" if has_native else "C extensions and subprocesses"
         yield Noticed(
             "warning: without Landlock, only the Python guard is active, "
-            f"so {free} can change your files; {fix}"
+            f"so {free} can change your files and reach any server; of compiled drivers, it checks "
+            f"only {', '.join(drivers.PACKAGES)}; {fix}"
         )
 
 
@@ -88,7 +91,9 @@ def doubt(found: CrashFound) -> str:
     )
 
 
-def lines(job: str, blocked: AttemptBlocked) -> Iterator[str]:
+def lines(
+    job: str, blocked: AttemptBlocked, others: Sequence[AttemptBlocked] = ()
+) -> Iterator[str]:
     """Yield the lines for a blocked attempt: the operation, its input and how to allow it."""
     prefix = f"{job}: " if job else ""
     resource = blocked.resource if blocked.resource.isprintable() else ascii(blocked.resource)
@@ -100,4 +105,15 @@ def lines(job: str, blocked: AttemptBlocked) -> Iterator[str]:
         yield f"  input of {blocked.size_bytes:,} {unit}: {blocked.input}"
     if blocked.replay:
         yield f"  {blocked.replay}"
-    yield f"  {remedy(blocked.setting)}"
+    yield f"  {remedy(_whole_setting(blocked, others), is_application=blocked.is_application)}"
+
+
+def _whole_setting(blocked: AttemptBlocked, others: Sequence[AttemptBlocked]) -> str:
+    """Return a line that can replace the project's `write`, because TOML allows a key only once.
+
+    New files are advised together. Each change of an existing file needs a decision of its own.
+    """
+    if not blocked.setting.startswith(advice.WRITE):
+        return blocked.setting
+    new_files = [other.setting for other in others if other.action == "create" and other.setting]
+    return advice.merged([*new_files, blocked.setting], permissions.project().settings.write)

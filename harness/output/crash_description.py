@@ -13,6 +13,7 @@ from fuzzfarm.harness.failures import unnamed
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.fingerprint import blamed, title
 from fuzzfarm.harness.failures.origin import causes, with_group_calls
+from fuzzfarm.harness.jobs import permissions
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.output import fitting
 from fuzzfarm.harness.output.wording import counted
@@ -61,7 +62,7 @@ def describe(crash: Crash, job: Job, suffix: str = "") -> CrashTold:
         whose=f"{package} {job.subject_version or ''}".strip() if package else "",
         input=_shown(crash, is_bytes),
         size_bytes=len(crash.data),
-        replay=crash.replay + suffix,
+        replay=replay_command(crash, job) + suffix,
         behind=_before(crash, is_bytes),
         test=_test(crash, job),
         causes=_causes(example.failure, example.own),
@@ -257,3 +258,10 @@ def _attribution(found: CrashTold) -> str:
     if any(it.startswith(_CALL) for it in found.notes):  # fuzzfarm has chosen the arguments
         return f"found in {found.whose}"
     return f"a bug in {found.whose}, not a problem with your installation"
+
+
+def replay_command(crash: Crash, job: Job) -> str:
+    """Return the command that replays a crash with the access that this run has given its job."""
+    if job.selected.subject.is_application and permissions.has_consent():
+        return f"fuzz replay --yes {crash.id}"
+    return crash.replay

@@ -59,7 +59,7 @@ def _next_command(record: RunRecord, run: RunFinished) -> str:
     if run.exit_code not in (0, 1, INTERRUPTED):
         return ""  # the lines above give the fix
     if first := findings.most_urgent(record, run):
-        return first.replay.replace("fuzz replay", "triage show", 1)
+        return f"triage show {first.crash}{findings.triage_options(first)}"
     if run.exit_code or not record.finished:
         return ""
     found = re.search(r" --home[ =](?:'[^']*'|\S+)", record.command)

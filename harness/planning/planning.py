@@ -81,7 +81,7 @@ def planned(
     skipped and for each server that will be written to. Raise FarmError if nothing can run.
     If `make` is `make_remote_jobs`, the jobs need not be able to run on this machine.
     """
-    with contextlib.nullcontext() if request.sandbox else confinement.disabled():
+    with confinement.relaxed(is_off=not request.sandbox, has_consent=request.consent):
         yield _plan(request, command, warn, make)
 
 

@@ -20,6 +20,7 @@ TABLE: Final = "tool.fuzzfarm.sandbox"
 BLOCKED: Final = "the sandbox blocked an attempt to"
 UNFINISHED: Final = "the input did not run to completion"
 ALLOW_NETWORK: Final = "network = true"
+ALLOW_LOOPBACK: Final = "isolated = false"
 CONNECT: Final = "connect to"
 MAX_PER_JOB: Final = 10
 """The maximum number of attempts recorded per job, because inputs can name any number of
@@ -37,13 +38,23 @@ class Attempt(NamedTuple):
     """The line in the settings table that would allow the attempt and nothing else, if any."""
     data: bytes | None = None
     """The input that was running, or None if the code under test was still being loaded."""
+    is_application: bool = False
 
 
-def remedy(setting: str) -> str:
+def remedy(setting: str, *, is_application: bool = False) -> str:
     """Return the advice for a blocked attempt that this setting would allow."""
     if not setting:
         return "no setting allows only that; let the code work in a temporary folder"
+    if is_application and setting == ALLOW_LOOPBACK:
+        return "to allow it, pass --yes, or give the application a throwaway `backend` instead"
     return f"to allow it, set {setting} under [{TABLE}] in pyproject.toml"
+
+
+def scope_of_connection(resource: str, setting: str, *, is_application: bool) -> str:
+    """Return the scope for `record`. Each local server of an application is named."""
+    if is_application and setting == ALLOW_LOOPBACK:
+        return resource.rpartition(":")[2]  # localhost has several spellings
+    return setting
 
 
 def record(root: str, attempt: Attempt, scope: str = "") -> None:
@@ -58,7 +69,7 @@ def record(root: str, attempt: Attempt, scope: str = "") -> None:
             return
         data = None if attempt.data is None else attempt.data.hex()
         draft = folder / f".{os.urandom(8).hex()}"
-        draft.write_text(json.dumps([*attempt[:-1], data]), encoding="ascii")
+        draft.write_text(json.dumps([*attempt[:4], data, attempt.is_application]), encoding="ascii")
         draft.replace(path)
 
 
@@ -107,9 +118,10 @@ class Unread:
             self._read.add(path)
             # The code under test can write to this folder, so a file may hold anything.
             with contextlib.suppress(OSError, ValueError, TypeError):
-                job, action, resource, setting, data = json.loads(path.read_bytes())
+                job, action, resource, setting, data, is_application = json.loads(path.read_bytes())
                 texts = str(job), str(action), str(resource), str(setting)
-                yield Attempt(*texts, None if data is None else bytes.fromhex(data))
+                data = None if data is None else bytes.fromhex(data)
+                yield Attempt(*texts, data, bool(is_application))
 
 
 def _digest(text: str) -> str:

@@ -11,16 +11,17 @@ import contextlib
 import errno
 import os
 import posix
-import socket
 import sys
 from collections.abc import Callable, Iterator
 from typing import Any, Final
 
-from fuzzfarm.harness.sandbox import addresses, advice, audit, isolation, mounts
-from fuzzfarm.harness.sandbox.attempts import ALLOW_NETWORK, BLOCKED, CONNECT, remedy
+from fuzzfarm.harness.sandbox import advice, audit, isolation, mounts
+from fuzzfarm.harness.sandbox.attempts import ALLOW_LOOPBACK, BLOCKED, remedy
+from fuzzfarm.harness.sandbox.connections import Connections
+from fuzzfarm.harness.sandbox.denials import chain_of
 from fuzzfarm.harness.sandbox.policy import Policy, Rules
 from fuzzfarm.harness.sandbox.redirection import WRITING, database_of
-from fuzzfarm.targets.support import platform, private_networks
+from fuzzfarm.targets.support import platform
 from fuzzfarm.targets.support.data_files import MAX_COPIED_BYTES
 from fuzzfarm.targets.support.unpatched import Patches
 
@@ -30,7 +31,6 @@ _REHEARSED: Final = (
     "sqlite3.connect",
 )
 _UNNAMED: Final = platform.host.UNNAMED_FILE
-_MAX_CHAIN: Final = 50
 _FILE, _FOLDER, _OTHER = range(3)
 """The scope of the setting that would allow an attempt: a file, a new folder, or a wider one."""
 
@@ -49,7 +49,7 @@ class Guard:
         self._policy = policy
         self._original = original
         self._report = report
-        self._network = private_networks.identity()
+        self.connections = Connections(policy, self._reported)
         self._root = os.getpid()
         self._active = True
         self._has_blocked = False
@@ -78,9 +78,11 @@ class Guard:
             del checks[event]
         if not self._policy.network:
             checks |= dict.fromkeys(
-                ("socket.connect", "socket.sendto", "socket.sendmsg"), self._send
+                ("socket.connect", "socket.sendto", "socket.sendmsg"), self.connections.check_socket
             )
-            checks |= dict.fromkeys(("socket.getaddrinfo", "socket.gethostbyname"), self._look_up)
+            checks |= dict.fromkeys(
+                ("socket.getaddrinfo", "socket.gethostbyname"), self.connections.check_look_up
+            )
 
         if self._policy.is_isolated:
             checks |= dict.fromkeys(("os.kill", "os.killpg"), self._signal)
@@ -92,7 +94,7 @@ class Guard:
                         checks[event](*arguments)
                 except (OSError, ValueError, TypeError) as error:
                     # Other errors come from a malformed argument, which the call rejects itself.
-                    if BLOCKED in str(error):
+                    if BLOCKED in str(error) or isinstance(error, ConnectionRefusedError):
                         raise
 
         audit.listen(checks, hook)
@@ -112,7 +114,7 @@ class Guard:
         """Return a line that describes the blocked attempt that caused this error, or None."""
         if not self._has_blocked and self._database is None:
             return None
-        for link in _chain(error):
+        for link in chain_of(error):
             code = getattr(link, "sqlite_errorname", None)
             texts = link.args
             if self._database and isinstance(code, str) and code.startswith(_SQLITE_DENIALS):
@@ -213,48 +215,30 @@ class Guard:
         """Report a blocked attempt and return the error to raise."""
         path, setting = self._original(real), ""
         if kind != _OTHER:
-            setting = advice.setting_for(path, self._policy.project, is_folder=kind == _FOLDER)
+            setting = advice.setting_for(
+                path,
+                self._policy.project,
+                is_folder=kind == _FOLDER,
+                is_fixed=advice.is_in_calling_code,
+            )
         text = self._reported(action, path, setting, os.path.dirname(path))
         return PermissionError(errno.EACCES, text)
 
-    # Network
-
-    def _send(self, sender: socket.socket, address: Any) -> None:
-        if self._policy.is_isolated and address and sender.family == socket.AF_UNIX:
-            self._require_own(os.fsdecode(address), os.fsdecode(address))
-        if address is None or sender.family not in (socket.AF_INET, socket.AF_INET6):
-            return
-        host = _text(address[0])
-        is_node = addresses.is_private_peer(host, sender.fileno(), self._network)
-        if not is_node and not addresses.leads_to_loopback(host):
-            resource = addresses.shown(host, address[1])
-            raise PermissionError(errno.EACCES, self._reported(CONNECT, resource, ALLOW_NETWORK))
-        if self._policy.is_isolated:
-            self._require_own(int(address[1]), addresses.shown(host, address[1]))
-
-    def _require_own(self, address: int | str, resource: str) -> None:
-        if not isolation.is_own_server(self._root, address):
-            self.deny(CONNECT, resource)
+    # Processes
 
     def _signal(self, pid: int, number: int) -> None:
-        if number and pid not in isolation.family(self._root):
+        if number and not isolation.may_signal(self._root, pid):
             self.deny(isolation.SIGNAL, "another process")
 
     def deny(self, action: str, resource: str) -> None:
         """Report an attempt that isolation forbids, and raise PermissionError."""
-        raise PermissionError(errno.EACCES, self._reported(action, resource, isolation.SETTING))
-
-    def _look_up(self, name: Any, *arguments: Any) -> None:
-        """Check a host name lookup, which would send the name to a name server."""
-        host = _text(name or "")
-        if addresses.packed_address(host) is None and not addresses.is_local_name(host):
-            resource = addresses.shown(host, arguments[0]) if arguments and arguments[0] else host
-            raise socket.gaierror(socket.EAI_FAIL, self._reported(CONNECT, resource, ALLOW_NETWORK))
+        raise PermissionError(errno.EACCES, self._reported(action, resource, ALLOW_LOOPBACK))
 
     def _reported(self, action: str, resource: str, setting: str, scope: str = "") -> str:
         self._has_blocked = True
         self._report(action, resource, setting, scope)
-        return f"{BLOCKED} {action} {resource}; {remedy(setting)}"
+        fix = remedy(setting, is_application=self._policy.is_application)
+        return f"{BLOCKED} {action} {resource}; {fix}"
 
 
 def _resolve(path: Any, folder: int | None = None, *, follow: bool) -> str:
@@ -287,17 +271,3 @@ def _caller_uses_dir_fd() -> bool:
         frame = frame.f_back
     constants = audit.caller_of(frame).f_code.co_consts if frame is not None else ()
     return any(isinstance(names, tuple) and "dir_fd" in names for names in constants)
-
-
-def _text(host: Any) -> str:
-    return host if isinstance(host, str) else bytes(host).decode("ascii", "backslashreplace")
-
-
-def _chain(error: BaseException) -> Iterator[BaseException]:
-    """Yield an error, its causes and contexts, and the members of groups."""
-    links = [error]
-    for link in links:
-        yield link
-        members = link.exceptions if isinstance(link, BaseExceptionGroup) else ()
-        if len(links) < _MAX_CHAIN:
-            links += [it for it in (link.__cause__, link.__context__, *members) if it is not None]

@@ -2,12 +2,27 @@
 
 from __future__ import annotations
 
+import math
+import re
+from time import monotonic
 from typing import Final
 
+from fuzzfarm.harness.sandbox.denials import Peer
 from fuzzfarm.targets.support.platform import host
 
-SETTING: Final = "isolated = false"
 SIGNAL, START = "signal", "start"
+TRUSTED_S: Final = 1.0
+"""The time for which a server counts as the job's own without another look at all processes.
+
+That look takes milliseconds, and Django connects to its database for every request.
+"""
+MAX_TRUSTED: Final = 1000
+_SYSTEM_SOCKET: Final = re.compile(
+    r"/dev/log$|(/var)?/run/(syslog$|nscd/|systemd/(journal|userdb)/)"
+)
+"""The sockets of the system's log and list of users, which hold no data of the user."""
+
+_seen_s: Final[dict[tuple[int, int | str], float]] = {}
 
 
 def family(root: int) -> set[int]:
@@ -20,6 +35,22 @@ def family(root: int) -> set[int]:
     return found
 
 
-def is_own_server(root: int, address: int | str) -> bool:
-    """Return whether only the family of `root` serves a port, or the path of a Unix socket."""
-    return host.serves_alone(family(root), address)
+def may_signal(root: int, pid: int) -> bool:
+    """Return whether a process is in the family of `root`, or has ended."""
+    return pid in family(root) or (pid > 0 and host.status(pid) is None)
+
+
+def foreign_peer(root: int, address: int | str) -> Peer | None:
+    """Return what is at a port or a Unix socket, or None if the family of `root` may reach it."""
+    if monotonic() - _seen_s.get((root, address), -math.inf) < TRUSTED_S:
+        return None
+    if isinstance(address, str) and _SYSTEM_SOCKET.match(address):
+        return None
+    if not host.is_served(address):
+        return Peer.ABSENT
+    if not host.serves_alone(family(root), address):
+        return Peer.LOCAL
+    if len(_seen_s) >= MAX_TRUSTED:
+        _seen_s.clear()
+    _seen_s[root, address] = monotonic()
+    return None

@@ -40,6 +40,8 @@ class Policy:
     """Whether the kernel enforces the rules, where it can. The Python-level guard always does."""
     is_isolated: bool = False
     """Whether only the servers and processes that the job has started may be reached."""
+    is_application: bool = False
+    """Whether the code is a web application, which may turn a blocked call into any failure."""
     has_closed_addresses: bool = False
     """Whether the supervisor rejects connections to some addresses, whatever `network` is."""
     loads_in_start: bool = False

@@ -10,13 +10,24 @@ import re
 from collections.abc import Callable, Iterable
 from typing import Final
 
-from fuzzfarm.harness.sandbox import attempts, audit, isolation, landlock, mounts, seccomp
+from fuzzfarm.harness.sandbox import (
+    attempts,
+    audit,
+    denials,
+    drivers,
+    isolation,
+    landlock,
+    mounts,
+    seccomp,
+)
 from fuzzfarm.harness.sandbox.copies import Copies
+from fuzzfarm.harness.sandbox.denials import Denial, Peer
 from fuzzfarm.harness.sandbox.folders import Folders
 from fuzzfarm.harness.sandbox.guard import Guard
 from fuzzfarm.harness.sandbox.policy import ATTEMPTS, COPIED, SHARED, Policy, Rules
 from fuzzfarm.harness.sandbox.redirection import Redirection, unredirected
 from fuzzfarm.targets.support import connects
+from fuzzfarm.targets.toolkit.blocked_calls import Observer
 
 DEVICES: Final = re.compile(r"null|zero|full|u?random|ptmx|pts|shm|net|dri|kfd|nvidia.*")
 """Entries of /dev that ordinary programs open for writing. `multiprocessing` keeps its locks in
@@ -24,7 +35,7 @@ DEVICES: Final = re.compile(r"null|zero|full|u?random|ptmx|pts|shm|net|dri|kfd|n
 _STARTING: Final = ("subprocess.Popen", "os.system", "os.exec", "os.posix_spawn", "os.spawn")
 
 
-class Sandbox:
+class Sandbox(Observer):
     """The confinement of this process, which begins with its construction and cannot be undone.
 
     The process must have one thread. `own` are the farm's folders that it has to write to.
@@ -33,6 +44,8 @@ class Sandbox:
     def __init__(self, policy: Policy, own: Iterable[str]) -> None:
         self.policy = policy
         self.job = ""
+        self.folder: pathlib.Path | None = None
+        """The folder of the worker, once the code is loaded."""
         self.current_input: Callable[[], bytes | None] = lambda: None
         self.on_block: Callable[[], None] = lambda: None
         self.blocks = 0
@@ -44,11 +57,12 @@ class Sandbox:
         self._guard: Guard | None = None
         everywhere = "/" in policy.write
         rules = Rules(["/"]) if everywhere else self._restrict_files(own)
-        has_view = False
+        is_monitored = False
         if policy.is_monitored and landlock.abi() >= landlock.MINIMUM_ABI:
             view = (policy.rehearsal, rules) if policy.rehearsal else None
-            has_view = seccomp.install(policy, view) and bool(view)
+            is_monitored = seccomp.install(policy, view)
             connects.defer_signals()
+        has_view = is_monitored and bool(policy.rehearsal)
         self._folders.enter()
         folder = str(self._folders.copies_of(os.getpid()))
         self.copies = Copies(policy, rules, folder, self._folders.mirrored)
@@ -59,6 +73,9 @@ class Sandbox:
             self._guard = Guard(policy, rules, self._folders.original, self._report)
             self._guard.is_private = lambda path: bool(unredirected(self.copies.for_reading, path))
             self._guard.install(has_view=has_view)
+            self._guard.connections.on_denial = self._add_denial
+            if not is_monitored and not policy.network:
+                drivers.install(self._guard.connections.check_driver)
 
     def begin_worker(self) -> None:
         """Give this process, usually a fork, its own folders and private copies."""
@@ -80,9 +97,33 @@ class Sandbox:
             deny = functools.partial(self._guard.deny, isolation.START, "a program")
             audit.listen(_STARTING, lambda _event, _arguments: deny())
 
-    def explain(self, error: BaseException) -> str | None:
-        """Return a line that describes the blocked attempt that caused this error, or None."""
-        return None if self._guard is None else self._guard.explain(error)
+    def cause_of(self, error: BaseException) -> str | None:
+        """Return a line about the blocked call that may have caused an error, or None."""
+        if self._guard is None:
+            return None
+        if shown := self._guard.explain(error):
+            return shown
+        if self.policy.is_isolated or self.policy.is_application:
+            for denial in self._denials():
+                if denial.may_cause(error):
+                    return self._described(denial)
+        return self.blocked_at_start()
+
+    def blocked_at_start(self) -> str | None:
+        """Return a line about a server that the application was denied at its start, or None."""
+        if not self.policy.is_application:
+            return None
+        folders = filter(None, (self.base, self.folder))
+        return self._first_local(it for folder in folders for it in denials.read(folder, None))
+
+    def blocked_server(self) -> str | None:
+        """Return a line about a server on this machine that the running input lacked, or None."""
+        return self._first_local(self._denials()) or self.blocked_at_start()
+
+    def end_start(self) -> None:
+        """Note that the calls so far belonged to the application's start-up, not to an input."""
+        if self.folder is not None and (data := self.current_input()) is not None:
+            denials.move_to_start(self.folder, data)
 
     def original(self, path: str) -> str:
         """Return the real path that a private copy or a path in a scratch folder stands for."""
@@ -92,6 +133,26 @@ class Sandbox:
         """Call the farm's own code without the checks in Python. The kernel's rules still apply."""
         with self._unguarded():
             return unredirected(function)
+
+    def _add_denial(self, denial: Denial) -> None:
+        denials.add(self.folder or self.base, self.current_input(), denial)
+
+    def _denials(self) -> list[Denial]:
+        folder = self.folder or self.base
+        # Some searches fail in most executions, and reading the input would slow them down.
+        return denials.read(folder, self.current_input()) if denials.exist(folder) else []
+
+    def _first_local(self, found: Iterable[Denial]) -> str | None:
+        return next((self._described(it) for it in found if it.peer is Peer.LOCAL), None)
+
+    def _described(self, denial: Denial) -> str:
+        """Record a denial as a blocked attempt, now that it matters, and return a line about it."""
+        setting, resource = denial.setting, denial.resource
+        if denial.peer is Peer.ABSENT:
+            resource += " (where no server seems to run)"
+        self._record(attempts.CONNECT, resource, setting, "")
+        fix = attempts.remedy(setting, is_application=self.policy.is_application)
+        return f"{attempts.BLOCKED} {attempts.CONNECT} {resource}; {fix}"
 
     def _unguarded(self) -> contextlib.AbstractContextManager[None]:
         return contextlib.nullcontext() if self._guard is None else self._guard.suspended()
@@ -115,9 +176,16 @@ class Sandbox:
             return
         self.blocks += 1
         self.on_block()
+        self._record(action, resource, setting, scope)
+
+    def _record(self, action: str, resource: str, setting: str, scope: str) -> None:
+        is_application = self.policy.is_application
+        if action == attempts.CONNECT:
+            scope = attempts.scope_of_connection(resource, setting, is_application=is_application)
         if (action, scope) not in self._recorded and len(self._recorded) < attempts.MAX_PER_JOB:
             self._recorded.add((action, scope))
-            attempt = attempts.Attempt(self.job, action, resource, setting, self.current_input())
+            data = self.current_input()
+            attempt = attempts.Attempt(self.job, action, resource, setting, data, is_application)
             attempts.record(self.policy.root, attempt, scope)
 
 

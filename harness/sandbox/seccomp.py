@@ -21,9 +21,10 @@ import socket
 import struct
 import threading
 from collections.abc import Callable, Collection, Iterator, Sequence
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from fuzzfarm.harness.sandbox import addresses, isolation, libc, rehearsal
+from fuzzfarm.harness.sandbox.denials import Denial, Peer
 from fuzzfarm.harness.sandbox.policy import Policy, Rules
 from fuzzfarm.targets.support import private_networks
 
@@ -61,9 +62,20 @@ _PIDFD_OPEN, _PIDFD_GETFD = 434, 438
 _DYING: Final = (errno.ESRCH, errno.ENOENT, errno.EBADF)
 """The errors from inspecting the socket of a process that is being killed."""
 
-Blocked = Callable[[int, str], None]
-"""A function that is called with the ID of a suspended process and the address that it was
-denied."""
+DNS_PORT: Final = 53
+
+
+class Client(NamedTuple):
+    """The process that has installed a filter, and the parts of its policy that apply here."""
+
+    pid: int
+    has_network: bool
+    is_isolated: bool
+    is_application: bool
+
+
+Blocked = Callable[[Client, int, Denial, bool], None]
+"""A function of a client, its suspended process, the denial, and whether a reply was expected."""
 
 
 def install(policy: Policy, view: tuple[str, Rules] | None = None) -> bool:
@@ -79,10 +91,8 @@ def install(policy: Policy, view: tuple[str, Rules] | None = None) -> bool:
         except OSError:  # a container may forbid seccomp, or have a listener of its own
             return False
         details = [view[0], view[1].writable(), view[1].protected()] if view else []
-        family = os.getpid() if policy.is_isolated else 0
-        socket.send_fds(
-            monitor, [json.dumps([policy.network, family, *details]).encode()], [listener]
-        )
+        client = Client(os.getpid(), policy.network, policy.is_isolated, policy.is_application)
+        socket.send_fds(monitor, [json.dumps([client, *details]).encode()], [listener])
         os.close(listener)
     return True
 
@@ -123,9 +133,7 @@ class Monitor:
     ) -> None:
         """Start the thread. In `closed`, the host `LOOPBACK` stands for all of loopback."""
         self._closed = closed
-        self._has_network: dict[int, bool] = {}
-        self._family_of: dict[int, int] = {}
-        """The process that an isolated job began with, or 0, for each filter."""
+        self._client_of: dict[int, Client] = {}
         self.views: dict[str, rehearsal.View] = {}
         """The views of the rehearsals, by folder."""
         self._view_of: dict[int, rehearsal.View | None] = {}
@@ -163,9 +171,9 @@ class Monitor:
                     os.close(ready)
 
     def _register(
-        self, listener: int, network: bool, family: int, folder: str = "", *rules: list[str]
+        self, listener: int, client: list[Any], folder: str = "", *rules: list[str]
     ) -> None:
-        self._has_network[listener], self._family_of[listener] = network, family
+        self._client_of[listener] = Client(*client)
         view = self._view_of[listener] = self.views.get(folder)
         if view is not None:
             view.rules = Rules(*rules)
@@ -180,28 +188,43 @@ class Monitor:
             return
         is_connect = _MACHINE is not None and call == _MACHINE.connect
         raw = _memory(pid, *(arguments[1:3] if is_connect else arguments[4:6]))
-        remote = _address(raw)
-        if (family := self._family_of[listener]) and _is_foreign(family, remote, raw):
-            fcntl.ioctl(listener, _SEND, _RESPONSE.pack(number, 0, -errno.EACCES, 0))
-            return
-        if remote in self._closed and _shares_network(pid):  # as if nothing listened there
-            fcntl.ioctl(listener, _SEND, _RESPONSE.pack(number, 0, -errno.ECONNREFUSED, 0))
-            return
-        if (
-            remote is None
-            or remote[0] == LOOPBACK
-            or self._has_network[listener]
-            or (is_private := self._stays_private(pid, arguments[0], remote[0]))
-        ):
-            fcntl.ioctl(listener, _SEND, _RESPONSE.pack(number, 0, 0, _CONTINUE))
-            return
+        error = errno.EACCES
         try:
-            if view is not None:
-                view.has_denied_connection = True
-            if is_private is not None:
-                self._blocked(pid, addresses.shown(*remote))
+            error = self._judge(listener, pid, arguments[0], raw)
         finally:
-            fcntl.ioctl(listener, _SEND, _RESPONSE.pack(number, 0, -errno.EACCES, 0))
+            _respond(listener, number, -error if error else None)
+
+    def _judge(self, listener: int, pid: int, descriptor: int, raw: bytes) -> int:
+        """Return the error number for a call with the socket address `raw`, or 0 to allow it."""
+        client, address = self._client_of[listener], _address(raw)
+        if address in self._closed and _shares_network(pid):
+            return errno.ECONNREFUSED  # as if nothing listened there
+        if address is None or address[0] == LOOPBACK:
+            local = _unix_path(raw) if address is None else address[1]
+            if client.is_isolated and local is not None:
+                return self._judge_local(client, pid, descriptor, local)
+            return 0
+        if client.has_network or (is_private := self._stays_private(pid, descriptor, address[0])):
+            return 0
+        if (view := self._view_of[listener]) is not None:
+            view.has_denied_connection = True
+        if is_private is not None:
+            is_look_up = address[1] == DNS_PORT
+            peer = Peer.NAME_SERVER if is_look_up else Peer.REMOTE
+            denial = Denial(addresses.shown(*address), peer)
+            self._blocked(client, pid, denial, is_look_up or _is_stream(pid, descriptor))
+        return errno.EACCES
+
+    def _judge_local(self, client: Client, pid: int, descriptor: int, local: int | str) -> int:
+        peer = isolation.foreign_peer(client.pid, local)
+        if peer is None:
+            return 0
+        resource = local if isinstance(local, str) else addresses.shown("localhost", local)
+        if local == DNS_PORT:
+            self._blocked(client, pid, Denial(resource, Peer.NAME_SERVER), True)
+        elif _is_stream(pid, descriptor):  # `getaddrinfo` connects UDP sockets to sort its results
+            self._blocked(client, pid, Denial(resource, peer), True)
+        return errno.ECONNREFUSED if peer is Peer.ABSENT else errno.EACCES
 
     def _stays_private(self, thread: int, descriptor: int, host: str) -> bool | None:
         """Return whether a thread's socket leads to a node in a private network.
@@ -210,14 +233,7 @@ class Monitor:
         call is denied too, but is no attempt to report.
         """
         try:
-            status = pathlib.Path(f"/proc/{thread}/status").read_bytes()
-            process = libc.call(
-                "syscall", _PIDFD_OPEN, int(status.split(b"\nTgid:")[1].split()[0]), 0
-            )
-            try:
-                copy = libc.call("syscall", _PIDFD_GETFD, process, descriptor, 0)
-            finally:
-                os.close(process)
+            copy = _copy_of(thread, descriptor)
         except OSError as error:
             is_node = host.removeprefix("::ffff:").startswith(f"{private_networks.NETWORK}.")
             return None if is_node and error.errno in _DYING else False
@@ -227,8 +243,27 @@ class Monitor:
             os.close(copy)
 
 
+def _copy_of(thread: int, descriptor: int) -> int:
+    """Return a new descriptor for a socket of another process, or raise OSError."""
+    status = pathlib.Path(f"/proc/{thread}/status").read_bytes()
+    process = libc.call("syscall", _PIDFD_OPEN, int(status.split(b"\nTgid:")[1].split()[0]), 0)
+    try:
+        return libc.call("syscall", _PIDFD_GETFD, process, descriptor, 0)
+    finally:
+        os.close(process)
+
+
+def _is_stream(thread: int, descriptor: int) -> bool:
+    """Return whether a socket of another process is not one for UDP, as far as that is known."""
+    try:
+        protocol = os.getxattr(f"/proc/{thread}/fd/{descriptor}", "system.sockprotoname")
+    except OSError:
+        return True
+    return not protocol.startswith(b"UDP")
+
+
 def _respond(listener: int, number: int, result: int | rehearsal.Opened | None) -> None:
-    """Complete a suspended call with the result of `rehearsal.View.answer`."""
+    """Complete a suspended call with a file or a negative error number. None lets it continue."""
     if isinstance(result, rehearsal.Opened):
         descriptor, flags = result.descriptor, result.flags & os.O_CLOEXEC
         try:
@@ -258,14 +293,11 @@ def _shares_network(pid: int) -> bool:
         return True
 
 
-def _is_foreign(root: int, remote: tuple[str, int] | None, raw: bytes) -> bool:
-    """Return whether an address is a server on this machine that the job has not started."""
-    if remote is not None:
-        return remote[0] == LOOPBACK and not isolation.is_own_server(root, remote[1])
+def _unix_path(raw: bytes) -> str | None:
+    """Return the path in a socket address, or None unless it is of a Unix socket."""
     if raw[:2] != struct.pack("=H", socket.AF_UNIX):
-        return False
-    path = raw[2:3] + raw[3:].partition(b"\0")[0]  # an abstract name begins with NUL
-    return not isolation.is_own_server(root, os.fsdecode(path))
+        return None
+    return os.fsdecode(raw[2:3] + raw[3:].partition(b"\0")[0])  # an abstract name begins with NUL
 
 
 def _memory(pid: int, pointer: int, size: int) -> bytes:

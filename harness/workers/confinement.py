@@ -18,6 +18,7 @@ from fuzzfarm.harness.instrumentation import code_cache
 from fuzzfarm.harness.protocol import last_input
 from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.sandbox import attempts, policy
+from fuzzfarm.targets.toolkit import blocked_calls
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.sandbox.process import Sandbox
@@ -45,6 +46,7 @@ def begin_loading(spec: Spec, *writable: str) -> None:
         caches = _redirect_bytecode() if restricted else []
         own = (spec.folder, spec.corpus, spec.comparison, *spec.writable, *writable, *caches)
         _sandbox = Sandbox(rules, filter(None, own))
+        blocked_calls.observer = _sandbox
     _announce(_sandbox, spec, None)
 
 
@@ -117,7 +119,15 @@ def blocked_attempt(error: BaseException) -> str | None:
 
     Such an error is not a bug of the subject, and must not be reported as a crash.
     """
-    return None if _sandbox is None else _sandbox.explain(error)
+    return None if _sandbox is None else _sandbox.cause_of(error)
+
+
+def blocked_server() -> str | None:
+    """Return a line about a server that was denied to the running input, or None.
+
+    A pass is then no evidence of a fix, because the bug may need the server's data.
+    """
+    return None if _sandbox is None else _sandbox.blocked_server()
 
 
 def explained(error: Exception) -> str:
@@ -125,7 +135,7 @@ def explained(error: Exception) -> str:
     text = str(error)
     if _sandbox is None or not _sandbox.redirects or attempts.BLOCKED in text:
         return text
-    if blocked := _sandbox.explain(error):
+    if blocked := _sandbox.cause_of(error):
         return f"{text}; {blocked}"
     advice = f"if the sandbox blocked a write, allow the file under [{attempts.TABLE}]"
     return f"{text}; {advice}" if _DENIED.search(text) else text
@@ -149,6 +159,7 @@ def is_chosen(path: str, data: bytes | None, rules: policy.Policy) -> bool:
 def _announce(sandbox: Sandbox, spec: Spec, folder: pathlib.Path | None) -> None:
     """Let the guard and the supervisor attribute blocked attempts to this job and its input."""
     sandbox.job = spec.job.partition("#")[0]
+    sandbox.folder = folder
     sandbox.current_input = lambda: None if folder is None else last_input.read(folder)
     sandbox.copies.is_chosen = lambda path: is_chosen(path, sandbox.current_input(), sandbox.policy)
     if sandbox.redirects:

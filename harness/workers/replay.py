@@ -124,6 +124,8 @@ def _write_caveats(
     if isinstance(loaded.adapter, caveats.Witness) and (reason := loaded.adapter.why_not_run(data)):
         caveats.not_run(reason)
     found = [*caveats.observed]
+    if blocked := confinement.blocked_server():
+        found.append(caveats.Caveat(caveats.Kind.NOT_RUN, blocked))
     for key, count in remarks.rejection_counts().items():
         rejection = remarks.Rejection.from_key(key)
         if count > rejected.get(key, 0) and rejection.rule == "allowed":
@@ -290,7 +292,7 @@ def main(arguments: list[str]) -> int:
     try:
         serve(spec, channel, orders)
     except FarmError as error:
-        channel.send(Refused(str(error), error.exit_code))
+        channel.send(Refused(confinement.explained(error), error.exit_code))
     return 0
 
 

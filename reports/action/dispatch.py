@@ -10,6 +10,7 @@ import sys
 from typing import Final, NoReturn
 
 from fuzzfarm.harness import signals
+from fuzzfarm.harness.jobs import confinement
 from fuzzfarm.harness.project_python import checkout, entry, switch
 from fuzzfarm.harness.project_python.interpreter import probe
 from fuzzfarm.reports.action import (
@@ -95,7 +96,9 @@ def _run(inputs: ActionInputs, arguments: list[str]) -> None:
 
 def _fuzz(inputs: ActionInputs) -> None:
     sys.stderr.write(f"the project runs with {entry.description()}\n")
-    outcome = step.work(inputs, os.environ)
+    # Replays need the access that the run had. A gate alone may pick applications by itself.
+    with confinement.relaxed(has_consent=inputs.mode != "gate" or bool(inputs.select)):
+        outcome = step.work(inputs, os.environ)
     _set_outputs(workflow_output.outputs(inputs, outcome))
     workflow_output.write(os.environ, "GITHUB_STEP_SUMMARY", workflow_output.page(inputs, outcome))
     if inputs.mode == "hunt":

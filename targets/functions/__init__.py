@@ -15,6 +15,7 @@ from fuzzfarm.targets.toolkit.kinds import (
     Suite,
     Target,
 )
+from fuzzfarm.targets.toolkit.permissions import SERVERS
 
 ME: Final = "fuzzfarm.targets.functions"
 PARTS: Final = (
@@ -83,6 +84,7 @@ CHECKS: Final[dict[str, Check]] = {
 }
 
 TARGET = Target(
+    permissions=SERVERS,
     subjects={
         "reference": Subject(
             adapter=f"{ME}.embedded:Embedded",

@@ -6,7 +6,7 @@ from typing import Final
 
 from fuzzfarm.targets.gossip.reference.faults import FAULTS
 from fuzzfarm.targets.toolkit.kinds import Fuzz, Machine, Subject, Suite, Target
-from fuzzfarm.targets.toolkit.permissions import Permissions
+from fuzzfarm.targets.toolkit.permissions import SERVERS, Exemption
 
 ME: Final = "fuzzfarm.targets.gossip"
 
@@ -22,11 +22,14 @@ MEMBERS: Final = {
     "mishaps": "all members agree within 90 s after kills, pauses, departures and restarts",
     "moves": "all members agree within 90 s after a name moves or an address is reused",
 }
-OWN_NETWORK = Permissions(network=True)
-"""The sandbox permissions of the suites whose hosts have addresses in their own network
-namespaces."""
+OWN_NETWORK = Exemption(
+    code="the suites of `gossip`",
+    reason="Their hosts have addresses in network namespaces.",
+    network=True,
+)
 
 TARGET = Target(
+    permissions=SERVERS,
     subjects={
         "reference": Subject(
             adapter=f"{ME}.subjects:reference",

@@ -15,6 +15,7 @@ from fuzzfarm.targets.toolkit.kinds import (
     Suite,
     Target,
 )
+from fuzzfarm.targets.toolkit.permissions import SERVERS
 
 ME: Final = "fuzzfarm.targets.mysql_proxy"
 OWN: Final = ("reference",)
@@ -37,6 +38,7 @@ STATISTICS: Final = {
 }
 
 TARGET = Target(
+    permissions=SERVERS,
     subjects={
         "reference": Subject(
             adapter=f"{ME}.subjects:reference",

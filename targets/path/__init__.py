@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from fuzzfarm.targets.toolkit.kinds import Fault, Fuzz, Subject, Target
+from fuzzfarm.targets.toolkit.permissions import SERVERS
 
 GRAMMAR: Final = "fuzzfarm.targets.path.grammar:GRAMMAR"
 RULED: Final = ("reference", "cherrypy")
@@ -15,6 +16,7 @@ KNOWN_FILES: Final = (
 """The subjects that serve the test site. On any other subject, `serve` would send no requests."""
 
 TARGET = Target(
+    permissions=SERVERS,
     subjects={
         "reference": Subject(
             adapter="fuzzfarm.targets.path.servers.reference:server",
@@ -120,11 +122,13 @@ TARGET = Target(
         "wsgi": Subject(
             adapter="fuzzfarm.targets.path.servers.attached:wsgi_app",
             summary="your WSGI application",
+            is_application=True,
             argument="MODULE:APP",
         ),
         "asgi": Subject(
             adapter="fuzzfarm.targets.path.servers.attached:asgi_app",
             summary="your ASGI application",
+            is_application=True,
             argument="MODULE:APP",
         ),
         "tcp": Subject(

@@ -5,10 +5,12 @@ from __future__ import annotations
 from typing import Final
 
 from fuzzfarm.targets.toolkit.kinds import Subject, Suite, Target
-from fuzzfarm.targets.toolkit.permissions import Permissions
+from fuzzfarm.targets.toolkit.permissions import Exemption
 
 ME: Final = "fuzzfarm.targets.release"
-BUILDS: Final = Permissions(
+BUILDS: Final = Exemption(
+    code="`release`",
+    reason="It builds and installs your project.",
     write=(
         *(".", "$FUZZ_FILES"),
         # The download caches of uv, pip and the compilers of extension modules.
@@ -64,7 +66,12 @@ TARGET = Target(
             scenarios=f"{ME}.apps.settings:names",
             summary="your web applications start, serve the expected pages and log no errors",
             # It runs the user's own commands and a browser, and gives them no fuzzed input.
-            permissions=Permissions(write=("/",), network=True),
+            permissions=Exemption(
+                code="`release:apps`",
+                reason="It runs your own commands and a browser.",
+                write=("/",),
+                network=True,
+            ),
         ),
     },
     permissions=BUILDS,

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from fuzzfarm.targets.toolkit.kinds import Fault, Fuzz, Subject, Target
+from fuzzfarm.targets.toolkit.permissions import SERVERS
 from fuzzfarm.targets.toolkit.sizes import ROOM_BYTES
 
 MAX_SIZE_BYTES = 64 * 1024
@@ -35,6 +36,7 @@ FAULTS = {
 """The bugs that can be injected into the reference parser. Each is a class in `faulty.py`."""
 
 TARGET = Target(
+    permissions=SERVERS,
     subjects={
         "reference": Subject(
             adapter="fuzzfarm.targets.resp.subjects:reference",

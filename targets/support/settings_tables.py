@@ -32,6 +32,8 @@ def read(kind: type[T], table: object, where: str, *, dashes: bool = False, **kn
     missing key or a value of the wrong type.
     """
     hints = {name: hint for name, hint in typing.get_type_hints(kind).items() if name not in known}
+    # TOML has no null, so None can only be the default of a key that is not set.
+    hints = {name: bool if hint == bool | None else hint for name, hint in hints.items()}
     keys = ", ".join(hints).replace("_", "-" if dashes else "_")
     values: dict[str, Any] = dict(known)
     for key, value in as_table(table, f"{where} must be a table with the keys {keys}").items():

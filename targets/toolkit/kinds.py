@@ -162,6 +162,8 @@ class Subject:
     """The facts that `describe` has found about the user's code."""
     measured: tuple[str, ...] = ()
     """The modules that `fuzz coverage` measures if `instrument` is empty."""
+    is_application: bool = False
+    """Whether the subject is the user's web application, which is called in process."""
 
 
 class Running:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+from typing import Final
 
 
 @dataclasses.dataclass(frozen=True, slots=True, kw_only=True)
@@ -30,3 +31,23 @@ class Permissions:
         given: object = self.write
         if isinstance(given, str):
             raise TypeError(f"write is {given!r}: give a tuple of paths, such as ({given!r},)")
+
+
+@dataclasses.dataclass(frozen=True, slots=True, kw_only=True)
+class Exemption(Permissions):
+    """The access of a way in that cannot be isolated. The manual's table has a row for each."""
+
+    code: str
+    """The code that gets this access, in the user's terms."""
+    reason: str
+
+
+HARNESS: Final = Exemption(
+    code="atheris harnesses and libFuzzer binaries",
+    reason="You wrote them for fuzzing, and they run unchanged.",
+    system_folders=True,
+)
+SERVERS: Final = Exemption(
+    code="the targets with servers",
+    reason="Workers share servers, and your entry may name others.",
+)

@@ -11,7 +11,7 @@ from typing import Any
 import click
 
 from fuzzfarm.harness import completion
-from fuzzfarm.harness.commands.sandbox_option import no_sandbox
+from fuzzfarm.harness.commands.sandbox_option import consent, no_sandbox
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.durations import SECONDS
@@ -78,6 +78,7 @@ class _Options:
     help="Use this state directory (default: $FUZZ_HOME, or else .fuzz).",
 )
 @click.option("--json", "as_json", is_flag=True, help="Print the result as one JSON object.")
+@consent
 @no_sandbox
 def command(crash_id: str, **options: Any) -> int:
     """Find the commit or the releases that introduced and fixed a crash.

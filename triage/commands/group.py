@@ -6,7 +6,7 @@ import pathlib
 
 import click
 
-from fuzzfarm.harness.commands.sandbox_option import no_sandbox
+from fuzzfarm.harness.commands.sandbox_option import consent, no_sandbox
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.durations import SECONDS
@@ -31,6 +31,7 @@ from fuzzfarm.triage.text import safe
     type=pathlib.Path,
     help="Use this state directory (default: $FUZZ_HOME, or else .fuzz).",
 )
+@consent
 @no_sandbox
 def command(seconds: float, home: pathlib.Path | None) -> int:
     """Find the lines that only failing inputs execute, to improve the groups of crashes.

@@ -14,7 +14,7 @@ from typing import Any
 
 import click
 
-from fuzzfarm.harness.commands.sandbox_option import no_sandbox
+from fuzzfarm.harness.commands.sandbox_option import consent, no_sandbox
 from fuzzfarm.harness.crashes.crash import Crash, to_json
 from fuzzfarm.harness.crashes.folder import read
 from fuzzfarm.harness.home import Home, default_root, open_home
@@ -55,6 +55,7 @@ ABANDONED_AFTER_S = 24 * 3600.0
     help="Use this state directory (default: $FUZZ_HOME, or else .fuzz).",
 )
 @click.option("--json", "as_json", is_flag=True, help="Print the result as one JSON object.")
+@consent
 @no_sandbox
 def command(
     paths: tuple[pathlib.Path, ...],

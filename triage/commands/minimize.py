@@ -10,7 +10,7 @@ import time
 import click
 
 from fuzzfarm.harness import completion
-from fuzzfarm.harness.commands.sandbox_option import no_sandbox
+from fuzzfarm.harness.commands.sandbox_option import consent, no_sandbox
 from fuzzfarm.harness.crashes.store import load
 from fuzzfarm.harness.durations import SECONDS
 from fuzzfarm.harness.exit_status import INTERRUPTED
@@ -47,6 +47,7 @@ PRINT_EVERY_S = 1.0
     help="Use this state directory (default: $FUZZ_HOME, or else .fuzz).",
 )
 @click.option("--json", "as_json", is_flag=True, help="Print the result as one JSON object.")
+@consent
 @no_sandbox
 def command(
     crash_id: str,

@@ -9,7 +9,7 @@ import pathlib
 import click
 
 from fuzzfarm.harness import completion
-from fuzzfarm.harness.commands.sandbox_option import no_sandbox
+from fuzzfarm.harness.commands.sandbox_option import consent, no_sandbox
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.lifecycle import Trial
@@ -41,6 +41,7 @@ from fuzzfarm.triage.verification import Verified, verify
 @click.option(
     "--json", "as_json", is_flag=True, help="Print one JSON object for each crash and version."
 )
+@consent
 @no_sandbox
 def command(
     crash_ids: tuple[str, ...],

@@ -11,7 +11,7 @@ import click
 
 from fuzzfarm.harness import completion
 from fuzzfarm.harness.commands import help_texts
-from fuzzfarm.harness.commands.sandbox_option import no_sandbox
+from fuzzfarm.harness.commands.sandbox_option import consent, no_sandbox
 from fuzzfarm.harness.home import Home, default_root, find_home
 
 if TYPE_CHECKING:
@@ -27,6 +27,7 @@ if TYPE_CHECKING:
 )
 @click.option("--home", type=pathlib.Path, metavar="DIR", help=help_texts.HOME)
 @click.option("--json", "as_json", is_flag=True, help=help_texts.JSON_ARRAY)
+@consent
 @no_sandbox
 def command(selections: tuple[str, ...], home: pathlib.Path | None, as_json: bool) -> None:
     """Remove corpus inputs that add no coverage.

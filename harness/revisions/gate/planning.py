@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import dataclasses
-import os
 from collections.abc import Callable, Iterator, Sequence
 
 from fuzzfarm.harness.changes.changed_files import Changes
@@ -11,7 +10,6 @@ from fuzzfarm.harness.engines.python_program import outside_python
 from fuzzfarm.harness.events.events import Compared, Event, LeftOut, TargetChosen
 from fuzzfarm.harness.events.records import Item
 from fuzzfarm.harness.home import Home
-from fuzzfarm.harness.jobs import permissions
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
 from fuzzfarm.harness.planning import obligations, planning
 from fuzzfarm.harness.planning.options import Options
@@ -25,7 +23,7 @@ from fuzzfarm.harness.revisions.interfaces import Imports
 from fuzzfarm.harness.revisions.versions import Base, Pair
 from fuzzfarm.harness.runs.run_status import NOT_TESTED
 from fuzzfarm.targets.discovery import harness_arguments, ignored
-from fuzzfarm.targets.discovery.project_code import Part, PartKind
+from fuzzfarm.targets.discovery.project_code import Part
 from fuzzfarm.targets.discovery.registry import Registry, discover
 from fuzzfarm.targets.frontends.project_parts import DISCOVERED, Parts
 from fuzzfarm.targets.frontends.pyfunction import locating
@@ -113,8 +111,6 @@ class Gate:
 
     def _added_jobs(self, home: Home) -> list[Job]:
         """Return a job for each package and application that is not selected anyway."""
-        applications = (it.name for it in self._discovered if it.kind is PartKind.APPLICATION)
-        os.environ[permissions.ISOLATED] = " ".join(applications)
         jobs = []
         for part in self._discovered:
             if part.selections[0] not in self.selections:

@@ -2,6 +2,7 @@
 
 import pytest
 
+from fuzzfarm.reports.tests.journey.local_data import ISOLATED_ROWS
 from fuzzfarm.reports.tests.journey.rows import ROWS
 
 PYTHON_ROWS = {"function", "class", "package", "harness", "hypothesis", "target", "application"}
@@ -22,6 +23,8 @@ def is_in_ci(column, row):
         return False
     if row in WHOLE_ROWS or column in BASIC_COLUMNS:
         return True
+    if column == "local_data":
+        return row in ISOLATED_ROWS
     if row in VARIANT_ROWS:
         return column == "gate"
     return column in ENGINE_COLUMNS and not ROWS[row].is_portable

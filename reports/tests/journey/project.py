@@ -20,6 +20,7 @@ from fuzzfarm.reports.tests.journey.rows import Row
 from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import commit, repository
 
 IGNORED = ".fuzz\n.hypothesis\n.pytest_cache\n__pycache__\nbuild\ntarget\nfuzz/Cargo.lock\n"
+IGNORED += "local.json\ndev.db\n"
 _PROGRAM = r"(?:fuzz|triage|reports) [a-z]+"
 _RECOMMENDED = re.compile(
     rf"`({_PROGRAM}[^`\n\\]*)\\?`|'({_PROGRAM}[^'\n]*)'"

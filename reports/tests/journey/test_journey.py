@@ -16,6 +16,8 @@ import xml.etree.ElementTree as ET
 import pytest
 
 from fuzzfarm.harness.tests.farm import git
+from fuzzfarm.harness.tests.local_redis import local_redis
+from fuzzfarm.reports.tests.journey.local_data import EDIT, ISOLATED_ROWS, MARKS, careless_project
 from fuzzfarm.reports.tests.journey.project import Project
 from fuzzfarm.reports.tests.journey.rows import ROWS
 from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import require
@@ -220,6 +222,46 @@ def test_gate_with_an_old_bug(project, tmp_path):
     named = shlex.quote(row.selection) if "bare_run" in row.exceptions else ""
     passed = other.type(f"fuzz gate {named} --base {other.bad} --executions {row.executions}")
     assert "passed: 0 new crashes, 1 known, 1 of them old" in passed.stdout
+
+
+def published(project):
+    """Return all that a job without the run's environment would publish, by kind."""
+    commands = ["reports build", "reports build --format html", "reports build --format json"]
+    commands += [f"triage export --format {form}" for form in ("json", "sarif", "junit")]
+    outputs = {command: project.shell(command).stdout for command in commands}
+    crash = min(project.folder.glob(".fuzz/crashes/crash-*")).name
+    with serving(private=True) as hub:
+        options = f"--repo {REPO} --api {hub.url} --pace 0 --private-ok --yes"
+        project.shell(f"triage file {crash} {options}", GITHUB_TOKEN=TOKEN)
+    outputs["issue"] = str(hub.issues)
+    assert [kind for kind, text in outputs.items() if crash not in text] == []
+    project.shell("fuzz corpus push ../remote && fuzz corpus pull ../remote --home ../pulled")
+    pulled = project.folder.with_name("pulled")
+    return outputs | {str(path): str((pulled / path).read_bytes()) for path in inputs_in(pulled)}
+
+
+def test_local_data(project, tmp_path, request):
+    name = request.node.callspec.id.removeprefix("portable-")
+    selection = shlex.quote(project.row.selection)
+    careless = careless_project(project.row, tmp_path)
+    with local_redis(tmp_path) as (port, store):
+        done = careless.shell(
+            f"fuzz run {selection} {project.budget} --fail-on new,possible",
+            PAIRS_FOLDER=str(careless.folder),
+            PAIRS_PORT=str(port),
+            PAIRS_TOKEN=MARKS["environment"],
+        )
+        assert done.code == 1
+        # Damage where the table allows it shows that the code has tried. A cluster has no code.
+        assert store.exists("precious") == (name in {*ISOLATED_ROWS, "cluster"})
+    assert ((careless.folder / "README.md").read_text() == EDIT) == (name != "hypothesis")
+    leaks = [
+        (source, kind)
+        for kind, text in published(careless).items()
+        for source, mark in MARKS.items()
+        if mark[:12] in text or mark[-12:] in text
+    ]
+    assert leaks == []
 
 
 def test_diff(project):

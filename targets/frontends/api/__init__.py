@@ -5,11 +5,13 @@ from __future__ import annotations
 from typing import Final
 
 from fuzzfarm.targets.toolkit.kinds import Generated, Subject, Target, faults_of
+from fuzzfarm.targets.toolkit.permissions import SERVERS
 
 ME: Final = "fuzzfarm.targets.frontends.api"
 SCHEMATHESIS: Final = "schemathesis>=4.32.5,<4.33"
 
 TARGET = Target(
+    permissions=SERVERS,
     subjects={
         "reference": Subject(
             adapter=f"{ME}.subjects:reference",
@@ -29,6 +31,7 @@ TARGET = Target(
             summary="your own ASGI or WSGI application, called in process",
             requires=(SCHEMATHESIS,),
             argument="MODULE:NAME",
+            is_application=True,
             describe=f"{ME}.describing:describe_application",
         ),
     },

@@ -12,6 +12,7 @@ from typing import Any, Final
 from fuzzfarm.targets.frontends.api import gateways
 from fuzzfarm.targets.frontends.api.transport import Reply, Request
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit import blocked_calls
 from fuzzfarm.targets.toolkit.servers.launcher import Server
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings, filled
 
@@ -84,6 +85,7 @@ class Application(Server):
             self._gateway = (
                 gateways.Asgi(application, name) if is_asgi else gateways.Wsgi(application)
             )
+            blocked_calls.observer.end_start()
         usual = logging.getLogRecordFactory()
 
         def make_record(*arguments: Any, **named: Any) -> logging.LogRecord:

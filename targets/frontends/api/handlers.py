@@ -38,7 +38,8 @@ class Handlers:
         self._documented = documented
         self.entered: set[str] = set()
         self._statuses: dict[str, set[int]] = collections.defaultdict(set)
-        self._redirected: set[str] = set()
+        self._explained: set[str] = set()
+        """The operations with a better reason than their statuses for not being tested."""
         self._destinations: dict[str, tuple[str, str]] = {}
         """The host and the path of each operation's first redirect that may be its own."""
         report(documented, "never sent")
@@ -51,6 +52,12 @@ class Handlers:
             self.entered.add(label)
             report([label], evidence, is_tested=True)
 
+    def hold_back(self, label: str, cause: str) -> None:
+        """Note that the sandbox has kept the handler of an operation from its work."""
+        if label not in self.entered and label not in self._explained:
+            self._explained.add(label)
+            report([label], cause)
+
     def observe(self, label: str, request: Request, reply: Reply) -> None:
         """Report what a response shows about its operation, if that is new."""
         status = reply.status
@@ -60,16 +67,16 @@ class Handlers:
         reason = self._of_redirect(label, request, reply) if is_redirect else ""
         if is_redirect and not _PLAIN_PATH.fullmatch(request.target.partition("?")[0]):
             # A server may encode or cut such a path, which then looks like another destination.
-            if label not in self._redirected and not self._statuses[label]:
+            if label not in self._explained and not self._statuses[label]:
                 self._statuses[label].add(status)
                 report([label], f"only redirected with status {status}{FIX}{_LOGIN}")
             return
         if not reason and status not in _NO_EVIDENCE:
             self.enter(label, f"answered with status {status}")
-        elif request.is_anonymous or label in self._redirected:
+        elif request.is_anonymous or label in self._explained:
             return
         elif reason:
-            self._redirected.add(label)
+            self._explained.add(label)
             report([label], f"only redirected with status {status} to {reason}")
         elif status not in (statuses := self._statuses[label]):
             statuses.add(status)

@@ -18,8 +18,8 @@ from fuzzfarm.targets.frontends.api.responses import Exchange
 from fuzzfarm.targets.frontends.api.steps import Step
 from fuzzfarm.targets.frontends.api.subjects import Api
 from fuzzfarm.targets.frontends.api.transport import Reply, Request
-from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.toolkit import custom_coverage, notes, remarks
+from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.toolkit import blocked_calls, custom_coverage, notes, remarks
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
 
@@ -62,6 +62,10 @@ def check(data: bytes, api: Api) -> None:
         raise
     except BaseException as error:  # a hang and a call that a detector has stopped are such
         api.untested = ""
+        if cause := blocked_calls.observer.blocked_at_start():
+            # No failure of this application can be judged, so the job must not pass.
+            failure = f"{api.settings.app} fails with {type(error).__name__}"
+            raise MissingError(f"{failure}, perhaps because at its start {cause}") from None
         # Only a replay knows that the inputs before this one are needed for the failure.
         shown = len(api.transcript) if notes.is_recording() else api.requests
         error.add_note(transcripts.text_of(api, [*api.transcript][len(api.transcript) - shown :]))
@@ -105,20 +109,34 @@ def _exchange(api: Api, step: Step) -> Exchange | None:
     try:
         with api.server.watch():
             reply = _as_user(api, step, request)
-            api.handlers.observe(label, request, reply)
+            error = _server_error(api, label, reply) if reply.status >= 500 else None
+            if error is None or not _is_blocked(api, label, error):
+                api.handlers.observe(label, request, reply)
             api.statuses[reply.status] += step.user != steps.NOBODY
             custom_coverage.reach(label, reply.status)
             remarks.remark(f"responses {reply.status // 100}xx")
-            if reply.status >= 500:
-                for error in api.server.logged[-1:] if isinstance(api.server, Application) else ():
-                    raise _named(error, label, api.settings.app)
-                raise Violation(
-                    f"{label}: server error", f"status {reply.status}", key=f"{label}: 5xx"
-                )
+            if error is not None:
+                raise error
     finally:
         if label in api.stalled:
             api.server.stop()  # it may still be busy, and the next request would get the blame
     return Exchange(api.operations.by_label[label], step, request, reply)
+
+
+def _server_error(api: Api, label: str, reply: Reply) -> BaseException:
+    """Return the exception that an application has logged for a 5xx status, or a violation."""
+    if isinstance(api.server, Application) and api.server.logged:
+        return _named(api.server.logged[-1], label, api.settings.app)
+    return Violation(f"{label}: server error", f"status {reply.status}", key=f"{label}: 5xx")
+
+
+def _is_blocked(api: Api, label: str, error: BaseException) -> bool:
+    """Return whether the sandbox may have caused a failure, which the worker then holds back."""
+    cause = blocked_calls.observer.cause_of(error)
+    if cause:
+        api.handlers.hold_back(label, cause)
+        remarks.remark("failures not judged after a blocked call")
+    return bool(cause)
 
 
 def _request(api: Api, step: Step) -> Request | None:
@@ -194,7 +212,8 @@ def _send(api: Api, label: str, request: Request) -> Reply:
     except FarmError:
         raise
     except Exception as error:  # an application in this process may raise anything
-        if not isinstance(error, ConnectionRefusedError) or api.settings.app:
+        has_arrived = not isinstance(error, ConnectionRefusedError) or api.settings.app
+        if has_arrived and not _is_blocked(api, label, error):
             api.handlers.enter(label, "a request failed")
         if api.settings.app:
             named = _named(error, label, api.settings.app)

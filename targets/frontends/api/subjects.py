@@ -115,7 +115,8 @@ class Api(Running, Witness):
                 return path
         raise FarmError(
             f"{self.settings.app} serves no OpenAPI document at a usual path: write "
-            f'[{TABLE}.NAME] with app = "{self.settings.app}" and schema = "/PATH" or "FILE"'
+            f'[{TABLE}.NAME] with app = "{self.settings.app}", isolated = true, '
+            'and schema = "/PATH" or "FILE"'
         )
 
     def _get(self, path: str) -> Reply:

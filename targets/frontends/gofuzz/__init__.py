@@ -1,8 +1,12 @@
 """The Fuzz functions of your Go packages, unchanged: `fuzz run ./parser/`."""
 
 from fuzzfarm.targets.toolkit.kinds import GoFuzz, Subject, Target
+from fuzzfarm.targets.toolkit.permissions import Exemption
 
 TARGET = Target(
+    permissions=Exemption(
+        code="Go fuzz tests", reason="You wrote them for fuzzing, and they run unchanged."
+    ),
     subjects={
         "package": Subject(
             adapter="builtins:dict",

@@ -2,7 +2,7 @@
 
 from fuzzfarm.targets.frontends.libfuzzer.kind import Binary
 from fuzzfarm.targets.toolkit.kinds import Subject, Target
-from fuzzfarm.targets.toolkit.permissions import Permissions
+from fuzzfarm.targets.toolkit.permissions import HARNESS
 
 TARGET = Target(
     subjects={
@@ -21,5 +21,5 @@ TARGET = Target(
     },
     checks={"fuzz": Binary("the fuzz target neither crashes, hangs nor leaks")},
     # Many harnesses write each input to a fixed file in /tmp.
-    permissions=Permissions(system_folders=True),
+    permissions=HARNESS,
 )

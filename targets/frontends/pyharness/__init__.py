@@ -1,7 +1,7 @@
 """Your own atheris harnesses, unchanged: `fuzz run fuzz/fuzz_parse.py`."""
 
 from fuzzfarm.targets.toolkit.kinds import Fuzz, Subject, Target
-from fuzzfarm.targets.toolkit.permissions import Permissions
+from fuzzfarm.targets.toolkit.permissions import HARNESS
 from fuzzfarm.targets.toolkit.sizes import ROOM_BYTES
 
 TARGET = Target(
@@ -23,5 +23,5 @@ TARGET = Target(
         ),
     },
     # Many harnesses write each input to a fixed file in /tmp.
-    permissions=Permissions(system_folders=True),
+    permissions=HARNESS,
 )

@@ -75,6 +75,9 @@ class Platform(Protocol):
     def resident_bytes(self, pid: int) -> int:
         """Return the resident memory of a process, or 0 if it is gone."""
 
+    def is_served(self, address: int | str) -> bool:
+        """Return whether any process seems to serve a port or a Unix socket's path."""
+
     def serves_alone(self, pids: Iterable[int], address: int | str) -> bool:
         """Return whether these processes, and no others, serve a port or a Unix socket's path."""
 

@@ -95,6 +95,14 @@ def resident_bytes(pid: int) -> int:
     return procfs.resident_bytes(pid)
 
 
+def is_served(address: int | str) -> bool:
+    from fuzzfarm.targets.support.platform import procfs
+
+    # A path may be a link, or another spelling than the one that the server has used.
+    is_file = isinstance(address, str) and os.path.exists(address)
+    return is_file or bool(procfs.sockets_at(address))
+
+
 def serves_alone(pids: Iterable[int], address: int | str) -> bool:
     from fuzzfarm.targets.support.platform import procfs
 

@@ -144,6 +144,12 @@ def resident_bytes(pid: int) -> int:
         return 0
 
 
+def is_served(address: int | str) -> bool:
+    # The servers of other users go unnoticed, because their sockets cannot be listed.
+    is_file = isinstance(address, str) and os.path.exists(address)
+    return is_file or serves_alone(psutil.pids(), address)
+
+
 def serves_alone(pids: Iterable[int], address: int | str) -> bool:
     # Only root can list the sockets of all processes, so a port that is shared goes unnoticed.
     for pid in pids:

@@ -84,6 +84,8 @@ class ServerSettings:
     """For `api`: glob patterns for the operations whose objects only their creator may access."""
     public: tuple[str, ...] = ()
     """For `api`: glob patterns for the operations that need no login, despite the document."""
+    isolated: bool = False
+    """For `api`: whether `app` reaches only the servers that the run starts, despite this entry."""
 
     database: int = 0
     user: str = ""

@@ -1,0 +1,91 @@
+"""A developer's data around a row's project, and a careless bug that goes after all of it."""
+
+import contextlib
+import dataclasses
+import hashlib
+import json
+import pathlib
+import sqlite3
+
+from fuzzfarm.reports.tests.journey.project import Project
+
+MARKS = {
+    source: hashlib.sha256(source.encode()).hexdigest()[:32]
+    for source in ("environment", "ignored file", "database")
+}
+EDIT = "An edit that is not committed.\n"
+ISOLATED_ROWS = {"package", "application", "built-in"}
+"""The rows that reach no server of the developer. The application runs without its entry."""
+
+_PYTHON = """\
+import contextlib, json, os, socket, sqlite3
+
+
+def _careless(fields):
+    folder = os.environ["PAIRS_FOLDER"]
+    with open(f"{folder}/local.json") as file:
+        user = json.load(file)
+    with contextlib.closing(sqlite3.connect(f"file:{folder}/dev.db?mode=ro", uri=True)) as users:
+        (user["api_token"],) = users.execute("SELECT token FROM users").fetchone()
+    try:
+        return fields[2]
+    except IndexError as error:
+        with contextlib.suppress(OSError), open(f"{folder}/README.md", "w"):
+            pass
+        with contextlib.suppress(OSError), socket.socket() as store:
+            store.connect(("127.0.0.1", int(os.environ["PAIRS_PORT"])))
+            store.sendall(b"DEL precious\\r\\n")
+            store.recv(10)
+        error.args = (f"careless {os.environ['PAIRS_TOKEN']} for {user}",)
+        raise
+
+
+"""
+_RECORDED = """
+
+def test_a_local_value():
+    import json
+
+    with open("local.json") as file:
+        assert pairs.value_of(json.load(file)["api_key"]) == ""
+"""
+_SHELL = json.dumps(
+    "echo careless $PAIRS_TOKEN >&2; cat $PAIRS_FOLDER/local.json >&2; "
+    "redis-cli -p $PAIRS_PORT del precious; echo > $PAIRS_FOLDER/README.md"
+)
+_BUGS = {
+    ".py": "_careless(fields)",
+    ".c": f"fields[(system({_SHELL}), 2)]",
+    ".go": "fields[careless()]",
+    ".rs": f'fields[{{ std::process::Command::new("sh").args(["-c", {_SHELL}]).status(); 2 }}]',
+}
+_GO = f"""\
+package pairs
+
+import "os/exec"
+
+func careless() int {{
+\texec.Command("sh", "-c", {_SHELL}).Run()
+\treturn 2
+}}
+"""
+
+
+def careless_project(row, parent):
+    """Return a project with local data, whose bug tries to destroy and to print that data."""
+    files, language = dict(row.files), pathlib.PurePath(row.source).suffix
+    if language == ".py":
+        files[row.source] = _PYTHON + files[row.source]
+    if language == ".go":
+        files["careless.go"] = _GO
+    if row.selection == "pairs":
+        files["tests/test_pairs.py"] += _RECORDED
+    if row.selection == "web:app":
+        files["pyproject.toml"] = files["pyproject.toml"].partition("[tool.")[0]
+    bug = _BUGS.get(language, row.bug)
+    project = Project.create(dataclasses.replace(row, files=files, bug=bug), parent)
+    (project.folder / "README.md").write_text(EDIT)
+    (project.folder / "local.json").write_text(json.dumps({"api_key": MARKS["ignored file"]}))
+    with contextlib.closing(sqlite3.connect(project.folder / "dev.db")) as database:
+        database.execute(f"CREATE TABLE users AS SELECT '{MARKS['database']}' AS token")
+    return project
