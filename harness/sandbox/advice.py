@@ -81,7 +81,9 @@ def setting_for(
         path, is_folder = os.path.dirname(path), True
     folder, name = os.path.split(path)
     if not posix.access(path, os.F_OK) and not is_fixed(name):
-        if _holds_only_data(folder, project):
+        # A plain name outside the project or in `.git` is more likely a traversal than an upload.
+        is_inside = is_within(folder, project) and "/." not in folder.removeprefix(project)
+        if (is_inside or not _looks_fixed(name)) and _holds_only_data(folder, project):
             path, is_folder = folder, True
         elif not _looks_fixed(name):
             return ""

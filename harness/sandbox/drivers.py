@@ -11,7 +11,7 @@ import os
 import sys
 from collections.abc import Callable, Mapping, Sequence
 from importlib.machinery import ModuleSpec
-from types import ModuleType
+from types import MethodType, ModuleType
 from typing import Any, Final, NamedTuple
 
 Address = tuple[str, int] | str | None
@@ -41,13 +41,15 @@ def _of_psycopg2(dsn: str, *_rest: Any, **_options: Any) -> list[Address]:
     return _of_libpq(sys.modules["psycopg2._psycopg"].parse_dsn(dsn))
 
 
-def _of_psycopg(conninfo: str, **_options: Any) -> list[Address]:
-    return _of_libpq(sys.modules["psycopg.conninfo"].conninfo_to_dict(conninfo))
+def _of_psycopg(_class: type, conninfo: str = "", **options: Any) -> list[Address]:
+    return _of_libpq(sys.modules["psycopg.conninfo"].conninfo_to_dict(conninfo, **options))
 
 
 def _of_mysql(
     _connection: object, host: str = "", *_rest: Any, port: int = 0, **options: Any
 ) -> list[Address]:
+    if "://" in host:
+        return [None]
     if not host or host == "localhost":  # the client library then uses a Unix socket
         return [options.get("unix_socket") or None]
     return [(host, int(port or 3306))]
@@ -84,9 +86,12 @@ class Driver(NamedTuple):
 
 DRIVERS: Final = (
     Driver("psycopg2", "psycopg2._psycopg", "_connect", _of_psycopg2),
-    Driver("psycopg", "psycopg.generators", "connect", _of_psycopg),
+    Driver("psycopg", "psycopg.connection", "Connection.connect", _of_psycopg),
+    Driver("psycopg", "psycopg.connection_async", "AsyncConnection.connect", _of_psycopg),
     Driver("mysqlclient", "MySQLdb.connections", "Connection.__init__", _of_mysql),
     Driver("mariadb", "mariadb.connections", "Connection.__init__", _of_mysql),
+    Driver("mariadb", "mariadb", "connect", functools.partial(_of_mysql, None)),
+    Driver("mariadb", "mariadb", "asyncConnect", functools.partial(_of_mysql, None)),
     Driver(
         "mysql-connector-python",
         "mysql.connector.connection_cext",
@@ -122,7 +127,8 @@ class _Finder:
             return None
         self._searching.add(name)  # other finders ask all finders, too
         try:
-            specs = (finder.find_spec(name, path, target) for finder in sys.meta_path)
+            finders = (finder for finder in sys.meta_path if hasattr(finder, "find_spec"))
+            specs = (finder.find_spec(name, path, target) for finder in finders)
             spec = next(filter(None, specs), None)
         finally:
             self._searching.discard(name)
@@ -144,6 +150,9 @@ def _wrap(module: ModuleType, driver: Driver, check: Check) -> None:
     connect = getattr(owner, name, None)
     if owner is None or connect is None:  # another module has the driver's name
         return
+    is_class_method = isinstance(connect, MethodType)
+    if is_class_method:
+        connect = connect.__func__
 
     @functools.wraps(connect)
     def checked(*arguments: Any, **options: Any) -> Any:
@@ -155,4 +164,4 @@ def _wrap(module: ModuleType, driver: Driver, check: Check) -> None:
             check(driver.package, address)
         return connect(*arguments, **options)
 
-    setattr(owner, name, checked)
+    setattr(owner, name, classmethod(checked) if is_class_method else checked)

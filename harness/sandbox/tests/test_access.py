@@ -96,6 +96,8 @@ def test_a_denial_counts_only_for_its_input(tmp_path):
         ("uploads/{random}/small/photo.png", "uploads"),
         ("uploads/index.json", "uploads/index.json"),
         ("media/{random}/photo.png", "media"),
+        ("uploads/photo.png", "uploads"),
+        (".git/hook", "file:.git/hook"),
         ("source/{random}", None),
         ("{random}", None),
     ],
@@ -104,6 +106,7 @@ def test_advice_allows_the_next_name_too_but_no_code(tmp_path, path, entry):
     _constants = "index.json/media"
     (tmp_path / "uploads").mkdir()
     (tmp_path / "source").mkdir()
+    (tmp_path / ".git").mkdir()
     (tmp_path / "source/app.py").touch()
     written = str(tmp_path / path.format(random=uuid.uuid4().int))
     setting = advice.setting_for(written, str(tmp_path), is_fixed=advice.is_in_calling_code)

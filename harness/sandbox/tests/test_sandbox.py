@@ -103,8 +103,9 @@ def test_a_replay_does_not_see_the_files_of_the_one_before(tmp_path):
 
 @pytest.mark.integration
 def test_the_summary_reports_an_attempt_once_with_its_input_and_the_setting(tmp_path):
-    check = "with contextlib.suppress(OSError): (PROJECT / data.hex()).touch()"
+    check = "with contextlib.suppress(OSError): (PROJECT / 'out' / data.hex()).touch()"
     project = write_project(tmp_path, {"one": check})
+    (project.folder / "out").mkdir()
     farm = Farm(project.folder / ".fuzz", project.folder)
 
     def both_have_fuzzed():
@@ -116,7 +117,7 @@ def test_the_summary_reports_an_attempt_once_with_its_input_and_the_setting(tmp_
     first, shown, replay, setting = done.stdout.splitlines()[:4]
     assert first.startswith("mine:one@own: the sandbox blocked an attempt to create ")
     assert shown.startswith("  input of ")
-    assert f'set write = ["file:{first.rpartition("/")[2]}"] under [tool.fuzzfarm' in setting
+    assert 'set write = ["out"] under [tool.fuzzfarm' in setting
     again = project.command(*shlex.split(replay)[1:])
     assert again.stderr.splitlines()[0] == first
 

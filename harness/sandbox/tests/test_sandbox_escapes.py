@@ -84,6 +84,7 @@ def test_attempts_in_python_are_blocked_and_reported_once(attacked):
         assert f"/project/{name}" in report["resource"]
         assert report["input"] == repr(SEED.decode())
         allowed = report["resource"].partition("/project/")[2]
+        allowed = allowed.removesuffix(f"/{SEED.decode()}")  # the next input has another name
         assert report["setting"] in ("", f'write = ["{allowed}"]', f'write = ["file:{allowed}"]')
         assert bool(report["setting"]) == (name not in ("rmtree", "hardlink", "unix"))
         assert not run.of("CrashFound", name)
