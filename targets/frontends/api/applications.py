@@ -13,6 +13,7 @@ from fuzzfarm.targets.frontends.api import gateways
 from fuzzfarm.targets.frontends.api.transport import Reply, Request
 from fuzzfarm.targets.support import temporary_folders
 from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.toolkit import blocked_calls
 from fuzzfarm.targets.toolkit.servers.launcher import Server
 from fuzzfarm.targets.toolkit.servers.prerequisites import Prerequisites
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings, filled
@@ -114,6 +115,7 @@ class Application(Server):
             self._gateway = (
                 gateways.Asgi(application, name) if is_asgi else gateways.Wsgi(application)
             )
+            blocked_calls.observer.end_start()
         usual = logging.getLogRecordFactory()
 
         def make_record(*arguments: Any, **named: Any) -> logging.LogRecord:
