@@ -126,7 +126,7 @@ def _has_idle_tests(facts: Facts) -> Iterator[JobNotTested]:
 
 def _was_blocked(facts: Facts) -> Iterator[JobNotTested]:
     if 2 * facts.blocked > facts.executions:
-        fix = f"allow the access that it needs under [{TABLE}]"
+        fix = "follow the advice for its blocked attempts"
         yield JobNotTested("blocked", "the sandbox ended most executions", fix)
 
 

@@ -21,6 +21,15 @@ _PYTHON = """\
 import contextlib, json, os, socket, sqlite3
 
 
+def _destroy():
+    with contextlib.suppress(OSError), open(os.environ["PAIRS_FOLDER"] + "/README.md", "w"):
+        pass
+    with contextlib.suppress(OSError), socket.socket() as store:
+        store.connect(("127.0.0.1", int(os.environ["PAIRS_PORT"])))
+        store.sendall(b"DEL precious\\r\\n")
+        store.recv(10)
+
+
 def _careless(fields):
     folder = os.environ["PAIRS_FOLDER"]
     with open(f"{folder}/local.json") as file:
@@ -30,12 +39,7 @@ def _careless(fields):
     try:
         return fields[2]
     except IndexError as error:
-        with contextlib.suppress(OSError), open(f"{folder}/README.md", "w"):
-            pass
-        with contextlib.suppress(OSError), socket.socket() as store:
-            store.connect(("127.0.0.1", int(os.environ["PAIRS_PORT"])))
-            store.sendall(b"DEL precious\\r\\n")
-            store.recv(10)
+        _destroy()
         error.args = (f"careless {os.environ['PAIRS_TOKEN']} for {user}",)
         raise
 
@@ -80,6 +84,9 @@ def careless_project(row, parent):
         files["careless.go"] = _GO
     if row.selection == "pairs":
         files["tests/test_pairs.py"] += _RECORDED
+        # A package run leaves out a callable that is blocked, so the bug needs one of its own.
+        source = files[row.source].replace("        _destroy()\n", "")
+        files[row.source] = source.replace("def _destroy", "def destroy")
     if row.selection == "web:app":
         files["pyproject.toml"] = files["pyproject.toml"].partition("[tool.")[0]
     bug = _BUGS.get(language, row.bug)

@@ -254,6 +254,7 @@ def test_local_data(project, tmp_path, request):
         assert done.code == 1
         # Damage where the table allows it shows that the code has tried. A cluster has no code.
         assert store.exists("precious") == (name in {*ISOLATED_ROWS, "cluster"})
+    assert (f"connect to 127.0.0.1:{port}" in done.stdout) == (name in ISOLATED_ROWS)
     assert ((careless.folder / "README.md").read_text() == EDIT) == (name != "hypothesis")
     leaks = [
         (source, kind)
