@@ -265,7 +265,9 @@ class ForkReplayer(Replayer):
                 self._adopt(message)
             case Loading(is_active=is_active):
                 self._is_loading = is_active
-                if self._pid is not None:
+                if self._pid is None:  # a backend or a setup has a deadline of its own
+                    self._began_s = time.monotonic()
+                else:
                     self._began_s, self._usage = time.monotonic(), own_time.Usage(self._pid)
                     self._loaded_s = running.user_s(self._pid)
                     self._nudges = [*_NUDGES]

@@ -126,6 +126,7 @@ def load(drive: Drive, spec: Spec, channel: Channel) -> Loaded | None:
     If the job is rejected, report that and return None.
     """
     write_faults(spec)
+    import_time.connect(channel)  # a backend or a setup may take longer than an import
     confinement.begin_loading(spec)
     native_counters.configure(spec.extensions)
     exclusions.configure(spec.uninstrumented, spec.folder)

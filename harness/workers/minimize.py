@@ -247,6 +247,8 @@ class Warden:
                 if self._loaded is None:
                     self._loaded = load_job(self._spec, instrumented=False)
                 run()
+            except FarmError as error:  # a backend or a setup may fail at any import
+                self._channel.send(Refused(str(error), error.exit_code))
             except BaseException:  # our own bug must not look like a crash of the subject
                 self._channel.send(InternalError(traceback.format_exc()))
                 code = INTERNAL_ERROR
