@@ -184,7 +184,7 @@ def _as_user(api: Api, step: Step, request: Request) -> Reply:
             del sessions.current[step.user]
             api.transcript.pop()
             api.requests -= 1
-    return reply
+    return api.retry_if_user_is_gone(step, request, reply, functools.partial(_send, api, label))
 
 
 def _login(api: Api, user: str) -> dict[str, str]:

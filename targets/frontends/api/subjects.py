@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import collections
+import contextlib
 import dataclasses
 import functools
 import http.client
@@ -17,6 +18,7 @@ from fuzzfarm.targets.frontends.api.handlers import Handlers
 from fuzzfarm.targets.frontends.api.operations import Operations
 from fuzzfarm.targets.frontends.api.replayed_requests import why_not_handled
 from fuzzfarm.targets.frontends.api.responses import Exchange
+from fuzzfarm.targets.frontends.api.steps import Step
 from fuzzfarm.targets.frontends.api.transport import Reply, Request
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import faults
@@ -48,6 +50,8 @@ class Api(Running, Witness):
         """The operations that have timed out in this process, and are not sent again."""
         self.unauthorized: set[str] = set()
         """The operations that answer with status 401 even right after a login."""
+        self._usual_rejections: set[tuple[str, int]] = set()
+        """The operations and statuses for which a new login has made no difference."""
         self.history: list[Exchange] = []
         """The exchanges of the latest input, one for each step before the one that ended it."""
         self.transcript: collections.deque[list[Any]] = collections.deque(maxlen=REMEMBERED)
@@ -92,6 +96,32 @@ class Api(Running, Witness):
         if isinstance(self.server, Application):
             return self.server.call(self.client.completed(request))
         return self.client.send(self.server.address, request)
+
+    def retry_if_user_is_gone(
+        self, step: Step, request: Request, reply: Reply, send: logins.Send
+    ) -> Reply:
+        """Return `reply`, or the response after a new login if the user may no longer exist.
+
+        A request may have renamed or deleted its own user. Many applications then answer with
+        status 403 or 404 instead of 401, although the path names no object.
+        """
+        sessions, rejection = self.sessions, (step.operation, reply.status)
+        is_suspect = reply.status in (403, 404) and "{" not in step.operation
+        if sessions is None or not is_suspect or rejection in self._usual_rejections:
+            return reply
+        earlier = sessions.current.pop(step.user)
+        # The password may have changed while the earlier session still works.
+        with contextlib.suppress(FarmError, OSError, http.client.HTTPException):
+            sessions.of(step.user)
+        repeated = reply
+        if session := sessions.current.get(step.user):
+            self.transcript.pop()
+            self.requests -= 1
+            repeated = send(dataclasses.replace(request, login=session.headers))
+        if repeated.status == reply.status:
+            self._usual_rejections.add(rejection)
+            sessions.current[step.user] = earlier
+        return repeated
 
     def close(self) -> None:
         """Stop the server if the farm started it."""

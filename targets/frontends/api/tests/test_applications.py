@@ -184,6 +184,30 @@ def test_a_user_whose_password_has_changed_is_replaced(opened):
     assert send(api, Step("GET /orders")) == [200]
 
 
+@pytest.mark.parametrize("status", [403, 404])
+def test_a_deleted_user_is_replaced_whichever_status_shows_that(opened, monkeypatch, status):
+    api, answer = opened(), shop.answer
+
+    def without_401(*request):
+        usual, body = answer(*request)
+        return status if usual == 401 else usual, body
+
+    monkeypatch.setattr(shop, "answer", without_401)
+    for _ in range(3):
+        assert send(api, Step("GET /orders")) == [200]
+        assert api.requests == 1
+        shop.users.clear()
+
+
+def test_a_usual_rejection_costs_one_login_and_keeps_the_user(opened):
+    api, of_no_product = opened(), dataclasses.replace(ORDER, links={})
+    send(api, PRODUCT)
+    shop.users["alice"] = "another"
+    assert send(api, of_no_product, of_no_product) == [404, 404]
+    assert [*shop.users] == ["alice", "alice1"]
+    assert api.sessions.of("").token == "token-of-alice"
+
+
 @pytest.mark.parametrize(
     ("login", "message"),
     [
