@@ -24,7 +24,7 @@ from fuzzfarm.harness.search.calls.pool import CallPool
 from fuzzfarm.harness.search.calls.preconditions import Preconditions
 from fuzzfarm.harness.search.calls.scalars import Scalars
 from fuzzfarm.harness.search.calls.session import Session
-from fuzzfarm.harness.search.loop import Mutation, Search
+from fuzzfarm.harness.search.loop import EXECUTION_S, Mutation, Search
 from fuzzfarm.harness.search.nearness import Nearness
 from fuzzfarm.harness.search.operands import Operands
 from fuzzfarm.harness.search.pool import Entry
@@ -399,11 +399,17 @@ class CallSearch:
             if self._unchecked:
                 search.parent, program = self._unchecked.popleft()
                 search.attempt(dumps(program))
-            elif (picked := self._pick())[1] is not None and picked[1].has_finished:
-                entry, sample = picked[0], picked[1]
-                if found := self._session.properties.of(sample):
+            else:
+                entry, sample = self._pick()
+                if (
+                    sample
+                    and sample.has_finished
+                    and (found := self._session.properties.of(sample))
+                ):
                     program = Program(sample.program.steps, self._one_of(found))
                     self._with_law(entry, sample._replace(program=program))
+                else:  # counted work would otherwise never move the pool on to another callable
+                    clock.add(EXECUTION_S)
             if clock.searching_s() >= until_s:
                 return
 
