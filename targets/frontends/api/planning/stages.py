@@ -9,7 +9,7 @@ import random
 from collections.abc import Sequence
 from typing import Any, Final
 
-from fuzzfarm.targets.frontends.api import slots
+from fuzzfarm.targets.frontends.api import slots, steps
 from fuzzfarm.targets.frontends.api.planning import values
 from fuzzfarm.targets.frontends.api.planning.building import Builder, Steps
 from fuzzfarm.targets.frontends.api.planning.mutations import LONGEST, with_literal
@@ -83,8 +83,23 @@ class Stages:
             and (create := f"POST {step.operation.partition(' ')[2]}") in builder.labels
         ):
             before = builder.extended(before, builder.ordinary(create, 1.0))
+        elif steps.SECOND in self._users and (creation := self._creation_of_listed(before, step)):
+            *before, step = builder.extended(creation, step)
         for user in self._users[1:]:
             yield Order([*before, dataclasses.replace(step, user=user)])
+
+    def _creation_of_listed(self, before: Steps, step: Step) -> Steps:
+        """Return requests that create an object like the one that `step` takes from a list.
+
+        Only an object that the input itself has created has a known owner.
+        """
+        builder = self._builder
+        sources = {steps.source_of(link)[0] for link in step.links.values()}
+        for listing in reversed(before):
+            create = f"POST {listing.operation.partition(' ')[2]}"
+            if listing.is_read and listing.name in sources and create in builder.labels:
+                return builder.extended([], builder.ordinary(create, 1.0))
+        return []
 
     def vary_values(self, sequence: Steps) -> Task:
         """Try the edge cases of each value of the last request, including the optional ones."""
