@@ -135,6 +135,8 @@ class Planner:
             self._answers[self._asking], self._asking = run, None
         is_trial, self._is_trial = self._is_trial, False
         builder.learn(sequence, run.history, is_new=outcome.is_new)
+        if is_trial and outcome.failure is not None:
+            self._urgent.append(self._repeat_if_unknown(sequence, outcome.failure))
         if is_trial or not sequence:
             return
         self._study(run)
@@ -150,6 +152,11 @@ class Planner:
         if outcome.is_new or is_novel or self._rng.random() < COMPARED:
             self._sent |= sent if is_novel else set()
             self._waiting.appendleft(self._stages.match_operands(sequence, outcome.operands()))
+
+    def _repeat_if_unknown(self, sequence: Steps, failure: str) -> Task:
+        """Run a trial again as an ordinary input, because a trial's failure is not recorded."""
+        if not self._failures[failure]:
+            yield Order(sequence)
 
     def _study(self, run: Run) -> None:
         """Begin the stages of each operation that has succeeded for the first time."""

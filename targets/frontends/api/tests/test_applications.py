@@ -224,6 +224,22 @@ def test_a_login_that_cannot_work_gets_one_line(opened, login, message):
         send(opened(login=LOGIN | login), PRODUCT)
 
 
+def test_a_failure_that_only_a_trial_has_met_is_repeated_as_an_ordinary_input(opened):
+    api = opened()
+    planner, failing, ordinary = Planner(api, random.Random(1)), None, []
+    for _ in range(12):
+        data, is_trial, _ = planner.propose()
+        sending.check(data, api)
+        operations = [step.operation for step in steps.read(data)]
+        fails = is_trial and failing is None
+        if fails:
+            failing = operations
+        elif failing and not is_trial:
+            ordinary.append(operations)
+        planner.observe(Outcome(data, False, "rare" if fails else None))
+    assert ordinary[1] == failing  # the stage of the trial ends first
+
+
 @pytest.mark.integration
 def test_the_planner_reaches_and_shrinks_failures_that_need_earlier_requests(opened):
     api = opened("duplicate", "dangling", "foreign-DELETE")
