@@ -15,7 +15,7 @@ from typing import Final
 from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.support.processes.tree import ProcessTree
 from fuzzfarm.targets.support.removal import remove_tree
-from fuzzfarm.targets.toolkit.servers import ports, postgresql, starting
+from fuzzfarm.targets.toolkit.servers import ports, postgresql, private_files, starting
 from fuzzfarm.targets.toolkit.servers.settings import POSTGRESQL, ServerSettings, filled
 from fuzzfarm.targets.toolkit.servers.starting import NotStarted
 from fuzzfarm.targets.toolkit.world.process import free_port, listens
@@ -136,6 +136,11 @@ class Prerequisites:
         before = self._change_times()
         with _step("setup"), contextlib.closing(ProcessTree()) as tree:
             starting.complete(tree, self._settings, (command, variables))
+            if database := private_files.changed_database(id(tree)):
+                raise NotStarted(
+                    f"it changed only its own copy of {database.name}",
+                    "use `environment` to put the database into {dir} or into a backend",
+                )
         return self._change_times() != before
 
     def _change_times(self) -> dict[pathlib.Path, int]:

@@ -39,6 +39,17 @@ def variables(slot: int, others: Mapping[str, str]) -> dict[str, str]:
     }
 
 
+def changed_database(slot: int) -> pathlib.Path | None:
+    """Return an SQLite database that a Python program has changed only in its private copy."""
+    folder = pathlib.Path(tempfile.gettempdir(), f"copies-{slot:x}")
+    for copy in filter(pathlib.Path.is_file, folder.rglob("*")):
+        original, content = "/" / copy.relative_to(folder), copy.read_bytes()
+        is_same = original.is_file() and original.read_bytes() == content
+        if content.startswith(b"SQLite format 3") and not is_same:
+            return original
+    return None
+
+
 def mirror(slot: int, project: str) -> str:
     """Return a new folder with copies of the project's logs and databases, and links otherwise."""
     root, entries, left_bytes = _emptied(f"project-{slot:x}"), 0, MAX_COPIED_BYTES

@@ -81,16 +81,20 @@ start_seconds = 50
 """
 
 
-def fuzzed(tmp_path, source):
-    """Fuzz an application, and return the farm and the only crash."""
+def farm_with(tmp_path, source, entry=ENTRY):
     if not IS_REQUIRED:
         for module in ("schemathesis", "django", "sqlalchemy", "psycopg", "psycopg2"):
             pytest.importorskip(module)
     (tmp_path / "stock.py").write_text(source)
     (tmp_path / "openapi.json").write_text(json.dumps(DOCUMENT))
-    (tmp_path / "pyproject.toml").write_text(ENTRY)
-    farm = Farm(tmp_path / "home", tmp_path, variables={"DATABASE_URL": "the developer's own"})
-    done = farm.fuzz("run", "api@stock", "--executions", "10", "--jobs", "1")
+    (tmp_path / "pyproject.toml").write_text(entry)
+    return Farm(tmp_path / "home", tmp_path, variables={"DATABASE_URL": "the developer's own"})
+
+
+def fuzzed(tmp_path, source):
+    """Fuzz an application, and return the farm and the only crash."""
+    farm = farm_with(tmp_path, source)
+    done = farm.fuzz("run", "api@stock", "--executions", "3", "--jobs", "1")
     assert done.code == 1, done.stdout + done.stderr
     ((crash, record),) = farm.crashes.items()
     assert record["state"] == "confirmed"
@@ -111,7 +115,7 @@ def test_a_crash_under_django_is_confirmed_on_a_fresh_database(tmp_path):
 @needs_postgresql
 def test_a_crash_under_sqlalchemy_is_replayed_minimized_exported_and_fixed(tmp_path):
     farm, crash = fuzzed(tmp_path, SQLALCHEMY)
-    assert farm.triage("minimize", crash).code == 0
+    assert farm.triage("minimize", crash, "--seconds", "20").code == 0
     replayed = farm.fuzz("replay", crash)
     assert (replayed.code, replayed.stdout.count("Request:  curl")) == (1, 2)
     exported = farm.triage("export", crash, "--format", "pytest").stdout
@@ -126,6 +130,30 @@ def test_a_crash_under_sqlalchemy_is_replayed_minimized_exported_and_fixed(tmp_p
     (tmp_path / "stock.py").write_text(SQLALCHEMY.replace(SALE, f"{SALE} where n > 0"))
     assert "2 passed" in run_tests().stdout
     assert "fixed" in farm.triage("verify", crash).stdout
+
+
+SQLITE = f"""
+import os, sqlite3
+
+connection = sqlite3.connect(os.environ["STOCK"])
+
+def app(environ, start_response):
+    connection.executescript({SALE!r})
+    start_response("200 OK", [])
+    return []
+
+if __name__ == "__main__":
+    connection.executescript({TABLE!r})
+"""
+
+
+@pytest.mark.integration
+def test_a_setup_whose_changes_the_application_would_not_see_is_an_error(tmp_path):
+    entry = ENTRY.replace('backend = "postgresql"', 'environment = { STOCK = "stock.db" }')
+    done = farm_with(tmp_path, SQLITE, entry).fuzz("run", "api@stock", "--executions", "2")
+    assert done.code == 3
+    assert "only its own copy of stock.db" in done.stdout + done.stderr
+    assert not (tmp_path / "stock.db").exists()
 
 
 @pytest.fixture
