@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import fnmatch
 import os
 import pathlib
+import re
 import subprocess
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Final
 
 from fuzzfarm.targets.support.processes.running import run
@@ -68,6 +70,24 @@ def unignored_files(folder: pathlib.Path, limit_s: float = LIMIT_S) -> list[str]
     """Return the tracked files and the untracked ones that are not ignored, or raise GitError."""
     options = ("-z", "--cached", "--others", "--exclude-standard")
     return output(folder, "ls-files", *options, limit_s=limit_s).split("\0")[:-1]
+
+
+def ignored_paths(folder: pathlib.Path, limit_s: float = LIMIT_S) -> list[str]:
+    """Return the ignored files and folders, or raise GitError."""
+    options = ("-z", "--others", "--ignored", "--exclude-standard", "--directory")
+    names = output(folder, "ls-files", *options, limit_s=limit_s).split("\0")[:-1]
+    return [name.removesuffix("/") for name in names]
+
+
+def ignore_pattern(rules: Iterable[str]) -> re.Pattern[str]:
+    """Return a pattern for `/PATH` from the texts of `.gitignore` files, for use without git.
+
+    Each rule applies everywhere, so the pattern can only match too much.
+    """
+    lines = (line.strip() for text in rules for line in text.splitlines())
+    names = {line.strip("/").removeprefix("**/") for line in lines if line and line[0] not in "#!"}
+    patterns = [fnmatch.translate(f"*/{name}{end}") for name in names for end in ("", "/*")]
+    return re.compile("|".join(patterns) or "(?!)")
 
 
 def output_or_empty(folder: pathlib.Path, *arguments: str) -> str:

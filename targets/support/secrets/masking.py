@@ -6,16 +6,24 @@ secret, because subjects, test runners and the farm all shorten what they print.
 
 from __future__ import annotations
 
+import fnmatch
 import functools
 import pathlib
 import re
 from collections.abc import Iterable, Iterator
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final
+
+from fuzzfarm.targets.support.secrets.matches import Found, folded
 
 if TYPE_CHECKING:
+    from fuzzfarm.targets.support.secrets.local_secrets import LocalSecrets
     from fuzzfarm.targets.support.secrets.secret_sources import Sources
 
 MASK: Final = "***"
+FIELD: Final = "a credential-like field"
+"""The label of the secrets that only the text around them reveals."""
+IN_LOCAL_FILE: Final = "a key in "
+"""The start of the label of a local file's secrets, which the file's name follows."""
 END_PART: Final = 12
 """The minimum length of a secret's prefix or suffix that is masked wherever it appears."""
 INNER_PART: Final = 20
@@ -31,14 +39,6 @@ _SAMPLE: Final = 6
 _STRIDE: Final = END_PART - _SAMPLE + 1
 
 
-class Found(NamedTuple):
-    """The position of a secret in a text, and the variable that it came from."""
-
-    start: int
-    end: int
-    variable: str
-
-
 class _Index:
     """The encoded and quoted forms of all secrets, indexed for searching."""
 
@@ -46,7 +46,7 @@ class _Index:
         from fuzzfarm.targets.support.secrets import secret_spellings
 
         self.variables = {
-            _folded(spelling): name
+            folded(spelling): name
             for name, texts in sorted(secrets.items())
             for text in texts
             for spelling in sorted(secret_spellings.of(text))
@@ -121,11 +121,6 @@ def _common(text: str, shift: int, secret: str, offset: int) -> tuple[int, int]:
     return last - len(part.lstrip()), first + len(part.rstrip())
 
 
-def _folded(text: str) -> str:
-    """Return the text in lower case, with each character at its old position."""
-    return text.replace("\N{LATIN CAPITAL LETTER I WITH DOT ABOVE}", "i").lower()
-
-
 class Masker:
     """Finds and masks a set of secrets. An empty masker is falsy and skips all searching."""
 
@@ -143,8 +138,42 @@ class Masker:
             return
         self._sources.add_files(dotenv_files.in_folders(folders))
         self._sources.add_variables(variables, " in the code under test")
-        if self._sources.secrets is not self.secrets:
-            self.secrets = self._sources.secrets
+        self._update()
+
+    @functools.cached_property
+    def local(self) -> LocalSecrets:
+        """The local files that are known to be read."""
+        from fuzzfarm.targets.support.secrets.local_secrets import LocalSecrets
+
+        return LocalSecrets(self.folder, self._sources.chosen.ignore if self._sources else ())
+
+    def learn_files(self, files: Iterable[str], project: str = "") -> None:
+        """Add the secrets in the local ones of the files that a project's code has read."""
+        self.local.add(files, project or self.local.project)
+        self._update()
+
+    def learn_state(
+        self, state: pathlib.Path, recordings: pathlib.Path, *, is_writable: bool
+    ) -> None:
+        """Add the secrets in the local files that the runs of a state directory have read."""
+        self.local.open(state, recordings, is_writable=is_writable)
+        self._update()
+
+    def ignores(self, name: str) -> bool:
+        """Return whether the setting `ignore` covers the name of a field."""
+        patterns = self._sources.chosen.ignore if self._sources else ()
+        return any(fnmatch.fnmatchcase(name, pattern) for pattern in patterns)
+
+    def _update(self) -> None:
+        if self._sources is None:
+            return
+        secrets = dict(self._sources.secrets)
+        known = {text for texts in secrets.values() for text in texts}
+        for name, texts in self.local.secrets.items():
+            if new := tuple(text for text in texts if text not in known):
+                secrets[IN_LOCAL_FILE + name] = new
+        if secrets != self.secrets:
+            self.secrets = secrets
             vars(self).pop("_index", None)
 
     def __bool__(self) -> bool:
@@ -159,14 +188,14 @@ class Masker:
         if not self.secrets:
             return []
         index = self._index
-        text = _folded(text if isinstance(text, str) else text.decode("latin-1"))
+        text = folded(text if isinstance(text, str) else text.decode("latin-1"))
         return sorted((*index.whole(text), *index.parts(text), *index.at_cuts(text, cut=cut)))
 
     def in_input(self, data: bytes) -> list[Found]:
         """Return the secrets in an input, in order. Dots in an input do not mean truncation."""
         if not self.secrets:
             return []
-        text = _folded(data.decode("latin-1"))
+        text = folded(data.decode("latin-1"))
         return sorted((*self._index.whole(text), *self._index.parts(text)))
 
     def text(self, text: str, *, cut: bool = False) -> str:
@@ -175,12 +204,12 @@ class Masker:
         >>> Masker({"TOKEN": ("dummy-4711",)}).text("login failed: DUMMY-4711")
         'login failed: ***'
         """
-        return _replaced(text, self.find(text, cut=cut))
+        return replaced(text, self.find(text, cut=cut))
 
     def data(self, data: bytes, *, cut: bool = False) -> bytes:
         """Return the bytes with each secret replaced by `***`."""
         found = self.find(data, cut=cut)
-        return _replaced(data.decode("latin-1"), found).encode("latin-1") if found else data
+        return replaced(data.decode("latin-1"), found).encode("latin-1") if found else data
 
     def value(self, value: Any) -> Any:
         """Return a JSON value with all of its strings masked, except for the keys."""
@@ -210,7 +239,8 @@ def blanked(data: bytes, ranges: Iterable[tuple[int, int]]) -> bytes:
     return bytes(shown)
 
 
-def _replaced(text: str, found: list[Found]) -> str:
+def replaced(text: str, found: list[Found]) -> str:
+    """Return the text with `***` at these positions."""
     pieces, at = [], 0
     for start, end in spans(found):
         pieces.append(text[at:start])

@@ -6,6 +6,7 @@ that loses little by a false alarm passes `wary=True`, which adds the rules that
 
 from __future__ import annotations
 
+import enum
 import fnmatch
 import functools
 import os
@@ -91,6 +92,82 @@ _GUESSED_FILE: Final = (
 )
 _TEMPLATES: Final = frozenset(("example", "sample", "template", "dist", "tpl", "tmpl", "j2"))
 
+FIELD_WORDS: Final = (
+    *("pass", "pw", "secret", "cred", "auth", "token", "key", "cookie", "bearer", "jwt", "salt"),
+    *("session", "webhook", "signature"),
+)
+"""The words of which the name of any credential-like field contains one."""
+_FIELD_END: Final = r"S?(?:_?(?:HASH|DIGEST|VALUE|PLAIN|RAW|HEX|B64|BASE|CONFIRM\w*|\d+))*_*$"
+_NO_VALUE: Final = (
+    r"(?i)none|null|nil|true|false|undefined|[\s*.…]*|\W{1,3}|\$\{?[a-z_]+\d?\}?|<[\w -]+>"
+    r"|%\(\w+\)s|\{\w*\}|[:?]\w*|%s|required|missing|invalid|incorrect|string"
+)
+_MESSAGE: Final = (
+    r"(?i)\b(?:required|must|invalid|incorrect|missing|blank|expected|should|cannot|not|expired"
+    r"|wrong|already|characters|too (?:short|long|common|weak))\b"
+)
+"""The words of a validation message, which servers send under the name of its field."""
+
+
+class Suspicion(enum.IntEnum):
+    """How strongly the name of a field suggests that its value is a credential."""
+
+    NONE = 0
+    POSSIBLE = 1
+    """A name such as `key`, whose value counts only if it looks random."""
+    LIKELY = 2
+    """A name such as `token`, whose value counts unless a parser could mean it."""
+    CLEAR = 3
+
+
+@functools.lru_cache(maxsize=1 << 14)
+def suspicion_of(name: str) -> Suspicion:
+    """Return the suspicion for the name of a field, a column or a header.
+
+    >>> [suspicion_of(name).name for name in ("apiToken", "token", "key", "KeyError")]
+    ['CLEAR', 'LIKELY', 'POSSIBLE', 'NONE']
+    """
+    if not any(word in name.lower() for word in FIELD_WORDS):
+        return Suspicion.NONE
+    words = re.sub(r"(?<=[a-z])(?=[A-Z])|[.-]", "_", name).upper()
+    if re.search(r"SESSION(?:_?ID|_KEY)?$|^PWD$", words):
+        return Suspicion.LIKELY
+    if words.endswith("SIGNATURE"):
+        return Suspicion.POSSIBLE
+    if not is_secret_variable(name) or words.endswith(("ERROR", "EXCEPTION", "WARNING")):
+        return Suspicion.NONE
+    if re.search(rf"(?:{_CLEAR_WORDS}){_FIELD_END}", words):
+        return Suspicion.CLEAR
+    is_key = re.search(r"(?<!ENCRYPTION_)(?<!LICENSE_)(?<!MASTER_)(?<!APP_)KEYS?$", words)
+    if re.search(_VARIABLE + _FIELD_END, words) and not is_key:
+        return Suspicion.LIKELY
+    return Suspicion.POSSIBLE
+
+
+def is_credential(value: str, suspicion: Suspicion) -> bool:
+    """Return whether a field's value is to be hidden, given the suspicion for its name."""
+    if not suspicion or re.fullmatch(_NO_VALUE, value):
+        return False
+    if suspicion == Suspicion.POSSIBLE:
+        return " " not in value and bool(keys_in(value))
+    if suspicion == Suspicion.CLEAR:
+        is_variable = value.replace("_", "").isalpha() and is_secret_identifier(value)
+        is_message = " " in value and re.search(_MESSAGE, value)
+        return not (is_message or (is_variable and value.islower() and value.count("_") < 2))
+    is_word = re.fullmatch(r"[A-Za-z_.:]{0,15}|(?:[A-Z][a-z]+|[A-Z]+_|\.)++[A-Z]*:?|\W+", value)
+    return len(value) >= 8 and " " not in value and not is_word and not is_ordinary(value)
+
+
+def keys_in(text: str) -> list[str]:
+    """Return the parts of a text that look like random keys.
+
+    >>> keys_in("2031-05-06T07:08 utf8mb4_0900_ai_ci https://host/hooks/4f9a1c77e2b0")
+    ['4f9a1c77e2b0']
+    """
+    changes = r"[A-Za-z](?=\d)|\d(?=[A-Za-z])|[a-z](?=[A-Z][a-z]?[A-Z\d])"
+    words = re.findall(r"[\w+-]{12,}", text, re.ASCII)
+    return [word for word in words if len(re.findall(changes, word)) >= 4]
+
 
 def is_secret_variable(name: str) -> bool:
     """Return whether an environment variable, an option or a header is named like a credential.
@@ -171,7 +248,12 @@ def embedded(value: str) -> Iterator[str]:
 
 def is_ordinary(value: str) -> bool:
     """Return whether a value is no secret whatever its name is: short, common or a path."""
-    return len(value) < SHORTEST or re.fullmatch(_ORDINARY, value) is not None or _is_path(value)
+    return is_common(value) or _is_path(value)
+
+
+def is_common(value: str) -> bool:
+    """Return whether a value is short, a common word, a small number or a placeholder."""
+    return len(value) < SHORTEST or re.fullmatch(_ORDINARY, value) is not None
 
 
 def _is_weak(user: str, password: str) -> bool:

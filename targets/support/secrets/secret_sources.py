@@ -38,10 +38,10 @@ class Sources:
     def __init__(self, start: pathlib.Path | None) -> None:
         """Read the environment, and the files and the settings of the project around `start`."""
         self.folder = str(start or "")
-        self._chosen = credentials.Settings()
+        self.chosen = credentials.Settings()
         with contextlib.suppress(FarmError):  # `masking.begin` reports it
-            self._chosen = credentials.settings(start) if start else self._chosen
-        self.secrets = credentials.find(os.environ, self._chosen)
+            self.chosen = credentials.settings(start) if start else self.chosen
+        self.secrets = credentials.find(os.environ, self.chosen)
         self._read: set[pathlib.Path] = set()
         self._ordinary: set[str] = set()
         if start is None:
@@ -77,8 +77,8 @@ class Sources:
             self.secrets = secrets
 
     def _texts(self, name: str, value: str, words: Collection[str]) -> tuple[str, ...]:
-        texts = credentials.find({name: value}, self._chosen).get(name, ())
-        if name in self._chosen.mask:
+        texts = credentials.find({name: value}, self.chosen).get(name, ())
+        if name in self.chosen.mask:
             return texts
         return tuple(
             text

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import binascii
 import json
+import re
 import urllib.parse
 from collections.abc import Iterator
 from typing import Final
@@ -19,7 +20,10 @@ def of(secret: str) -> set[str]:
     >>> sorted(one for one in of("pass word") if one.startswith("pass"))
     ['pass word', 'pass%20word', 'pass+word']
     """
-    data = secret.encode("utf-8", "surrogateescape")
+    try:
+        data = secret.encode("utf-8", "surrogateescape")
+    except UnicodeEncodeError:  # a field of a response may have any surrogate
+        data = secret.encode("utf-8", "surrogatepass")
     once = {*_quoted(secret), repr(data)[2:-1], repr(data + b'"')[2:-2]}
     twice = {again for text in once for again in _quoted(text)}  # a repr inside JSON, for example
     lines = [line.strip() for line in secret.splitlines() if not line.startswith("-----")]
@@ -36,6 +40,31 @@ def of(secret: str) -> set[str]:
         *twice,
         *(part for part in (*lines, data.hex(), *_base64(data)) if len(part) >= SHORTEST_PART),
     }
+
+
+def readings(written: str) -> list[str]:
+    r"""Return a text, and the texts that it stands for if it is escaped or URL-encoded.
+
+    >>> readings(r"a\x21%21")
+    ['a\\x21%21', 'a!%21', 'a\\x21!']
+    """
+    once = _unescaped(written)
+    plain = written
+    for character, entity in _HTML.items():
+        plain = plain.replace(entity, character)
+    decoded = (urllib.parse.unquote(written), urllib.parse.unquote_plus(written))
+    return list(dict.fromkeys((written, once, _unescaped(once), plain, *decoded)))
+
+
+def _unescaped(text: str) -> str:
+    def character(escape: re.Match[str]) -> str:
+        if len(escape[1]) > 1:
+            return chr(min(int(escape[1][1:], 16), 0x10FFFF))
+        return dict(zip("nrtbf", "\n\r\t\b\f", strict=True)).get(escape[1], escape[1])
+
+    plain = re.sub(r"\\(x[0-9a-fA-F]{2}|u[0-9a-fA-F]{4}|U[0-9a-fA-F]{8}|.)", character, text)
+    # JSON writes some characters as pairs of surrogates.
+    return plain.encode("utf-16", "surrogatepass").decode("utf-16", "replace")
 
 
 def _quoted(text: str) -> tuple[str, ...]:
