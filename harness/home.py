@@ -14,6 +14,7 @@ import tempfile
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.support.project_folders import nearest
+from fuzzfarm.targets.support.secrets import masking
 
 DEFAULT = ".fuzz"
 """The default state directory, relative to the working directory."""
@@ -119,6 +120,7 @@ def open_home(root: pathlib.Path) -> Home:
     # A NUL raises ValueError, and an unknown ~user raises RuntimeError.
     except (OSError, ValueError, RuntimeError) as error:
         raise unwritable(root, error) from error
+    masking.current().learn_state(home.root, home.recordings, is_writable=True)
     return home
 
 
@@ -143,6 +145,7 @@ def find_home(root: pathlib.Path) -> Home:
             f"the state directory {root} cannot be read: {_reason(error)}; create it with `fuzz "
             "run`, or choose another with --home DIR or FUZZ_HOME"
         ) from error
+    masking.current().learn_state(home.root, home.recordings, is_writable=False)
     return home
 
 

@@ -29,12 +29,18 @@ def screened(corpus: Corpus, adopted: Adopted) -> Adopted:
                 removed[sha256] = found[0].variable
                 (corpus.folder / sha256).unlink()
     problems = (
-        f"inputs that contain the value of {name} are not kept in the corpus: unset the variable, "
-        f"or add it to `ignore` in [{TABLE}] if it is not a secret"
+        f"inputs that contain the value of {name} are not kept in the corpus: {_remedy(name)} "
+        f"to `ignore` in [{TABLE}] if it is not a secret"
         for name in sorted(set(removed.values()))
     )
     kept = tuple(item for item in adopted.kept if item[0] not in removed)
     return Adopted(kept, (*adopted.problems, *problems))
+
+
+def _remedy(label: str) -> str:
+    if label.startswith(masking.IN_LOCAL_FILE):
+        return "add the file's name"
+    return "unset the variable, or add it"
 
 
 def warnings(crash: Crash, folder: pathlib.Path) -> Iterator[str]:

@@ -19,7 +19,7 @@ import types
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
-from fuzzfarm.targets.support.secrets import subject_environment
+from fuzzfarm.targets.support.secrets import subject_environment, subject_files
 
 _parser: Any = importlib.import_module("re._parser")
 """The private parser of `re`. Python has no public way to parse a pattern."""
@@ -111,6 +111,7 @@ def without_secrets(words: tuple[bytes, ...], variables: tuple[str, ...]) -> tup
 
     A module that reads a secret when it is imported would otherwise teach it to the fuzzer.
     """
+    words = tuple(word for word in words if not subject_files.is_local(word))
     watch = subject_environment.current
     if not variables and not (watch and (watch.variables or watch.folders)):
         return words

@@ -11,6 +11,7 @@ from typing import Any, Final
 from fuzzfarm.harness.instrumentation import import_hook, string_hooks
 from fuzzfarm.harness.instrumentation.code_versions import Versions
 from fuzzfarm.harness.instrumentation.variants import Source
+from fuzzfarm.targets.support.secrets import subject_files
 
 MOST_PAIRS: Final = 2000
 """The number of different pairs that are recorded in one execution."""
@@ -72,7 +73,7 @@ class Comparing:
                 first: Iterable[Any] = itertools.islice(table, 4 * MOST_KEYS)
                 keys: list[Any] = [it for it in first if type(it) is kind]
                 found += [(item, key) for key in sorted(keys)[:MOST_KEYS] if key != item]
-        return found
+        return subject_files.usable(found)
 
     def distances(self) -> Iterator[tuple[int, int]]:
         """Yield the location of each comparison, with the number of bits that differed there."""

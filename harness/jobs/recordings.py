@@ -21,6 +21,7 @@ from fuzzfarm.harness.workers.analysis import call_recorder
 from fuzzfarm.targets.frontends.pyfunction import seeds
 from fuzzfarm.targets.frontends.pyfunction.contents import text_of
 from fuzzfarm.targets.frontends.pyfunction.recording import sources, stored
+from fuzzfarm.targets.frontends.pyfunction.recording.stand_ins import StandIns
 from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
 from fuzzfarm.targets.support import user_cache
 from fuzzfarm.targets.support.platform import host
@@ -29,6 +30,7 @@ from fuzzfarm.targets.support.secrets.secret_detector import kind_in
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 
 LONGEST_TEXT: Final = 2000
+MOST_NAMED: Final = 3
 GRACE_S: Final = 10.0
 """The time beyond the limit of the tests, for starting and for importing them."""
 
@@ -65,21 +67,41 @@ def _recording(
     if edited:  # whether a test passes depends on the code, too
         stem, digest = f"edited-{stem}", os.urandom(8).hex()
     file = folder.absolute() / f"{stem}-{digest}.jsonl"
+    masker = masking.current()
+    project = task["root"] if task["tests"] else masker.local.project
     try:
-        problems = stored.parse(it for it in file.read_bytes().split(b"\n") if _is_problem(it))
+        known = _summary(file.read_bytes().split(b"\n"))
     except OSError:
-        problems = None
-    # Installing what the tests lack changes none of their files, so they get another try.
-    if problems is None or any("cannot run" in it for it in problems.problems):
+        known = None
+    if known is None or _is_outdated(known, project):
         texts = (text_of(it) for it in seeds.collect(subject) if len(it) <= LONGEST_TEXT)
-        lines = [*_without_secrets(_record(job, task)), *(stored.line(text=it) for it in texts)]
+        lines = _shareable(_record(job, task), project)
+        lines += (stored.line(text=text) for text in texts)
         for old in folder.glob(f"{stem}-*.jsonl"):
             old.unlink(missing_ok=True)
         user_cache.write(file, b"".join(lines))
-        problems = stored.parse(filter(_is_problem, lines))
-    for problem in problems.problems:
+        known = _summary(lines)
+    masker.learn_files((path for path, is_local in known.reads.items() if is_local), project)
+    for problem in known.problems:
         warn(f"{name}: {problem}")
     return str(file)
+
+
+def _is_outdated(known: stored.Recording, project: str) -> bool:
+    # Installing what the tests lack changes none of their files, so they get another try.
+    if any("cannot run" in problem for problem in known.problems):
+        return True
+    boundary = masking.current().local.boundary(project)
+    return any(boundary.is_local(path) != was_local for path, was_local in known.reads.items())
+
+
+def _summary(lines: Iterable[bytes]) -> stored.Recording:
+    """Return the problems and the read files of a recording, without parsing its calls."""
+    return stored.parse(line for line in lines if _is_problem(line) or _is_read(line))
+
+
+def _is_read(line: bytes) -> bool:
+    return line.startswith(b'{"read"')
 
 
 def _is_problem(line: bytes) -> bool:
@@ -135,7 +157,32 @@ def _ends_within(recorder: subprocess.Popen[bytes], limit_s: float) -> bool:
     return True
 
 
-def _without_secrets(lines: Iterable[bytes]) -> Iterator[bytes]:
+def _shareable(recorded: Sequence[bytes], project: str) -> list[bytes]:
+    """Return the recorder's lines with stand-ins for local values, and without known secrets."""
+    masker = masking.current()
+    boundary = masker.local.boundary(project)
+    reads = {path: boundary.is_local(path) for path in sorted(_summary(recorded).reads)}
+    facts = [stored.line(read=path, is_local=is_local) for path, is_local in reads.items()]
+    lines = [line for line in recorded if not _is_read(line)]
+    if not (local := [path for path, is_local in reads.items() if is_local]):
+        return [*_without_secrets(lines), *facts]
+    values = masker.local.new_values(project)
+    for path in local:
+        values.read(path)
+        values.index(path, with_code=True)
+    stand_ins = StandIns(values)
+    lines = [stand_ins.line(line) for line in lines]
+    if names := sorted({pathlib.Path(path).name for path in stand_ins.files}):
+        shown = ", ".join(names[:MOST_NAMED])
+        if len(names) > MOST_NAMED:
+            shown += f" and {len(names) - MOST_NAMED} more"
+        notice = f"stand-ins replace the values that the tests take from local files ({shown})"
+        lines.append(stored.line(problem=notice))
+    masker.learn_files(local, project)
+    return [*_without_secrets(lines, sorted(stand_ins.made)), *facts]
+
+
+def _without_secrets(lines: Iterable[bytes], stand_ins: Sequence[str] = ()) -> Iterator[bytes]:
     masker = masking.current()
     for line in lines:
         if _is_problem(line):
@@ -143,5 +190,11 @@ def _without_secrets(lines: Iterable[bytes]) -> Iterator[bytes]:
         elif line.strip():
             # Line breaks and quotes are escaped in JSON, and would hide a private key.
             text = line.replace(b"\\n", b"\n").replace(b'\\"', b'"').replace(b"\\\\", b"\\")
-            if not (masker.in_input(text) or kind_in(text, wary=True)):
-                yield line
+            if masker.in_input(text):
+                continue
+            if kind_in(text, wary=True):  # a stand-in looks like a credential on purpose
+                for stand_in in stand_ins:
+                    text = text.replace(stand_in.encode(errors="replace"), b"")
+                if kind_in(text, wary=True):
+                    continue
+            yield line

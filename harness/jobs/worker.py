@@ -119,8 +119,7 @@ class Worker:
         self._messages, self._stats = Pipe(), Pipe()
         fds = (self._messages.child_fd, self._stats.child_fd)
         spec = dataclasses.replace(spec, event_fd=fds[0], stats_fd=fds[1])
-        spec = dataclasses.replace(spec, secrets=tuple(masking.current().secrets))
-        spec = dataclasses.replace(spec, started_in=masking.current().folder)
+        spec = _with_secrets(spec)
         self._program, self._spec = program, spec
         path = self.folder / "spec.json"
         spec.write(path)
@@ -186,6 +185,8 @@ class Worker:
                 self._limits = message
             elif isinstance(message, Environment):
                 masking.current().learn(message.variables.items(), message.folders)
+                if message.files:
+                    masking.current().learn_files(message.files)
         if received:
             self.heard_s = time.monotonic()
             self._usage = own_time.Usage(self._fork or self.pid)
@@ -320,3 +321,13 @@ class Worker:
     def _send_group(self, number: signal.Signals) -> None:
         if self.pid:
             running.send_group(self.pid, number)
+
+
+def _with_secrets(spec: Spec) -> Spec:
+    """Return the specification with the facts from which a child recognizes secrets."""
+    masker = masking.current()
+    spec = dataclasses.replace(spec, secrets=tuple(masker.secrets), started_in=masker.folder)
+    if spec.described or spec.tests_project or not spec.package.startswith("fuzzfarm."):
+        boundary = masker.local.boundary(masker.local.project)
+        return dataclasses.replace(spec, boundary=boundary.to_json())
+    return spec

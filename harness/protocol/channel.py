@@ -26,9 +26,11 @@ _latest: Channel | None = None
 _unsent: Final[list[Message]] = []
 
 
-def send_environment(variables: dict[str, str], folders: tuple[str, ...]) -> None:
+def send_environment(
+    variables: dict[str, str], folders: tuple[str, ...], files: tuple[str, ...] = ()
+) -> None:
     """Send `Environment` at once if a channel is free, and otherwise before the next message."""
-    _send_if_free(Environment(variables, folders))
+    _send_if_free(Environment(variables, folders, files))
 
 
 def send_soon(message: Message) -> None:

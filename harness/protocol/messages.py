@@ -222,6 +222,8 @@ class Environment(NamedTuple):
 
     variables: dict[str, str]
     folders: tuple[str, ...]
+    files: tuple[str, ...] = ()
+    """The local files that the subject has read."""
 
 
 class Suspicious(NamedTuple):

@@ -107,6 +107,8 @@ class Spec:
     """The names of the environment variables that hold secrets, and the labels of other ones."""
     started_in: str = ""
     """The working directory of the command, around which its secrets are found."""
+    boundary: str = ""
+    """The `Boundary` of the user's local files as JSON, or empty if no code of the user runs."""
     uninstrumented: tuple[str, ...] = ()
     """Modules and functions that run without instrumentation; see `exclusions`."""
     probe: str = ""

@@ -140,6 +140,10 @@ def load_job(
         import_hook.install((*subject.instrument, *siblings), rewrite, hooks)
     name = spec.package.rpartition(".")[2]
     watch = subject_environment.begin(spec.started_in, send_environment, last_input.running)
+    if spec.boundary:
+        from fuzzfarm.harness.workers import file_reads  # built-in targets start without it
+
+        file_reads.follow(spec)
     adapter = _adapter(subject, chosen.argument, f"subject {spec.subject} of {name}")
     if isinstance(adapter, Callback):
         check = _with_flags(check, adapter)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import contextlib
-import itertools
 import random
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any, Final
@@ -21,6 +20,7 @@ from fuzzfarm.harness.engines.choices.states import States
 from fuzzfarm.harness.engines.choices.trees import Token, Value, tree_of
 from fuzzfarm.harness.workers import servers
 from fuzzfarm.harness.workers.context import WorkerContext
+from fuzzfarm.targets.support.secrets import subject_files
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.injection.steering import Steering
@@ -185,7 +185,7 @@ class Explorer:
         chance, repair = self._rng.random(), REPAIR_SUM if self._ends_at_a_sum() else REPAIR
         if found is None and (chance < ONWARD or (chance < repair and self._lost(entry))):
             self._data.freeze()
-            latest = tuple(self._feedback.operands[-_LATEST:])
+            latest = tuple(subject_files.usable(self._feedback.operands[-_LATEST:]))
             tokens = self._mutator.repair(Entry(tree_of(self._data), entry.size, latest))
             found = None if tokens is None else self.attempt(tokens)
         return found
@@ -321,7 +321,9 @@ class Explorer:
         self._latest_new = self.executions if fresh else self._latest_new
         if not won:
             return None
-        operands = dict.fromkeys(itertools.islice(self._feedback.operands, 10 * _KEPT_OPERANDS))
+        operands = dict.fromkeys(
+            subject_files.usable(self._feedback.operands[: 10 * _KEPT_OPERANDS])
+        )
         operands = dict.fromkeys(self._server_operands(data)) | operands
         data.freeze()
         tree = tree_of(data)

@@ -11,6 +11,7 @@ from fuzzfarm.harness.engines.choices.internals import ConjectureData
 from fuzzfarm.harness.engines.choices.search import Surroundings
 from fuzzfarm.harness.injection.hints import Hints
 from fuzzfarm.harness.workers.lifecycle import refuse
+from fuzzfarm.targets.support.secrets import subject_files
 from fuzzfarm.targets.toolkit.planners import Outcome, Planner
 from fuzzfarm.targets.toolkit.references import load
 
@@ -56,7 +57,7 @@ class Planned:
     def _operands(self) -> list[tuple[Any, Any]]:
         guide = self._around.context.server
         of_server = guide.comparisons() if guide else ()
-        return [*self._canaries, *self._around.feedback.operands, *of_server]
+        return [*self._canaries, *subject_files.usable(self._around.feedback.operands), *of_server]
 
     def _try(self, data: bytes) -> str | None:
         """Run an input, and return the fingerprint of its failure without recording that."""

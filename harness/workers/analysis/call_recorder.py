@@ -17,7 +17,7 @@ from typing import Any, Final
 
 from fuzzfarm.harness.protocol.spec import Spec, read
 from fuzzfarm.harness.protocol.subjects import check_and_subject
-from fuzzfarm.harness.workers import confinement, limits
+from fuzzfarm.harness.workers import confinement, file_reads, limits
 from fuzzfarm.targets.frontends.pyfunction import preparation
 from fuzzfarm.targets.frontends.pyfunction.programs.api import Api
 from fuzzfarm.targets.frontends.pyfunction.recording import examples, stored, suites
@@ -44,6 +44,10 @@ class _Task:
         flags = os.O_WRONLY | os.O_CREAT | os.O_APPEND
         output = os.open(pathlib.Path(spec.folder, RECORDING), flags, 0o600)
         self._recorder = Recorder(functools.partial(os.write, output), confinement.blocks)
+
+    def note_read(self, path: str) -> None:
+        """Record that a file was read. The supervisor decides whether it is local."""
+        self._recorder.write(stored.line(read=path, is_local=False))
 
     def _install(self, conftests: list[str]) -> Api:
         settings = self._settings
@@ -87,6 +91,7 @@ def main(arguments: list[str]) -> int:
                 limits.die_with_parent()
                 confinement.begin_executing(spec, pathlib.Path(spec.folder))
                 limits.limit_unwatched_memory(MEMORY_MIB)
+                file_reads.Observer(task.note_read, is_fuzzing=False)
                 task.run(work)
             finally:
                 os._exit(0)

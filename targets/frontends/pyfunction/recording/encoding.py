@@ -28,6 +28,7 @@ from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     tag_of,
 )
 from fuzzfarm.targets.frontends.pyfunction.programs.values import STANDARD, of_bytes
+from fuzzfarm.targets.support.secrets import subject_files
 from fuzzfarm.targets.support.secrets.secret_detector import is_secret_file, is_secret_identifier
 
 MOST_BYTES: Final = 1 << 16
@@ -110,8 +111,14 @@ def with_literals(program: Program, results: Sequence[Any]) -> Program:
         is_receiver = path[1:] == (0,) and program.steps[path[0]].kind != CALL
         if tag_of(value) == REF and value[1] < len(results) and not is_receiver:
             with contextlib.suppress(Exception):  # an object may be in any state
-                plain = plain.with_value(path, encode(results[value[1]], lambda _: None))
+                literal = encode(results[value[1]], lambda _: None)
+                if not _is_local(literal):
+                    plain = plain.with_value(path, literal)
     return plain
+
+
+def _is_local(value: Value) -> bool:
+    return any(map(_is_local, value)) if type(value) is list else subject_files.is_local(value)
 
 
 def without_secrets(named: Mapping[Any, Any]) -> dict[Any, Any]:

@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 
 from fuzzfarm.targets.frontends.pyfunction.programs.program import Program, Step, encoded
 
-FORMAT: Final = 2
+FORMAT: Final = 3
 TESTS, EXAMPLES, EDITED = "tests", "examples", "edited tests"
 """The origins of calls. The last is for passing tests that a change has added or edited."""
 
@@ -46,7 +46,9 @@ class Recording:
     documented: set[str] = dataclasses.field(default_factory=set)
     """The public functions, classes and modules that the README or the manual names."""
     problems: list[str] = dataclasses.field(default_factory=list)
-    """Sentences about the tests that could not be recorded."""
+    """Sentences about the tests that could not be recorded, and about stand-ins."""
+    reads: dict[str, bool] = dataclasses.field(default_factory=dict)
+    """The files that the tests have read, each with whether it counted as local."""
 
 
 def line(**fields: object) -> bytes:
@@ -68,6 +70,8 @@ def parse(lines: Iterable[bytes]) -> Recording:
                 found.texts.append(record["text"])
             elif "problem" in record:
                 found.problems.append(record["problem"])
+            elif "read" in record:
+                found.reads[record["read"]] = record["is_local"]
             elif "spare" in record:
                 steps = [Step(*fields) for fields in record["spare"]]
                 found.spare.append(Call(Program(steps), record["error"], record["origin"]))

@@ -3,13 +3,11 @@
 from __future__ import annotations
 
 import dataclasses
-import fnmatch
 import importlib.machinery
 import importlib.util
 import itertools
 import os
 import pathlib
-import re
 import sysconfig
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
@@ -89,11 +87,7 @@ def listed(root: pathlib.Path, watched: list[pathlib.Path]) -> list[pathlib.Path
     watched += (*seen, *rules, root / ".git" / "info" / "exclude")
     if visible is not None:
         return files
-    # Without git, each pattern applies everywhere. That can only leave out too much.
-    lines = (line.strip() for file in rules for line in text_in(file).splitlines())
-    names = {line.strip("/").removeprefix("**/") for line in lines if line and line[0] not in "#!"}
-    patterns = [fnmatch.translate(f"*/{name}{end}") for name in names for end in ("", "/*")]
-    ignored = re.compile("|".join(patterns) or "(?!)")
+    ignored = git.ignore_pattern(map(text_in, rules))
     return [file for file in files if not ignored.match(f"/{file.relative_to(root)}")]
 
 
