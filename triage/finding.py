@@ -10,7 +10,7 @@ from fuzzfarm.harness.failures import unnamed
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.output.tracebacks import from_tested_code
 from fuzzfarm.targets.support.moved import current_name
-from fuzzfarm.targets.support.secrets.masking import mask
+from fuzzfarm.targets.support.secrets.publishing import published
 from fuzzfarm.targets.toolkit import injection, notes
 from fuzzfarm.triage.crash_entry import Entry, path_of
 from fuzzfarm.triage.text import literal, safe
@@ -64,7 +64,7 @@ def explanation(entry: Entry, root: pathlib.Path, *, with_input: bool = True) ->
         *unnamed.notice(crash.example.failure),
     ]
     # Masking comes first, because a secret that is cut or escaped would not be recognized.
-    return [_cut(safe(line)) for line in mask("\n".join(lines)).split("\n")]
+    return [_cut(safe(line)) for line in published("\n".join(lines)).split("\n")]
 
 
 def stack(failure: Failure) -> str:
@@ -105,7 +105,7 @@ def _sent(crash: Crash) -> Sequence[str]:
 
 def _observed(failure: Failure) -> Iterator[str]:
     """Yield the failure's message. A violation's ends with the expected and the actual value."""
-    message = mask(failure.message).strip()
+    message = published(failure.message).strip()
     if failure.kind == "oracle":
         text = f"violation: {message or failure.about}"
     else:

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 
 from fuzzfarm.harness.events.events import CrashesGrouped
 from fuzzfarm.targets.support.escaping import without_commands
-from fuzzfarm.targets.support.secrets.masking import mask
+from fuzzfarm.targets.support.secrets.publishing import published
 from fuzzfarm.triage.text import safe
 
 JOINER = "\N{WORD JOINER}"
@@ -27,7 +27,7 @@ After a word it is none, so a selection such as `wire@mine` can be copied.
 
 def inline(text: str) -> str:
     """Return the text as one line in which Markdown and HTML are escaped."""
-    shown = safe(mask(text)).replace("&", "&amp;").replace("<", "&lt;").replace(">", "&gt;")
+    shown = safe(published(text)).replace("&", "&amp;").replace("<", "&lt;").replace(">", "&gt;")
     quiet = "".join(f"\\{letter}" if letter in _SIGNS else letter for letter in shown)
     quiet = _MENTION.sub(rf"\g<0>{JOINER}", without_commands(quiet, "\\{:c}"))
     return quiet.replace("://", ":\\//").replace("www.", "www\\.")  # prevents autolinks
@@ -38,7 +38,7 @@ def code(text: str, *, cell: bool = False) -> str:
 
     Set `cell` inside a table, where a `|` would end the cell.
     """
-    shown = COMMENT_START.sub(f"<!{JOINER}", safe(mask(text)))
+    shown = COMMENT_START.sub(f"<!{JOINER}", safe(published(text)))
     if cell:
         shown = shown.replace("|", "\\x7c")
     ticks = "`" * (_longest_run(shown) + 1)
@@ -48,7 +48,7 @@ def code(text: str, *, cell: bool = False) -> str:
 
 def fence(text: str, language: str = "text") -> str:
     """Return the text as a code block whose fence is longer than any run of backticks in it."""
-    text = mask(text).rstrip("\r\n")
+    text = published(text).rstrip("\r\n")
     lines = (safe(line, keep="\t") for line in re.split(r"\r\n|\r|\n", text))
     shown = COMMENT_START.sub(f"<!{JOINER}", without_commands("\n".join(lines)))
     ticks = "`" * max(3, _longest_run(shown) + 1)

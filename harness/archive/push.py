@@ -21,6 +21,7 @@ from fuzzfarm.harness.archive.pack import (
 from fuzzfarm.harness.archive.remote import Remote
 from fuzzfarm.harness.archive.remote_contents import Holdings, describe_problems
 from fuzzfarm.harness.home import Home
+from fuzzfarm.targets.support.secrets.publishing import published
 
 ROUNDS: Final = 20
 """The maximum number of times that a remote is listed while other writers keep changing it."""
@@ -47,6 +48,8 @@ class Pushed:
     removed: int
     left_out: int
     problems: tuple[str, ...]
+    withheld: int = 0
+    """The number of local inputs that were not uploaded because they contain a secret."""
 
 
 class Push:
@@ -62,6 +65,7 @@ class Push:
         self._prune = prune
         self._sent: set[Input] = set()
         self._left_out: set[Input] = set()
+        self._withheld: set[Input] = set()
 
     def run(self) -> Pushed:
         """Push, and repeat until no other writer has changed the remote in the meantime.
@@ -85,6 +89,7 @@ class Push:
             removed=len(before - now),
             left_out=len(self._left_out),
             problems=describe_problems(held.place, held.problems),
+            withheld=len(self._withheld),
         )
 
     def _round(self) -> None:
@@ -145,6 +150,9 @@ class Push:
                 data = local_corpus.content(self._home, key, name)
                 if data is None:
                     self._left_out.add((key, name))
+                    continue
+                if published(data) != data:
+                    self._withheld.add((key, name))
                     continue
                 self._sent.add((key, name))
                 yield Item(key, name, data, int(file.time_s), letters)

@@ -12,7 +12,7 @@ from fuzzfarm.harness.blockers.flow import Step, behind
 from fuzzfarm.harness.blockers.results import Blocker
 from fuzzfarm.harness.blockers.source import short_path
 from fuzzfarm.harness.blockers.symbols import Measured, Program
-from fuzzfarm.targets.support.secrets.masking import mask
+from fuzzfarm.targets.support.secrets.publishing import published
 
 MAX_CODE: Final = 400
 """The number of characters of a condition that are kept."""
@@ -92,7 +92,7 @@ def _described(one: _Candidate, guarded: int, reachable: int, reached: set[Measu
         function=one.function.name,
         kind=one.step.kind,
         outcome=one.outcome,
-        code=mask(one.function.source.text(line, one.step.last_line))[:MAX_CODE],
+        code=published(one.function.source.text(line, one.step.last_line))[:MAX_CODE],
         guarded=guarded,
         reachable=reachable,
         calls=tuple(it.name for it in largest[:NAMED_CALLS]),

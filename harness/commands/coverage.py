@@ -38,7 +38,7 @@ from fuzzfarm.targets.discovery.patterns import parse
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.discovery.selection import select
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.support.secrets.masking import mask
+from fuzzfarm.targets.support.secrets.publishing import published
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 from fuzzfarm.targets.toolkit import front_ends
 
@@ -224,7 +224,7 @@ def _measure(
         uncalled += measuring.uncalled(hit_counts.merged(found.native))
         uncalled.sort(key=lambda it: -it.reachable)
     return report, Measurement(
-        selections=tuple(mask(short_form(text)) for text in selections),
+        selections=tuple(published(short_form(text)) for text in selections),
         time_s=int(time.time()),
         inputs=found.inputs,
         lines=report.total.lines,
@@ -235,7 +235,7 @@ def _measure(
         uncalled=tuple(uncalled),
         all_uncalled=len(uncalled),
         has_python=bool(report.details),
-        notes=tuple(map(mask, found.notes)),
+        notes=tuple(map(published, found.notes)),
     )
 
 

@@ -122,7 +122,7 @@ def _record(job: Job, case: Case, outcomes: Sequence[Outcome]) -> dict[str, obje
     """Return the object that `--json` prints: the first failure and the number of failures."""
     failing = [outcome for outcome in outcomes if outcome.failure is not None]
     first = failing[0] if failing else Outcome()
-    failure = first.failure and masked(first.failure, Scope(own=_own(job)))
+    failure = first.failure and masked(first.failure, Scope(own=_own(job)), case.data)
     return {
         "job": job.name,
         "version": job.subject_version,
@@ -190,7 +190,7 @@ def _print_outcome(job: Job, case: Case, outcome: Outcome) -> None:
     if outcome.failure is None:
         click.echo(f"{name}: did not fail")
         return
-    failure = masked(outcome.failure, Scope(own=_own(job)))
+    failure = masked(outcome.failure, Scope(own=_own(job)), case.data)
     click.echo(from_tested_code(failure.short_text).rstrip())
     click.echo(f"{name}: {failure.kind}: {title(failure, _own(job))}")
     if case.fingerprint is not None:

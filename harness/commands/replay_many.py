@@ -38,7 +38,7 @@ def replay(
     for job, item, outcomes in done:
         failing = [it.failure for it in outcomes if it.failure is not None]
         refusal = next((it for it in outcomes if it.refused is not None and not failing), None)
-        failure = _described(job, failing[0]) if failing else None
+        failure = _described(job, failing[0], item.data) if failing else None
         result = {
             "file": item.name,
             "job": job.name,
@@ -78,9 +78,9 @@ def _outcomes(
                 outcomes = []
 
 
-def _described(job: Job, failure: Failure) -> Record:
+def _described(job: Job, failure: Failure, data: bytes) -> Record:
     own = job.selected.subject.instrument
-    shown = masked(failure, Scope(own=own))
+    shown = masked(failure, Scope(own=own), data)
     return {
         "title": title(shown, own),
         "kind": shown.kind,

@@ -176,6 +176,13 @@ def update(home: Home, known: Crash, crash: Crash) -> None:
         _copy_samples(folder, crash)
 
 
+def rewrite(folder: pathlib.Path, crash: Crash) -> None:
+    """Replace the texts in a crash's folder, which may be from before a secret was known."""
+    write_atomic(folder / "crash.json", _encoded(crash), durable=False)
+    write_atomic(folder / "trace.txt", _trace(crash), durable=False)
+    _copy_samples(folder, crash)
+
+
 def _copy_samples(folder: pathlib.Path, crash: Crash) -> None:
     """Make the crash's folder of samples hold exactly their inputs."""
     shutil.rmtree(folder / samples.FOLDER, ignore_errors=True)

@@ -10,7 +10,7 @@ from collections.abc import Iterable
 from typing import Any, Final
 
 from fuzzfarm.harness.failures import unnamed
-from fuzzfarm.targets.support.secrets import masking
+from fuzzfarm.targets.support.secrets import masking, publishing
 
 MOST: Final = 8
 """The number of samples that one crash keeps."""
@@ -50,7 +50,12 @@ def distinct(samples: Iterable[Sample]) -> tuple[Sample, ...]:
 def without_secrets(samples: Iterable[Sample]) -> tuple[Sample, ...]:
     """Return the samples whose inputs have no secret, with their outputs masked."""
     kept = (it for it in samples if masking.hidden(it.data) == it.data)
-    return tuple(Sample(it.data, masking.mask(it.output)) for it in kept)
+    return tuple(map(_masked, kept))
+
+
+def _masked(sample: Sample) -> Sample:
+    masker = publishing.masker_with(publishing.field_values(sample.output, sent=sample.data))
+    return Sample(sample.data, masker.text(sample.output))
 
 
 def to_record(sample: Sample) -> dict[str, str]:

@@ -18,12 +18,17 @@ from fuzzfarm.harness.failures.failure import MAX_MESSAGE, MAX_TEXT, Failure, Fr
 from fuzzfarm.harness.failures.fingerprint import crash_id, fingerprint, former
 from fuzzfarm.harness.failures.masking_note import Masking
 from fuzzfarm.harness.failures.origin import links
-from fuzzfarm.targets.support.secrets import masking
+from fuzzfarm.targets.support.secrets import credential_fields, masking, publishing
 from fuzzfarm.targets.support.secrets.masking import Masker
+from fuzzfarm.targets.toolkit import notes
 
 _BLOB: Final = r"(@reproduce_failure\('[^']*', b')[^'\n]*"
+_TRACEBACK: Final = "Traceback (most recent call last):"
 _CHECK: Final = bytes(8)
 """The bytes before an encrypted fingerprint, which reveal whether the key was right."""
+_MOST_SEEN: Final = 4096
+_seen: Final[dict[str, str]] = {}
+"""The latest real fingerprints that this process has come across, by their digests."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -44,11 +49,11 @@ def masked(failure: Failure, scope: Scope, data: bytes = b"") -> Failure:
 
     Return the same object if there is nothing to mask.
     """
-    masker = masking.current()
+    masker = publishing.masker_with(_field_values(failure, data))
     if not masker:
         return failure
     note = before = failure.masking or Masking()
-    if found := masker.in_input(data):
+    if found := masking.current().in_input(data):
         note = note._replace(input_spans=masking.spans([*note.input_spans, *found]))
         # Hypothesis prints the input as a blob, which hides a secret from us if it is compressed.
         text = re.sub(_BLOB, rf"\g<1>{masking.MASK}", failure.text)
@@ -60,6 +65,35 @@ def masked(failure: Failure, scope: Scope, data: bytes = b"") -> Failure:
     return shown if note == before else dataclasses.replace(shown, masking=note)
 
 
+def _field_values(failure: Failure, data: bytes) -> set[str]:
+    """Return the credentials in a failure's fields that come from neither its input nor code."""
+    output = "\n".join(dict.fromkeys(_outputs(failure)))
+    if not credential_fields.may_have_fields(output):
+        return set()
+    # Hypothesis builds the values of a test case, so its input need not contain them.
+    case, _, rest = failure.text.partition("\n\n")
+    case = case if _begins_traceback(rest) and not notes.split(failure.text)[0] else ""
+    if failure.kind == "death" or _TRACEBACK in case:
+        case = ""
+    return publishing.field_values(output, "\n".join([case, *_code(failure)]), data)
+
+
+def _begins_traceback(text: str) -> bool:
+    return text.partition("\n")[0].endswith(_TRACEBACK)
+
+
+def remember(exact: str) -> str:
+    """Note a real fingerprint for `exact_line`, and return its digest.
+
+    Later commands may not have the secret of a field or a file, so it cannot serve as a key.
+    """
+    digest = hashlib.sha256(exact.encode("utf-8", "surrogatepass")).hexdigest()
+    _seen[digest] = exact
+    if len(_seen) > _MOST_SEEN:
+        del _seen[next(iter(_seen))]
+    return digest
+
+
 def line_of(failure: Failure, own: tuple[str, ...]) -> str:
     """Return the fingerprint of a masked failure as it is stored and shown."""
     note = failure.masking
@@ -69,11 +103,14 @@ def line_of(failure: Failure, own: tuple[str, ...]) -> str:
 def exact_line(failure: Failure, own: tuple[str, ...]) -> str | None:
     """Return the fingerprint that the failure had before it was masked.
 
-    Return None if it contains a secret that is not in the environment any more.
+    Return None if it contains a secret that is not in the environment any more, or that only a
+    replay can show.
     """
     note = failure.masking
     if note is None or not note.sealed:
         return line_of(failure, own)
+    if not note.variables:
+        return _seen.get(note.sealed)
     plain = _cipher(bytes.fromhex(note.sealed), note.variables, note.ids[0])
     return plain[len(_CHECK) :].decode("utf-8", "replace") if plain.startswith(_CHECK) else None
 
@@ -128,6 +165,11 @@ def _with_ids(
     note = note._replace(ids=ids, fingerprint=line)
     if exact in (None, line):
         return note
+    is_digest = bool(note.sealed) and not note.variables
+    if is_digest or any(
+        name.startswith((masking.FIELD, masking.IN_LOCAL_FILE)) for name in variables
+    ):
+        return note._replace(variables=(), sealed=remember(f"{exact}"))
     names = tuple(sorted(variables.union(note.variables)))
     sealed = _cipher(_CHECK + f"{exact}".encode(), names, ids[0])
     return note._replace(variables=names, sealed=sealed.hex())
@@ -146,10 +188,19 @@ def _cipher(data: bytes, variables: tuple[str, ...], crash: str) -> bytes:
 
 
 def _texts(failure: Failure) -> Iterator[str]:
+    yield from _outputs(failure)
+    yield from _code(failure)
+
+
+def _outputs(failure: Failure) -> Iterator[str]:
     for link in links(failure):
         yield from (link.type, link.about, link.message, link.text, link.former)
         if link.evidence is not None:  # the text may be cut, and it indents the logs
             yield from (*link.evidence.lines(), *(log for _, log in link.evidence.logs))
+
+
+def _code(failure: Failure) -> Iterator[str]:
+    for link in links(failure):
         for frame in (*link.frames, *filter(None, [link.culprit])):
             yield from (frame.module, frame.function, frame.file, frame.statement, frame.source)
 

@@ -18,7 +18,10 @@ class Masking(NamedTuple):
     sealed: str = ""
     """The real fingerprint, encrypted and in hexadecimal. Empty if `fingerprint` is real."""
     variables: tuple[str, ...] = ()
-    """The variables, or labels of other secrets, whose values are the key of `sealed`."""
+    """The variables, or labels of other secrets, whose values are the key of `sealed`.
+
+    If there are none, `sealed` is the SHA-256 of the real fingerprint.
+    """
     part_ids: tuple[tuple[str, str], ...] = ()
     """The ID of each part that was split off, as pairs of fingerprint suffix and ID."""
 

@@ -9,6 +9,7 @@ import select
 from collections.abc import Sequence
 
 from fuzzfarm.harness.failures.failure import Failure
+from fuzzfarm.harness.failures.masked import remember
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.worker import Worker
 from fuzzfarm.harness.protocol.outlines import Outline
@@ -44,6 +45,10 @@ class Outcome:
     """Whether the sandbox may have caused the failure; see `workers.doubts`."""
     caveats: tuple[Caveat, ...] = ()
     """The observations that limit what a pass proves; see `replay_evidence`."""
+
+    def __post_init__(self) -> None:
+        if self.fingerprint:  # a stored crash may have only the digest of this fingerprint
+            remember(self.fingerprint)
 
     @property
     def is_blocked(self) -> bool:

@@ -17,7 +17,7 @@ from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.output import fitting
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.targets.support.moved import current_name
-from fuzzfarm.targets.support.secrets.masking import hidden
+from fuzzfarm.targets.support.secrets.publishing import published
 from fuzzfarm.targets.toolkit import front_ends, injection, input_sequences, notes
 
 MOST_LETTERS: Final = 70
@@ -136,8 +136,8 @@ def preview(data: bytes, target: str = "") -> str:
     ("'a=1'", "b'\\\\xff1'")
     """
     if code := front_ends.named(target).show_input(data):
-        return _cut(hidden(code.encode()).decode(errors="replace"))
-    data = hidden(data[: 8 * MOST_LETTERS])
+        return _cut(published(code.encode()).decode(errors="replace"))
+    data = published(data[: 8 * MOST_LETTERS])
     head = data[: 4 * MOST_LETTERS]
     try:
         text = head.decode("utf-8") if head == data else head.decode("utf-8", "ignore")

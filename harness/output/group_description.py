@@ -13,7 +13,7 @@ from fuzzfarm.harness.grouping.groups import Group, SuspiciousLine, groups_of
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.output.crash_description import short_path
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.support.secrets.masking import mask
+from fuzzfarm.targets.support.secrets.publishing import published
 
 MAX_EVIDENCE: Final = 6
 MAX_SUSPICIOUS: Final = 5
@@ -62,5 +62,5 @@ def _located(line: SuspiciousLine) -> str:
 
 def _one_line_each(texts: Iterable[str]) -> tuple[str, ...]:
     # Masking comes first, because a secret that is cut would not be recognized.
-    plain = (" ".join(mask(text).split()) for text in texts)
+    plain = (" ".join(published(text).split()) for text in texts)
     return tuple(text if len(text) <= MAX_TEXT else f"{text[: MAX_TEXT - 1]}…" for text in plain)

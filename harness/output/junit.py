@@ -23,7 +23,7 @@ from fuzzfarm.harness.events.records import Item
 from fuzzfarm.harness.exit_status import INTERRUPTED
 from fuzzfarm.harness.output.findings import OLD
 from fuzzfarm.targets.support.escaping import for_markup
-from fuzzfarm.targets.support.secrets.masking import mask
+from fuzzfarm.targets.support.secrets.publishing import published
 
 _FORBIDDEN: Final = re.compile(r"[^\t\n\r\x20-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
 """Characters that are not allowed in an XML document."""
@@ -139,4 +139,4 @@ def _case(job: str, name: str, time_s: float) -> ET.Element:
 
 
 def _safe(text: str) -> str:
-    return _FORBIDDEN.sub("\ufffd", mask(text))
+    return _FORBIDDEN.sub("\ufffd", published(text))

@@ -10,11 +10,12 @@ from typing import Final
 from fuzzfarm.harness.crashes import folder as crash_folder
 from fuzzfarm.harness.crashes import rulings
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.events.masked_events import masked_log
+from fuzzfarm.harness.home import Home, write_atomic
 from fuzzfarm.reports.action.action_inputs import ActionInputs
 from fuzzfarm.targets.discovery import descriptions
 from fuzzfarm.targets.discovery.registry import discover
-from fuzzfarm.targets.support.secrets import masking
+from fuzzfarm.targets.support.secrets.publishing import published
 from fuzzfarm.triage.crash_entry import entries
 from fuzzfarm.triage.export.attached import attached_test
 from fuzzfarm.triage.export.closure import Library
@@ -69,6 +70,20 @@ def copy_crashes(home: Home, destination: Home) -> None:
     """Replace the crashes in a folder that will be uploaded with those of `home`."""
     shutil.rmtree(destination.crashes, ignore_errors=True)
     shutil.copytree(home.crashes, destination.crashes, ignore=_with_secrets)
+    for record in sorted(destination.crashes.rglob("crash.json")):
+        if isinstance(crash := crash_folder.read(record.parent), Crash):
+            crash_folder.rewrite(record.parent, crash)
+
+
+def write_events(path: pathlib.Path, events: bytes) -> None:
+    """Write an event log that will be uploaded."""
+    path.write_bytes(masked_log(events))
+
+
+def copy_log(log: pathlib.Path, destination: pathlib.Path) -> None:
+    """Copy the output of a program to a file that will be uploaded, which may be the same."""
+    text = published(log.read_bytes().decode(errors="surrogateescape"), is_raw=True)
+    write_atomic(destination, text.encode(errors="surrogateescape"), durable=False)
 
 
 def _with_secrets(folder: str, names: list[str]) -> list[str]:
@@ -80,7 +95,7 @@ def _with_secrets(folder: str, names: list[str]) -> list[str]:
             return isinstance(crash, Crash) and crash.example.has_secret
         # These files hold inputs from before minimization.
         is_input = path.name in (ORIGINAL, UNFINISHED.name)
-        return is_input and bool(masking.current().in_input(path.read_bytes()))
+        return is_input and published(data := path.read_bytes()) != data
 
     return [name for name in names if has_secret(pathlib.Path(folder, name))]
 

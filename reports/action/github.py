@@ -19,7 +19,7 @@ from typing import Any, Final
 
 from fuzzfarm.targets.support.escaping import for_terminal
 from fuzzfarm.targets.support.output_streams import unguarded
-from fuzzfarm.targets.support.secrets.masking import mask
+from fuzzfarm.targets.support.secrets.publishing import published
 
 TIMEOUT_S: Final = 20.0
 """Timeout of one API request, in seconds."""
@@ -37,7 +37,7 @@ class RequestError(Exception):
 def warn(message: str) -> None:
     """Print the workflow command for a warning annotation."""
     sys.stderr.flush()
-    text = for_terminal(" ".join(mask(message).replace("%", "%25").split()))
+    text = for_terminal(" ".join(published(message).replace("%", "%25").split()))
     unguarded(sys.stderr).write(f"::warning::{text}\n")
 
 

@@ -6,6 +6,7 @@ import shutil
 from typing import Final
 
 from fuzzfarm.harness.home import Home
+from fuzzfarm.reports.action import artifacts
 from fuzzfarm.reports.action.action_inputs import ActionInputs
 from fuzzfarm.reports.journals import journals, thinned
 from fuzzfarm.reports.pages.facts import POINTS, Facts
@@ -22,9 +23,8 @@ def keep(inputs: ActionInputs, home: Home) -> None:
     shutil.rmtree(kept.runs, ignore_errors=True)
     for age, (name, journal) in enumerate(sorted(journals(home).items(), reverse=True)[:RUNS]):
         kept.run(name).mkdir(parents=True)
-        (kept.run(name) / journal.name).write_bytes(
-            b"".join(thinned(journal, 1 if age else POINTS))
-        )
+        events = b"".join(thinned(journal, 1 if age else POINTS))
+        artifacts.write_events(kept.run(name) / journal.name, events)
 
 
 def write_pages(inputs: ActionInputs, home: Home) -> None:

@@ -25,6 +25,7 @@ from fuzzfarm.reports.action.encryption import PublicKeys
 from fuzzfarm.reports.action.public_events import PublicLog
 from fuzzfarm.reports.journals import journals
 from fuzzfarm.targets.discovery.registry import discover
+from fuzzfarm.targets.support.secrets.publishing import published
 from fuzzfarm.triage.github import sensitive
 
 FOLDER: Final = "private"
@@ -82,7 +83,7 @@ class Privacy:
             return PublicLog((), {}, frozenset())
         log = public_events.screen(public_events.read(journal), public)
         if log.affected:
-            complete = journal.read_bytes() + output.encode("utf-8", "backslashreplace")
+            complete = journal.read_bytes() + published(output).encode("utf-8", "backslashreplace")
             if self.keys:
                 self.keys.write(inputs.shown / FOLDER / "run.log.age", complete)
             # Workers' logs and the files of suites may hold the stack or the input.
@@ -110,6 +111,7 @@ class Privacy:
                 continue
             # A secret must not leave the machine, not even for the owner of the key.
             if isinstance(crash, Crash) and self.keys and not crash.example.has_secret:
+                crash_folder.rewrite(path, crash)
                 self.keys.write_folder(kept / FOLDER / f"{crash.id}{ARCHIVE}", path)
             if path.is_dir():  # this includes damaged and pending crashes, which may be private
                 self._move_away(path)

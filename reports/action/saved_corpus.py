@@ -18,6 +18,7 @@ from fuzzfarm.harness.home import Home
 from fuzzfarm.reports.action.action_inputs import ActionInputs
 from fuzzfarm.reports.action.public_corpus import inputs
 from fuzzfarm.reports.command import follow
+from fuzzfarm.targets.support.secrets.publishing import published
 
 MANAGED_BY_ACTION: Final = ("cache", "artifact")
 """Values of the `corpus` input for which `action.yml` itself restores and saves the corpus."""
@@ -105,6 +106,7 @@ class SavedCorpus:
             item
             for key in local_corpus.keys(self._home)
             for item in local_corpus.items(self._home, key, [it for of, it in new if of == key])
+            if item.data is None or published(item.data) == item.data
         )
         held = Holdings(Folder(self._kept))
         for pack, index in packed(items):

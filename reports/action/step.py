@@ -10,14 +10,12 @@ import dataclasses
 import hashlib
 import os
 import pathlib
-import shutil
 import sys
 from collections.abc import Callable, Mapping
 from typing import Final
 
 from fuzzfarm.harness import signals
 from fuzzfarm.harness.crashes import withheld
-from fuzzfarm.harness.crashes.scrubbing import scrub
 from fuzzfarm.harness.events.events import RunFinished, RunStarted
 from fuzzfarm.harness.exit_status import SHRUNK
 from fuzzfarm.harness.home import Home, home_option, open_home
@@ -172,6 +170,7 @@ def _run(
         code, last = follow("fuzz", "run", *words, *budget, "--yes", show=show)
     if code < 0:
         code = 128 - code
+    open_home(inputs.home)  # again, because the run has listed the local files that it read
     home = Home(inputs.run_home)
     found = {name: path for name, path in journals(home).items() if name not in earlier}
     journal = found[max(found)] if found else None
@@ -258,17 +257,18 @@ def _export(inputs: ActionInputs, journal: pathlib.Path | None) -> None:
         if inputs.mode == "gate":  # all gates have one name, but a user may import several
             name = f"{new_name()}-{name}"
         uploaded.run(name).mkdir(parents=True, exist_ok=True)
-        shutil.copy(journal, uploaded.run(name))
+        artifacts.write_events(uploaded.run(name) / journal.name, journal.read_bytes())
     if inputs.mode == "gate":  # these stay out of `kept`, which later runs restore and file
         artifacts.copy_crashes(home, uploaded)
     if (junit := inputs.shown / "junit.xml").is_file():
         junit.write_text(_portable(inputs, junit.read_text(encoding="utf-8")), encoding="utf-8")
-    for log in (home.root / builds.FOLDER).glob("*.log"):  # their secrets are already masked
+    for log in (home.root / builds.FOLDER).glob("*.log"):
         (inputs.shown / builds.FOLDER).mkdir(parents=True, exist_ok=True)
-        shutil.copy(log, inputs.shown / builds.FOLDER)
+        artifacts.copy_log(log, inputs.shown / builds.FOLDER / log.name)
     # These logs hold the output of the apps that a suite started.
     for log in (inputs.shown / "files").rglob("log.txt"):
-        scrub(log)
+        if log.is_file():
+            artifacts.copy_log(log, log)
     if signals.received():
         return
     history.write_pages(inputs, home)

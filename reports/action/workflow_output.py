@@ -16,7 +16,7 @@ from fuzzfarm.reports.action.action_inputs import ActionInputs
 from fuzzfarm.reports.action.step import Outcome
 from fuzzfarm.targets.support.escaping import for_terminal
 from fuzzfarm.targets.support.output_streams import unguarded
-from fuzzfarm.targets.support.secrets.masking import mask
+from fuzzfarm.targets.support.secrets.publishing import published
 from fuzzfarm.triage import replay_commands
 from fuzzfarm.triage.markup import code, fence
 
@@ -49,7 +49,9 @@ def page(inputs: ActionInputs, outcome: Outcome) -> str:
     Output from subjects is fenced, so it is not rendered.
     """
     whole = "\n".join([*outcome.notes, "", outcome.text]) if outcome.notes else outcome.text
-    text = mask(whole).encode("utf-8", "backslashreplace")[:MAX_BYTES].decode("utf-8", "ignore")
+    text = (
+        published(whole).encode("utf-8", "backslashreplace")[:MAX_BYTES].decode("utf-8", "ignore")
+    )
     corpus = [_CORPUS[outcome.corpus], ""] if outcome.corpus in _CORPUS else []
     lines = [f"### fuzzfarm, {inputs.mode}: {_title(outcome)}", "", *corpus, fence(text), ""]
     if end := outcome.finished:
@@ -88,7 +90,7 @@ def reproduction(home: Home, ids: Sequence[str]) -> str:
 
 def error(message: str) -> None:
     """Print the workflow command for an error annotation, with the message as its data."""
-    lines = mask(message).replace("%", "%25").splitlines()
+    lines = published(message).replace("%", "%25").splitlines()
     sys.stderr.flush()
     unguarded(sys.stderr).write(f"::error::{'%0A'.join(map(for_terminal, lines))}\n")
 

@@ -33,7 +33,7 @@ from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.escaping import without_commands
-from fuzzfarm.targets.support.secrets.masking import mask
+from fuzzfarm.targets.support.secrets.publishing import published
 from fuzzfarm.triage.decisions import accepted_of
 from fuzzfarm.triage.github import sensitive
 from fuzzfarm.triage.text import moment, safe
@@ -51,7 +51,7 @@ def cut(text: str, most: int = 300) -> Markup:
 
     Secrets are masked. Invisible characters and those that change the text direction are escaped.
     """
-    shown = safe(mask(text[: 2 * most])[: most + 1], keep="\n")
+    shown = safe(published(text[: 2 * most])[: most + 1], keep="\n")
     return Markup.escape(
         shown if len(shown) <= most and len(text) <= 2 * most else f"{shown[:most]}…"
     )

@@ -16,7 +16,7 @@ from fuzzfarm.harness.commands.sandbox_option import no_sandbox
 from fuzzfarm.harness.durations import SECONDS
 from fuzzfarm.targets.discovery.registry import Found, Registry, discover
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.support.secrets.masking import hidden
+from fuzzfarm.targets.support.secrets.publishing import published
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 from fuzzfarm.triage.faults import Hunt, Terms, hunt
 from fuzzfarm.triage.text import safe
@@ -153,7 +153,7 @@ def _json(item: Hunt) -> str:
             "wall_s": round(item.seconds, 3),
             "seconds": round(item.seconds, 3),
             "executions": item.executions,
-            "input": hidden(item.data).hex(),
+            "input": published(item.data).hex(),
             "program": item.program,
             "title": item.title,
             "fails_without": item.without,

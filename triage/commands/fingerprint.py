@@ -15,7 +15,7 @@ from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.harness.failures.masked import Scope, masked, shown_line
 from fuzzfarm.harness.failures.tracebacks.text import read
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.support.secrets.masking import mask
+from fuzzfarm.targets.support.secrets.publishing import published
 from fuzzfarm.triage.text import safe
 from fuzzfarm.triage.tracebacks.caveats import doubt
 from fuzzfarm.triage.tracebacks.files import end
@@ -72,7 +72,7 @@ def command(files: tuple[pathlib.Path, ...], died: str | None) -> int:
 def _line(failure: Failure, text: str, died: str | None) -> str:
     """Return the fingerprint of the failure in a log, without any secret of that log."""
     # The subject's modules are unknown here, so the innermost third-party frames are used.
-    line, hidden = fingerprint(failure, own=()), mask(text)
+    line, hidden = fingerprint(failure, own=()), published(text)
     if hidden == text:
         return line
     # Reading a log cuts and rewrites its messages, so the log is masked first and read again.

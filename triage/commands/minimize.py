@@ -17,7 +17,7 @@ from fuzzfarm.harness.exit_status import INTERRUPTED
 from fuzzfarm.harness.home import default_root, open_home
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.support.secrets.masking import hidden
+from fuzzfarm.targets.support.secrets.publishing import published
 from fuzzfarm.triage.minimize.jobs import Options, Progress
 from fuzzfarm.triage.minimize.stored import Minimized, minimize_crash
 from fuzzfarm.triage.text import replay_command, safe
@@ -141,7 +141,7 @@ def _record(done: Minimized) -> dict[str, object]:
         "state": done.crash.state,
         "original_bytes": done.original_bytes,
         "size_bytes": len(result.data),
-        "input": hidden(result.data).hex(),
+        "input": published(result.data).hex(),
         "failed": result.failed,
         "tries": result.tries,
         "complete": result.complete,

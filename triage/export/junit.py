@@ -9,7 +9,7 @@ from collections.abc import Sequence
 
 from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.support.escaping import for_markup
-from fuzzfarm.targets.support.secrets.masking import mask
+from fuzzfarm.targets.support.secrets.publishing import published
 from fuzzfarm.triage import finding
 from fuzzfarm.triage.crash_entry import Entry
 from fuzzfarm.triage.text import literal, replay_command, safe
@@ -93,7 +93,7 @@ def _case(suite: ET.Element, entry: Entry, home: pathlib.Path | None) -> None:
 
 def _safe(text: str) -> str:
     """Return the text with secrets masked, and with invisible and non-XML characters escaped."""
-    return safe(mask(text), keep="\n\t")
+    return safe(published(text), keep="\n\t")
 
 
 def _moment(time_s: float) -> str:

@@ -9,6 +9,7 @@ from typing import Any, Final
 
 from fuzzfarm.harness.crashes.crash import Crash, to_json
 from fuzzfarm.targets.support.escaping import for_json
+from fuzzfarm.targets.support.secrets.publishing import published
 
 FORMAT: Final = 1
 """The format version of the enclosing object. Each crash record has its own version."""
@@ -25,5 +26,5 @@ def record(crash: Crash) -> dict[str, Any]:
     return {
         **to_json(crash),
         "input": base64.b64encode(crash.data).decode("ascii"),
-        "trace": crash.example.failure.text,
+        "trace": published(crash.example.failure.text),
     }

@@ -17,7 +17,7 @@ from typing import Any, Final
 
 from fuzzfarm.harness.failures.failure import Failure, Frame
 from fuzzfarm.targets.support.escaping import for_json
-from fuzzfarm.targets.support.secrets.masking import mask
+from fuzzfarm.targets.support.secrets.publishing import published
 from fuzzfarm.triage import finding
 from fuzzfarm.triage.crash_entry import Entry, path_of
 from fuzzfarm.triage.text import replay_command, safe
@@ -67,7 +67,7 @@ def document(
             run["automationDetails"] = {"id": f"{category or 'fuzzfarm'}/{part}"}
     log = {"$schema": SCHEMA, "version": "2.1.0", "runs": runs}
     text = json.dumps(log, separators=(",", ":"))  # compact, because the file size is limited
-    return for_json(text, mask if mask(text) != text else None) + "\n"
+    return for_json(text, published if published(text) != text else None) + "\n"
 
 
 def alerts(
@@ -297,7 +297,7 @@ def _artifact(entry: Entry) -> dict[str, Any]:
 
 def _text(text: str) -> str:
     """Return the text masked, escaped for terminals and web pages, and cut to `MAX_TEXT`."""
-    shown = safe(mask(text), keep="\n").replace("](", "] (")  # prevents Markdown links
+    shown = safe(published(text), keep="\n").replace("](", "] (")  # prevents Markdown links
     return shown if len(shown) <= MAX_TEXT else f"{shown[: MAX_TEXT - 1]}…"
 
 

@@ -29,7 +29,7 @@ from fuzzfarm.targets.discovery import descriptions
 from fuzzfarm.targets.discovery.registry import DESCRIPTIONS, FARM, Registry
 from fuzzfarm.targets.discovery.requirements import PROGRAM, installed
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.support.secrets.masking import mask
+from fuzzfarm.targets.support.secrets.publishing import published
 from fuzzfarm.targets.toolkit import input_sequences, notes
 from fuzzfarm.targets.toolkit.kinds import for_check
 from fuzzfarm.triage import finding
@@ -69,7 +69,7 @@ def pytest_file(
     closure = (library or Library()).closure(_roots(case), wanted)
     if case.call and not case.is_isolated:
         parts = [_docstring(case, closure), *case.call.top, _function(case, case.call.body)]
-        _require_python(crash, source := mask(_joined(parts)), source)
+        _require_python(crash, source := published(_joined(parts)), source)
         return printable.python(source)
     return _with_copied_code(case, closure)
 
@@ -114,7 +114,7 @@ def _with_copied_code(case: Case, closure: Closure) -> str:
     last_part = ['if __name__ == "__main__":\n    main()'] if case.is_isolated else []
     source = _joined([*own, *code, *last_part])
     _require_python(crash, source, _joined([*own, *last_part]), *code)
-    if (shown := mask(source)) != source:  # the copied code contains a secret
+    if (shown := published(source)) != source:  # the copied code contains a secret
         _require_python(crash, shown, shown)
     return printable.python(shown)
 

@@ -6,6 +6,7 @@ import dataclasses
 from collections.abc import Callable
 
 from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.targets.support.secrets.publishing import published
 from fuzzfarm.triage.github import body, markers, roster
 from fuzzfarm.triage.github.actions import (
     Action,
@@ -56,8 +57,10 @@ class Drafter:
 
         The draft of a private crash is empty, because its report is never sent.
         """
-        draft, hide = self._unhidden(action, thread), self.hide
-        return Draft(hide(draft.title), draft.labels, hide(draft.body), hide(draft.comment))
+        draft = self._unhidden(action, thread)
+        texts = (draft.title, draft.body, draft.comment)
+        title, text, comment = (published(self.hide(part)) for part in texts)
+        return Draft(title, draft.labels, text, comment)
 
     def _unhidden(self, action: Action, thread: Thread | None) -> Draft:
         crash, text, comment = action.crash, "", ""

@@ -12,6 +12,7 @@ from fuzzfarm.harness.failures.security import security_reason
 from fuzzfarm.harness.home import Home, write_atomic
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.secrets.publishing import published
 
 
 def reason(crash: Crash, registry: Registry, *, trust_unknown: bool = False) -> str:
@@ -46,7 +47,7 @@ def path(home: Home, crash: Crash) -> pathlib.Path:
 
 def write(home: Home, crash: Crash, text: str) -> bool:
     """Write the report so that only this user can read it; return False if it is unchanged."""
-    file, data = path(home, crash), text.encode("utf-8", "backslashreplace")
+    file, data = path(home, crash), published(text).encode("utf-8", "backslashreplace")
     try:
         file.parent.mkdir(mode=0o700, exist_ok=True)
         file.parent.chmod(0o700)

@@ -14,10 +14,9 @@ from fuzzfarm.harness.crashes import folder as crash_folder
 from fuzzfarm.harness.crashes.crash import Crash, merge
 from fuzzfarm.harness.crashes.files import MAX_JSON_BYTES, TRACE_BYTES
 from fuzzfarm.harness.events.event_log import NAME as JOURNAL
-from fuzzfarm.harness.events.masked_events import without_secrets
+from fuzzfarm.harness.events.masked_events import masked_log
 from fuzzfarm.harness.grouping import traces
 from fuzzfarm.harness.home import Home, write_atomic
-from fuzzfarm.targets.support.secrets import masking
 from fuzzfarm.triage.importing.entry import Entry, Refused, RefusedError
 from fuzzfarm.triage.importing.names import CRASH_FILES, CRASH_FOLDER
 
@@ -129,8 +128,8 @@ def keep_journal(home: Home, run: str, entry: Entry) -> bool | Refused:
     """Store a run's event log if it is new or more complete, and return whether it was stored."""
     path = home.run(run) / JOURNAL
     try:
-        text = _masked(entry.content())
-        known = _masked(path.read_bytes()) if path.exists() else b""
+        text = masked_log(entry.content())
+        known = masked_log(path.read_bytes()) if path.exists() else b""
     except RefusedError as error:
         return Refused(entry.label, str(error))
     if not _is_same_run(text, known):
@@ -151,14 +150,6 @@ def _is_same_run(log: bytes, other: bytes) -> bool:
         return bool(first["time_s"] == second["time_s"])
     except (ValueError, LookupError, TypeError, RecursionError):
         return False
-
-
-def _masked(journal: bytes) -> bytes:
-    """Return an event log without secrets; the version that wrote it may not have masked them."""
-    if not masking.current():
-        return journal
-    lines = journal.decode("utf-8", "surrogateescape").split("\n")
-    return "\n".join(map(without_secrets, lines)).encode("utf-8", "surrogateescape")
 
 
 def keep_input(home: Home, kept: tuple[str, str, str, Entry]) -> bool | Refused:

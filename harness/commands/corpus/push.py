@@ -48,7 +48,9 @@ def command(place: str, prune: bool, home: pathlib.Path | None, as_json: bool) -
         click.echo(
             f"left out: {pushed.left_out:,} inputs that are damaged or larger than 16 MiB", err=True
         )
-    if not pushed.there:
+    if pushed.withheld:
+        click.echo(f"left out: {pushed.withheld:,} inputs that contain a secret", err=True)
+    elif not pushed.there:
         click.echo(
             f"{store.root} has no corpus: a run keeps only the inputs that reach new code, and "
             "none for a cluster",

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import functools
+import json
 import re
 import urllib.parse
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Any
 
 import requests
@@ -19,6 +20,13 @@ from fuzzfarm.targets.frontends.api.operations import first_line
 from fuzzfarm.targets.frontends.api.steps import Step
 from fuzzfarm.targets.frontends.api.transport import Reply, Request
 from fuzzfarm.targets.support import private_copies
+from fuzzfarm.targets.support.secrets import masking, subject_files
+from fuzzfarm.targets.support.secrets.secret_detector import (
+    Suspicion,
+    embedded,
+    is_credential,
+    suspicion_of,
+)
 from fuzzfarm.targets.toolkit import remarks
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -77,6 +85,14 @@ class Exchange:
             found = found.values[0]
         return found if isinstance(found, str | int | float) else None
 
+    def reusable_values(self) -> Iterator[str | int]:
+        """Yield the values of the response that may be copied into inputs, which are shared."""
+        for pointer, value in slots.parts_of(self.json, most_items=1):
+            if type(value) in (str, int) and not subject_files.is_local(value):
+                text = str(value)
+                if not (_is_credential(slots.tokens_of(pointer), text) or any(embedded(text))):
+                    yield value
+
     def violations(self) -> list[Violation]:
         """Return one violation for each place in the schema that the response breaks."""
         with private_copies.usual_name("jsonschema_rs"):
@@ -110,6 +126,23 @@ class Exchange:
         title = re.sub(r"^[A-Z](?=[a-z])", lambda it: it[0].lower(), failure.title)
         summary = f"{self._label}: {title} (status {self.reply.status})"
         detail = getattr(failure, "validation_message", "") or failure.message
+        # The message quotes a value without the name of its field.
+        instance = getattr(failure, "instance", None)
+        names = [*getattr(failure, "instance_path", ()), *getattr(failure, "schema_path", ())]
+        for _, value in slots.parts_of(instance, most_items=100):
+            if type(value) in (str, int) and _is_credential(names, str(value)):
+                for quoted in (
+                    json.dumps(value),
+                    json.dumps(value, ensure_ascii=False),
+                    repr(value),
+                ):
+                    detail = detail.replace(quoted, masking.MASK)
         return Violation(
             f"{summary} at {place}" if place else summary, " ".join(detail.split())[:400], key=key
         )
+
+
+def _is_credential(names: Iterable[object], value: str) -> bool:
+    """Return whether a value is a credential, given the names of the fields around it."""
+    suspicions = (suspicion_of(str(name)) for name in names)
+    return is_credential(value, max(suspicions, default=Suspicion.NONE))

@@ -168,7 +168,7 @@ class Planner:
 
     def _keep(self, run: Run) -> None:
         sequence = run.steps[: len(run.history)]
-        parts = (it for one in run.history[-3:] for _, it in slots.parts_of(one.json, most_items=1))
+        parts = (value for exchange in run.history[-3:] for value in exchange.reusable_values())
         # Reads and rejected writes leave the state as it was.
         writes = [it.is_success and not it.step.is_read for it in run.history]
         sources = {steps.source_of(link)[0] for it in sequence for link in it.links.values()}
@@ -176,7 +176,7 @@ class Planner:
             it for it, wrote in zip(sequence, writes, strict=True) if wrote or it.name in sources
         ]
         short = [it for it in sequence if it in state or it.query or it is sequence[-1]]
-        self._pool.append(_Entry(short, [it for it in parts if type(it) in (str, int)][:40]))
+        self._pool.append(_Entry(short, [*parts][:40]))
         if any(writes):
             self._waiting.append(self._stages.go_on(state))
 
