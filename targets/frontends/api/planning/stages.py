@@ -31,6 +31,8 @@ class Stages:
         self.failures: collections.Counter[str] = collections.Counter()
         """The number of recent failures of each operation, less its successes."""
         self._replaced: set[tuple[str, str, str]] = set()
+        self._first_writes: dict[str, Steps] = {}
+        """The sequence with which each write has first succeeded."""
 
     def with_reads(self, sequence: Steps, most: int = MOST_READS) -> Steps:
         """Return the sequence followed by reads that may show what its writes have stored."""
@@ -52,6 +54,7 @@ class Stages:
         Then repeat it within one input, where a failure needs no data from other inputs.
         """
         *before, step = sequence
+        self._first_writes[step.operation] = sequence
         given = slots.values_of(step)
         free = [k for k, it in given.items() if type(it) in (str, int) and k not in step.links]
         options = self._builder.examples[step.operation].options
@@ -93,12 +96,11 @@ class Stages:
 
         Only an object that the input itself has created has a known owner.
         """
-        builder = self._builder
         sources = {steps.source_of(link)[0] for link in step.links.values()}
         for listing in reversed(before):
             create = f"POST {listing.operation.partition(' ')[2]}"
-            if listing.is_read and listing.name in sources and create in builder.labels:
-                return builder.extended([], builder.ordinary(create, 1.0))
+            if listing.is_read and listing.name in sources and create in self._first_writes:
+                return self._first_writes[create]
         return []
 
     def vary_values(self, sequence: Steps) -> Task:
