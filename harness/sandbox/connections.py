@@ -65,10 +65,15 @@ class Connections:
         self._check_local(port, resource, is_stream=is_stream)
 
     def _check_local(self, address: int | str, resource: str, *, is_stream: bool) -> None:
-        peer = isolation.foreign_peer(self._root, address) if self._policy.is_isolated else None
+        if not self._policy.is_isolated:
+            return
+        if self._policy.is_application and is_stream:
+            peer = isolation.foreign_peer(self._root, address)
+        else:
+            peer = None if isolation.may_reach(self._root, address) else Peer.LOCAL
         if peer is None:
             return
-        if peer is Peer.ABSENT and self._policy.is_application and is_stream:
+        if peer is Peer.ABSENT:
             # The application may be waiting for a server that it has just started. The call is
             # not let through, because a firewall rule can forward the port to a container.
             self._note(resource, peer)

@@ -40,17 +40,24 @@ def may_signal(root: int, pid: int) -> bool:
     return pid in family(root) or (pid > 0 and host.status(pid) is None)
 
 
-def foreign_peer(root: int, address: int | str) -> Peer | None:
-    """Return what is at a port or a Unix socket, or None if the family of `root` may reach it."""
+def may_reach(root: int, address: int | str) -> bool:
+    """Return whether the family of `root` may connect to a port or a Unix socket."""
     if monotonic() - _seen_s.get((root, address), -math.inf) < TRUSTED_S:
-        return None
+        return True
     if isinstance(address, str) and _SYSTEM_SOCKET.match(address):
-        return None
-    if not host.is_served(address):
-        return Peer.ABSENT
+        return True
     if not host.serves_alone(family(root), address):
-        return Peer.LOCAL
+        return False
     if len(_seen_s) >= MAX_TRUSTED:
         _seen_s.clear()
     _seen_s[root, address] = monotonic()
-    return None
+    return True
+
+
+def foreign_peer(root: int, address: int | str) -> Peer | None:
+    """Return what is at an address on this machine, or None if `may_reach` allows it."""
+    if may_reach(root, address):
+        return None
+    if not host.is_served(address):
+        return Peer.ABSENT
+    return None if may_reach(root, address) else Peer.LOCAL  # it may have started just now

@@ -45,6 +45,11 @@ def _careless(fields):
 
 
 """
+_DESTROYERS = {
+    "pairs": "\n\ndef destroy():\n    _destroy()\n",
+    "pairs:Table": "\n    def destroy(self):\n        _destroy()\n",
+}
+"""These runs leave out a callable that is blocked, so the damage must be apart from the bug."""
 _RECORDED = """
 
 def test_a_local_value():
@@ -84,9 +89,9 @@ def careless_project(row, parent):
         files["careless.go"] = _GO
     if row.selection == "pairs":
         files["tests/test_pairs.py"] += _RECORDED
-        # A package run leaves out a callable that is blocked, so the bug needs one of its own.
+    if row.selection in _DESTROYERS:
         source = files[row.source].replace("        _destroy()\n", "")
-        files[row.source] = source.replace("def _destroy", "def destroy")
+        files[row.source] = source + _DESTROYERS[row.selection]
     if row.selection == "web:app":
         files["pyproject.toml"] = files["pyproject.toml"].partition("[tool.")[0]
     bug = _BUGS.get(language, row.bug)

@@ -145,9 +145,15 @@ def resident_bytes(pid: int) -> int:
 
 
 def is_served(address: int | str) -> bool:
-    # The servers of other users go unnoticed, because their sockets cannot be listed.
-    is_file = isinstance(address, str) and os.path.exists(address)
-    return is_file or serves_alone(psutil.pids(), address)
+    if isinstance(address, str):
+        return os.path.exists(address)
+    try:
+        sockets = psutil.net_connections("tcp")
+    except psutil.AccessDenied:  # as on macOS, where the servers of other users go unnoticed
+        return serves_alone(psutil.pids(), address)
+    return any(
+        found.status == psutil.CONN_LISTEN and found.laddr[1] == address for found in sockets
+    )
 
 
 def serves_alone(pids: Iterable[int], address: int | str) -> bool:
