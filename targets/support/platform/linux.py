@@ -107,7 +107,13 @@ def serves_alone(pids: Iterable[int], address: int | str) -> bool:
     from fuzzfarm.targets.support.platform import procfs
 
     sockets = procfs.sockets_at(address)
-    return bool(sockets) and sockets <= procfs.open_files(pids)
+    members = list(pids)
+    if sockets <= procfs.open_files(members):
+        return bool(sockets)
+    # In a container, even root may not inspect another user's files, and PostgreSQL refuses root.
+    return len(sockets) == 1 and any(
+        procfs.is_hidden_with_argument(pid, f"--port={address}") for pid in members
+    )
 
 
 def lock_holder(descriptor: int) -> int | None:

@@ -136,6 +136,11 @@ def open_files(pids: Iterable[int]) -> set[str]:
     return {name for pid in pids for name in _files(pid)}
 
 
+def is_hidden_with_argument(pid: int, argument: str) -> bool:
+    """Return whether a process whose open files cannot be read has this command-line argument."""
+    return os.fsencode(argument) in _read(pid, "cmdline").split(b"\0") and not _files(pid)
+
+
 def _folder(pid: int, thread: int | None) -> str:
     return str(pid) if thread is None else f"{pid}/task/{thread}"
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import dataclasses
 import json
 import os
 import signal
@@ -94,6 +95,8 @@ def farm_with(tmp_path, source, entry=ENTRY):
 def fuzzed(tmp_path, source):
     """Fuzz an application, and return the farm and the only crash."""
     farm = farm_with(tmp_path, source)
+    if os.geteuid() == 0:  # root lacks this right in a container
+        farm = dataclasses.replace(farm, prefix=("setpriv", "--bounding-set=-sys_ptrace"))
     done = farm.fuzz("run", "api@stock", "--executions", "3", "--jobs", "1")
     assert done.code == 1, done.stdout + done.stderr
     ((crash, record),) = farm.crashes.items()
