@@ -32,7 +32,9 @@ _ALL: Final = frozenset(
         *("cmakelists.txt", "makefile", "meson.build", "cargo.toml", "build.rs", "uv.toml"),
     )
 )
-_LOCKED: Final = re.compile(r".*\.lock|.*lock\.(json|ya?ml)|(requirements|constraints).*\.(txt|in)")
+_LOCKED: Final = re.compile(
+    r".*\.lock|(.*[-_.])?lock\.(json|ya?ml)|(requirements|constraints).*\.(txt|in)"
+)
 _COMPILED: Final = frozenset(
     (
         *(

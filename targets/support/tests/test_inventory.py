@@ -46,6 +46,8 @@ def test_a_plain_module_is_public_whatever_it_is_called(tmp_path, name):
         ("lab/__main__.py", PLAIN, "", "script"),
         ("lab/_core.py", PLAIN, "", "internal"),
         ("lab/samples/rates.json", "{}", "", "data"),
+        ("lab/block.json", "{}", "", "data"),
+        ("package-lock.json", "{}", "", "build"),
         ("lab/fast.c", "", "", "build"),
         ("_lab/__init__.py", PLAIN, "", "internal"),
         ("tools/release.py", PLAIN, "", "script"),
