@@ -15,7 +15,7 @@ import shutil
 from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.harness.engines.source_digest import DIGITS
+from fuzzfarm.harness.engines.source_digest import DIGITS, package_data
 from fuzzfarm.targets.frontends.cluster.settings import ClusterSettings
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings, filled
 
@@ -32,12 +32,13 @@ def digest(entry: ServerSettings) -> str:
     """Return a digest of a server's settings, its program and the files that its command names.
 
     If the command runs no binary of the project, as with `python -m` or `cargo run`, the project's
-    sources count as well.
+    sources and the data of its Python packages count as well.
     """
     project = pathlib.Path(entry.project)
     files = _named_files(entry, project)
     if not any(_is_built(file, project) for file in files):
         files += itertools.islice(_sources(project), MOST_FILES)
+        files += package_data(project)[:MOST_FILES]
     settings = json.dumps([entry.command, entry.files, entry.environment], default=str)
     whole = hashlib.sha256(settings.encode())
     for file in dict.fromkeys(files):

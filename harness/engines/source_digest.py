@@ -4,6 +4,7 @@ its code.
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import hashlib
 import importlib.metadata
@@ -18,6 +19,8 @@ from typing import Final
 
 from fuzzfarm import targets
 from fuzzfarm.targets.discovery.registry import FARM
+from fuzzfarm.targets.support import git
+from fuzzfarm.targets.support.inventory.file_kinds import Kind, kind_of
 from fuzzfarm.targets.support.inventory.package_files import Package
 
 DIGITS: Final = 12
@@ -25,6 +28,9 @@ DIGITS: Final = 12
 _TARGETS: Final = pathlib.Path(targets.__file__).resolve().parent
 _CODE: Final = (".py", ".pyx", ".so", ".pyd")
 _NO_CODE: Final = frozenset(("__pycache__", "node_modules", "site-packages", "build", "dist"))
+_OF_TESTING: Final = frozenset(("tests", "regressions", "rulings.json"))
+MOST_DATA_BYTES: Final = 8 << 20
+"""The size of the largest data file that is hashed, which happens at the start of each command."""
 
 
 @functools.cache
@@ -76,16 +82,45 @@ def of_project(folder: pathlib.Path) -> str:
 
 
 def of_files(paths: Sequence[pathlib.Path]) -> str:
-    """Return a digest of these files and of the code below these folders, or "" if there are no
-    files.
+    """Return a digest of these files and of the code and package data below these folders, or ""
+    if there are no files.
     """
     whole, count = hashlib.sha256(), 0
     for path in paths:
-        for file in sorted(_files(path)):
+        for file in sorted((*_files(path), *package_data(path))):
             content = hashlib.sha256(file.read_bytes()).hexdigest()
             whole.update(f"{file.relative_to(path.parent)} {content}\n".encode())
             count += 1
     return whole.hexdigest()[:DIGITS] if count else ""
+
+
+def package_data(path: pathlib.Path) -> list[pathlib.Path]:
+    """Return the data files of the Python packages in or below a folder.
+
+    Files that Git ignores and those that triage writes change without a fix, so they are omitted.
+    """
+    files: list[pathlib.Path] = []
+    in_packages: set[pathlib.Path] = set()
+    for folder, below, names in _walk(path):
+        below[:] = [name for name in below if name not in _OF_TESTING]
+        if {"runs", "corpus"}.issubset(below):  # a state directory
+            below.clear()
+        elif "__init__.py" in names or folder.parent in in_packages:
+            in_packages.add(folder)
+            files += (folder / name for name in names if _is_data(folder / name))
+    if files and not path.resolve().is_relative_to(_TARGETS):
+        with contextlib.suppress(git.GitError):  # without a repository, nothing is ignored
+            if unignored := {path / name for name in git.unignored_files(path)}:
+                return sorted(unignored.intersection(files))
+    return sorted(files)
+
+
+def _is_data(file: pathlib.Path) -> bool:
+    if file.name.startswith(".") or file.name in _OF_TESTING or file.suffix == ".pyc":
+        return False
+    if kind_of(file) not in (Kind.DATA, Kind.TEXT):
+        return False
+    return os.access(file, os.R_OK) and file.is_file() and file.stat().st_size <= MOST_DATA_BYTES
 
 
 def is_released(package: str) -> bool:
@@ -129,6 +164,16 @@ def _module(name: str, roots: Sequence[pathlib.Path]) -> Iterator[pathlib.Path]:
 def _files(path: pathlib.Path) -> Iterator[pathlib.Path]:
     if path.is_file():
         yield path
-    for folder, below, names in os.walk(path, followlinks=False):
-        below[:] = [name for name in below if name not in _NO_CODE and not name.startswith(".")]
-        yield from (pathlib.Path(folder, name) for name in names if name.endswith(_CODE))
+    for folder, _, names in _walk(path):
+        yield from (folder / name for name in names if name.endswith(_CODE))
+
+
+def _walk(path: pathlib.Path) -> Iterator[tuple[pathlib.Path, list[str], list[str]]]:
+    """Walk like `os.walk`, but omit hidden folders and build results."""
+    for parent, below, names in os.walk(path):
+        folder = pathlib.Path(parent)
+        for name in [*below]:
+            is_result = name in _NO_CODE and not (folder / name / "__init__.py").is_file()
+            if is_result or name.startswith("."):
+                below.remove(name)
+        yield folder, below, names

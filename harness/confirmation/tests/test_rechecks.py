@@ -106,11 +106,11 @@ def test_only_code_without_an_index_has_a_digest(tmp_path: pathlib.Path) -> None
     """
     module = tmp_path / "ledger"
     module.mkdir()
-    for name in ("__init__.py", "rows.py", "notes.txt"):
+    for name in ("__init__.py", "rows.py", "README.md"):
         (module / name).write_text("1", encoding="utf-8")
     first = source_digest.of_files([module])
     assert source_digest.digest(None, ("ledger",), (str(tmp_path),)) == first != ""
-    (module / "notes.txt").write_text("2", encoding="utf-8")
+    (module / "README.md").write_text("2", encoding="utf-8")
     assert source_digest.of_files([module]) == first
     (module / "rows.py").write_text("2", encoding="utf-8")
     assert source_digest.of_files([module]) != first
