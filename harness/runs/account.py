@@ -11,7 +11,7 @@ import re
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from fuzzfarm.harness.crashes import regressions
+from fuzzfarm.harness.crashes import input_records, regressions
 from fuzzfarm.harness.events import events
 from fuzzfarm.harness.events.events import Envelope, Event
 from fuzzfarm.harness.events.records import Item
@@ -79,6 +79,9 @@ class Account:
                 }
                 for crash, data in kept.items():
                     self._kept[job.selected.found.name, crash, data].append(name)
+        for (_, crash, _), names in self._kept.items():
+            # A pass on another subject of the check shows nothing about the one that crashed.
+            names[:] = [name for name in names if _has_found(self._jobs[name], crash)] or names
 
     def note(self, lane: str, event: Event) -> None:
         """Record an event of one of a job's workers."""
@@ -165,3 +168,9 @@ class Account:
             else:
                 reason = reports[0]["detail"] if reports else "nothing replayed it"
                 yield not_tested(Owed.KEPT_INPUT, name, reason, code, jobs[0])
+
+
+def _has_found(job: Job, kept: str) -> bool:
+    """Return whether the record of a kept input names the job's package."""
+    record = input_records.read(regressions.folder_to_keep_in(job.selected) / kept)
+    return record.package == job.package

@@ -2,6 +2,8 @@
 
 import pytest
 
+from fuzzfarm.harness.crashes import input_records, regressions
+from fuzzfarm.harness.crashes.needs import Need
 from fuzzfarm.harness.events.events import (
     Envelope,
     Evidence,
@@ -91,3 +93,16 @@ def test_the_summary_gives_the_totals_and_the_reasons(tmp_path):
         "tested 2 of 2 jobs, 0 of 1 kept input",
         "  not tested: crash-1: its function is gone",
     ]
+
+
+@pytest.mark.parametrize(("replayed_by", "expected"), [(ONE, 0), (TWO, 3)])
+def test_a_kept_input_must_run_on_the_package_that_crashed(
+    tmp_path, monkeypatch, replayed_by, expected
+):
+    monkeypatch.chdir(tmp_path)
+    (job,), _ = make_jobs([ONE], discover(names=["pyfunction"]), open_home(tmp_path), (), 1)
+    folder = regressions.folder_to_keep_in(job.selected)
+    folder.mkdir(parents=True)
+    input_records.write(folder / "crash-1", input_records.Record(job.package, (Need("a log"),)))
+    options = {"inherited": {name: {"crash-1": b""} for name in (ONE, TWO)}}
+    assert settle(tmp_path, [*BOTH, (replayed_by, REPLAYED)], options)[1] == expected
