@@ -7,13 +7,13 @@ from collections.abc import Iterator, Sequence
 
 from fuzzfarm.harness.confirmation import rechecks
 from fuzzfarm.harness.confirmation.reproduction import Suspect, Trials, Verdict
-from fuzzfarm.harness.crashes import input_records, pending, regressions
+from fuzzfarm.harness.crashes import pending, regressions
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.rulings import Accepted, Rulings
 from fuzzfarm.harness.events.events import Evidence, Noticed
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.home import Home
-from fuzzfarm.harness.jobs import replay_conditions, replay_evidence
+from fuzzfarm.harness.jobs import replay_evidence
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Outcome
 from fuzzfarm.harness.planning.options import Options
@@ -31,7 +31,6 @@ class EarlierInputs:
         self._trials = trials
         self._not_passed: dict[tuple[str, str], set[str]] = {}
         """For each regression input and package, the jobs in which it has not passed."""
-        self._records: dict[tuple[str, str], input_records.Record] = {}
         self._due: set[tuple[str, str]] = set()
         """The jobs and stored crashes for which a regression input stands in."""
         self.kept: dict[str, tuple[str, ...]] = {}
@@ -43,9 +42,7 @@ class EarlierInputs:
         """Queue a job's regression inputs, and unless it rests, the stored crashes that are due."""
         kept = {**options.inherited.get(job.name, {}), **dict(regressions.of(job.selected))}
         self.kept[job.selected.name] = tuple(kept)
-        folder = regressions.folder_to_keep_in(job.selected)
         for name, data in kept.items():
-            self._records[job.name, name] = input_records.read(folder / name)
             self._not_passed.setdefault((name, job.package), set()).add(job.name)
             self._trials.add(Suspect(job, "", UNSEEN, data, name))
         if job.name in options.resting:
@@ -88,11 +85,7 @@ class EarlierInputs:
         crash = self._stored(name)
         if crash is not None and (job.name, name) in self._due:
             self._recheck(job, crash)
-        # The input runs on every subject of its check, but the needs are those of one package.
-        kept = self._records[job.name, name]
-        needs = kept.needs if kept.package == job.package else ()
-        if not kept.package and crash is not None and crash.package == job.package:
-            needs = replay_conditions.needs_of_stored(crash, job)
+        needs = replay_evidence.needs_of_kept(job, name, crash)
         if gap := replay_evidence.gap_in(outcome, job, None, needs):
             self.unreplayed.append((job, name))
             reason = f"{gap.reason}; if that is intended, delete the input"

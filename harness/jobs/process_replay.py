@@ -18,6 +18,7 @@ from fuzzfarm.harness.jobs.worker import NUDGE_S, Worker
 from fuzzfarm.harness.protocol.messages import Begun, Ended, InternalError, Progress, Refused
 from fuzzfarm.harness.protocol.outlines import Outline
 from fuzzfarm.harness.protocol.spec import PASSED, UNLOADABLE
+from fuzzfarm.harness.workers.replay import caveats_in
 from fuzzfarm.targets.support.platform import host
 
 
@@ -116,7 +117,7 @@ class ProcessReplayer(Replayer):
 
     def _outcome(self, worker: Worker, code: int) -> Outcome:
         if code == 0 and not self._is_late:
-            return Outcome()
+            return Outcome(caveats=caveats_in(self._folder))
         failure: Failure = worker.death(code) or from_death(cause_of(code), "")
         failure = as_hang(failure) if self._is_late else failure
         return Outcome(failure, fingerprint(failure, self._job.selected.subject.instrument))

@@ -12,7 +12,7 @@ from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.needs import Need, Rule
 from fuzzfarm.harness.failures.extension_reports import PYTHON_STACK
 from fuzzfarm.harness.failures.failure import Failure
-from fuzzfarm.harness.jobs import replay_sanitizers
+from fuzzfarm.harness.jobs import replay_reach, replay_sanitizers
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.targets.discovery.own_code import named_in
 from fuzzfarm.targets.frontends.cluster import describing as clusters
@@ -46,7 +46,7 @@ Conditions = dict[str, str | float]
 
 def needs_of(job: Job, failure: Failure) -> tuple[Need, ...]:
     """Return the conditions of a job without which one of its failures would go unnoticed."""
-    needs = [*_shown_by(failure, job.selected.name)]
+    needs = [*_shown_by(failure, job.selected.name), *replay_reach.source_needs(job)]
     now = _conditions(job)
     for name, rule in _relevant(failure, job):
         if now.get(name):
@@ -55,26 +55,24 @@ def needs_of(job: Job, failure: Failure) -> tuple[Need, ...]:
     return tuple(need for need in needs if not unmet(job, [need]))
 
 
-def needs_of_stored(crash: Crash, job: Job | None = None) -> tuple[Need, ...]:
+def needs_of_stored(crash: Crash) -> tuple[Need, ...]:
     """Return the needs of a crash's latest failure, or those that an older record implies."""
     failing = [trial for trial in crash.trials.values() if trial.failed]
     for trial in sorted(failing, key=lambda trial: -trial.time_s):
         if trial.needs is not None:
-            return trial.needs
+            return (*trial.needs, *replay_reach.function_needs(crash))
     failure = crash.example.failure
-    needs = [*_shown_by(failure, crash.example.selection)]
+    needs = [*_shown_by(failure, crash.example.selection), *replay_reach.function_needs(crash)]
     if failure.kind == "hang" and (limit := re.search(r"after (\d+\.?\d*) s", failure.message)):
         needs.append(Need(TIME, Rule.AT_MOST, float(limit[1])))
-    server = _server_of(job) if job else None
-    if server and _is_logged(failure) and re.search(r"\.log\b|log.?file", _start_of(server)):
-        # The start command names a log file, so a replay must read it to see the failure.
-        needs.append(Need(LOG))
     return tuple(needs)
 
 
 def unmet(job: Job, needs: Iterable[Need]) -> str:
     """Return why a job cannot notice a failure with these needs, or "" if it can."""
     for need in needs:
+        if need.name in replay_reach.NAMES:  # only the outcome of a replay can be judged by these
+            continue
         if reason := need.unmet_by(_value(job, need)):
             return reason
     return ""

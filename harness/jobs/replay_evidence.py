@@ -10,6 +10,7 @@ import dataclasses
 import time
 from collections.abc import Sequence
 
+from fuzzfarm.harness.crashes import input_records, regressions
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import Crash, tried
 from fuzzfarm.harness.crashes.facts import Gap
@@ -17,7 +18,7 @@ from fuzzfarm.harness.crashes.needs import Need
 from fuzzfarm.harness.failures.fingerprint import title
 from fuzzfarm.harness.failures.masked import Scope, masked
 from fuzzfarm.harness.home import Home
-from fuzzfarm.harness.jobs import replay_cases, replay_conditions
+from fuzzfarm.harness.jobs import replay_cases, replay_conditions, replay_reach
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Outcome
 from fuzzfarm.targets.discovery.own_code import named_in, recognized, short_form
@@ -52,9 +53,24 @@ def gap_in(
         allowed = (text for kind, text in outcome.caveats if kind is Kind.ALLOWED_ERROR)
         if any(name.rpartition(".")[2] == error for name in allowed):
             return gap(f"the input still raises {error}, which is allowed", is_allowed=True)
-        needs = replay_conditions.needs_of_stored(crash, job)
-    reason = replay_conditions.unmet(job, needs)
+        needs = replay_conditions.needs_of_stored(crash)
+    reason = (
+        replay_conditions.unmet(job, needs)
+        or replay_reach.why_avoided(job, outcome.caveats, needs)
+        or _why_unread(outcome, needs)
+    )
     return gap(reason) if reason else None
+
+
+def needs_of_kept(job: Job, name: str, crash: Crash | None) -> Sequence[Need]:
+    """Return the needs of a regression input, given its crash if that is stored.
+
+    The input runs on every subject of its check, but the needs are those of one package.
+    """
+    kept = input_records.read(regressions.folder_to_keep_in(job.selected) / name)
+    if not kept.package and crash is not None and crash.package == job.package:
+        return replay_conditions.needs_of_stored(crash)
+    return kept.needs if kept.package == job.package else ()
 
 
 def required(outcome: Outcome, job: Job, crash: Crash | None) -> Outcome:
@@ -92,6 +108,14 @@ def record(
 def record_gap(home: Home, crash: Crash, found: Gap) -> Crash:
     """Store why a crash is not fixed, and return the updated crash."""
     return crashes.add(home, crash.id, lambda known: dataclasses.replace(known, last_gap=found))
+
+
+def _why_unread(outcome: Outcome, needs: Sequence[Need]) -> str:
+    """Return why a crash that a server only logged may have been logged unseen, or else ""."""
+    for kind, path in outcome.caveats:
+        if kind is Kind.UNREAD_LOG and Need(replay_conditions.OUTPUT) in needs:
+            return f"the server reported a bug in {path}, which is not read: set `log` to that file"
+    return ""
 
 
 def _is_another_test(job: Job, crash: Crash) -> bool:

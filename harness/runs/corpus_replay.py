@@ -31,7 +31,7 @@ from fuzzfarm.harness.jobs import input_files, replay_cases
 from fuzzfarm.harness.jobs.input_files import Input
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Outcome
-from fuzzfarm.harness.jobs.replay_evidence import gap_in
+from fuzzfarm.harness.jobs.replay_evidence import gap_in, needs_of_kept
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.harness.planning.options import Options, Stop
 from fuzzfarm.harness.protocol.evidence import Owed
@@ -99,10 +99,11 @@ class CorpusReplay:
                     failed += outcome.failure is not None
                     left_out += outcome.refused is not None and self._is_named(item)
                     yield from self._judge(job, item, outcome)
-                    if names := tuple(owed.get(item.data, ())):
-                        gap = None if outcome.failure else gap_in(outcome, job, None)
+                    for name in owed.get(item.data, ()):
+                        needs = needs_of_kept(job, name, None)
+                        gap = None if outcome.failure else gap_in(outcome, job, None, needs)
                         detail = gap.reason if gap else "it was replayed"
-                        yield Evidence(Owed.KEPT_INPUT, names, gap is None, detail)
+                        yield Evidence(Owed.KEPT_INPUT, (name,), gap is None, detail)
                     if time.monotonic() - reported_s >= REPORT_S:
                         reported_s = time.monotonic()
                         yield self._progress(job, executions, reported_s - began_s)

@@ -32,6 +32,7 @@ from fuzzfarm.harness.protocol.spec import Spec, read
 from fuzzfarm.harness.sandbox.attempts import UNFINISHED
 from fuzzfarm.harness.workers import (
     confinement,
+    harness_calls,
     limits,
     sanitizer,
     server_probes,
@@ -101,7 +102,7 @@ def execute_one(spec: Spec, loaded: Loaded, channel: Channel, request: dict[str,
         if case is None:
             _record_notes(folder / NOTES)
         caveats.observed.clear()
-        error = execute(data)
+        error = harness_calls.recorded(execute, data, loaded.adapter, spec)
         if error is None:
             error = delayed[-1] if delayed else servers.late_failure()
         if error is None:

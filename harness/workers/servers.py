@@ -50,11 +50,15 @@ def failure_of(error: BaseException) -> Failure:
 def late_failure(*, waits: bool = True) -> Exception | None:
     """Return the failure that a server shows after an input has passed, or None.
 
-    With `waits`, an idle server gets its `late_seconds` to fail.
+    With `waits`, an idle server gets its `late_seconds` to fail, and unread logs become caveats.
     """
     try:
         if _LAUNCHER in sys.modules:
             sys.modules[_LAUNCHER].settle(waits=waits)
     except Exception as error:  # the caller treats it like an exception of the check
         return error
+    if waits and are_used():
+        from fuzzfarm.harness.workers import unread_logs
+
+        unread_logs.add_caveats()
     return None

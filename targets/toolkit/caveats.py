@@ -20,6 +20,12 @@ class Kind(enum.StrEnum):
     """The code rejected the input on purpose. That is a fix, but shows the input is invalid."""
     FALSE_PROPERTY = "false property"
     """The user rejects the property, so it was not checked. The text is the property's label."""
+    SKIPPED = "skipped"
+    """The test began, and then skipped the input. The text is the test's name."""
+    CALLED_ONLY = "called only"
+    """A harness ran. The text has each Python function that it called, as `MODULE:FUNCTION`."""
+    UNREAD_LOG = "unread log"
+    """A server reported a bug in a file that the job does not read. The text is the path."""
 
 
 class Caveat(NamedTuple):

@@ -56,6 +56,8 @@ class CommonSettings(Settings):
     """The source file of a harness in Python."""
     siblings: Sequence[str] = ()
     """The modules that are instrumented like the subject's, without being part of crash IDs."""
+    scaffolding: Sequence[str] = ()
+    """The modules of a harness in Python and of its helpers, which are not under test."""
     seeds: Sequence[str] = ()
     """The folders and zip files with the user's own seeds."""
     flags: Mapping[str, int] | None = None
@@ -110,6 +112,8 @@ class FrontEnd:
     """Whether the user's harness has a command line, as in libFuzzer."""
     generates_calls: ClassVar[bool] = False
     """Whether fuzzfarm calls the code itself, so that there is no harness to discover or export."""
+    records_calls: ClassVar[bool] = False
+    """Whether a replay reports the functions that the user's harness has called."""
     collects_tests: ClassVar[bool] = False
     """Whether the subject is a test suite, which tests all of the user's project."""
     options: ClassVar[tuple[str, ...]] = ()
@@ -136,6 +140,10 @@ class FrontEnd:
     def harness_files(self, _described: Described, /) -> list[pathlib.Path]:
         """Return the files and folders that define the fuzz target, without the code under test."""
         return []
+
+    def skipping_source(self, _described: Described, /) -> str:
+        """Return the test's own source code that can leave an input untested, or else ""."""
+        return ""
 
     def tests_other_code(self, _described: Described, /) -> bool:
         """Return whether any code under test lies outside the `harness_files`."""

@@ -125,6 +125,26 @@ def test_no_command_fixes_a_logged_crash_without_the_log(tmp_path: pathlib.Path)
     assert verify(farm, crash) == (0, "fixed", "")
 
 
+@pytest.mark.parametrize("is_old", [False, True])
+def test_a_report_in_an_unread_file_is_no_fix(tmp_path: pathlib.Path, is_old: bool) -> None:
+    command = json.dumps([sys.executable, "server.py", "{port}", "{dir}/journal"])
+    settings = (
+        f'[tool.fuzzfarm.servers.echo]\ntarget = "wire"\ncommand = {command}\nlate_seconds = 0.1\n'
+    )
+    farm = project(tmp_path, settings, server=SERVER.replace("sys.argv[2]", "None"))
+    crash = find(farm, "wire@echo")
+    if is_old:  # earlier versions recorded no needs
+        file = farm.home / "crashes" / crash / "crash.json"
+        record = json.loads(file.read_text())
+        del record["conditions"]
+        file.write_text(json.dumps(record))
+    edit(farm.project / "server.py", "None", "sys.argv[2]")
+    code, state, reason = verify(farm, crash)
+    assert (code, state, "{dir}/journal" in reason) == (3, "confirmed", True)
+    edit(farm.project / "server.py", "[99]", "")
+    assert verify(farm, crash) == (0, "fixed", "")
+
+
 def test_a_crash_follows_the_version_of_a_dependency(tmp_path: pathlib.Path) -> None:
     code = "import limits_lib\ndef share(text: str):\n    return 1 / limits_lib.PARTS\n"
     farm, site = project(tmp_path, shop=code), tmp_path / "site"

@@ -88,7 +88,6 @@ def test_a_pass_needs_the_detector_that_saw_the_crash(
 @pytest.mark.parametrize(
     ("selection", "failure", "then", "now"),
     [
-        ("wire@mine", LOGGED, 'log = "a.log"', ""),
         ("wire@mine", SHELL, "", 'no_detect = ["shell"]'),
         (HARNESS, HANG, "?timeout=2", "?timeout=60"),
     ],

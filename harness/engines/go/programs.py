@@ -14,7 +14,7 @@ import sys
 import tempfile
 import time
 import weakref
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, Final
 
 from fuzzfarm.harness import early_start
@@ -27,11 +27,12 @@ from fuzzfarm.harness.protocol import messages
 from fuzzfarm.harness.protocol.corpus_index import IDLE, NEEDED, REACHED, SPENT
 from fuzzfarm.harness.protocol.messages import Message, Progress, Refused
 from fuzzfarm.harness.protocol.spec import Spec
+from fuzzfarm.harness.workers.replay import CAVEATS
 from fuzzfarm.targets.frontends.gofuzz import edited_files, source
 from fuzzfarm.targets.frontends.gofuzz.settings import GoSettings
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.secrets import masking
-from fuzzfarm.targets.toolkit import dictionaries
+from fuzzfarm.targets.toolkit import caveats, dictionaries
 
 DEFER_S: Final = 3.0
 """The time at the start of a job in which slow inputs are postponed instead of awaited."""
@@ -105,6 +106,13 @@ class Replay(_GoProgram):
     def _launch(self, spec: Spec, spec_file: pathlib.Path) -> Command:
         arguments = [*_python("replay"), str(spec_file), str(self.package), *self.arguments(spec)]
         return Command(arguments, early_start.variables(sys.executable))
+
+    def parse(self, spec: Spec, line: bytes) -> Iterable[Message]:
+        """Return the messages for one line, and leave a caveat if the test has skipped."""
+        if f"--- SKIP: {self.function}/{launching.INPUT}".encode() in line:
+            skipped = caveats.Caveat(caveats.Kind.SKIPPED, self.function)
+            pathlib.Path(spec.folder, CAVEATS).write_text(json.dumps([skipped]), "utf-8")
+        return super().parse(spec, line)
 
     def messages(self, line: str) -> Iterator[Message]:
         """Extend the deadline while the hooks watch the time, and reject an input that is unfit."""

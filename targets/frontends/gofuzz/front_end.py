@@ -12,7 +12,7 @@ from typing import Final
 from fuzzfarm.targets.discovery.patterns import parse
 from fuzzfarm.targets.frontends.gofuzz import values
 from fuzzfarm.targets.frontends.gofuzz.settings import GoSettings
-from fuzzfarm.targets.frontends.gofuzz.source import functions_in
+from fuzzfarm.targets.frontends.gofuzz.source import functions_in, skipping_source
 from fuzzfarm.targets.support.user_code import located, split_options
 from fuzzfarm.targets.toolkit.front_ends import BuildFiles, FailingInput, FrontEnd
 from fuzzfarm.targets.toolkit.kinds import Described
@@ -42,6 +42,10 @@ class GoPackages(FrontEnd):
             return file.parent == package
         folders = _dependencies(package)
         return not folders or file.parent in folders
+
+    def skipping_source(self, described: Described) -> str:
+        """Return the source of the Fuzz function and its helpers, if any of them can skip."""
+        return skipping_source(pathlib.Path(described.source), described.definition)
 
     def harness_files(self, described: Described) -> list[pathlib.Path]:
         """Return the test file that defines the Fuzz function."""

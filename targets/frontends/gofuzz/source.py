@@ -22,6 +22,10 @@ _NOT_CODE: Final = re.compile(
 _FUNCTION: Final = re.compile(
     r"^func\s+(Fuzz\w*)\s*\(\s*(?:\w+\s*)?\*\s*(?:\w+\.)?F\s*,?\s*\)", re.M
 )
+_DECLARATION: Final = re.compile(
+    r"(?ms)^(?:func|var|const)\s+(?:\([^)\n]*\)\s*)?(\w+)"
+    r".*?(?=^(?:func|var|const|type|package)\s|\Z)"
+)
 _IMPORTS: Final = re.compile(r"^import\s*(?:\([^)]*\)|.*)", re.MULTILINE)
 _MODULE: Final = re.compile(r"""^\s*module\s+(?:\(\s*)?["`]?([^\s"`]+)""", re.MULTILINE)
 
@@ -57,6 +61,22 @@ def parameters_of(folder: str, function: str) -> str:
     ]
     found = re.findall(r"\.Fuzz\(\s*func\s*\([^,()]*\*[\w.]*T\s*,([^()]*)\)", "".join(bodies))
     return found[0] if len(found) == 1 else ""
+
+
+def skipping_source(folder: pathlib.Path, function: str) -> str:
+    """Return a Fuzz function and the test code that it names, or "" if none of that can skip.
+
+    Comments, layout and the package's other tests do not affect the result.
+    """
+    texts = (_text(file) for file in sorted(folder.glob("*_test.go")))
+    code = _NOT_CODE.sub(lambda found: "" if found[0][0] == "/" else found[0], "\n".join(texts))
+    declarations = [*_DECLARATION.finditer(code)]
+    used = [found[0] for found in declarations if found[1] == function]
+    for text in used:
+        names = set(re.findall(r"\w+", text))
+        used += [found[0] for found in declarations if found[1] in names and found[0] not in used]
+    whole = " ".join(" ".join(used).split())
+    return whole if re.search(r"\.Skip(f|Now)?\b", whole) else ""
 
 
 def module_of(folder: pathlib.Path) -> tuple[pathlib.Path, str]:

@@ -19,12 +19,20 @@ class Harnesses(FrontEnd):
     """The front end for Python files that call atheris."""
 
     takes_arguments = True
+    records_calls = True
     options = ("root", "no-detect")
     command_label = "with atheris"
 
     def harness_files(self, described: Described) -> list[pathlib.Path]:
         """Return the harness itself."""
         return [pathlib.Path(described.files[0])]
+
+    def skipping_source(self, described: Described) -> str:
+        """Return the source of the harness and its helpers, any of which may return early."""
+        scaffolding = HarnessSettings.of(described.settings).scaffolding
+        harness, *others = map(pathlib.Path, described.files)
+        files = (harness, *(file for file in others if file.stem in scaffolding))
+        return "".join(file.read_text("utf-8", "replace") for file in files if file.is_file())
 
     def tests_other_code(self, described: Described) -> bool:
         """Return whether the harness imports any code to test."""

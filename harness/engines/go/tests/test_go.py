@@ -91,6 +91,40 @@ def test_two_bugs_are_found_despite_a_failing_seed_and_one_becomes_a_go_test(far
     )
 
 
+SKIPPING = """package ledger
+
+import "testing"
+
+func FuzzInitial(f *testing.F) {
+	f.Add("")
+	f.Fuzz(func(t *testing.T, name string) { check(t, name) })
+}
+
+func check(t *testing.T, name string) {
+	if !Initial(name) {
+		t.Skip()
+	}
+}
+"""
+
+
+@pytest.mark.integration
+def test_a_skip_is_a_fix_only_if_the_test_is_the_same(farm):
+    test, code = farm.project / "ledger/initial_test.go", farm.project / "ledger/initial.go"
+    test.write_text(SKIPPING)
+    code.write_text("package ledger\n\nfunc Initial(name string) bool { return name[0] > 0 }\n")
+    assert farm.fuzz("run", "./ledger:FuzzInitial", "--executions", "20", "--jobs", "1").code == 1
+    (crash,) = farm.crashes
+    test.write_text(SKIPPING.replace("if !", 'if name == "" || !'))
+    done = farm.triage("verify", crash, "--times", "1")
+    assert (done.code, farm.crashes[crash]["state"]) == (3, "confirmed")
+    assert "FuzzInitial skips the input" in done.stdout + done.stderr
+    test.write_text(SKIPPING + "\n// The fix has a test.\nfunc TestEmpty(t *testing.T) {}\n")
+    code.write_text(code.read_text().replace("name[0] > 0", 'name != ""'))
+    done = farm.triage("verify", crash, "--times", "1")
+    assert (done.code, farm.crashes[crash]["state"]) == (0, "fixed")
+
+
 def test_a_missing_go_is_one_line(tmp_path):
     farm = Farm(
         tmp_path / "home", shutil.copytree(BOOKS, tmp_path / "books"), variables={"PATH": ""}
