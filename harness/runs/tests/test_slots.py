@@ -19,11 +19,11 @@ MANY = 12
 
 @pytest.mark.nightly
 def test_a_job_that_begins_gets_to_work(tmp_path: pathlib.Path) -> None:
-    """If the budget cannot start every job, the rest are named once and the run succeeds."""
+    """If the budget cannot start every job, the rest are named once and count as not tested."""
     examples = {f"slow{number}": Example(SLOW) for number in range(MANY)}
     farm = Farm(tmp_path / "home", write_project(tmp_path / "project", examples))
     done = farm.fuzz("run", "slow*", "--seconds", "15", "--jobs", "1")
-    assert done.code == 0, done.stdout
+    assert done.code == 3, done.stdout
     finished = farm.said("JobFinished")
     begun = {event["job"] for event in farm.said("JobStarted")}
     assert 1 <= len(begun) < MANY
