@@ -20,7 +20,7 @@ from typing import Final
 from fuzzfarm import targets
 from fuzzfarm.targets.discovery.registry import FARM
 from fuzzfarm.targets.support import git
-from fuzzfarm.targets.support.inventory.file_kinds import Kind, kind_of
+from fuzzfarm.targets.support.inventory.file_kinds import Kind, is_compiled, kind_of
 from fuzzfarm.targets.support.inventory.package_files import Package
 
 DIGITS: Final = 12
@@ -118,7 +118,7 @@ def package_data(path: pathlib.Path) -> list[pathlib.Path]:
 def _is_data(file: pathlib.Path) -> bool:
     if file.name.startswith(".") or file.name in _OF_TESTING or file.suffix == ".pyc":
         return False
-    if kind_of(file) not in (Kind.DATA, Kind.TEXT):
+    if kind_of(file) in (Kind.CODE, Kind.NOTHING) or is_compiled(file):
         return False
     return os.access(file, os.R_OK) and file.is_file() and file.stat().st_size <= MOST_DATA_BYTES
 

@@ -10,7 +10,8 @@ from collections.abc import Iterator
 from typing import Final
 
 from fuzzfarm.targets.support.inventory import roles
-from fuzzfarm.targets.support.inventory.file_kinds import Kind, kind_of
+from fuzzfarm.targets.support.inventory.declarations import has_metadata
+from fuzzfarm.targets.support.inventory.file_kinds import Kind, is_compiled, kind_of
 from fuzzfarm.targets.support.inventory.roles import Entry, Role
 from fuzzfarm.targets.support.inventory.signs import Signs
 
@@ -68,6 +69,8 @@ class Package:
             kind = kind_of(file.relative_to(self.location.parent))
             if self._is_among_tests(file) and file.with_name("__init__.py") not in self._importers:
                 return AMONG_TESTS
+            if kind is Kind.ALL and not (is_compiled(file) or has_metadata(file.parent)):
+                kind = Kind.DATA  # no installer reads a package's own `constraints.txt`
             return BY_FORMAT[Kind.DATA if kind is Kind.TEXT else kind]
         entry = self._by_content(file)
         if not entry.is_library and file in self._importers:
