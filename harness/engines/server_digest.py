@@ -40,7 +40,7 @@ def digest(entry: ServerSettings) -> str:
         files += itertools.islice(_sources(project), MOST_FILES)
         files += package_data(project)[:MOST_FILES]
     settings = json.dumps([entry.command, entry.files, entry.environment], default=str)
-    whole = hashlib.sha256(settings.encode())
+    whole = hashlib.sha256(" ".join((settings, *entry.setup)).encode())
     for file in dict.fromkeys(files):
         with contextlib.suppress(OSError), file.open("rb") as content:
             whole.update(hashlib.file_digest(content, "sha256").digest())

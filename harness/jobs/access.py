@@ -90,11 +90,13 @@ def _declared(selected: Selected, settings: Settings, *, has_consent: bool) -> P
 def _entry_allows(selected: Selected) -> bool:
     """Return whether an application has an entry that lets it reach the user's servers.
 
-    With a backend it stays isolated, in case it ignores the address that it is given.
+    With a backend or a setup it stays isolated, in case it ignores the address that it is given.
     """
     name = selected.subject_name.partition("://")[2]
     entries = [entry for entry in attached_servers.entries().values() if entry.app == name]
-    return bool(entries) and not any(entry.isolated or entry.backend for entry in entries)
+    if any(entry.isolated or entry.backend or entry.setup for entry in entries):
+        return False
+    return bool(entries)
 
 
 def _is_at_address(selected: Selected) -> bool:

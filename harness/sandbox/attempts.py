@@ -46,7 +46,7 @@ def remedy(setting: str, *, is_application: bool = False) -> str:
     if not setting:
         return "no setting allows only that; let the code work in a temporary folder"
     if is_application and setting == ALLOW_LOOPBACK:
-        return "to allow it, pass --yes, or give the application a throwaway `backend` instead"
+        return "point the application at a throwaway `backend`, or pass --yes to risk that data"
     return f"to allow it, set {setting} under [{TABLE}] in pyproject.toml"
 
 

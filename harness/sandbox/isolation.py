@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import contextlib
 import math
+import os
 import re
 from time import monotonic
 from typing import Final
@@ -27,11 +29,11 @@ _seen_s: Final[dict[tuple[int, int | str], float]] = {}
 
 def family(root: int) -> set[int]:
     """Return a process, the members of its group, and their descendants."""
-    stats = [*filter(None, map(host.status, host.process_ids()))]
-    found, size = {root, *(it.pid for it in stats if it.group == root)}, 0
-    while size != len(found):
-        size = len(found)
-        found.update([it.pid for it in stats if it.parent in found])
+    found = {root, *host.descendants(root)}
+    for pid in host.process_ids():
+        with contextlib.suppress(OSError):  # the process has ended
+            if pid not in found and pid > 0 and os.getpgid(pid) == root:
+                found.update((pid, *host.descendants(pid)))
     return found
 
 

@@ -143,6 +143,10 @@ class FailureRecorder:
             self._blocked_reported = self._blocked
             self._channel.send(Blocked(unreported))
 
+    def has_reported(self, fingerprint: str) -> bool:
+        """Return whether the supervisor has received an input with this failure."""
+        return fingerprint in self._smallest
+
     def fingerprint_of(self, error: BaseException) -> str:
         """Return the fingerprint of an error without recording the failure."""
         key = path_of(error)

@@ -60,12 +60,17 @@ class Planned:
         return [*self._canaries, *subject_files.usable(self._around.feedback.operands), *of_server]
 
     def _try(self, data: bytes) -> str | None:
-        """Run an input, and return the fingerprint of its failure without recording that."""
+        """Run an input, and return the fingerprint of its failure. Record only a new failure."""
         choices, recorder = self._drawn.choices(data), self._around.recorder
         try:
             if choices is not None:
                 self._explorer.execute(ConjectureData.for_choices(choices))
         except BaseException as error:  # every exception from the check is an outcome
             refuse(error, self._around.context.channel)
-            return None if recorder.is_blocked(error) else recorder.fingerprint_of(error)
+            if recorder.is_blocked(error):
+                return None
+            fingerprint = recorder.fingerprint_of(error)
+            if not recorder.has_reported(fingerprint):  # the budget may end before it recurs
+                recorder.keep(error, data)
+            return fingerprint
         return None

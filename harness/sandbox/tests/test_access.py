@@ -39,6 +39,7 @@ ENTRY = '[tool.fuzzfarm.servers.web]\napp = "web:app"\n'
         (APPLICATION, "", {"isolated": False}, False, LOCAL),
         (APPLICATION, ENTRY, {}, False, LOCAL),
         (APPLICATION, ENTRY.replace("web:app", "other:app"), {}, False, OWN),
+        (APPLICATION, f'{ENTRY}setup = ["migrate"]', {}, False, OWN),
         (APPLICATION, f"{ENTRY}isolated = true", {}, False, OWN),
         (APPLICATION, f'{ENTRY}backend = ["store", "{{backend_port}}"]', {}, False, OWN),
     ],

@@ -22,12 +22,12 @@ import contextlib, json, os, socket, sqlite3
 
 
 def _destroy():
-    with contextlib.suppress(OSError), open(os.environ["PAIRS_FOLDER"] + "/README.md", "w"):
-        pass
     with contextlib.suppress(OSError), socket.socket() as store:
         store.connect(("127.0.0.1", int(os.environ["PAIRS_PORT"])))
         store.sendall(b"DEL precious\\r\\n")
         store.recv(10)
+    with contextlib.suppress(OSError), open(os.environ["PAIRS_FOLDER"] + "/README.md", "w"):
+        pass
 
 
 def _careless(fields):

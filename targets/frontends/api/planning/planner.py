@@ -154,7 +154,7 @@ class Planner:
             self._waiting.appendleft(self._stages.match_operands(sequence, outcome.operands()))
 
     def _repeat_if_unknown(self, sequence: Steps, failure: str) -> Task:
-        """Run a trial again as an ordinary input, because a trial's failure is not recorded."""
+        """Run a trial again as an ordinary input, so that a new failure is shrunk."""
         if not self._failures[failure]:
             yield Order(sequence)
 
