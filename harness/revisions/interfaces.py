@@ -59,7 +59,13 @@ class Imports:
                 for name, failure in failures.items():
                     # A new module may need an optional package, or another platform.
                     is_new = not pair.locations or (name in before and before[name].is_absent)
-                    if failure.is_mistake if is_new else name not in before:
+                    if is_new:
+                        is_broken = failure.is_mistake
+                    elif name in before:
+                        is_broken = failure.is_mistake and not before[name].is_mistake
+                    else:
+                        is_broken = True
+                    if is_broken:
                         self.broken.setdefault(name, failure.text)
 
     def items(self, exit_code: int = FAILED) -> Iterator[Item]:

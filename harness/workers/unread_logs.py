@@ -22,8 +22,8 @@ MOST_FILES: Final = 200
 
 def add_caveats() -> None:
     """Add a caveat for each such file of the servers that have no `log`."""
-    for server in launcher._servers:
-        if isinstance(server, launcher.Launched) and server.values and not server.settings.log:
+    for server in launcher.launched():
+        if server.values and not server.settings.log:
             for file in dict.fromkeys(_candidates(server)):
                 if _has_report(file, server):
                     name = str(file).replace(str(server.folder), "{dir}")
@@ -35,8 +35,8 @@ def _candidates(server: launcher.Launched) -> Iterator[pathlib.Path]:
     settings = server.settings
     given = {server.folder / name for name in settings.files}
     paths = [*itertools.islice(server.folder.rglob("*"), MOST_FILES)]
-    for pid in host.descendants(os.getpid()):
-        paths += (pathlib.Path(name) for name in procfs._files(pid) if name.startswith("/"))
+    opened = procfs.open_files(host.descendants(os.getpid()))
+    paths += (pathlib.Path(name) for name in sorted(opened) if name.startswith("/"))
     for text in (*settings.command, *settings.files.values(), *settings.environment.values()):
         words = re.findall(r"[\w./+-]+", filled(str(text), server.values))
         paths += (pathlib.Path(settings.project, word) for word in words)

@@ -88,7 +88,12 @@ class Gate:
 
         def conclude(results: obligations.Results) -> Iterator[Item]:
             yield from imports.items()
-            yield from code.items(results, imports.imported)
+            # A package that cannot run is excused only if another job has run.
+            is_untested = (self.added & options.supplementary) - resting and not results.jobs
+            for item in code.items(results, imports.imported):
+                if is_untested and item["kind"] == Owed.FILE and not item["tested"]:
+                    item["exit_code"] = NOT_TESTED
+                yield item
 
         plan = Plan(home, self._prepared(jobs, resting, code, home), options, conclude=conclude)
         plan = planning.with_project(plan, self._registry, is_whole=not self._named, is_strict=True)
@@ -171,6 +176,9 @@ class Gate:
             if code.touches(project.reach([part.name.partition(":")[0]]).files):
                 reason = f"{error}; or add the name to {ignored.SETTING}"
                 items.append(obligations.not_tested(Owed.JOB, part.name, reason, NOT_TESTED))
+        if self._changes.unknown:  # without a base, their old crashes would fail every change
+            reason = "it runs only for known changes; fetch the base, or select it by name"
+            items += (obligations.not_tested(Owed.JOB, name, reason) for name in sorted(self.added))
         if not (plan.jobs or self._failed):
             reason = "all of their subjects are third-party code; select them by name"
             items.append(obligations.not_tested(Owed.JOB, "the targets", reason, NOT_TESTED))

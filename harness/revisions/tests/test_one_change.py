@@ -109,18 +109,20 @@ def test_the_modules_that_a_change_breaks(changed, tmp_path):
         "lab/cli.py": "from lab.core import first\nprint(1 / 0)\n",
         "lab/optional.py": "import not_installed\n",
         "lab/dying.py": "",
+        "lab/worse.py": "import not_installed\n",
     }
     after = {
         "lab/core.py": OTHER,
         "lab/optional.py": "import not_installed_either\n",
         "lab/dying.py": "import os\nos._exit(4)\n",
         "lab/new_optional.py": "import not_installed\n",
+        "lab/worse.py": "import not_installed(\n",
         "lab/new_typo.py": "def f(:\n",
     }
     imports = Imports()
     imports.check(*changed(before, after), tmp_path / "scratch")
     assert sorted(imports.broken) == [
-        f"lab.{it}" for it in ("_lazy", "cli", "dying", "new_typo", "user")
+        f"lab.{it}" for it in ("_lazy", "cli", "dying", "new_typo", "user", "worse")
     ]
 
 
@@ -273,3 +275,16 @@ def test_a_package_in_a_namespace_hides_no_module_of_its_name_on_the_base(change
     _, code = changed({name: FIRST}, {name: OTHER})
     checkout = checkout_of(code.changes)
     assert checkout.import_path() == [str(checkout.folder)]
+
+
+@integration
+def test_an_unrelated_target_does_not_stand_in_for_the_package(tmp_path):
+    settings = LAB["pyproject.toml"] + '[[tool.fuzzfarm.functions]]\nname = "html:escape"\n'
+    source = f"import not_installed\n{FIRST}"
+    farm = repository(tmp_path, {"pyproject.toml": settings, "lab/__init__.py": source})
+    write(farm.project, {"lab/__init__.py": source.replace("[:1]", "[0]")})
+    done = farm.fuzz(*GATE)
+    assert (done.code, "not_installed" in done.stdout + done.stderr) == (3, True)
+    git(farm.project, "branch", "--move", "main", "unusual")
+    git(farm.project, "commit", "--all", "--amend", "--no-edit")
+    assert "tested 1 of 2 jobs" in farm.fuzz("gate", "--executions", "10").stdout

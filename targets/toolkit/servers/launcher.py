@@ -384,6 +384,11 @@ def has_servers() -> bool:
     return bool(_servers)
 
 
+def launched() -> list[Launched]:
+    """Return the servers that this process starts from a command."""
+    return [server for server in _servers if isinstance(server, Launched)]
+
+
 def can_fork() -> bool:
     """Return whether forks of this process would share no backend."""
     return all(server.can_fork for server in _servers)
