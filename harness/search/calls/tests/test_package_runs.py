@@ -117,13 +117,13 @@ skip = ["shop.Cart", "shop.due", "shop.l*", "shop.untested"]
 false-properties = ["round-trip Price Price.__str__ parse"]
 """
     farm = farm_with(tmp_path, shop.FILES | {"pyproject.toml": settings})
-    done = farm.fuzz("run", "shop", "--json", *BRIEFLY, "3000")
+    done = farm.fuzz("run", "shop", "--json", *BRIEFLY, "8000")
     assert done.code == 0
     assert {it["is_optional"] for it in events(done, "CrashFound")} == {True}
     left_out = events(done, "JobFinished")[0]["api"]["left_out"]
     assert {"name": "shop:Cart.add", "reason": "skipped by the settings"} in left_out
     again = Farm(tmp_path / "other-home", farm.project)
-    assert again.fuzz("run", "shop", "--fail-on", "new,possible", *BRIEFLY, "3000").code == 1
+    assert again.fuzz("run", "shop", "--fail-on", "new,possible", *BRIEFLY, "8000").code == 1
 
 
 SINGLETON = """
