@@ -18,6 +18,7 @@ from fuzzfarm.harness.sandbox import audit, policy
 from fuzzfarm.harness.sandbox.redirection import database_of
 from fuzzfarm.harness.workers import confinement
 from fuzzfarm.targets.support.secrets import local_files, subject_files
+from fuzzfarm.targets.support.unpatched import Patches
 
 MOST_NAMES: Final = 20_000
 """The number of different names after which a process is no longer observed."""
@@ -53,7 +54,8 @@ class Observer:
                 return
             if self._is_fuzzing or name.startswith("/"):  # tests change their working directory
                 self._names.add((event, name))
-            self._note(event, name, arguments[2] if event == _OPEN else 0)
+            with Patches():  # a test may count the calls of its mocks
+                self._note(event, name, arguments[2] if event == _OPEN else 0)
 
     def _note(self, event: str, name: str, flags: int) -> None:
         options = ""

@@ -63,7 +63,7 @@ def late_failure(*, waits: bool = True) -> Exception | None:
     except Exception as error:  # the caller treats it like an exception of the check
         return error
     if waits and are_used():
-        from fuzzfarm.harness.workers import unread_logs
+        from fuzzfarm.targets.toolkit.servers import unread_logs
 
         unread_logs.add_caveats()
     return None
