@@ -13,7 +13,7 @@ from fuzzfarm.harness.sandbox.denials import Peer
 from fuzzfarm.targets.support.platform import host
 
 SIGNAL, START = "signal", "start"
-TRUSTED_S: Final = 1.0
+TRUSTED_S: Final = 5.0
 """The time for which a server counts as the job's own without another look at all processes.
 
 That look takes milliseconds, and Django connects to its database for every request.
