@@ -203,7 +203,8 @@ class Redirection:
             "path": lambda path, /, *_, **__: self._copies.for_reading(path)
         }
         for name in _EXAMINING:
-            _Function(os, name, paths)
+            if hasattr(os, name):  # only Linux has the functions for extended attributes
+                _Function(os, name, paths)
         _Function(os, "listdir", paths).after = self._list
         _Function(os, "scandir", paths).after = self._scan
         # Since Python 3.13, the class behind `Path.glob` has its own references to them.

@@ -9,6 +9,7 @@ import sys
 
 import pytest
 
+from fuzzfarm.harness.tests import portable
 from fuzzfarm.harness.tests.farm import COMMAND, LIMIT_S, ROOT
 from fuzzfarm.harness.tests.projects import needs_landlock, snapshot, write_project
 from fuzzfarm.targets.support.platform import host
@@ -153,3 +154,9 @@ def test_an_import_whose_child_is_blocked_names_the_sandbox(tmp_path):
     done = project.command("run", "app:parse", "--executions", "2")
     assert done.returncode in (2, 3)
     assert "if the sandbox blocked a write" in done.stdout + done.stderr
+
+
+def test_a_private_copy_works_without_linux(tmp_path):
+    check = "open('data/file', 'a').close(); assert os.path.getsize('data/file')"
+    project = with_file(write_project(tmp_path, {"one": check}))
+    assert project.run("mine", executions=2, **portable.variables(tmp_path)).code == 0
