@@ -24,16 +24,16 @@ class MemoryTalk(Replies):
 
     def __init__(self, tenants: Tenants) -> None:
         super().__init__()
-        self._session = Session(tenants)
+        self.session = Session(tenants)
 
     def send(self, data: bytes) -> None:
         """Send bytes, which the server answers at once.
 
         Raise Closed if it has closed the session.
         """
-        if self._session.closed:
+        if self.session.closed:
             raise Closed("")
-        self.feed(self._session.receive(data))
+        self.feed(self.session.receive(data))
 
     def more(self) -> None:
         """Raise Closed, because an in-memory server never sends a reply later."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+from collections.abc import Iterable
 from typing import Protocol
 
 from fuzzfarm.targets.toolkit.world.hosts import Host
@@ -29,6 +30,9 @@ class NodeStore(Protocol):
 
     def get(self, key: str) -> bytes | None:
         """Return the value of a key, or None if it has none."""
+
+    def get_many(self, keys: Iterable[str]) -> list[bytes | None]:
+        """Return the values of several keys."""
 
 
 @dataclasses.dataclass(slots=True, eq=False)

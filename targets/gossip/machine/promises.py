@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from typing import Final
 
 from fuzzfarm.targets.gossip.machine.places import Member
@@ -54,6 +54,8 @@ class Promises:
         """The number of writes before the last convergence."""
         self._seen: dict[tuple[Member, int, str], Write] = {}
         """The write that was last read, for each host, incarnation and key."""
+        self._differing: tuple[str, ...] = ()
+        """The key that last differed, which is read first because it probably still does."""
 
     def write(self, member: Member, key: str, size: int, ttl_s: float | None = None) -> None:
         """Write a unique value of at least `size` bytes."""
@@ -112,11 +114,20 @@ class Promises:
 
     def difference(self, running: Sequence[Member]) -> str:
         """Describe a key whose value differs between nodes, or return an empty string."""
-        for key in self._writes:
-            shown = {member.store.get(key): member.name for member in running}
+        return self._compare(running, self._differing) or self._compare(running, self._writes)
+
+    def _compare(self, running: Sequence[Member], keys: Collection[str]) -> str:
+        if not keys:
+            return ""
+        views = [member.store.get_many(keys) for member in running]
+        if all(view == views[0] for view in views):
+            return ""
+        for key, *values in zip(keys, *views, strict=True):
+            shown = {value: member.name for value, member in zip(values, running, strict=True)}
             if self.clocks_were_set and any(map(self._has_an_end, shown)):
                 shown.pop(None, None)  # the value has expired on some clocks only
             if len(shown) > 1:
+                self._differing = (key,)
                 return f"{key}: " + ", ".join(
                     f"{who} has {_describe(it)}" for it, who in shown.items()
                 )
@@ -155,6 +166,8 @@ class Promises:
         """
         since = [write for write in self._writes[key] if write.number >= self._agreed_count]
         before = self._outcomes(self._settled[key]) if key in self._settled else set()
+        if not since:
+            return before
         last = {write.by: write for write in since}.values()
         found = {value for write in last for value in self._outcomes(write)}
         # A write may never have spread if its writer is gone. A deletion or an expiry may be

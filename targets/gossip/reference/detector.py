@@ -57,12 +57,5 @@ class Detector:
         signs = self._signs.get(name)
         if signs is None or (signs.count == 1 and not faults.on("hearsay-is-life")):
             return False
-        return self.silence(name, now_s) <= MOST
-
-    def silence(self, name: str, now_s: float) -> float:
-        """Return the time since a member's last heartbeat, as a multiple of its mean interval."""
-        signs = self._signs.get(name)
-        if signs is None:
-            return 0.0
         usual_s = (signs.sum_s + PRIOR[1]) / (signs.gaps + PRIOR[0])
-        return (now_s - signs.last_s) / usual_s
+        return (now_s - signs.last_s) / usual_s <= MOST

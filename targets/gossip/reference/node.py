@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import dataclasses
+import functools
 import random
 import struct
 from collections.abc import Callable
@@ -33,6 +34,8 @@ SEEKS: Final = 0.5
 """The fraction of rounds in which a node contacts a join address that has no live member."""
 LARGEST: Final = 64 << 20
 _LENGTH: Final = struct.Struct(">I")
+_decode: Final = functools.lru_cache(8)(decode)
+"""`decode` with a cache, because a simulation delivers one datagram to several nodes."""
 
 
 class Machine(Protocol):
@@ -79,6 +82,7 @@ class Node:
         self._key = key_of(settings.cluster, settings.secret)
         life = int(host.time()) if faults.on("lives-by-the-second") else int(1000 * host.time())
         own = Member(host.name, (host.address, settings.port), life)
+        self._now_s = host.time if faults.on("lives-by-the-wall-clock") else host.monotonic
         self._state = State(own, host.random, self._now_s)
         self._detector = Detector()
         self._gone_s: dict[str, float] = {}
@@ -96,11 +100,12 @@ class Node:
 
     def is_there(self, name: str) -> bool:
         """Return whether a member is considered alive. A node always considers itself alive."""
-        if name == self._state.own.name:
-            return True
         member = self._state.members.get(name)
-        left = member is None or (member.has_left and not faults.on("does-not-hear-goodbyes"))
-        return not left and self._detector.is_alive(name, self._now_s())
+        if member is self._state.own:
+            return True
+        if member is None or (member.has_left and not faults.on("does-not-hear-goodbyes")):
+            return False
+        return self._detector.is_alive(name, self._now_s())
 
     def subscribe(self, notify: Callable[[], None]) -> None:
         """Call `notify` whenever updates from other members arrive."""
@@ -133,12 +138,6 @@ class Node:
             self._tell(Message(self._state.digest()), *there)
             server.close()
             transport.close()
-
-    def _now_s(self) -> float:
-        """Return the time of the host's monotonic clock in seconds."""
-        if faults.on("lives-by-the-wall-clock"):
-            return self._host.time()
-        return self._host.monotonic()
 
     def _there(self) -> list[Member]:
         """Return the other members that were alive in the last round."""
@@ -202,18 +201,20 @@ class Node:
             self._transport.close()
 
     def _hear(self, data: bytes, source: tuple[str, int]) -> None:
-        message = decode(self._key, data)
+        message = _decode(self._key, data)
         if message is None:
             return
         now_s = self._now_s()
-        self._state.take(message.news)
+        if message.news:
+            self._state.take(message.news)
         alive, is_behind = self._state.signs(message.digest)
         for name in alive:
             self._detector.note(name, now_s)
-        news = self._state.news(message.digest, MOST_BYTES)
         left = TALK if self._state.is_excited else message.asks - 1
-        if left >= 0 and (news or is_behind or left):
-            self._tell(Message(self._state.digest(), news, left), source)
+        if left >= 0:
+            news = self._state.news(message.digest, MOST_BYTES)
+            if news or is_behind or left:
+                self._tell(Message(self._state.digest(), news, left), source)
         if message.news:
             for notify in self._subscribers:
                 notify()

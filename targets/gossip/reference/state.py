@@ -90,6 +90,8 @@ class State:
         self.members = {own.name: own}
         self.changes = 0
         """The number of changes to entries so far."""
+        self.winners: dict[str, Any] = {}
+        """The store's cache of the winning write of each key. A change to its entries drops it."""
         self._gone: collections.deque[tuple[float, Member, str, int]] = collections.deque()
         """The tombstones in order of arrival, each as its time, member, key and version."""
         self._forgotten: dict[tuple[str, int], int] = {}
@@ -118,6 +120,7 @@ class State:
             entry = member.entries.get(key)
             if entry is not None and entry.version == version:
                 del member.entries[key]
+                self.winners.pop(key, None)
                 if not faults.on("forgets-without-trace"):
                     member.floor = max(member.floor, version)
 
@@ -128,6 +131,7 @@ class State:
         forever.
         """
         member = self.members.pop(name)
+        self.winners.clear()
         self.changes += 1
         if not faults.on("learns-the-forgotten"):
             self._forgotten[name, member.generation] = member.heartbeat
@@ -199,14 +203,15 @@ class State:
                     self._forgotten.pop((name, generation), None)
                     is_behind = True
                 continue
+            if generation == member.generation:
+                if heartbeat > member.heartbeat and member is not self.own:
+                    member.heartbeat = heartbeat
+                    alive.append(name)
+                is_behind |= top > member.top
+                continue
             if member is self.own:
                 self._defend(generation)
-            elif generation == member.generation and heartbeat > member.heartbeat:
-                member.heartbeat = heartbeat
-                alive.append(name)
-            if generation > member.generation or (
-                generation == member.generation and top > member.top
-            ):
+            if (generation, top) > (member.generation, member.top):
                 is_behind = True
         return alive, is_behind
 
@@ -254,6 +259,7 @@ class State:
             if before is not None and before.has_left and faults.on("goodbye-is-for-ever"):
                 member.heartbeat = FAREWELL
             self.members[delta.name] = member
+            self.winners.clear()
             self.changes += 1
         return member if delta.generation == member.generation else None
 
@@ -261,6 +267,7 @@ class State:
         if max(member.top, member.floor) < delta.floor and not delta.since:
             member.entries.clear()  # the tombstones are purged, so any entry may be deleted
             member.top, member.floor = 0, delta.floor
+            self.winners.clear()
             self.changes += 1
         if max(delta.top, delta.floor) < member.floor and not faults.on("hears-old-tales"):
             return  # the sender may still have entries that were deleted
@@ -275,6 +282,7 @@ class State:
     def _put(self, member: Member, key: str, version: int, value: str | None) -> None:
         member.entries.pop(key, None)  # keeps the entries ordered by version
         entry = member.entries[key] = Entry(version, value)
+        self.winners.pop(key, None)
         self.changes += 1
         if entry.is_gone:
             self._gone.append((self._clock(), member, key, version))

@@ -12,13 +12,14 @@ import base64
 import dataclasses
 import functools
 import hashlib
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import Final
 
 from fuzzfarm.targets.gossip.reference.state import GONE, State
 from fuzzfarm.targets.toolkit import faults
 
 PREFIX: Final = "kv:"
+_decoded: Final = functools.lru_cache(1024)(base64.b64decode)
 
 
 @dataclasses.dataclass(frozen=True, slots=True, order=True)
@@ -80,21 +81,28 @@ class Store:
 
     def get(self, key: str) -> bytes | None:
         """Return the value, or None if there is none or a large value has not arrived yet."""
-        write = self._current(key)
+        return self._value(self._current(key, self._is_there))
+
+    def get_many(self, keys: Iterable[str]) -> list[bytes | None]:
+        """Return the values of several keys at one instant."""
+        is_there = functools.cache(self._is_there)
+        return [self._value(self._current(key, is_there)) for key in keys]
+
+    def _value(self, write: Write | None) -> bytes | None:
         if write is None or write.text is None:
             return None
-        if write.text.startswith("@"):
+        if write.text[:1] == "@":
             return self.blobs.get(write.text[1:])
-        return base64.b64decode(write.text)
+        return _decoded(write.text)
 
     def __contains__(self, key: str) -> bool:
-        write = self._current(key)
+        write = self._current(key, self._is_there)
         return write is not None and write.text is not None
 
     def ttl_ms(self, key: str) -> int | None:
         """Return the milliseconds until the key expires, or None if it is missing or has no
         expiry."""
-        write = self._current(key)
+        write = self._current(key, self._is_there)
         return write.end_ms - self._now_ms() if write is not None and write.end_ms else None
 
     def keys(self) -> list[str]:
@@ -115,9 +123,13 @@ class Store:
                 (digest, member.name)
                 for member in self._state.members.values()
                 for key, entry in member.entries.items()
-                if key.startswith(PREFIX) and (digest := (entry.value or "").partition("@")[2])
+                if entry.value
+                and "@" in entry.value
+                and key.startswith(PREFIX)
+                and (digest := entry.value.partition("@")[2])
             ]
-        self._missing = [item for item in self._missing if item[0] not in self.blobs]
+        if self._missing:
+            self._missing = [item for item in self._missing if item[0] not in self.blobs]
         return self._missing
 
     def tidy(self) -> None:
@@ -163,19 +175,27 @@ class Store:
 
         The value then disappears with its writer, and no older value reappears.
         """
+        winners: dict[str, Write | None] = self._state.winners
+        name = PREFIX + key
+        winner = winners.get(name)
+        if winner is None and (winner := self._winner(name)) is not None:
+            winners[name] = winner
+        return winner
+
+    def _winner(self, name: str) -> Write | None:
         writes = [
             write
             for member in self._state.members.values()
-            if (entry := member.entries.get(PREFIX + key)) is not None
+            if (entry := member.entries.get(name)) is not None
             and (write := _read(member.name, entry.value)) is not None
         ]
         if faults.on("first-come-wins"):
             return max(writes, key=lambda write: write.at_ms, default=None)
         return max(writes, default=None)
 
-    def _current(self, key: str) -> Write | None:
+    def _current(self, key: str, is_there: Callable[[str], bool]) -> Write | None:
         last = self._last(key)
-        if last is None or not self._is_there(last.by):
+        if last is None or not is_there(last.by):
             return None
         has_ended = 0 < last.end_ms <= self._now_ms() and not faults.on("waits-for-the-writer")
         return None if has_ended else last

@@ -8,6 +8,7 @@ from fuzzfarm.targets.gossip import stress
 from fuzzfarm.targets.gossip.bytes import check
 from fuzzfarm.targets.gossip.machine import machine
 from fuzzfarm.targets.gossip.reference.faults import FAULTS
+from fuzzfarm.targets.gossip.reference.store import PREFIX, Store
 from fuzzfarm.targets.gossip.subjects import reference
 from fuzzfarm.targets.tests import machines
 from fuzzfarm.targets.toolkit import faults
@@ -141,3 +142,21 @@ def test_skewed_clocks_may_expire_a_value_at_different_times() -> None:
         cluster.set_clock(one=0, seconds=-365.0 * 86_400)
     finally:
         cluster.teardown()
+
+
+@pytest.mark.parametrize(
+    "name", ["forgets-without-trace", "name-keeps-address", "keeps-who-has-left"]
+)
+def test_a_cached_winner_is_never_stale(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    """These schedules purge tombstones, restart a writer and forget one."""
+    cached, agreements = Store._last, set()
+
+    def last(store: Store, key: str) -> object:
+        agreements.add(cached(store, key) == store._winner(PREFIX + key))
+        return cached(store, key)
+
+    monkeypatch.setattr(Store, "_last", last)
+    writes = [("write_at_once", A | {"other": 1, "key": "y"}), (WRITE[0], WRITE[1] | A)]
+    monkeypatch.setitem(SHOWN, name, [*writes, SETTLE, *SHOWN[name]])
+    play(name)
+    assert agreements == {True}

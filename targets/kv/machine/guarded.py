@@ -3,13 +3,14 @@ expiry."""
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 from typing import Final
 
 from hypothesis import strategies as st
 from hypothesis.stateful import initialize, precondition, rule
 
-from fuzzfarm.targets.kv.embedded import Embedded
+from fuzzfarm.targets.kv.machine.direct import Direct
 from fuzzfarm.targets.kv.machine.keys import Keys
 from fuzzfarm.targets.kv.machine.steps import KEYS, Steps, Store
 from fuzzfarm.targets.kv.reference.session import password_of
@@ -25,6 +26,8 @@ LIMIT_BYTES: Final = 1500
 ROOM_BYTES: Final = 500
 """The memory that a command may need beyond its arguments. An OOM error with more free is a bug."""
 MANY: Final = 3 * VISITS
+_DEFAULTS: Final = Settings()
+_USED: Final = re.compile(rb"\nused_memory:(-?\d+)")
 _KINDS: Final = st.sampled_from(
     (
         Settings(),
@@ -46,14 +49,14 @@ class Guarded(Steps):
         self.emptied = self.aged = False
         """Whether `empty` and `age` have run. Each runs once, as it deletes all keys or is slow."""
         self.clock = VirtualClock()
-        self.server = Embedded(self.settings, self.clock)
+        self.server = Direct(self.settings, self.clock)
         return self.server, self.clock
 
     @initialize(settings=_KINDS)
     def settle(self, settings: Settings) -> None:
         """Start a server with these settings, and log in as the first tenant if it has tenants."""
         self.settings = settings
-        self.store = self.server = Embedded(settings, self.clock)
+        self.store = self.server = Direct(settings, self.clock)
         self.worlds = {host: Keys() for host in HOSTS}
         self.keys = self.worlds[HOSTS[0]]
         if settings.tenants:
@@ -91,7 +94,7 @@ class Guarded(Steps):
                 key="machine: memory is in use without keys",
             )
 
-    @precondition(lambda self: not self.aged and self.settings == Settings())
+    @precondition(lambda self: not self.aged and self.settings == _DEFAULTS)
     @rule(lasting=st.sampled_from((0, VISITS - 1, VISITS, MANY)), ending=st.integers(1, VISITS))
     def age(self, lasting: int, ending: int) -> None:
         """Check that the server eventually removes expired keys that no command accesses."""
@@ -136,10 +139,9 @@ class Guarded(Steps):
 
     def used_bytes(self) -> int:
         """Return the memory use that the server reports for the current tenant."""
-        answer = self.server.ask(b"INFO")
-        lines = answer.split(b"\r\n") if isinstance(answer, bytes) else []
-        found = [line for line in lines if line.startswith(b"used_memory:")]
-        return int(found[0].partition(b":")[2]) if found else 0
+        answer = self.server.talk(0).session.execute((b"INFO",))
+        found = _USED.search(answer) if isinstance(answer, bytes) else None
+        return int(found[1]) if found else 0
 
     def expect(self, command: Sequence[bytes], refusal: Refusal) -> None:
         """Raise Violation unless the server rejects the command with the error code of

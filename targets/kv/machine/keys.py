@@ -44,7 +44,10 @@ class Keys:
 
     def kind(self, key: bytes) -> str:
         """Return the Redis type name of a key, or `none` if it does not exist."""
-        return next((name for name, table in self.tables.items() if key in table), "none")
+        for name, table in self.tables.items():
+            if key in table:
+                return name
+        return "none"
 
     def drop(self, key: bytes) -> bool:
         """Remove a key, and return whether it existed."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 from collections.abc import Callable, Container, Mapping, Sequence
 from typing import ClassVar, Final, Protocol
 
@@ -104,6 +105,11 @@ def words(known: Container[bytes] = COMMANDS) -> st.SearchStrategy[tuple[bytes, 
     return st.one_of(*[set_] * 4, *plain)
 
 
+@functools.cache
+def _one_of(keys: tuple[bytes, ...]) -> st.SearchStrategy[bytes]:
+    return st.sampled_from(keys)
+
+
 def prefixed(command: Sequence[bytes], prefix: bytes) -> list[bytes]:
     """Return the command with `prefix` added to each of its keys."""
     kinds = _FORMS.get(command[0], "key").split()  # SET and PEXPIRE have one key, which comes first
@@ -156,8 +162,8 @@ class Steps(RuleBasedStateMachine):
     @rule(data=st.data(), ms=st.just(100_000) | st.integers(2, SHORT_MS), write=_WRITES)
     def end(self, data: st.DataObject, ms: int, write: tuple[bytes, ...]) -> None:
         """Set an expiry on a key, and write to it either long before or just after it expires."""
-        there = [key for key in KEYS if self.keys.kind(key) != "none"]
-        key = data.draw(st.sampled_from(there))
+        there = tuple(key for key in KEYS if self.keys.kind(key) != "none")
+        key = data.draw(_one_of(there))
         self.holds((b"PEXPIRE", key, b"%d" % ms))
         if ms > SHORT_MS:
             pass
@@ -188,7 +194,9 @@ class Steps(RuleBasedStateMachine):
         if form in self.lacks or not dialect.takes(command):
             return False
         self.keys.now_ms = self.clock()
-        sent = [b"x" * 70_000 if word == BIG else word for word in command]
+        sent = command
+        if BIG in command:
+            sent = [b"x" * 70_000 if word == BIG else word for word in command]
         reply = self.send_command(sent)
         self.slowest_ms = max(self.slowest_ms, self.clock() - self.keys.now_ms)
         if is_unknown(reply):
@@ -198,6 +206,8 @@ class Steps(RuleBasedStateMachine):
         if self.refuses(sent, reply):
             return False
         expected = answer(self.keys, sent)
+        if type(reply) is type(expected) and reply == expected and not isinstance(reply, list):
+            return True
         near = Terms(slack=SLACK_MS + self.slowest_ms if command[0] == b"PTTL" else 0)
         found = difference(reply, expected, _TERMS.get(command[0], near))
         if found:

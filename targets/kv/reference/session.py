@@ -131,12 +131,11 @@ class Session:
         """Run one command and return its reply."""
         name, arguments = given[0].upper(), given[1:]
         try:
-            reply = self._own(name, arguments)
-            if reply is not None:
+            found = COMMANDS.get(name)
+            if found is None and (reply := self._own(name, arguments)) is not None:
                 return reply
             if self._store is None:
                 return Refusal(b"NOAUTH Authentication required")
-            found = COMMANDS.get(name)
             if found is None:
                 text = quoted(given[0].decode("utf-8", "replace"))
                 return Refusal(f"ERR unknown command '{text}'".encode())
@@ -154,9 +153,10 @@ class Session:
     def _run(self, frames: Sequence[Frame], replies: list[Reply]) -> None:
         for frame in frames:
             if not self.closed:
-                replies.append(self._answer(frame))
+                replies.append(self.answer(frame))
 
-    def _answer(self, frame: Frame) -> Reply:
+    def answer(self, frame: Frame) -> Reply:
+        """Run the command in a decoded frame and return its reply."""
         if not isinstance(frame, Array):
             return Refusal(b"ERR invalid command format")
         given = [item.data for item in frame.items if isinstance(item, Bulk)]
@@ -209,10 +209,12 @@ class Session:
 
     def _info(self) -> bytes:
         assert self._store is not None  # `_own` has checked this
-        lines = ("redis_version:7.2.4", "redis_mode:embedded", "server_name:fuzzfarm")
         settings = self._tenants.settings
-        limit = (f"maxmemory:{settings.memory_bytes}", f"maxmemory_policy:{settings.eviction}")
-        return "\r\n".join([*lines, f"used_memory:{self._store.used_bytes}", *limit, ""]).encode()
+        return (
+            "redis_version:7.2.4\r\nredis_mode:embedded\r\nserver_name:fuzzfarm\r\n"
+            f"used_memory:{self._store.used_bytes}\r\nmaxmemory:{settings.memory_bytes}\r\n"
+            f"maxmemory_policy:{settings.eviction}\r\n"
+        ).encode()
 
 
 def encode(reply: Reply) -> bytes:

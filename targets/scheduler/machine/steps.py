@@ -122,8 +122,9 @@ class Jobs(RuleBasedStateMachine):
     def shows_its_jobs(self) -> None:
         """Check that each scheduler instance reports the same jobs as the model."""
         if self.system is not None:
+            expected = self.model.views(self.world)
             for ticker in range(self.model.tickers):
-                self.compare_jobs(self.model.views(self.world), self.system.jobs(ticker))
+                self.compare_jobs(expected, self.system.jobs(ticker))
 
     @precondition(lambda self: self.model.zones)
     @rule(name=st.sampled_from(draw.NAMES), night=draw.nights())
@@ -215,6 +216,8 @@ class Jobs(RuleBasedStateMachine):
 
     def compare_jobs(self, expected: Mapping[str, View], found: Mapping[str, View]) -> None:
         """Raise a violation if the job names or any reported field differ from the model."""
+        if found == expected:
+            return
         where = f"jobs: after {self.last}"
         names = {"expected": sorted(expected), "actual": sorted(found)}
         if set(found) - set(expected):

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import dataclasses
 import datetime
+import functools
 import zoneinfo
 from collections.abc import Iterator
 from typing import Final
@@ -64,6 +65,8 @@ class Timetable:
         """The cron expression and the time zone, as text."""
         return f"{self.text} in {self.zone}"
 
+    # A mutated test case asks most of the questions of its parent again.
+    @functools.lru_cache(1024)  # noqa: B019 - the cache is bounded, and timetables are values
     def after(self, after_s: int, *, either: bool = True) -> int | None:
         """Return the first match after a timestamp, or None if the bounded search finds none.
 
@@ -126,13 +129,17 @@ class Timetable:
         for ahead in range(-1, _SEARCHED_DAYS):
             day = today + datetime.timedelta(days=ahead)
             if self._is_due_on(day, either):
-                for time in self._times():
-                    found = _first_shown(datetime.datetime.combine(day, time), zone)
+                walls = [datetime.datetime.combine(day, time) for time in self._times()]
+                if _first_shown(walls[-1], zone) <= after:  # no earlier time is reached later
+                    continue
+                for wall in walls:
+                    found = _first_shown(wall, zone)
                     if found > after:
                         return found
         return None
 
 
+@functools.lru_cache(4096)
 def _first_shown(wall: datetime.datetime, zone: zoneinfo.ZoneInfo) -> datetime.datetime:
     """Return the first minute at which the zone's clock shows `wall` or a later time.
 

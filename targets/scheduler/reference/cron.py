@@ -27,8 +27,15 @@ LAST_YEAR: Final = 4999
 _CYCLE_YEARS: Final = range(2000, 2400)
 """One full cycle of the calendar. An expression without a match in it never matches."""
 _CYCLE_MONTHS: Final = len(_CYCLE_YEARS) * 12
+_CALENDARS: Final = 28
+"""The number of years at the start of the cycle that have all 14 possible calendars."""
 _DAY: Final = datetime.timedelta(days=1)
 _SIX_HOURS: Final = datetime.timedelta(hours=6)
+_TIMES: Final = {
+    (hour, minute): datetime.timedelta(hours=hour, minutes=minute)
+    for hour, minute in itertools.product(range(24), range(60))
+}
+"""The time since midnight that a clock shows at each minute."""
 _KEPT_DAYS: Final = 8
 _SATURDAY: Final = 5
 
@@ -52,15 +59,13 @@ class Schedule:
         self.text = text
         self.zone = zone
         self._faulty = faulty
-        self._times = [
-            datetime.time(hour, minute)
-            for hour, minute in itertools.product(sorted(hours.values), sorted(minutes.values))
-        ]
+        pairs = itertools.product(sorted(hours.values), sorted(minutes.values))
+        self._times = list(map(_TIMES.__getitem__, pairs))
         self._by_clock = minutes.starred or hours.starred
         self._shapes: dict[tuple[int, int, int], tuple[int, ...]] = {}
         self._moments: dict[datetime.date, tuple[Moment, ...]] = {}
         if "searches-on" not in faulty and "empty-part" not in faulty:
-            months = itertools.product(_CYCLE_YEARS, self._months.values)
+            months = itertools.product(_CYCLE_YEARS[:_CALENDARS], self._months.values)
             if not any(self._matching(month) for month in months):
                 raise NeverDue(f"no day of any year matches {text!r}")
 
@@ -224,11 +229,10 @@ class Schedule:
         return known
 
     def _computed(self, day: datetime.date) -> list[Moment]:
-        combine, offset = datetime.datetime.combine, self._steady(day)
+        midnight, offset = datetime.datetime.combine(day, datetime.time()), self._steady(day)
         if offset is not None and (not offset or day.year not in (1, datetime.MAXYEAR)):
-            return [combine(day, time, UTC) - offset for time in self._times]
-        walls = [combine(day, time) for time in self._times]
-        moments = {moment for wall in walls for moment in self._of_wall(wall)}
+            return list(map((midnight.replace(tzinfo=UTC) - offset).__add__, self._times))
+        moments = {moment for time in self._times for moment in self._of_wall(midnight + time)}
         return sorted(moments)
 
     def _steady(self, day: datetime.date) -> datetime.timedelta | None:
@@ -249,8 +253,7 @@ class Schedule:
         """Return the instants at which a wall-clock time runs: one, or at a clock change zero or
         two.
         """
-        instants = [_instant(wall.replace(fold=fold), self.zone) for fold in (0, 1)]
-        first, second = instants
+        first, second = _instant(wall, self.zone), _instant(wall.replace(fold=1), self.zone)
         if first is None or second is None:
             return []  # the time is outside the range of `datetime` in UTC
         if first.astimezone(self.zone).replace(tzinfo=None) != wall:

@@ -20,6 +20,7 @@ from __future__ import annotations
 
 import dataclasses
 import datetime
+import functools
 import zoneinfo
 from collections.abc import Callable
 from typing import Final
@@ -58,6 +59,7 @@ class Scheduler:
         self._store = Store(disk, faulty)
         self._clock = clock
         self._fire = fire
+        self._schedule = functools.lru_cache(64)(functools.partial(_schedule, faulty=faulty))
         self._faulty = faulty
         if "restart-skips" in faulty:
             self._store.change(self._all_anew)
@@ -207,14 +209,6 @@ class Scheduler:
         schedule = self._schedule(job.text, job.zone)
         return dataclasses.replace(job, next_s=_next(schedule, base_s))
 
-    def _schedule(self, text: str, zone: str) -> Schedule:
-        try:
-            place = UTC if zone == "UTC" else zoneinfo.ZoneInfo(zone)
-        except (zoneinfo.ZoneInfoNotFoundError, ValueError, OSError) as error:
-            # OSError occurs if the name is a folder of zones or is too long for a file name.
-            raise CronError(f"no zone is called {zone!r}") from error
-        return Schedule(text, place, self._faulty)
-
     def _all_anew(self, jobs: Jobs) -> Jobs:
         now_s = self._clock()
         return {name: self._anew(job, now_s) if job.enabled else job for name, job in jobs.items()}
@@ -223,6 +217,15 @@ class Scheduler:
         return self._all_anew(
             {name: dataclasses.replace(job, enabled=True) for name, job in jobs.items()}
         )
+
+
+def _schedule(text: str, zone: str, faulty: frozenset[str]) -> Schedule:
+    try:
+        place = UTC if zone == "UTC" else zoneinfo.ZoneInfo(zone)
+    except (zoneinfo.ZoneInfoNotFoundError, ValueError, OSError) as error:
+        # OSError occurs if the name is a folder of zones or is too long for a file name.
+        raise CronError(f"no zone is called {zone!r}") from error
+    return Schedule(text, place, faulty)
 
 
 def _next(schedule: Schedule, after_s: int) -> int | None:

@@ -18,7 +18,7 @@ import contextlib
 import dataclasses
 import hashlib
 import json
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from typing import Final
 
 from fuzzfarm.targets.scheduler.reference.disk import Disk
@@ -63,6 +63,8 @@ class Store:
         self._disk = disk
         self._faulty = faulty
         self._memory: _Saved | None = None
+        self._intact: tuple[list[bytes], _Saved] | None = None
+        """The last state, with the content that its copies have if they need no repair."""
 
     def read(self) -> Jobs:
         """Return the jobs by name. Raise CorruptStore if no copy can be read."""
@@ -80,17 +82,14 @@ class Store:
                 self._save(_Saved(saved.generation + 1, jobs))
             return jobs
 
-    @contextlib.contextmanager
-    def _locked(self) -> Iterator[None]:
-        if "unlocked" in self._faulty:
-            yield
-            return
-        with contextlib.ExitStack() as held:
+    def _locked(self) -> contextlib.ExitStack[bool | None]:
+        held = contextlib.ExitStack()
+        if "unlocked" not in self._faulty:
             try:
                 held.enter_context(self._disk.locked())
             except OSError as error:
                 raise StoreError(f"the jobs cannot be locked: {error}") from error
-            yield
+        return held
 
     def _load(self) -> _Saved:
         if self._memory is not None:
@@ -102,7 +101,10 @@ class Store:
         except OSError as error:
             raise StoreError(f"the jobs cannot be read for sure: {error}") from error
         found = [self._read(name) for name in COPIES]
-        copies = [copy for copy in map(_decoded, found) if copy is not None]
+        if self._intact is not None and found == self._intact[0]:
+            return self._intact[1]
+        decoded = {data: _decoded(data) for data in dict.fromkeys(found)}
+        copies = [copy for copy in map(decoded.get, found) if copy is not None]
         if "corrupt-is-empty" in self._faulty and len(copies) < len(found):
             return _Saved()
         if not copies:
@@ -129,6 +131,7 @@ class Store:
     def _mend(self, newest: _Saved, found: list[bytes | None]) -> None:
         """Rewrite each copy that is corrupt, or out of date after a crash."""
         data = _encoded(newest)
+        self._intact = [data] * len(COPIES), newest
         names = [name for name, read in zip(COPIES, found, strict=True) if read != data]
         if names:
             # One good copy is enough to continue. A failed repair is retried on the next load.

@@ -175,18 +175,21 @@ class VirtualLoop(Lives):
         while timers and timers[0]._cancelled:
             heapq.heappop(timers)._scheduled = False
         if not self._ready:
-            times = [timers[0]._when] if timers else []
-            times += [posts[0][0]] if posts else []
-            if not times:
+            if posts and not (timers and timers[0]._when < posts[0][0]):
+                next_s = posts[0][0]
+            elif timers:
+                next_s = timers[0]._when
+            else:
                 raise RuntimeError(
                     "the world stands still: everything waits, and nothing will come"
                 )
-            self._now_s = max(self._now_s, min(times))
+            self._now_s = max(self._now_s, next_s)
         while posts and posts[0][0] <= self._now_s:
             _, _, action, arguments = heapq.heappop(posts)
             action(*arguments)
         self._take_due(self._now_s)
-        self._run_ready()
+        if self._ready:
+            self._run_ready()
 
     # asyncio's loop methods, implemented without the operating system
 
