@@ -18,12 +18,14 @@ from typing import TYPE_CHECKING, Any
 
 from fuzzfarm.harness.blockers.source import FileCoverage
 from fuzzfarm.harness.confirmation.rechecks import names_of
+from fuzzfarm.harness.crashes import regressions
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import single_task
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.workers import failing_inputs
 from fuzzfarm.harness.workers.analysis import arc_log, line_tracer
+from fuzzfarm.harness.workers.analysis.time_limit import HANG_S
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 
 if TYPE_CHECKING:
@@ -38,8 +40,6 @@ MAX_FATAL = 20
 """The number of inputs that may kill their process before further such batches are given up."""
 MAX_FAILING = 1000
 """The number of failing inputs that are taken from the folders of the latest runs."""
-HANG_S = 2.0
-"""The CPU time for an input that may be a hang, which by then repeats the same lines."""
 _VARIANT = re.compile(r"(\?|==|#\d+$).*", re.DOTALL)
 """The options, the version and the worker's number in the name of a job."""
 
@@ -121,6 +121,15 @@ def trace_crashes(
     job: Job, home: Home, crashes: Sequence[Crash], folder: pathlib.Path
 ) -> tuple[int, int]:
     """Run the inputs that have failed, like `trace`. The corpus lacks them, and so their paths."""
+    paths = write_failing(job, home, crashes, folder)
+    results = [_trace_batches(job, _batches(paths[it]), folder, it) for it in paths]
+    return sum(done for done, _ in results), sum(lost for _, lost in results)
+
+
+def write_failing(
+    job: Job, home: Home, crashes: Sequence[Crash], folder: pathlib.Path
+) -> collections.defaultdict[float, list[pathlib.Path]]:
+    """Write the inputs that have failed. Return them by time limit, which is `HANG_S` or 0."""
     folder.mkdir(parents=True, exist_ok=True)
     limits_s: dict[bytes, float] = {}
     for path in _failing_in_runs(job, home):
@@ -128,13 +137,15 @@ def trace_crashes(
             break
         with contextlib.suppress(OSError):  # `fuzz clean` may be removing the run
             limits_s[path.read_bytes()] = HANG_S
-    limits_s |= {crash.data: HANG_S if crash.kind == "hang" else 0.0 for crash in crashes}
+    limits_s |= {data: HANG_S for _, data in regressions.of(job.selected)}
+    for crash in crashes:
+        for data in (crash.data, *(sample.data for sample in crash.samples)):
+            limits_s[data] = HANG_S if crash.kind == "hang" else 0.0
     paths = collections.defaultdict[float, list[pathlib.Path]](list)
     for number, (data, limit_s) in enumerate(limits_s.items()):
         paths[limit_s].append(folder / f"failing-{number}")
         paths[limit_s][-1].write_bytes(data)
-    results = [_trace_batches(job, _batches(paths[it]), folder, it) for it in paths]
-    return sum(done for done, _ in results), sum(lost for _, lost in results)
+    return paths
 
 
 def trace(
@@ -148,8 +159,8 @@ def trace(
     """
     folder.mkdir(parents=True, exist_ok=True)
     batches = _batches(inputs)
-    if job.engine.capabilities.tests_project or (always_loads and not inputs):
-        batches.insert(0, ())  # an empty batch runs the test's explicit examples
+    if always_loads and not inputs:
+        batches.append(())
     return _trace_batches(job, batches, folder, 0.0)
 
 
@@ -289,6 +300,7 @@ def _details(name: str, item: dict[str, Any], data: CoverageData) -> FileCoverag
         missing=frozenset(item["missing_lines"]),
         excluded=frozenset(item["excluded_lines"]),
         missing_branches=frozenset(map(tuple, item.get("missing_branches", ()))),
+        executed_branches=frozenset(map(tuple, item.get("executed_branches", ()))),
         entered=entered,
         by_inputs=frozenset(data.lines(name) or ()),
     )

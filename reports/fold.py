@@ -16,6 +16,7 @@ from fuzzfarm.harness.events.events import (
     Compared,
     CrashesGrouped,
     CrashFound,
+    CrashTold,
     DifferenceFound,
     DiffFinished,
     Envelope,
@@ -154,11 +155,8 @@ def _apply(run: Run, entry: Envelope, number: int) -> None:
             _notice(run, entry.job, f"{BLOCKED} {action} {resource}; {remedy(setting)}")
         case LeftOut(kind=kind, names=names, reason=reason):
             _notice(run, entry.job, line_of(kind, names, reason))
-        case CrashFound():
-            run.crashes[event.crash] = event
-            jobs = run.crash_jobs.setdefault(event.crash, [])
-            if entry.job and entry.job not in jobs:
-                jobs.append(entry.job)
+        case CrashFound() | CrashTold():
+            _note_crash(run, entry.job, event)
         case Compared() | TargetChosen() | NodeJoined() | CrashesGrouped() | Evidence():
             # The command itself prints why it selected each target, and which nodes it used.
             # Reports group the stored crashes, whose evidence may have grown since the run.
@@ -178,6 +176,16 @@ def _apply_to_part(run: Run, entry: Envelope) -> None:
         case _:
             name = entry.job or "(no job)"
             _apply_to_job(run.jobs.setdefault(name, Job(name)), event)
+
+
+def _note_crash(run: Run, job: str | None, event: CrashFound | CrashTold) -> None:
+    if isinstance(event, CrashFound):
+        run.crashes[event.crash] = event
+        jobs = run.crash_jobs.setdefault(event.crash, [])
+        if job and job not in jobs:
+            jobs.append(job)
+    elif event.crash in run.crashes:
+        run.crashes[event.crash] = run.crashes[event.crash].updated(event)
 
 
 def _notice(run: Run, job: str | None, message: str) -> None:
@@ -206,4 +214,4 @@ def _apply_to_job(job: Job, event: Event) -> None:
         case JobFinished():
             job.finished = event
         case _:
-            pass  # reports show a crash from its stored record, not from the CrashTold event
+            pass

@@ -14,7 +14,7 @@ from fuzzfarm.harness.events.events import (
     Progress,
     RunStarted,
 )
-from fuzzfarm.harness.output import account_lines, outlook
+from fuzzfarm.harness.output import account_lines, failing_cases, outlook
 from fuzzfarm.harness.output.findings import OLD, more_members
 from fuzzfarm.harness.output.job_names import full_name
 from fuzzfarm.harness.output.wording import counted
@@ -194,6 +194,11 @@ def _crashes(
     for group in sorted(groups, key=lambda it: urgent.isdisjoint(it.crashes)):
         first, *others = (run.crashes[crash] for crash in group.crashes)
         yield from _crash(first, stored.get(first.crash), run, home_option, former)
+        members = filter(None, map(stored.get, group.crashes))
+        if cases := [case for crash in members for case in failing_cases.of_crash(crash)]:
+            report = failing_cases.lines(cases[0], failing_cases.BRIEF)
+            report += failing_cases.further_lines(cases[1:])
+            yield from (f"  {line}" for line in fence("\n".join(report)).split("\n"))
         if others:
             yield f"  - {more_members([_age(it, run) for it in others], _age(first, run))}"
             yield from (f"  {item}" for item in group_items(group))
@@ -214,10 +219,12 @@ def _crash(
 ) -> Iterator[str]:
     jobs = run.crash_jobs
     tried = f" ({inline(found.reproduced)})" if found.reproduced else ""
-    yield f"- **{inline(found.title)}**  "
+    cases = failing_cases.of_crash(now) if now else []
+    size = "" if cases or found.has_choices else f"{found.size_bytes} bytes, "
+    yield f"- **{inline(now.title if now and cases else found.title)}**  "
     yield (
         f"  {code(found.crash)}, {_age(found, run)}, {inline(found.state)}{tried}, "
-        f"{inline(found.kind)}, {found.size_bytes} bytes, "
+        f"{inline(found.kind)}, {size}"
         f"in {', '.join(code(full_name(it)) for it in jobs.get(found.crash, [])) or '–'}  "
     )
     if found.doubt:
@@ -227,8 +234,9 @@ def _crash(
     if now is None:
         yield "  This crash is missing from the state directory, or is unreadable.  "
     elif now.example.size_bytes != found.size_bytes or now.state != found.state:
+        size = size and f"{now.example.size_bytes} bytes, "
         yield (
-            f"  Current state: {now.state}, {now.example.size_bytes} bytes, "
+            f"  Current state: {now.state}, {size}"
             f"{counted(now.count, 'occurrence')} in {counted(len(now.runs), 'run')}.  "
         )
     yield f"  {code(f'fuzz replay {found.crash}{home_option}')}"

@@ -8,12 +8,12 @@ from fuzzfarm.harness.subcommands import Verbs
 
 VERBS = (
     *("list", "show", "fingerprint", "explain", "verify", "minimize", "group", "bisect"),
-    *("keep", "accept", "merge", "split", "export", "import", "file"),
+    *("keep", "accept", "dismiss", "merge", "split", "export", "import", "file"),
 )
 SECTIONS = {
     "Inspect": ("list", "show", "explain", "fingerprint"),
     "Investigate": ("verify", "minimize", "bisect", "group"),
-    "Decide": ("keep", "accept", "merge", "split"),
+    "Decide": ("keep", "accept", "dismiss", "merge", "split"),
     "Share": ("file", "export", "import"),
 }
 

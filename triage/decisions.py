@@ -12,6 +12,7 @@ from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import AS, Crash
 from fuzzfarm.harness.crashes.folder import read
 from fuzzfarm.harness.crashes.rulings import Accepted, Rulings
+from fuzzfarm.harness.failures.meaning import meaning_of
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.replay_conditions import needs_of_stored
 from fuzzfarm.targets.discovery.registry import Found, discover
@@ -59,13 +60,22 @@ def decide(
 
 
 def keep_input(found: Found, folder: str, crash: Crash, *, is_accepted: bool) -> pathlib.Path:
-    """Store a crash's input in the repository, with what a replay needs, and return its path."""
+    """Store a crash's inputs in the repository, with their records, and return the first path."""
     earlier = regressions.copies_of(found, folder, crash)
     was_kept = any(not input_records.read(path).is_from_accept for path in earlier)
-    path = regressions.keep(found, folder, crash.id, crash.data)
+    further = [sample.input for sample in crash.other_cases]
+    for path in earlier:
+        data = input_records.with_meaning(path, path.read_bytes())
+        if path.name == regressions.name_of_example(crash.id, crash.data):
+            regressions.remove(path)
+        elif path.name == crash.id and data != crash.data and was_kept and meaning_of(data):
+            further.insert(0, data)  # it may guard a test or a cause that has been fixed since
+    inputs = {regressions.name_of_example(crash.id, data): data for data in further}
     is_from_accept = is_accepted and not was_kept
     record = input_records.Record(crash.package, needs_of_stored(crash), is_from_accept)
-    input_records.write(path, record)
+    for name, data in (inputs | {crash.id: crash.data}).items():
+        path = regressions.keep(found, folder, name, data)
+        input_records.write(path, dataclasses.replace(record, meaning=meaning_of(data)))
     return path
 
 

@@ -2,16 +2,22 @@
 
 from __future__ import annotations
 
+import dataclasses
 import pathlib
 from collections.abc import Iterator, Sequence
 
 from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.crashes.examples import with_sample
+from fuzzfarm.harness.crashes.samples import Sample
+from fuzzfarm.harness.events.records import FailingCase
 from fuzzfarm.harness.failures import unnamed
 from fuzzfarm.harness.failures.failure import Failure
+from fuzzfarm.harness.output import failing_cases
 from fuzzfarm.harness.output.tracebacks import from_tested_code
+from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.targets.support.moved import current_name
 from fuzzfarm.targets.support.secrets.publishing import published
-from fuzzfarm.targets.toolkit import injection, notes
+from fuzzfarm.targets.toolkit import injection, input_sequences, notes
 from fuzzfarm.triage.crash_entry import Entry, path_of
 from fuzzfarm.triage.text import literal, safe
 
@@ -55,26 +61,56 @@ def explanation(entry: Entry, root: pathlib.Path, *, with_input: bool = True) ->
     what was sent are left out.
     """
     crash = entry.crash
-    lines = [
-        f"finding: {verdict(crash)}",
-        *([f"the check requires: {entry.promise}"] if entry.promise else []),
-        *(_sent(crash) if with_input else ()),
-        *_observed(crash.example.failure),
-        *_location(entry, root),
-        *unnamed.notice(crash.example.failure),
-    ]
+    failure = crash.example.failure
+    if cases := failing_cases.of_crash(crash):
+        lines = _bug_report(entry, cases, root, with_input=with_input)
+    else:
+        lines = [
+            f"finding: {verdict(crash)}",
+            *([f"the check requires: {entry.promise}"] if entry.promise else []),
+            *(sent(crash) if with_input else ()),
+            *observed(failure),
+            *_location(entry, root),
+            *failing_cases.suspects(failure),
+        ]
+    lines += unnamed.notice(failure)
     # Masking comes first, because a secret that is cut or escaped would not be recognized.
     return [_cut(safe(line)) for line in published("\n".join(lines)).split("\n")]
 
 
-def stack(failure: Failure) -> str:
+def _bug_report(
+    entry: Entry, cases: Sequence[FailingCase], root: pathlib.Path, *, with_input: bool
+) -> list[str]:
+    crash, case = entry.crash, cases[0].copy()
+    if not with_input:
+        case["arguments"] = case["steps"] = ()
+    lines = [*failing_cases.lines(case), *_location(entry, root)]
+    if crash.kind != "exception":
+        lines.insert(0, f"finding: {verdict(crash)}")
+    if earlier := len(input_sequences.split(crash.data)) - 1:
+        lines.append(f"after {counted(earlier, 'other test case')}, in the same process")
+    return [*lines, *failing_cases.further_lines(cases[1:])]
+
+
+def further_examples(crash: Crash, root: pathlib.Path) -> Iterator[tuple[Sample, list[str]]]:
+    """Yield the examples of a crash's other tests and causes, each with its explanation."""
+    for sample in crash.other_samples:
+        if sample.failure is not None:
+            alone = dataclasses.replace(with_sample(crash, sample.data), samples=())
+            yield sample, explanation(Entry(alone), root)
+
+
+def stack(crash: Crash) -> str:
     """Return the printed traceback, or else a list of the known frames. It is never empty.
 
     Notes and a test case that precede the traceback are left out if `explanation` shows them all.
     """
-    sent, rest = _split(failure)
-    is_shown = len(sent) <= MAX_LINES and all(len(line) <= MAX_LINE for line in sent)
+    failure = crash.example.failure
+    head, rest = _split(failure)
+    is_shown = len(head) <= MAX_LINES and all(len(line) <= MAX_LINE for line in head)
     text = rest if is_shown and failure.evidence is None else failure.short_text
+    if cases := failing_cases.of_crash(crash):
+        text = failing_cases.traceback(failure, cases[0])
     if text.strip():
         return from_tested_code(text).strip("\n").rstrip()
     frames = [f"{frame.file}:{frame.line} in {frame.function}" for frame in failure.frames]
@@ -93,17 +129,19 @@ def _split(failure: Failure) -> tuple[list[str], str]:
     return [], failure.text
 
 
-def _sent(crash: Crash) -> Sequence[str]:
+def sent(crash: Crash) -> Sequence[str]:
     """Return the last notes or steps of the test case; without either, the input itself."""
     if evidence := crash.example.failure.evidence:
         return ["schedule:", *(f"  {line}" for line in evidence.schedule)]
     lines = _split(crash.example.failure)[0] or notes.of_failure(crash.example.failure.text)
+    if not lines and (case := crash.example.failure.case):
+        lines = ["test case:", *(f"  {line}" for line in (*case.arguments, *case.steps))]
     if len(lines) > MAX_LINES:
         return [f"… {len(lines) - MAX_LINES} earlier lines", *lines[-MAX_LINES:]]
     return lines or [f"input: {literal(crash.example.shown, crash.target)}"]
 
 
-def _observed(failure: Failure) -> Iterator[str]:
+def observed(failure: Failure) -> Iterator[str]:
     """Yield the failure's message. A violation's ends with the expected and the actual value."""
     message = published(failure.message).strip()
     if failure.kind == "oracle":

@@ -8,6 +8,7 @@ from collections.abc import Iterator
 
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.home import home_option
+from fuzzfarm.harness.output import failing_cases
 from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.toolkit import front_ends
 
@@ -42,10 +43,11 @@ def line(crash: Crash, home: pathlib.Path | None, *, accepted: bool = False) -> 
     command.
     """
     state = "accepted" if accepted else crash.state
+    size = "-" if failing_cases.has_choices(crash) else f"{crash.example.size_bytes} B"
     doubt = "possible: " if crash.doubt else ""
     return (
         f"{crash.id}  {state:<9}  {safe(crash.kind):<9}  {crash.count:>6}×  "
-        f"{crash.example.size_bytes:>6} B  {moment(crash.last_s)}  "
+        f"{size:>8}  {moment(crash.last_s)}  "
         f"{safe(short_form(crash.example.selection.partition('==')[0]))}  "
         f"{doubt}{safe(crash.title)}  {replay_command(crash, home)}"
     )

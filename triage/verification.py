@@ -9,7 +9,8 @@ from collections.abc import Sequence
 
 from fuzzfarm.harness.crashes import rulings
 from fuzzfarm.harness.crashes import store as crashes
-from fuzzfarm.harness.crashes.crash import Crash, Trial, tried, with_sample
+from fuzzfarm.harness.crashes.crash import Crash, Trial, tried
+from fuzzfarm.harness.crashes.examples import with_sample, without_examples
 from fuzzfarm.harness.crashes.facts import Gap
 from fuzzfarm.harness.engines.interface import PASSES_FOR_A_FIX
 from fuzzfarm.harness.home import Home
@@ -45,15 +46,30 @@ def verify(home: Home, registry: Registry, crash: Crash, case: Case, times: int)
     case = dataclasses.replace(case, selection=replay_cases.as_configured(case.selection))
     job = replay_cases.job_of(case, registry, home)
     outcomes: list[Outcome] = []
-    crash, by_process, others = _replayed(home, job, crash, case.data, times, outcomes)
-    # An unnamed crash may be several bugs, so it is fixed only if all its samples pass.
-    for sample in () if any(map(any, by_process)) else crash.other_samples:
-        crash, results, more = _replayed(home, job, crash, sample.data, times, outcomes)
+    by_process: list[list[bool]] = []
+    others: list[str] = []
+    fixed: list[bytes] = []
+    has_cases = bool(crash.other_cases)
+    # A crash with samples may be several bugs, so it is fixed only if all of them pass.
+    for data in (case.data, *(sample.input for sample in crash.other_samples)):
+        start, has_failed = len(outcomes), any(map(any, by_process))
+        crash, results, more = _replayed(
+            home, job, crash, data, 1 if has_failed else times, outcomes
+        )
+        if has_failed and times > 1 and not results[0][0]:  # one pass may be luck
+            crash, results, _ = _replayed(home, job, crash, data, times - 1, outcomes)
         others += more
-        if any(map(any, results)):
-            crashes.change(home, crash.id, functools.partial(with_sample, data=sample.data))
+        if not has_failed:
             by_process = results
+        if not has_cases and any(map(any, results)):
+            crashes.change(home, crash.id, functools.partial(with_sample, data=data))
             break
+        if has_cases and not any(
+            replay_evidence.gap_in(each, job, crash) for each in outcomes[start:]
+        ):
+            fixed.append(data)
+    if fixed and "==" not in case.selection:  # a pinned release may be older than the bug
+        crash = crashes.change(home, crash.id, functools.partial(without_examples, fixed=fixed))
     failed = sum(map(sum, by_process))
     times = sum(map(len, by_process))
     reason = suspected(crash.kind, by_process)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import ast
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Final
 
 from fuzzfarm.harness.blockers.calls import Calls
@@ -18,14 +18,14 @@ _DECLARATIONS: Final = frozenset(("overload", "abstractmethod", "abstractpropert
 """The decorators of definitions that are not meant to run."""
 
 
-def uncalled(
-    symbols: Program, calls: Calls, packages: Sequence[str], harnesses: Collection[str]
-) -> list[Uncalled]:
-    """Return the public functions that never ran, those that reach the most code first.
+def public_names(
+    symbols: Program, packages: Sequence[str], harnesses: Collection[str]
+) -> dict[Measured, str]:
+    """Return the public functions and methods, including special methods, with their best names.
 
     `packages` are the subject's prefixes, and `harnesses` are the paths of files that only call it.
     """
-    names: dict[Measured, tuple[bool, int, bool, str]] = {}
+    names: dict[Measured, tuple[bool, bool, int, bool, str]] = {}
     for module in symbols.modules:
         if module.source.coverage.path in harnesses or not _is_public(module, packages):
             continue
@@ -33,11 +33,27 @@ def uncalled(
             for found in _definitions(symbols, module, name):
                 path = f"{module.source.module}.{name}"
                 for full, function, is_inherited in _functions(symbols, found, path, ()):
-                    is_alias = full.rpartition(".")[2] != function.name.rpartition(".")[2]
-                    rank = is_inherited, full.count("."), is_alias, full
+                    is_alias = not full.endswith(f".{function.name}")
+                    rank = _is_special(full), is_inherited, full.count("."), is_alias, full
                     names[function] = min(rank, names.get(function, rank))
-    listed = [_described(it, rank[-1], calls) for it, rank in names.items() if _is_missed(it)]
+    return {function: rank[-1] for function, rank in names.items()}
+
+
+def uncalled(public: Mapping[Measured, str], calls: Calls, *, with_special: bool) -> list[Uncalled]:
+    """Return the public functions that never ran, those that reach the most code first.
+
+    `with_special` includes constructors and operators, for which properties can be written.
+    """
+    listed = [
+        _described(function, name, calls)
+        for function, name in public.items()
+        if is_missed(function) and (with_special or not _is_special(name))
+    ]
     return sorted(listed, key=lambda it: (-it.reachable, -it.statements, it.name, it.path, it.line))
+
+
+def _is_special(name: str) -> bool:
+    return name.endswith("__") and not name.endswith(".__call__")
 
 
 def _is_public(module: Measured, packages: Sequence[str]) -> bool:
@@ -86,12 +102,12 @@ def _functions(
         yield name, scope, bool(outer) and scope.parent is not outer[-1]
     elif scope.is_class and scope not in outer:
         for member in symbols.member_names(scope):
-            if member == "__call__" or not member.startswith("_"):
+            if member.endswith("__") or not member.startswith("_"):
                 for found in _definitions(symbols, scope, member):
                     yield from _functions(symbols, found, f"{name}.{member}", (*outer, scope))
 
 
-def _is_missed(function: Measured) -> bool:
+def is_missed(function: Measured) -> bool:
     """Return whether a function exists at run time, has code of its own, and never ran."""
     node, coverage = function.node, function.source.coverage
     if not isinstance(node, Function) or function.was_called or not function.size:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ast
 import dataclasses
+import filecmp
 import pathlib
 import tokenize
 from collections.abc import Sequence
@@ -25,6 +26,7 @@ class FileCoverage:
     """The first lines of the functions that were called."""
     by_inputs: frozenset[int]
     """The physical lines that ran during an input, as opposed to the loading of the subject."""
+    executed_branches: frozenset[tuple[int, int]] = frozenset()
 
 
 @dataclasses.dataclass(frozen=True, slots=True, eq=False)
@@ -89,6 +91,14 @@ def module_name(file: str, packages: Sequence[str]) -> str:
 def package_of(module: str, packages: Sequence[str]) -> str:
     """Return the longest of the prefixes that contains a module, or "" if none does."""
     return max((it for it in packages if f"{module}.".startswith(f"{it}.")), key=len, default="")
+
+
+def is_copy(file: pathlib.Path, other: pathlib.Path) -> bool:
+    """Return whether two files have the same name and content, as after an installation."""
+    try:
+        return file.name == other.name and filecmp.cmp(file, other, shallow=False)
+    except OSError:
+        return False
 
 
 def short_path(name: str) -> str:

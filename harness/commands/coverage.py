@@ -3,34 +3,28 @@
 from __future__ import annotations
 
 import dataclasses
+import functools
 import json
-import os
 import pathlib
 import re
 import shlex
-import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from typing import Any
 
 import click
 
-from fuzzfarm.harness import completion, line_coverage
+from fuzzfarm.harness import completion
 from fuzzfarm.harness.blockers import listing, results
-from fuzzfarm.harness.blockers.analysis import analyze
 from fuzzfarm.harness.blockers.results import Measurement
 from fuzzfarm.harness.blockers.source import short_path
 from fuzzfarm.harness.commands import help_texts
 from fuzzfarm.harness.commands.sandbox_option import consent, no_sandbox
-from fuzzfarm.harness.crashes import regressions
-from fuzzfarm.harness.crashes import store as crash_store
-from fuzzfarm.harness.engines import hit_counts
-from fuzzfarm.harness.engines.hit_counts import FileHits
 from fuzzfarm.harness.engines.registry import engine_of
+from fuzzfarm.harness.gaps import measurement
 from fuzzfarm.harness.home import Home, default_root, open_home
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
 from fuzzfarm.harness.line_coverage import Part, Report
-from fuzzfarm.harness.native_coverage import measuring
-from fuzzfarm.harness.native_coverage import pages as native_pages
+from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.harness.planning.planning import selected
 from fuzzfarm.harness.subcommands import python_option
 from fuzzfarm.targets.discovery.own_code import short_form
@@ -38,13 +32,11 @@ from fuzzfarm.targets.discovery.patterns import parse
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.discovery.selection import select
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.support.secrets.publishing import published
-from fuzzfarm.targets.support.temporary_folders import temporary_folder
-from fuzzfarm.targets.toolkit import front_ends
 
 HTML = "Write the HTML report to DIR (default: under coverage/ in the state directory)."
 LCOV = "Also write the coverage to FILE in the LCOV format."
-TOP = "List N blockers and N functions that were never called. Use 0 for all."
+TOP = "Show N entries of each list. Use 0 for all."
+NO_COMPARISON = "Do not run the ordinary tests to compare Hypothesis tests with them."
 TRACER = "coverage>=7.4"
 _WORKER = re.compile(r"#\d+$")
 """The suffix of a job's name that numbers its worker."""
@@ -61,6 +53,7 @@ MAX_FOLDER_NAME = 120
 @click.option("--html", type=pathlib.Path, metavar="DIR", help=HTML)
 @click.option("--lcov", type=pathlib.Path, metavar="FILE", help=LCOV)
 @click.option("--top", type=click.IntRange(0), default=10, show_default=True, metavar="N", help=TOP)
+@click.option("--no-comparison", is_flag=True, help=NO_COMPARISON)
 @click.option("--home", type=pathlib.Path, metavar="DIR", help=help_texts.HOME)
 @click.option("--json", "as_json", is_flag=True, help=help_texts.JSON_OBJECT)
 @python_option
@@ -83,9 +76,11 @@ def command(
 
     The report lists the coverage of each file, the functions that were never called, and for
     Python the conditions that were reached but never passed. The page of `reports build` shows
-    both lists.
+    the lists.
 
-    Hypothesis tests also run their explicit examples. The test code itself is not measured.
+    Hypothesis tests also run their explicit examples and a sample of new test cases, and only their
+    library is measured. Their report adds weak tests, unused modules and parameters, untriggered
+    rejections, and the branches that only the ordinary tests or a package run take.
     """
     selections = tuple(dict.fromkeys(selected(tuple(map(_as_selection, selections)), suites)))
     store = open_home(home or default_root())
@@ -95,7 +90,9 @@ def command(
     pages = (output["html"] or store.coverage / _folder(name)).absolute()
     lcov = output["lcov"] and output["lcov"].absolute()
     _require_writable(pages, lcov)
-    report, result = _measure(selections, jobs, store, pages, lcov)
+    warn = functools.partial(click.echo, err=True)
+    wanted = measurement.Wanted(pages, lcov, comparison=not output["no_comparison"])
+    report, result = measurement.measure(selections, jobs, store, warn, wanted)
     try:
         results.save(store, result)
     except OSError as error:
@@ -103,7 +100,7 @@ def command(
     if output["as_json"]:
         click.echo(json.dumps(_record(report, result, pages, lcov), indent=2))
         return 0
-    for line in (*_table(report), *listing.lines(result, output["top"] or None)):
+    for line in _lines(report, result, output["top"] or None):
         click.echo(line)
     click.echo(f"\nHTML report: {pages / 'index.html'}")
     if lcov is not None:
@@ -126,126 +123,6 @@ def _require_writable(pages: pathlib.Path, lcov: pathlib.Path | None) -> None:
             raise FarmError(
                 f"{path} cannot be written: {error.strerror}; choose another path with {option}"
             ) from error
-
-
-@dataclasses.dataclass(slots=True)
-class _Collected:
-    """The results of the jobs that have been measured so far."""
-
-    traces: list[pathlib.Path] = dataclasses.field(default_factory=list)
-    """The folders with the data of coverage.py."""
-    native: list[FileHits] = dataclasses.field(default_factory=list)
-    notes: list[str] = dataclasses.field(default_factory=list)
-    crash_ids: set[str] = dataclasses.field(default_factory=set)
-    inputs: int = 0
-    lost: int = 0
-
-
-def _collect(jobs: list[Job], store: Home, scratch: pathlib.Path) -> _Collected:
-    """Run the inputs of all jobs, each with its engine's tool or else with coverage.py."""
-    stored = [it for it in crash_store.crashes(store) if isinstance(it, crash_store.Crash)]
-    found = _Collected()
-    for number, job in enumerate(jobs):
-        paths, crashes = line_coverage.inputs_of(job, store), line_coverage.crashes_of(job, stored)
-        if job.usual_engine.cover is None:
-            found.traces.append(folder := scratch / str(number))
-            done, died = line_coverage.trace(job, paths, folder, always_loads=True)
-            failing, more_died = line_coverage.trace_crashes(job, store, crashes, folder)
-            inputs, notes = done + failing, tuple[str, ...]()
-            found.lost += died + more_died
-        else:
-            kept = (data for _, data in regressions.of(job.selected))
-            data = (*measuring.contents(paths), *kept, *(it.data for it in crashes))
-            hits = measuring.measure(job, data, store.root, scratch)
-            inputs, failing, notes = hits.inputs, hits.failing, hits.notes
-            found.native += hits.files
-        # A failing input of this job may belong to a crash whose example another job found.
-        subject = job.selected.found.name, job.package
-        related = (it for it in stored if (it.target, it.package) == subject)
-        found.crash_ids.update(crash.id for crash in (*crashes, *related))
-        found.inputs += inputs
-        name, of_crashes = short_form(job.name), f", {failing:,} of them failing" if failing else ""
-        click.echo(f"{name}: {inputs:,} input{'s' * (inputs != 1)}{of_crashes}", err=True)
-        for note in notes:
-            found.notes.append(f"{name}: {note}")
-            click.echo(found.notes[-1], err=True)
-    return found
-
-
-def _report(
-    found: _Collected, scratch: pathlib.Path, pages: pathlib.Path, lcov: pathlib.Path | None
-) -> Report:
-    """Write the HTML view and the LCOV file. Python code alone gets the pages of coverage.py."""
-    if not found.native:
-        return line_coverage.report(found.traces, pages, lcov)
-    traced = scratch / "python.lcov"
-    python = line_coverage.report(found.traces, None, traced)
-    text = traced.read_text(encoding="utf-8") if python.files else ""
-    files = hit_counts.merged([*hit_counts.from_lcov(text), *found.native])
-    native_pages.write(files, found.notes, pages)
-    if lcov is not None:
-        lcov.write_bytes(os.fsencode(hit_counts.to_lcov(files)))
-    parts = tuple(_part(it.path, [it]) for it in files)
-    return Report(parts, _part("total", files), python.details)
-
-
-def _part(name: str, files: Sequence[FileHits]) -> Part:
-    lines = [count > 0 for it in files for count in it.lines.values()]
-    branches = [count > 0 for it in files for count in it.branches.values()]
-    return Part(name, sum(lines), len(lines), sum(branches), len(branches))
-
-
-def _measure(
-    selections: tuple[str, ...],
-    jobs: list[Job],
-    store: Home,
-    pages: pathlib.Path,
-    lcov: pathlib.Path | None,
-) -> tuple[Report, Measurement]:
-    """Run the inputs of all jobs, write the reports, and find the blockers."""
-    with temporary_folder("fuzzfarm-coverage-") as scratch:
-        found = _collect(jobs, store, scratch)
-        report = _report(found, scratch, pages, lcov)
-    if not found.inputs:
-        click.echo("no stored inputs were run: `fuzz run` collects them", err=True)
-    if found.lost:
-        click.echo(
-            f"{found.lost} batches of inputs crashed or timed out, so their coverage is missing "
-            "and their paths may be listed as blocked",
-            err=True,
-        )
-    if not report.files:
-        raise FarmError(
-            f"{found.inputs} inputs covered no line of {', '.join(selections)}: the code under "
-            "test must run in the process of the check"
-        )
-    packages = [name for job in jobs for name in job.selected.subject.instrument]
-    blockers, uncalled = analyze(report.details, packages, set(_harnesses(jobs)))
-    if found.native:
-        uncalled += measuring.uncalled(hit_counts.merged(found.native))
-        uncalled.sort(key=lambda it: -it.reachable)
-    return report, Measurement(
-        selections=tuple(published(short_form(text)) for text in selections),
-        time_s=int(time.time()),
-        inputs=found.inputs,
-        lines=report.total.lines,
-        all_lines=report.total.all_lines,
-        crashes=tuple(sorted(found.crash_ids)),
-        blockers=tuple(blockers),
-        all_blockers=len(blockers),
-        uncalled=tuple(uncalled),
-        all_uncalled=len(uncalled),
-        has_python=bool(report.details),
-        notes=tuple(map(published, found.notes)),
-    )
-
-
-def _harnesses(jobs: list[Job]) -> Iterator[str]:
-    """Yield the paths of the harness files, whose functions are not part of the subject's API."""
-    for job in jobs:
-        if described := job.selected.subject.described:
-            files = front_ends.named(job.selected.found.name).harness_files(described)
-            yield from (str(file.resolve()) for file in files)
 
 
 def _as_selection(text: str) -> str:
@@ -305,7 +182,34 @@ def _record(
         "blockers": [dataclasses.asdict(it) for it in result.blockers],
         "uncalled": [dataclasses.asdict(it) for it in result.uncalled],
         "notes": list(result.notes),
+        "suite": result.suite and dataclasses.asdict(result.suite),
     }
+
+
+def _lines(report: Report, result: Measurement, most: int | None) -> Iterator[str]:
+    """Yield the text. For a suite the gaps come first, and then the files that have the most."""
+    suite, total = result.suite, report.total
+    if suite is None:
+        yield from _table(report)
+        yield from listing.lines(result, most)
+        return
+    yield (
+        f"{', '.join(suite.packages)}: {total.all_branches - total.branches:,} of "
+        f"{total.all_branches:,} branches were never reached by "
+        f"{counted(len(suite.tests), 'test')} "
+        f"({result.inputs:,} stored and {suite.generated:,} generated test cases)"
+    )
+    if suite.ordinary_branches:
+        yield (
+            f"They take {suite.shared_branches:,} of the {suite.ordinary_branches:,} branches that "
+            f"the ordinary tests take ({100 * suite.shared_branches // suite.ordinary_branches}%)."
+        )
+    yield from listing.lines(result, most)
+    yield ""
+    files = sorted(report.files, key=lambda part: part.lines - part.all_lines)
+    yield from _table(dataclasses.replace(report, files=tuple(files[:most])))
+    if most is not None and len(files) > most:
+        yield f"The total includes {counted(len(files) - most, 'more file')}; --top 0 lists all."
 
 
 def _table(report: Report) -> Iterator[str]:

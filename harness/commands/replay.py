@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import json
+import linecache
 import os
 import pathlib
 from collections.abc import Sequence
@@ -15,6 +16,7 @@ from fuzzfarm.harness import completion
 from fuzzfarm.harness.commands import help_texts, libfuzzer_flags, replay_arguments
 from fuzzfarm.harness.commands.sandbox_option import consent, no_sandbox
 from fuzzfarm.harness.crashes import store as crashes
+from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.fingerprint import title
 from fuzzfarm.harness.failures.masked import Scope, line_of, masked
 from fuzzfarm.harness.home import Home, default_root, open_home
@@ -22,13 +24,14 @@ from fuzzfarm.harness.jobs import input_files, replay_cases, replay_evidence
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Outcome
 from fuzzfarm.harness.jobs.replay_cases import Case
-from fuzzfarm.harness.output.tracebacks import from_tested_code
+from fuzzfarm.harness.output import failing_cases
 from fuzzfarm.harness.subcommands import python_option
 from fuzzfarm.targets.discovery.own_code import selection_of, short_form
 from fuzzfarm.targets.discovery.registry import Registry, discover
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 
 TIMES = "Replay N times, each time in a new process."
+VERBOSE = "Also print the decorators that reproduce a Hypothesis test case."
 
 
 def _complete(ctx: click.Context, parameter: click.Parameter, incomplete: str) -> Any:
@@ -50,6 +53,7 @@ def _complete(ctx: click.Context, parameter: click.Parameter, incomplete: str) -
 @click.option("--with", "with_", multiple=True, metavar="REQUIREMENT", help=help_texts.WITH)
 @click.option("--home", type=pathlib.Path, metavar="DIR", help=help_texts.HOME)
 @click.option("--json", "as_json", is_flag=True, help=help_texts.JSON_OBJECT)
+@click.option("--verbose", "-v", "is_verbose", is_flag=True, help=VERBOSE)
 @python_option
 @consent
 @no_sandbox
@@ -59,7 +63,7 @@ def command(
     times: int,
     with_: tuple[str, ...],
     home: pathlib.Path | None,
-    as_json: bool,
+    **output: bool,
 ) -> int:
     """Replay a stored crash, input files or folders of inputs in clean processes.
 
@@ -76,6 +80,7 @@ def command(
     Prints the stack trace of each distinct failure, and exits with code 1 if an input fails. Exits
     with code 0 if all inputs pass. Nothing is stored.
     """
+    as_json, is_verbose = output["as_json"], output["is_verbose"]
     if times < 1:
         raise FarmError(f"--times {times}: give a number of 1 or more")
     store = open_home(home or default_root())
@@ -89,7 +94,7 @@ def command(
             (replay_cases.job_of(Case(b"", text, with_), registry, store), own)
             for text, own in assigned.items()
         ]
-        return replay_many.replay(store, work, times, as_json=as_json)
+        return replay_many.replay(store, work, times, as_json=as_json, is_verbose=is_verbose)
     case = _case(store, inputs[0], selection, registry, arguments)
     if with_:
         case = dataclasses.replace(case, requirements=with_)
@@ -99,9 +104,10 @@ def command(
     outcomes: list[Outcome] = []
     for _ in range(times):
         with replay_cases.replaying(store, job) as replays:
-            outcomes.append(replay_evidence.required(replays.run(case.data), job, case.crash))
+            case, outcome = replay_evidence.first_failure(replays, job, case)
+            outcomes.append(outcome)
         if not as_json and (len(outcomes) == 1 or outcomes[-1].failure is None):
-            _print_outcome(job, case, outcomes[-1])
+            _print_outcome(job, case, outcomes[-1], is_verbose=is_verbose)
     failed = sum(outcome.failure is not None for outcome in outcomes)
     if as_json:
         click.echo(json.dumps(_record(job, case, outcomes), indent=2))
@@ -181,8 +187,10 @@ def _needs_selection(path: str, kind: str) -> FarmError:
     )
 
 
-def _print_outcome(job: Job, case: Case, outcome: Outcome) -> None:
-    name = f"{short_form(job.name)} with {len(case.data)} bytes"
+def _print_outcome(job: Job, case: Case, outcome: Outcome, *, is_verbose: bool) -> None:
+    name = short_form(job.name)
+    if is_verbose or not job.usual_engine.inputs.is_choices:
+        name += f" with {len(case.data)} bytes"
     if case.found_on not in ("", job.subject_version):
         click.echo(
             f"found on version {case.found_on}, which is not on a package index; "
@@ -192,7 +200,8 @@ def _print_outcome(job: Job, case: Case, outcome: Outcome) -> None:
         click.echo(f"{name}: did not fail")
         return
     failure = masked(outcome.failure, Scope(own=_own(job)), case.data)
-    click.echo(from_tested_code(failure.short_text).rstrip())
+    shown = _with_stored_cause(failure, case) if case.is_shown_by(outcome) else failure
+    click.echo(failing_cases.text(shown, job.selected.found.name, case.data, is_verbose=is_verbose))
     click.echo(f"{name}: {failure.kind}: {title(failure, _own(job))}")
     if case.fingerprint is not None:
         same = case.is_shown_by(outcome)
@@ -201,6 +210,16 @@ def _print_outcome(job: Job, case: Case, outcome: Outcome) -> None:
             if same
             else "this failure DIFFERS from the stored crash"
         )
+
+
+def _with_stored_cause(failure: Failure, case: Case) -> Failure:
+    """Add the suspected lines, which only a run can find, unless they have been edited since."""
+    stored = case.crash.example.failure.case if case.crash else None
+    if failure.case is None or stored is None or stored.cause is None:
+        return failure
+    if any(linecache.getline(at.file, at.line).strip() != at.code for at in stored.cause.lines):
+        return failure
+    return dataclasses.replace(failure, case=dataclasses.replace(failure.case, cause=stored.cause))
 
 
 def _own(job: Job) -> tuple[str, ...]:

@@ -13,13 +13,14 @@ from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.fingerprint import title
 from fuzzfarm.harness.failures.masked import Scope, line_of, masked
 from fuzzfarm.harness.home import Home
-from fuzzfarm.harness.jobs import input_files, replay_cases
+from fuzzfarm.harness.jobs import input_files, replay_cases, replay_meaning
 from fuzzfarm.harness.jobs.input_files import Input
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Outcome
+from fuzzfarm.harness.output import failing_cases
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.targets.discovery.own_code import short_form
-from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.errors import FarmError, MissingError
 
 PASSED: Final = "passed"
 FAILED: Final = "failed"
@@ -28,7 +29,12 @@ Record = dict[str, Any]
 
 
 def replay(
-    home: Home, work: Sequence[tuple[Job, Sequence[pathlib.Path]]], times: int, *, as_json: bool
+    home: Home,
+    work: Sequence[tuple[Job, Sequence[pathlib.Path]]],
+    times: int,
+    *,
+    as_json: bool,
+    is_verbose: bool,
 ) -> int:
     """Replay each job's files `times` times, print the results, and return the exit code."""
     results: list[Record] = []
@@ -38,7 +44,7 @@ def replay(
     for job, item, outcomes in done:
         failing = [it.failure for it in outcomes if it.failure is not None]
         refusal = next((it for it in outcomes if it.refused is not None and not failing), None)
-        failure = _described(job, failing[0], item.data) if failing else None
+        failure = _described(job, failing[0], item.data, is_verbose=is_verbose) if failing else None
         result = {
             "file": item.name,
             "job": job.name,
@@ -72,13 +78,16 @@ def _outcomes(
     outcomes: list[Outcome] = []
     with replay_cases.replaying(home, job) as replayer:
         for item, outcome in input_files.replayed(job, replayer, inputs):
-            outcomes.append(outcome)
+            if change := replay_meaning.change_in(outcome):
+                outcomes.append(Outcome(refused=change, exit_code=MissingError.exit_code))
+            else:
+                outcomes.append(outcome)
             if len(outcomes) == times:
                 yield item, outcomes
                 outcomes = []
 
 
-def _described(job: Job, failure: Failure, data: bytes) -> Record:
+def _described(job: Job, failure: Failure, data: bytes, *, is_verbose: bool) -> Record:
     own = job.selected.subject.instrument
     shown = masked(failure, Scope(own=own), data)
     return {
@@ -87,7 +96,9 @@ def _described(job: Job, failure: Failure, data: bytes) -> Record:
         "fingerprint": line_of(shown, own),
         "trace": shown.text,
         "files": [],
-        "short_trace": shown.short_text,
+        "short_trace": failing_cases.text(
+            shown, job.selected.found.name, data, is_verbose=is_verbose
+        ),
     }
 
 

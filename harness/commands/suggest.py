@@ -1,7 +1,8 @@
-"""`fuzz suggest`: lists the functions and harnesses that are worth fuzzing."""
+"""`fuzz suggest`: lists the functions and harnesses to fuzz, or prints a brief for properties."""
 
 from __future__ import annotations
 
+import dataclasses
 import json
 import os
 import pathlib
@@ -16,9 +17,12 @@ from fuzzfarm.harness.subcommands import python_option
 from fuzzfarm.targets.support.errors import FarmError
 
 if TYPE_CHECKING:
+    from fuzzfarm.harness.gaps.brief_records import Brief
     from fuzzfarm.targets.frontends.pyfunction.suggesting.ranking import Suggestion
 
 LIMIT: Final = 8
+BRIEF_LIMIT: Final = 15
+PYTEST: Final = "Take the brief's existing properties from PATH (default: all Hypothesis tests)."
 
 
 @click.command("suggest")
@@ -26,32 +30,87 @@ LIMIT: Final = 8
 @click.option(
     "--limit",
     type=click.IntRange(min=1),
-    default=LIMIT,
-    show_default=True,
     metavar="N",
-    help="Suggest at most N functions.",
+    help=f"Suggest at most N functions (default: {LIMIT}, or {BRIEF_LIMIT} in a brief).",
 )
 @click.option(
     "--write",
     is_flag=True,
     help="Add the functions to pyproject.toml, so that `fuzz run` and `fuzz gate` run them.",
 )
+@click.option("--properties", is_flag=True, help="Print a brief for writing Hypothesis tests.")
+@click.option("--base", metavar="REV", help="Narrow the brief to the code changed since REV.")
+@click.option("--pytest", "suites", multiple=True, metavar="PATH", help=PYTEST)
+@click.option("--home", type=pathlib.Path, metavar="DIR", help=help_texts.HOME)
 @click.option("--json", "as_json", is_flag=True, help=help_texts.JSON_OBJECT)
 @python_option
-def command(package: str | None, limit: int, write: bool, as_json: bool) -> None:
-    """Suggest functions to fuzz, each with its command.
+def command(
+    package: str | None, limit: int | None, write: bool, as_json: bool, **brief: Any
+) -> None:
+    """Suggest functions to fuzz, or properties to write.
 
     \b
     Examples:
-      fuzz suggest                # suggest functions of this project
-      fuzz suggest mylib --write  # save them in pyproject.toml
+      fuzz suggest                     # suggest functions of this project
+      fuzz suggest mylib --write       # save them in pyproject.toml
+      fuzz suggest mylib --properties  # show what needs a property
 
     PACKAGE is an import name, a distribution name or a path. The default is the packages of your
     project. Their source code is read, but never imported or called.
 
     Functions that use the network, prompt the user, start processes or change files are listed
     separately, without a command.
+
+    With --properties, PACKAGE may be one module, and code does run: its ordinary tests and examples
+    in isolation, and its Hypothesis tests as for `fuzz coverage`.
     """
+    if brief.pop("properties"):
+        if write:
+            raise FarmError("a brief is only printed: remove --write, or --properties")
+        _print_brief(_brief(package, limit or BRIEF_LIMIT, **brief), as_json=as_json)
+    elif any(brief.values()):
+        raise FarmError("--base, --pytest and --home apply to a brief: add --properties")
+    else:
+        _print_functions(package, limit or LIMIT, write=write, as_json=as_json)
+
+
+def _brief(
+    package: str | None,
+    limit: int,
+    base: str | None,
+    suites: Sequence[str],
+    home: pathlib.Path | None,
+) -> Brief:
+    from fuzzfarm.harness.changes import changed_files
+    from fuzzfarm.harness.gaps import brief
+    from fuzzfarm.harness.home import default_root, open_home
+    from fuzzfarm.targets.discovery.project_targets import own_tests
+    from fuzzfarm.targets.frontends.pyfunction.suggesting import packages
+
+    sources = packages.sources_of(package)
+    if len(sources) != 1:
+        names = ", ".join(source.module for source in sources) or "none"
+        raise FarmError(
+            f"a brief is about one package (found: {names}): name it, as in "
+            "`fuzz suggest mylib --properties`"
+        )
+    changes = None if base is None else changed_files.changes(pathlib.Path.cwd(), base, os.environ)
+    if changes is not None and changes.unknown:
+        raise FarmError(f"--base {base}: {changes.unknown}")
+    request = brief.Request(sources[0], suites or own_tests(), changes, limit)
+    return brief.build(request, open_home(home or default_root()))
+
+
+def _print_brief(brief: Brief, *, as_json: bool) -> None:
+    from fuzzfarm.harness.gaps import brief_text
+
+    if as_json:
+        click.echo(json.dumps(dataclasses.asdict(brief), indent=2))
+    else:
+        click.echo("\n".join(brief_text.lines(brief)))
+
+
+def _print_functions(package: str | None, limit: int, *, write: bool, as_json: bool) -> None:
     from fuzzfarm.targets.frontends.pyfunction.suggesting import packages, ranking
 
     sources = packages.sources_of(package)

@@ -16,13 +16,16 @@ from fuzzfarm.harness.confirmation import preceding_inputs, rechecks
 from fuzzfarm.harness.confirmation.earlier_inputs import UNSEEN, EarlierInputs
 from fuzzfarm.harness.confirmation.reproduction import Suspect, Trials, Verdict
 from fuzzfarm.harness.corpora import corpus_secrets
-from fuzzfarm.harness.crashes import rulings, withheld
+from fuzzfarm.harness.crashes import dismissal, rulings, withheld
 from fuzzfarm.harness.crashes import store as crashes
-from fuzzfarm.harness.crashes.crash import Crash, with_sample
+from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.crashes.examples import with_sample
 from fuzzfarm.harness.crashes.rulings import Rulings
+from fuzzfarm.harness.crashes.samples import MAX_EXAMPLES
 from fuzzfarm.harness.crashes.store import Occurrence
 from fuzzfarm.harness.crashes.succession import shared_ids
 from fuzzfarm.harness.events.events import CrashFound, CrashTold, Evidence, Noticed
+from fuzzfarm.harness.failures.case_report import CaseReport
 from fuzzfarm.harness.failures.exit_cause import EXTERNAL
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.fingerprint import title
@@ -30,6 +33,7 @@ from fuzzfarm.harness.failures.unnamed import Variety, is_unnamed
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.output import failing_cases
 from fuzzfarm.harness.output.crash_description import describe, replay_command
 from fuzzfarm.harness.planning.options import Options
 from fuzzfarm.harness.workers.failure_recorder import is_worth_it
@@ -66,6 +70,32 @@ class _Known:
     others: int = 0
     inputs: set[bytes] = dataclasses.field(default_factory=set)
     """The inputs that have failed in this way."""
+    examples: set[tuple[str | None, bytes, object]] = dataclasses.field(default_factory=set)
+    """The failing tests, and the shrunk test cases with their causes, that were replayed."""
+
+    def admits_input(self, size: int, *, is_sample: bool) -> bool:
+        """Note a further input of this size, and return whether it is worth a replay."""
+        if is_sample:
+            self.smallest_bytes = min(self.smallest_bytes, size)
+        elif self.differs and self.others < OTHERS:
+            self.others += 1
+        elif is_worth_it(size, self.smallest_bytes, self.improvements < IMPROVEMENTS):
+            self.smallest_bytes = size
+            self.improvements += 1
+        else:
+            return False
+        return True
+
+    def admits_example(self, job: Job, failure: Failure, data: bytes) -> bool:
+        """Note a test case, and return whether it is its test's first or a new shrunk one."""
+        name_of = job.usual_engine.inputs.test_name
+        test = name_of(data) if name_of else None
+        cause = failure.case.cause if failure.case else None
+        key = (test, data, (cause.key, cause.is_provisional)) if cause else (test, b"", None)
+        if not (test or cause) or key in self.examples or len(self.examples) >= 4 * MAX_EXAMPLES:
+            return False
+        self.examples.add(key)
+        return True
 
 
 class Findings:
@@ -112,7 +142,8 @@ class Findings:
         """Queue a failure for reproduction.
 
         A known failure is queued again only if its input is much smaller, if its replays showed
-        another fingerprint, or if it is unnamed and unlike its earlier occurrences.
+        another fingerprint, if it is unnamed and unlike its earlier occurrences, or if it is the
+        example of another test or cause.
         `recent` is a file that may contain the inputs that the worker ran just before.
         """
         key = (job.selected.name, fingerprint)
@@ -122,22 +153,14 @@ class Findings:
         known, is_sample = self._known.get(key), self._variety.admits(key, failure, data)
         if known is not None and len(known.inputs) < EXAMPLES:
             known.inputs.add(data)
-        if known is None:
-            self._known[key] = _Known(size)
-        elif is_sample:
-            known.smallest_bytes = min(known.smallest_bytes, size)
-        elif known.differs and known.others < OTHERS:
-            known.others += 1
-        elif not is_worth_it(size, known.smallest_bytes, known.improvements < IMPROVEMENTS):
+        is_example = self._known.setdefault(key, _Known(size)).admits_example(job, failure, data)
+        if known is not None and not known.admits_input(size, is_sample=is_sample or is_example):
             return
-        else:
-            known.smallest_bytes = size
-            known.improvements += 1
         corpus = self._home.corpus(job.selected.found.name, job.corpus)
         before = functools.partial(
             preceding_inputs.inputs, corpus, recent, job.selected.check.keeps_data
         )
-        can_wait = known is not None
+        can_wait = known is not None and not (is_example and failure.kind == "exception")
         self._trials.add(
             Suspect(job, fingerprint, failure, data, earlier=before, can_wait=can_wait)
         )
@@ -228,17 +251,24 @@ class Findings:
         """Queue the inputs of earlier crashes for replay.
 
         These are the regression inputs, and the stored crashes that have not been replayed on the
-        current code. Resting jobs replay only their regression inputs. Return a notice
-        if any crash folders cannot be read.
+        current code. Resting jobs replay only their regression inputs. Return notices about
+        dismissed crashes, and about crash folders that cannot be read.
         """
         stored = rechecks.stored_for(self._home, jobs)
         known = [one for one in stored if isinstance(one, Crash)]
+        decided = {job.selected.found.name: self._decided(job) for job in jobs}
+        dismissed = dismissal.apply(self._home, known, decided)
+        known = [crash for crash in known if crash.id not in dismissed]
+        notices = [
+            Noticed(f"{crash} was removed, as {rulings.FILE} dismisses it") for crash in dismissed
+        ]
         for job in jobs:
             if job.lane == 1:
                 self._earlier.queue(job, known, options)
         damaged = [one for one in stored if not isinstance(one, Crash)]
         more = f"; `triage list{self._suffix}` shows {len(damaged) - 1} more" if damaged[1:] else ""
-        return [Noticed(f"{first}; it was left unchanged{more}") for first in damaged[:1]]
+        notices += [Noticed(f"{first}; it was left unchanged{more}") for first in damaged[:1]]
+        return notices
 
     def count(self, job: Job, counts: dict[str, int]) -> None:
         """Count further occurrences of fingerprints that were already reported."""
@@ -344,7 +374,9 @@ class Findings:
             return None  # a smaller input of a known crash, which did not reproduce
         job = suspect.job
         occurrence = dataclasses.replace(
-            replay_cases.occurrence(job, verdict.failure, suspect.data, self._run, time.time()),
+            replay_cases.occurrence(
+                job, _with_cause(verdict), suspect.data, self._run, time.time()
+            ),
             failed=verdict.failed,
             tries=verdict.tries,
             taken_ids=self._earlier.kept.get(job.selected.name, ()),
@@ -353,11 +385,8 @@ class Findings:
         is_older_id = suspect.regression and suspect.regression in shared_ids(occurrence)
         if is_older_id or _is_accepted_elsewhere(suspect, occurrence, decided):
             occurrence = dataclasses.replace(occurrence, former_ids=(suspect.regression,))
-        if (
-            suspect.stored
-            and suspect.regression == occurrence.crash
-            and is_unnamed(verdict.failure)
-        ):
+        is_sample = is_unnamed(verdict.failure) and verdict.failure.case is None
+        if is_sample and suspect.stored and suspect.regression == occurrence.crash:
             crashes.add(self._home, occurrence.crash, lambda it: with_sample(it, suspect.data))
         crash, new = self._record(occurrence, decided)
         new = new and not withheld.has(self._home, crash)
@@ -385,7 +414,8 @@ class Findings:
             state=verdict.state,
             reproduced=f"{verdict.failed}/{verdict.tries}" if verdict.tries else "",
             kind=crash.kind,
-            title=crash.title,
+            title=failing_cases.early_title(crash),
+            has_choices=failing_cases.has_choices(crash),
             size_bytes=len(crash.data),
             replay=replay_command(crash, job) + self._suffix,
             accepted=accepted.reason if accepted else "",
@@ -402,6 +432,19 @@ class Findings:
         if found.name not in self._rulings:
             self._rulings[found.name] = rulings.read(rulings.place(found))
         return self._rulings[found.name]
+
+
+def _with_cause(verdict: Verdict) -> Failure:
+    """Return the failure of a replay, with the cause that the worker has found for it."""
+    failure, analysed = verdict.failure, verdict.suspect.failure.case
+    if analysed is None or failure.case is None:
+        return failure
+    if failure.case == CaseReport(cause=analysed.cause):  # no replay has described the test case
+        return dataclasses.replace(failure, case=None)
+    if not verdict.same:
+        return failure
+    case = dataclasses.replace(failure.case, cause=analysed.cause)
+    return dataclasses.replace(failure, case=case)
 
 
 def _with_stored_rate(verdict: Verdict, crash: Crash) -> Verdict:

@@ -81,7 +81,7 @@ def next_sample(home: Home, crash: str, data: bytes) -> bytes | None:
     """Return the input of an unnamed crash to replay after `data` has passed, or None."""
     known = pending.known(home, (crash,))
     inputs = (
-        [known.data, *(it.data for it in known.other_samples)] if isinstance(known, Crash) else []
+        [known.data, *(it.input for it in known.other_samples)] if isinstance(known, Crash) else []
     )
     return dict(itertools.pairwise(inputs)).get(data)
 

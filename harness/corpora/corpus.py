@@ -68,8 +68,8 @@ class Corpus:
         self.folder = folder
         self.claims = claims
         self.inbox = inbox
-        self.measured = self.removed = 0
-        """The numbers of inputs that this run measured, and that it removed as redundant."""
+        self.removed = 0
+        """The number of inputs that this run has removed as redundant."""
         self.arrived = 0
         """The number of inputs that other processes have put into the folder during the run."""
         self._set_aside = set_aside
@@ -127,7 +127,6 @@ class Corpus:
         """
         self._foreign.extend(damaged)
         if verdicts:
-            self.measured += len(verdicts)
             other_subjects = self._subjects - {subject}
             self.removed += self.claims.judge(subject, verdicts, self._remove, other_subjects)
 

@@ -27,7 +27,7 @@ def of(
     seen: set[bytes] = set()
     for is_named, inputs in ((True, named), (False, () if files else _own(home, job))):
         for item in inputs:
-            data = item.data[:max_len]
+            data = item.data if max_len is None else item.data[:max_len]  # a slice has no meaning
             digest = hashlib.sha256(data).digest()
             if is_named or digest not in seen:
                 yield item._replace(data=data)

@@ -15,7 +15,7 @@ import shlex
 import shutil
 from collections.abc import Collection, Iterator, Sequence
 
-from fuzzfarm.harness.crashes import regressions
+from fuzzfarm.harness.crashes import input_records, regressions
 from fuzzfarm.harness.engines.registry import engine_of
 from fuzzfarm.harness.home import Home
 from fuzzfarm.targets.discovery import former_names
@@ -141,5 +141,7 @@ def _take_tests(item: Selected, found: Inheritance) -> None:
         new = "::".join((new_file.file, *renamed)) + "".join(test.partition("[")[1:])
         if regressions.has_test(new):
             data = path.read_bytes().replace(test.encode(), new.encode(), 1)
-            found.inputs.setdefault(item.name, {})[path.name] = data
+            found.inputs.setdefault(item.name, {})[path.name] = input_records.with_meaning(
+                path, data
+            )
             found.paths.add(path)

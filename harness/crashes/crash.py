@@ -12,7 +12,7 @@ import json
 from collections.abc import Iterable, Mapping
 from typing import Any, TypeVar
 
-from fuzzfarm.harness.crashes import samples
+from fuzzfarm.harness.crashes import samples, stored_meanings
 from fuzzfarm.harness.crashes.facts import Bisection, Example, Gap, Issue, Seen
 from fuzzfarm.harness.crashes.lifecycle import SETTLED, STATES, Trial, state
 from fuzzfarm.harness.crashes.occurrence import Occurrence
@@ -69,7 +69,7 @@ class Crash:
     bisections: Mapping[str, Bisection] = dataclasses.field(default_factory=dict)
     """The bisections, by the history that was searched: `package NAME` or `git PATH`."""
     samples: tuple[Sample, ...] = ()
-    """The distinct inputs of an unnamed crash, which may be several bugs."""
+    """The further inputs of a crash that may be several bugs."""
     last_gap: Gap | None = None
     """The latest replay that neither showed the crash nor was evidence of a fix."""
 
@@ -131,8 +131,8 @@ class Crash:
 
     @property
     def data(self) -> bytes:
-        """The input to replay."""
-        return self.example.data
+        """The input to replay, with its meaning if it is a Hypothesis test case."""
+        return stored_meanings.input_of(self.example.data, self.example.failure)
 
     @property
     def doubt(self) -> str:
@@ -167,7 +167,12 @@ class Crash:
     @property
     def other_samples(self) -> tuple[Sample, ...]:
         """The samples apart from the example."""
-        return tuple(sample for sample in self.samples if sample.data != self.data)
+        return tuple(sample for sample in self.samples if sample.data != self.example.data)
+
+    @property
+    def other_cases(self) -> tuple[Sample, ...]:
+        """The examples of further Hypothesis tests and causes."""
+        return tuple(sample for sample in self.other_samples if sample.failure is not None)
 
     @property
     def has_address(self) -> bool:
@@ -216,7 +221,7 @@ def of(occurrence: Occurrence) -> Crash:
         checks=(occurrence.check,),
         runs={occurrence.run: seen},
         example=Example(
-            data=occurrence.data,
+            data=bytes(occurrence.data),
             selection=f"{selection}=={version}" if version else selection,
             requirements=occurrence.requirements,
             title=fingerprint.title(occurrence.failure, occurrence.own),
@@ -242,19 +247,7 @@ def of(occurrence: Occurrence) -> Crash:
     if not (is_kept and is_unnamed(example.failure)):
         return crash
     sample = Sample(example.data, example.failure.text[-samples.MAX_OUTPUT :])
-    return dataclasses.replace(crash, samples=samples.without_secrets([sample]))
-
-
-def with_sample(crash: Crash, data: bytes) -> Crash:
-    """Return an unnamed crash with its sample `data` as the example, because the old one passes."""
-    sample = next((it for it in crash.other_samples if it.data == data), None)
-    if sample is None:
-        return crash
-    failure = dataclasses.replace(crash.example.failure, text=sample.output, evidence=None)
-    example = dataclasses.replace(
-        crash.example, data=sample.data, failure=failure, original_bytes=None
-    )
-    return dataclasses.replace(crash, example=example)
+    return dataclasses.replace(crash, samples=samples.without_secrets([sample], crash.scope))
 
 
 def named(crash: Crash) -> Crash:
@@ -299,7 +292,9 @@ def exact_fingerprint(crash: Crash) -> str:
 def without_secrets(crash: Crash) -> Crash:
     """Return the crash with its texts masked. Its ID, its aliases and its input stay the same."""
     if crash.samples:
-        crash = dataclasses.replace(crash, samples=samples.without_secrets(crash.samples))
+        crash = dataclasses.replace(
+            crash, samples=samples.without_secrets(crash.samples, crash.scope)
+        )
     example = crash.example
     failure, line = masked(example.failure, crash.scope, example.data), crash.fingerprint
     if failure is example.failure:
@@ -351,9 +346,25 @@ def merge(a: Crash, b: Crash) -> Crash:
         trials=_newest(a.trials, b.trials),
         issues=_newest(a.issues, b.issues),
         bisections=_newest(a.bisections, b.bisections),
-        samples=samples.distinct((*a.samples, *b.samples)),
+        samples=_merged_samples(a, b, better.example),
         last_gap=max(filter(None, (a.last_gap, b.last_gap)), key=dataclasses.astuple, default=None),
     )
+
+
+def _merged_samples(a: Crash, b: Crash, main: Example) -> tuple[Sample, ...]:
+    """Return the samples of both, and any example of another test or cause than `main` has."""
+    # Only the test cases of one check can be replayed together.
+    check = main.selection.partition("@")[0]
+    alike = [crash for crash in (a, b) if crash.example.selection.partition("@")[0] == check]
+    cases = [
+        samples.of_case(example.data, example.failure)
+        for example in (crash.example for crash in alike)
+        if example.failure.case is not None and example.failed and not example.has_secret
+    ]
+    for crash in (a, b):
+        cases += (sample for sample in crash.samples if sample.failure is None or crash in alike)
+    kept = samples.distinct(cases)
+    return tuple(sample for sample in kept if sample.failure is None or sample.data != main.data)
 
 
 def _union(*several: Iterable[str], but: Iterable[str] = ()) -> tuple[str, ...]:
@@ -380,8 +391,9 @@ def _preference(crash: Crash) -> tuple[object, ...]:
         example.failed < example.tries,
         bool(crash.doubt),
         example.size_bytes,
-        example.data,
         example.original_bytes is None,
+        samples.maturity(example.failure),
+        example.data,
         -example.tries,
         rest,
     )

@@ -11,8 +11,12 @@ import json
 import pathlib
 
 from fuzzfarm.harness.crashes.needs import Need, from_records
+from fuzzfarm.harness.failures import meaning as meanings
+from fuzzfarm.harness.failures.meaning import Meaning
 from fuzzfarm.harness.home import write_atomic
 from fuzzfarm.targets.support.errors import FarmError
+
+FOLDER = "regressions"
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -24,6 +28,8 @@ class Record:
     """The detectors and limits with which the input failed in `package`."""
     is_from_accept: bool = False
     """Whether only `triage accept` has asked for the input, so that its undo removes it."""
+    meaning: Meaning | None = None
+    """The values of a Hypothesis test case."""
 
 
 def read(input_path: pathlib.Path) -> Record:
@@ -34,17 +40,26 @@ def read(input_path: pathlib.Path) -> Record:
     try:
         fields = json.loads(path.read_bytes())
         needs = from_records(fields["needs"])
-        return Record(str(fields["package"]), needs, bool(fields["is_from_accept"]))
+        meaning = meanings.from_record(fields["meaning"]) if fields.get("meaning") else None
+        return Record(str(fields["package"]), needs, bool(fields["is_from_accept"]), meaning)
     except (OSError, ValueError, KeyError, TypeError) as error:
         raise FarmError(
             f"{path} is invalid ({error}): revert its last change, or delete it"
         ) from None
 
 
+def with_meaning(input_path: pathlib.Path, data: bytes) -> bytes:
+    """Return the content of a file with the meaning in its record, if it is a regression input."""
+    path = input_path.absolute()
+    if path.parent.parent.name != FOLDER:
+        return data
+    return meanings.attached(data, read(path).meaning)
+
+
 def write(input_path: pathlib.Path, record: Record) -> None:
     """Replace the record of an input, or remove it if the new one has no facts."""
     path = _path_of(input_path)
-    if record.needs or record.is_from_accept:
+    if record.needs or record.is_from_accept or record.meaning:
         write_atomic(path, f"{json.dumps(dataclasses.asdict(record))}\n".encode())
     else:
         path.unlink(missing_ok=True)

@@ -15,6 +15,7 @@ from collections.abc import Iterator
 
 from fuzzfarm.harness.crashes import input_records, rulings
 from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.crashes.samples import Sample
 from fuzzfarm.harness.engines.registry import engine_of
 from fuzzfarm.harness.home import write_atomic
 from fuzzfarm.targets.discovery.own_code import named_in
@@ -25,7 +26,7 @@ from fuzzfarm.targets.support import git
 from fuzzfarm.targets.support.user_code import corpus_name, project_root
 from fuzzfarm.targets.toolkit.kinds import spelled
 
-FOLDER = "regressions"
+FOLDER = input_records.FOLDER
 _ID = re.compile(r"crash-[0-9a-f]{12}")
 _GIT_COMMENT = "# Regression inputs must reach every clone byte for byte."
 _GIT_RULES = {
@@ -74,7 +75,18 @@ def inputs_in(folder: pathlib.Path, selected: Selected) -> Iterator[tuple[str, b
     for path in files_in(folder):
         data = path.read_bytes()
         if test_of is None or has_test(test_of(data) or ""):
-            yield path.name, data
+            yield path.name, input_records.with_meaning(path, data)
+
+
+def name_of_example(crash: str, data: bytes) -> str:
+    """Return the name for a further input of a crash."""
+    return f"{crash}.{Sample(data, '').name}"
+
+
+def crash_of(name: str) -> str:
+    """Return the ID of the crash that a regression input is named after, or else the name."""
+    crash = name.partition(".")[0]
+    return crash if _ID.fullmatch(crash) else name
 
 
 def without_test(selected: Selected) -> dict[pathlib.Path, str]:
@@ -88,12 +100,22 @@ def without_test(selected: Selected) -> dict[pathlib.Path, str]:
 def has_test(test: str) -> bool:
     """Return whether the file in a pytest ID exists and mentions the test's outermost name."""
     file, _, names = test.partition("[")[0].partition("::")
-    for root in (project_root(), *pathlib.Path.cwd().parents, pathlib.Path.cwd()):
-        if (root / file).is_file():
-            text = (root / file).read_text("utf-8", "replace")
-            return bool(re.search(rf"\b{re.escape(names.partition('::')[0])}\b", text))
+    if path := _below_a_root(file):
+        text = path.read_text("utf-8", "replace")
+        return bool(re.search(rf"\b{re.escape(names.partition('::')[0])}\b", text))
+    return not names or file_of_test(test) is not None
+
+
+def file_of_test(test: str) -> pathlib.Path | None:
+    """Return the file in a pytest ID, or None if the project lacks it."""
+    file = test.partition("::")[0]
     # pytest's root may be a folder of the project that has a configuration of its own.
-    return not names or any(project_root().glob(f"*/{glob.escape(file)}"))
+    return _below_a_root(file) or min(project_root().glob(f"*/{glob.escape(file)}"), default=None)
+
+
+def _below_a_root(file: str) -> pathlib.Path | None:
+    roots = (project_root(), *pathlib.Path.cwd().parents, pathlib.Path.cwd())
+    return next((root / file for root in roots if (root / file).is_file()), None)
 
 
 def folder_for(crash: Crash, registry: Registry) -> str:
@@ -154,8 +176,9 @@ def copies_of(found: Found, check: str, crash: Crash) -> list[pathlib.Path]:
     """Return the project's regression inputs of a crash, under any of its IDs and in any folder."""
     root = rulings.place(found) / FOLDER
     folders = dict.fromkeys((root / check, *sorted(root.glob("[!.]*/"))))
-    paths = (folder / name for folder in folders for name in (crash.id, *crash.aliases))
-    return [path for path in paths if path.is_file()]
+    paths = (path for folder in folders for path in sorted(folder.glob("crash-*")))
+    names = (crash.id, *crash.aliases)
+    return [path for path in paths if crash_of(path.name) in names and path.is_file()]
 
 
 def remove(path: pathlib.Path) -> None:

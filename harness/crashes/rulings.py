@@ -8,6 +8,7 @@ project.
 from __future__ import annotations
 
 import dataclasses
+import datetime
 import functools
 import json
 import os
@@ -69,6 +70,28 @@ class Ungrouped:
     reason: str = ""
 
 
+@dataclasses.dataclass(frozen=True, slots=True)
+class Dismissed:
+    """The decision that a `crash` that was first seen before `time` came from a wrong test."""
+
+    crash: str
+    time: str
+    """The time of the decision, in ISO 8601."""
+
+    def __post_init__(self) -> None:
+        datetime.datetime.fromisoformat(self.time)
+
+    @classmethod
+    def at(cls, crash: str, time_s: float) -> Dismissed:
+        """Return the decision at this Unix time."""
+        return cls(crash, datetime.datetime.fromtimestamp(time_s, datetime.UTC).isoformat())
+
+    def covers(self, crash: Crash) -> bool:
+        """Return whether this is the dismissed crash, and not a later one with its ID."""
+        is_older = crash.first_s <= datetime.datetime.fromisoformat(self.time).timestamp()
+        return is_older and self.crash in (crash.id, *crash.aliases)
+
+
 @dataclasses.dataclass(frozen=True)
 class Rulings:
     """All triage decisions about the crashes of one target."""
@@ -77,6 +100,7 @@ class Rulings:
     merged: tuple[Merged, ...] = ()
     split: tuple[Split, ...] = ()
     ungrouped: tuple[Ungrouped, ...] = ()
+    dismissed: tuple[Dismissed, ...] = ()
 
     def acceptance(self, crash: Crash) -> Accepted | None:
         """Return the decision that accepts this crash, or None if it is not accepted."""
@@ -177,6 +201,7 @@ def read(folder: pathlib.Path) -> Rulings:
             merged=tuple(Merged(**_checked(item)) for item in record["merged"]),
             split=tuple(Split(**_checked(item)) for item in record["split"]),
             ungrouped=tuple(Ungrouped(**_checked(item)) for item in record.get("ungrouped", ())),
+            dismissed=tuple(Dismissed(**_checked(item)) for item in record.get("dismissed", ())),
         )
     except FileNotFoundError:
         return NONE
@@ -214,6 +239,8 @@ def write(folder: pathlib.Path, rulings: Rulings) -> pathlib.Path:
     }
     if rulings.ungrouped:  # the key is optional, so that format 1 covers files with and without it
         record["ungrouped"] = _records(rulings.ungrouped)
+    if rulings.dismissed:
+        record["dismissed"] = _records(rulings.dismissed)
     text = json.dumps(record, indent=2, ensure_ascii=False)
     path = folder / FILE
     write_atomic(path, f"{text}\n".encode("utf-8", "backslashreplace"))

@@ -17,7 +17,7 @@ from fuzzfarm.harness.home import Home
 
 
 def shared_ids(occurrence: Occurrence) -> tuple[str, ...]:
-    """Return the IDs that fingerprint version 9 gave this bug, and perhaps other bugs too."""
+    """Return the IDs that fingerprint version 9 or 10 gave this bug, and perhaps other bugs too."""
     lines = fingerprint.ninth(occurrence.failure, occurrence.own)
     return tuple(
         fingerprint.crash_id(occurrence.target, occurrence.package, line) for line in lines

@@ -16,6 +16,7 @@ from fuzzfarm.harness.events.masked_events import without_secrets
 from fuzzfarm.harness.events.records import (
     ApiTotals,
     Example,
+    FailingCase,
     Item,
     RejectionCount,
     StrategyTotals,
@@ -149,11 +150,17 @@ class CrashFound(NamedTuple):
     """The reason why this is only a possible bug, or "" for a likely one."""
     is_optional: bool = False
     """Whether it is a possible bug that fails the run only with `--fail-on possible`."""
+    has_choices: bool = False
+    """Whether the input is a Hypothesis test case, whose size means nothing to a user."""
 
     @property
     def failed_again(self) -> bool:
         """Whether the crash counts: it reproduced at least once, or it is still unconfirmed."""
         return self.state == "unconfirmed" or not self.reproduced.startswith("0/")
+
+    def updated(self, description: CrashTold) -> CrashFound:
+        """Return the event with the title and the size of the smallest input."""
+        return self._replace(title=description.title, size_bytes=description.size_bytes)
 
 
 class CrashTold(NamedTuple):
@@ -183,6 +190,8 @@ class CrashTold(NamedTuple):
     details: tuple[str, ...] = ()
     checked_at: str = ""
     """The `file:line` of the check that raised a violation, if no code of the subject failed."""
+    cases: tuple[FailingCase, ...] = ()
+    """For a suite, the example of the crash and then those of further tests and causes."""
 
 
 class CrashesGrouped(NamedTuple):
@@ -288,6 +297,7 @@ class SuiteTestFinished(NamedTuple):
     `failures` are fingerprints. `note` explains why the test got no (further) time, or is empty.
     `idle` means that the test was set up but ran no test case, although the suite does not skip it.
     `has_died` means that the test killed a worker process, whose last counts are then missing.
+    `expected_failures` counts the failures that the mark of a test with `is_xfail` has tolerated.
     """
 
     test: str
@@ -298,6 +308,8 @@ class SuiteTestFinished(NamedTuple):
     note: str
     idle: bool = False
     has_died: bool = False
+    is_xfail: bool = False
+    expected_failures: int = 0
 
 
 class JobFinished(NamedTuple):

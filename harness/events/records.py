@@ -59,6 +59,20 @@ class Example(TypedDict):
     test_after: tuple[str, ...]
 
 
+class FailingCase(TypedDict):
+    """An example for which a Hypothesis test fails, as lines of masked and printable text."""
+
+    test: str
+    promise: str
+    """The first line of the test's docstring."""
+    arguments: tuple[str, ...]
+    steps: tuple[str, ...]
+    observed: tuple[str, ...]
+    """The error, with the values that an assertion has compared."""
+    suspects: tuple[str, ...]
+    """The suspected lines of the library, indented below the evidence for them."""
+
+
 class Item(TypedDict):
     """Something that a run owed, of a kind in `Owed`."""
 

@@ -16,7 +16,7 @@ from collections.abc import Sequence
 from types import CodeType, TracebackType
 from typing import Any
 
-from fuzzfarm.harness.failures import masking_note, ownership
+from fuzzfarm.harness.failures import case_report, masking_note, ownership
 from fuzzfarm.harness.failures.handled_errors import is_known
 from fuzzfarm.harness.failures.native_stack import native_calls
 from fuzzfarm.harness.failures.statement import failing
@@ -96,6 +96,7 @@ class Failure:
     - `former`: the fingerprint of version 9, if it cannot be derived from the other fields.
     - `is_split_off`: whether the IDs of older versions belong to another crash.
     - `evidence`: the facts of a cluster's failed trial, which `text` ends with.
+    - `case`: the test and the test case, once a failure of a Hypothesis test has been replayed.
     """
 
     kind: str
@@ -115,6 +116,7 @@ class Failure:
     former: str = ""
     is_split_off: bool = False
     evidence: trial_evidence.Evidence | None = None
+    case: case_report.CaseReport | None = None
 
     @property
     def short_text(self) -> str:
@@ -136,7 +138,8 @@ def to_record(failure: Failure) -> dict[str, Any]:
         record["masking"] = masking._asdict()
     record["culprit"] = failure.culprit and plain(failure.culprit)
     record["evidence"] = failure.evidence and failure.evidence.to_record()
-    for name in ("tool", "server", "culprit", "former", "is_split_off", "evidence"):
+    record["case"] = failure.case and case_report.to_record(failure.case)
+    for name in ("tool", "server", "culprit", "former", "is_split_off", "evidence", "case"):
         if not record[name]:
             del record[name]
     return record
@@ -173,6 +176,7 @@ def from_record(record: dict[str, Any]) -> Failure:
         former=str(record.get("former", "")),
         is_split_off=bool(record.get("is_split_off", False)),
         evidence=trial_evidence.from_record(record["evidence"]) if "evidence" in record else None,
+        case=case_report.from_record(record["case"]) if "case" in record else None,
     )
 
 

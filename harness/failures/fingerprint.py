@@ -30,6 +30,7 @@ from fuzzfarm.harness.failures.frames import (
     Sieve,
     bare,
     is_event_loop,
+    is_test_code,
     place,
     qualified_place,
     test_of,
@@ -46,7 +47,7 @@ from fuzzfarm.harness.failures.statement import (
 from fuzzfarm.harness.failures.unnamed import is_unnamed
 from fuzzfarm.targets.support.moved import original_name
 
-VERSION = 10
+VERSION = 11
 """The version of the fingerprint rules.
 
 It increases whenever some failure would get a different fingerprint.
@@ -62,6 +63,7 @@ Older crash IDs stay valid as aliases, so the differences between the versions m
 - Version 9 names the reports of native programs by the rules in `native.naming`.
 - Version 10 adds their failing statement (see `native.blame`), reads the stacks of Node.js, Java
   and PHP, and names an error in a database driver by the code that sent the query.
+- Version 11 names a failure in a helper of tests by the test that called it.
 """
 TITLE_MESSAGE = 80
 """The maximum number of characters of a message in a title."""
@@ -106,8 +108,10 @@ def former(failure: Failure, own: tuple[str, ...]) -> tuple[str, ...]:
 
 
 def ninth(failure: Failure, own: tuple[str, ...]) -> tuple[str, ...]:
-    """Return the fingerprints that version 9 may have given this failure, if they differ."""
+    """Return the other fingerprints that versions 9 and 10 may have given this failure."""
     lines = [failure.former or ("" if failure.tool else fingerprint(failure, own, 9))]
+    if not own and not failure.tool:
+        lines.append(fingerprint(failure, own, 10))
     if failure.culprit and failure.culprit.file.endswith(".rs"):
         lines.append(_RUST_TYPE.sub(".", failure.former))  # its builds had only line tables
     now = fingerprint(failure, own)
@@ -208,7 +212,19 @@ def _parts(failure: Failure, own: tuple[str, ...], version: int) -> tuple[Parts,
     found = _of_statement(found, link, names, sieve, version)
     if sieve.calls_library(link.frames):  # different mistakes often call a library alike
         found = dataclasses.replace(found, place=place(names[-1]))
+    if version > 10 and not own and (test := _helped_test(names[-1], whole.frames)):
+        return dataclasses.replace(found, detail=f"{place(names[-1])}: {found.detail}"), test
     return found, test_of(names[-1])
+
+
+def _helped_test(failing: Frame, frames: Sequence[Frame]) -> str:
+    """Return the test that has called a failing helper of tests, or "" for any other frame."""
+    if test_of(failing) or not is_test_code(failing):
+        return ""
+    for frame in frames:
+        if test_of(frame) and is_test_code(frame):
+            return test_of(frame)
+    return ""
 
 
 def _uncompiled(link: Failure) -> str:

@@ -16,7 +16,7 @@ from collections.abc import Iterator, Sequence
 
 from fuzzfarm.harness.failures.databases import is_driver
 from fuzzfarm.harness.failures.failure import Failure, Frame
-from fuzzfarm.harness.failures.ownership import INSTALLED_FILE, TEST_FILE, is_standard
+from fuzzfarm.harness.failures.ownership import INSTALLED_FILE, TEST_FILE, Project, is_standard
 from fuzzfarm.harness.failures.statement import (
     asserts_truth,
     forwards,
@@ -258,6 +258,11 @@ def test_of(frame: Frame) -> str:
     names = _written_in(frame)
     module = frame.module.rpartition(".")[2]
     return ".".join([module, *names]) if names[-1].startswith("test") else ""
+
+
+def is_test_code(frame: Frame) -> bool:
+    """Return whether a frame is in a test or in one of its helpers."""
+    return not frame.project and Project().is_test(frame.module, frame.file)
 
 
 def _written_in(frame: Frame) -> list[str]:

@@ -17,6 +17,8 @@ from typing import Final
 
 _ANYTHING: Final = (BaseException, Exception)
 """The exception types that are too broad to show that a function expects a particular error."""
+_RUNNERS: Final = ("fuzzfarm.harness.engines.choices.", "fuzzfarm.harness.workers.", "hypothesis.")
+"""The modules around a check, whose source would take a third of a replay to parse."""
 
 
 def is_known(entry: TracebackType, error: BaseException, statement: str) -> bool:
@@ -25,6 +27,8 @@ def is_known(entry: TracebackType, error: BaseException, statement: str) -> bool
     """
     frame, called = entry.tb_frame, statement.partition("(")[0].strip()
     if not frame.f_code.co_exceptiontable or not called:
+        return False
+    if str(frame.f_globals.get("__name__")).startswith(_RUNNERS):
         return False
     try:
         body = _body(frame)

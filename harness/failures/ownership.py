@@ -33,6 +33,12 @@ class Project:
     """The root directory that pytest chose."""
     packages: tuple[str, ...] = ()
     """The project's own top-level modules, which may be installed like any library."""
+    libraries: tuple[str, ...] = ()
+    """The installed packages that the suite tests, if the project has no code of its own."""
+
+    def is_under_test(self, module: str, file: str) -> bool:
+        """Return whether a module is in the project's code or in one of the `libraries`."""
+        return self.owns(module, file) or module.partition(".")[0] in self.libraries
 
     def owns(self, module: str, file: str) -> bool:
         """Return whether a module is part of the code under test. Tests are not."""
@@ -62,6 +68,13 @@ current: Project | None = None
 def is_project(module: str, file: str) -> bool:
     """Return whether a module belongs to the project whose suite this process runs."""
     return current is not None and current.owns(module, file)
+
+
+def is_under_test(module: str, file: str, own: tuple[str, ...] = ()) -> bool:
+    """Return whether a module is below one of `own`, or is tested by this process's suite."""
+    if f"{module}.".startswith(tuple(f"{name}." for name in own)):
+        return True
+    return current is not None and current.is_under_test(module, file)
 
 
 def is_standard(module: str, file: str) -> bool:

@@ -12,6 +12,7 @@ from fuzzfarm.harness.crashes.crash import Crash, exact_fingerprint
 from fuzzfarm.harness.engines.python_program import python_program
 from fuzzfarm.harness.failures.exit_cause import cause_of
 from fuzzfarm.harness.grouping import traces
+from fuzzfarm.harness.grouping.suspects import analysis_of
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.worker import Worker
@@ -62,7 +63,7 @@ def batches(home: Home, cases: Iterable[Case]) -> list[list[Case]]:
     """
     subjects: dict[object, list[Case]] = {}
     for case in cases:
-        if is_traceable(case.crash) and has_lines(case.job):
+        if is_traceable(case.crash) and has_lines(case.job) and analysis_of(case.crash) is None:
             subjects.setdefault(_process_of(case.job), []).append(case)
     found = []
     for batch in subjects.values():

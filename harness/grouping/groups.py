@@ -23,7 +23,7 @@ from fuzzfarm.harness.grouping.differences import same_difference
 from fuzzfarm.harness.grouping.fixes import Fix, contradict, fix_of, same_fix
 from fuzzfarm.harness.grouping.locations import same_location
 from fuzzfarm.harness.grouping.severity import SEVERITIES, severity_of
-from fuzzfarm.harness.grouping.suspects import SuspiciousLine, same_suspects, suspicious
+from fuzzfarm.harness.grouping.suspects import SuspiciousLine, same_cause, same_suspects, suspicious
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.protocol.spectra import Spectrum
 from fuzzfarm.targets.discovery.registry import discover
@@ -111,7 +111,7 @@ def _groups(home: Home, crashes: Sequence[Crash]) -> Iterator[Group]:
         list(same_location(crashes)),
         list(same_difference(crashes)),
         list(same_core(crashes)),
-        list(same_suspects(spectra)),
+        [*same_suspects(spectra), *same_cause(crashes)],
         list(same_fix(crashes)),
     ]
     of_crash: dict[str, list[tuple[int, Clue]]] = collections.defaultdict(list)

@@ -10,7 +10,7 @@ from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.failures import databases
 from fuzzfarm.harness.failures.failure import NATIVE, Frame
 from fuzzfarm.harness.failures.fingerprint import blamed, template
-from fuzzfarm.harness.failures.frames import Sieve, qualified_place
+from fuzzfarm.harness.failures.frames import Sieve, is_test_code, qualified_place
 from fuzzfarm.harness.failures.origin import origin, resolved
 from fuzzfarm.harness.grouping.clues import Clue, ids, sharing
 
@@ -56,7 +56,9 @@ def site_of(crash: Crash) -> Site | None:
     link = origin(failure, sieve)
     names = sieve.names(link.frames)
     frame = databases.sender(link, names) or next(reversed(names), None)
-    return Site(frame, link.type, template(link.message)) if frame else None
+    if frame is None or (not own and is_test_code(frame)):  # tests only notice a bug
+        return None
+    return Site(frame, link.type, template(link.message))
 
 
 def same_location(crashes: Sequence[Crash]) -> Iterator[Clue]:

@@ -10,6 +10,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
 from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.failures.case_report import Cause
 from fuzzfarm.harness.failures.frames import OURS, test_of
 from fuzzfarm.harness.grouping.clues import Clue
 from fuzzfarm.harness.grouping.locations import site_of
@@ -80,6 +81,25 @@ def same_suspects(spectra: Mapping[str, Spectrum]) -> Iterator[Clue]:
             rarity = f"only {passing}" if passing else "none"
             sentence = f"{fact}, like {rarity} of {total} passing inputs"
             yield Clue(frozenset(crashes), sentence, 2.4 * ochiai, least)
+
+
+def same_cause(crashes: Sequence[Crash]) -> Iterator[Clue]:
+    """Yield a clue for each line that is the first suspect of one test, and a suspect of others."""
+    causes = {crash.id: cause for crash in crashes if (cause := analysis_of(crash)) and cause.lines}
+    having: dict[tuple[str, int], set[str]] = collections.defaultdict(set)
+    for crash, cause in causes.items():
+        for line in cause.lines[:SHOWN]:
+            if (cause.is_tested and not line.passing) or len(cause.lines) == 1:
+                having[line.file, line.line].add(crash)
+    for file, number in dict.fromkeys(cause.lines[0][:2] for cause in causes.values()):
+        fact = f"{_described(file, 0, number)}, which their passing test cases execute least"
+        yield Clue(frozenset(having[file, number]), fact, 2.4)
+
+
+def analysis_of(crash: Crash) -> Cause | None:
+    """Return the analysis that the worker of a Hypothesis test has made, if there is one."""
+    case = crash.example.failure.case
+    return case.cause if case else None
 
 
 def _precision(failing: int, passing: int) -> float:

@@ -16,10 +16,12 @@ from fuzzfarm.harness.failures.exit_cause import EXTERNAL, cause_of
 from fuzzfarm.harness.failures.extension_reports import failure_in
 from fuzzfarm.harness.failures.failure import Failure, as_hang, from_record
 from fuzzfarm.harness.failures.fingerprint import fingerprint
+from fuzzfarm.harness.failures.meaning import meaning_of
+from fuzzfarm.harness.jobs import replay_meaning
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import GRACE_S, START_LIMIT_S, Outcome, Replayer
 from fuzzfarm.harness.jobs.worker import NUDGE_S, Worker
-from fuzzfarm.harness.protocol import messages, outlines
+from fuzzfarm.harness.protocol import case_log, messages, outlines
 from fuzzfarm.harness.protocol.messages import (
     Begun,
     Ended,
@@ -81,6 +83,10 @@ class ForkReplayer(Replayer):
         self._home = folder
         self._input = self._folder = folder / "0"
         self._number = 0
+        self._data = b""
+        self._request = case_log.Request()
+        self._of_choices: Outcome | None = None
+        """The outcome of the input's choices, while its stored values are running."""
         self._is_single = True
         """Whether the input is a single one, and not a sequence with a time limit for each part."""
         self._extra_s = 0.0
@@ -135,13 +141,24 @@ class ForkReplayer(Replayer):
 
     def submit(self, data: bytes) -> None:
         """Start running `data`. The replayer must not be busy."""
+        self._start(data, case_log.Request())
+
+    def examine(self, data: bytes, request: case_log.Request) -> Outcome:
+        """Run a test case like `run`, but with further instructions."""
+        self._start(data, request)
+        return self.wait()
+
+    def _start(self, data: bytes, request: case_log.Request) -> None:
         worker = self.prepare()
+        self._data, self._request, self._of_choices = data, request, None
         shutil.rmtree(self._folder, ignore_errors=True)
         self._number += 1
         self._folder = self._home / str(self._number)
         self._folder.mkdir()
         self._input = self._folder / "input"
         self._input.write_bytes(data)
+        if any(request):
+            case_log.ask(self._folder, request)
         self._is_leak = input_sequences.expected(data) is not None
         self._extra_s = PROBE_LIMIT_S if self._is_leak else 0.0
         if data.startswith(large_growth.LARGE):
@@ -178,7 +195,7 @@ class ForkReplayer(Replayer):
                 if self._pid is None:  # the child cannot load the check, and is about to exit
                     self.close()
                     return dataclasses.replace(self._outcome, is_unloadable=True)
-                return self._final_outcome(self._outcome)
+                return self._by_meaning(self._final_outcome(self._outcome))
         if code is not None:
             self._busy = False
             log = worker.folder / "log.txt"
@@ -216,14 +233,28 @@ class ForkReplayer(Replayer):
         self._ask(worker, limited=False)
         return True
 
+    def _by_meaning(self, outcome: Outcome) -> Outcome | None:
+        """Return the input's outcome, or start to run its stored values and return None."""
+        stored = meaning_of(self._data)
+        if stored is not None and self._of_choices is not None:
+            return replay_meaning.combined(stored, self._of_choices, outcome)
+        if stored is None or not replay_meaning.has_changed(stored, outcome):
+            return outcome
+        self._start(self._data, self._request._replace(meaning=stored))
+        self._of_choices = outcome
+        return None
+
     def _final_outcome(self, outcome: Outcome) -> Outcome:
         """Return the final outcome, with the test case or the notes before the failure's text."""
         is_doubtful = (self._folder / doubts.MARK).exists()
-        outcome = dataclasses.replace(self._combine_attempts(outcome), is_doubtful=is_doubtful)
-        preface = "" if outcome.failure is None else self._program() or self._notes()
-        if outcome.failure is None or not preface:
+        log = case_log.read(self._folder, self._data, is_rebuilt=self._of_choices is not None)
+        outcome = self._combine_attempts(outcome)
+        outcome = dataclasses.replace(outcome, is_doubtful=is_doubtful, log=log)
+        if outcome.failure is None:
             return outcome
-        failure = dataclasses.replace(outcome.failure, text=f"{preface}\n\n{outcome.failure.text}")
+        failure = dataclasses.replace(outcome.failure, case=log.report if log else None)
+        if preface := self._program() or self._notes():
+            failure = dataclasses.replace(failure, text=f"{preface}\n\n{failure.text}")
         return dataclasses.replace(outcome, failure=failure)
 
     def _program(self) -> str:

@@ -10,6 +10,7 @@ import stat
 from collections.abc import Callable, Iterable, Iterator
 from typing import Final, NamedTuple
 
+from fuzzfarm.harness.crashes import input_records
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Outcome, Replayer
 from fuzzfarm.targets.support.errors import FarmError
@@ -67,7 +68,7 @@ def read(file: pathlib.Path) -> Input:
                 f"{LARGEST_BYTES >> 20} MiB"
             )
         else:
-            return Input(os.fspath(file), file.read_bytes())
+            return Input(os.fspath(file), input_records.with_meaning(file, file.read_bytes()))
     except OSError as error:
         problem = error.strerror or "it cannot be read"
     return Input(os.fspath(file), b"", problem)

@@ -202,6 +202,7 @@ class Job:
             check=self.selected.check_name,
             subject=self.selected.subject_name,
             folder=str(folder),
+            id_scope=(self.selected.found.name, self.package),
             sys_path=sys_path,
             sandbox=self.sandbox(),
             uninstrumented=self.uninstrumented,

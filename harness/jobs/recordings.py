@@ -22,7 +22,6 @@ from fuzzfarm.targets.frontends.pyfunction import seeds
 from fuzzfarm.targets.frontends.pyfunction.contents import text_of
 from fuzzfarm.targets.frontends.pyfunction.recording import sources, stored
 from fuzzfarm.targets.frontends.pyfunction.recording.stand_ins import StandIns
-from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
 from fuzzfarm.targets.support import user_cache
 from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.support.secrets import masking
@@ -33,6 +32,8 @@ LONGEST_TEXT: Final = 2000
 MOST_NAMED: Final = 3
 GRACE_S: Final = 10.0
 """The time beyond the limit of the tests, for starting and for importing them."""
+TRACING_FACTOR: Final = 3
+"""The multiple of `record-seconds` that tests get while they are traced."""
 
 
 def applied(
@@ -53,6 +54,19 @@ def applied(
         return dataclasses.replace(job, recording=files[key])
 
     return [with_recording(job) for job in jobs]
+
+
+def of_ordinary_tests(job: Job, log: pathlib.Path) -> stored.Recording:
+    """Return a new recording without the Hypothesis tests, and write the tests' arcs to a log."""
+    subject = job.selected.subject
+    if (found := sources.of(subject, job.subject_version)) is None:
+        return stored.Recording()
+    _, task = found
+    if not task["tests"]:
+        task |= sources.in_project(subject.instrument[0])
+    task |= {"edited": (), "arcs": str(log), "seconds": TRACING_FACTOR * task["seconds"]}
+    project = task["root"] if task["tests"] else masking.current().local.project
+    return stored.parse(_shareable(_record(job, task), project))
 
 
 def _recording(
@@ -110,7 +124,7 @@ def _is_problem(line: bytes) -> bool:
 
 def _record(job: Job, task: dict[str, Any]) -> list[bytes]:
     """Return the lines that the recorder writes. Tests come first, so that the order is fixed."""
-    limit_s = FunctionSettings.of_subject(job.selected.subject).record_seconds + GRACE_S
+    limit_s = task["seconds"] + GRACE_S
     with temporary_folder("fuzzfarm-recording-") as scratch:
         spec = job.spec(scratch)
         spec = dataclasses.replace(spec, sandbox=confinement.isolated(spec.sandbox))

@@ -12,6 +12,7 @@ from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.masked import remember
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.worker import Worker
+from fuzzfarm.harness.protocol.case_log import Log
 from fuzzfarm.harness.protocol.outlines import Outline
 from fuzzfarm.harness.sandbox.attempts import UNFINISHED
 from fuzzfarm.targets.support.errors import FarmError, MissingError
@@ -45,6 +46,8 @@ class Outcome:
     """Whether the sandbox may have caused the failure; see `workers.doubts`."""
     caveats: tuple[Caveat, ...] = ()
     """The observations that limit what a pass proves; see `replay_evidence`."""
+    log: Log | None = dataclasses.field(default=None, compare=False)
+    """The description of the Hypothesis test case that ran, if any."""
 
     def __post_init__(self) -> None:
         if self.fingerprint:  # a stored crash may have only the digest of this fingerprint

@@ -11,6 +11,7 @@ from collections.abc import Iterator, Sequence
 
 from fuzzfarm.harness.crashes import provenance
 from fuzzfarm.harness.crashes.crash import Crash, Occurrence, exact_fingerprint
+from fuzzfarm.harness.crashes.examples import selection_for
 from fuzzfarm.harness.crashes.lifecycle import Trial, is_local
 from fuzzfarm.harness.crashes.succession import is_edited
 from fuzzfarm.harness.failures.extension_reports import PYTHON_STACK
@@ -18,6 +19,7 @@ from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.fingerprint import former
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import replay_conditions
+from fuzzfarm.harness.jobs.fork_replay import ForkReplayer
 from fuzzfarm.harness.jobs.plan import Job, make_jobs, with_instrumented_builds
 from fuzzfarm.harness.jobs.replay import Outcome, Replayer
 from fuzzfarm.harness.jobs.replayers import replayer_for
@@ -83,7 +85,8 @@ def of_crash(
             f"{crash.id} runs with the arguments that it was found with: name the harness before "
             "-- to give others"
         )
-    chosen = example.selection
+    further = {selection_for(crash, sample) for sample in crash.other_cases} - {example.selection}
+    chosen = " ".join([example.selection, *sorted(text.partition("://")[2] for text in further)])
     if selection:
         chosen = selection_of(selection, example.selection, arguments)
     here = is_local(example.source) or _is_installed(chosen, registry)
@@ -196,6 +199,16 @@ def replaying(home: Home, job: Job, *, deterministic: bool = False) -> Iterator[
             yield replayer
         finally:
             replayer.close()
+
+
+@contextlib.contextmanager
+def examining(job: Job) -> Iterator[ForkReplayer]:
+    """Yield a replayer that can answer questions about the test cases of a Hypothesis test."""
+    with (
+        temporary_folder("fuzzfarm-examine-") as folder,
+        contextlib.closing(ForkReplayer(job, folder)) as replayer,
+    ):
+        yield replayer
 
 
 def _is_installed(selection: str, registry: Registry) -> bool:

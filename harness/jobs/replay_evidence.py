@@ -7,6 +7,7 @@ Only `record` stores a replay without a failure, so no other code can make a cra
 from __future__ import annotations
 
 import dataclasses
+import os
 import time
 from collections.abc import Sequence
 
@@ -18,9 +19,10 @@ from fuzzfarm.harness.crashes.needs import Need
 from fuzzfarm.harness.failures.fingerprint import title
 from fuzzfarm.harness.failures.masked import Scope, masked
 from fuzzfarm.harness.home import Home
-from fuzzfarm.harness.jobs import replay_cases, replay_conditions, replay_reach
+from fuzzfarm.harness.jobs import replay_cases, replay_conditions, replay_meaning, replay_reach
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.jobs.replay import Outcome
+from fuzzfarm.harness.jobs.replay import Outcome, Replayer
+from fuzzfarm.harness.jobs.replay_cases import Case
 from fuzzfarm.targets.discovery.own_code import named_in, recognized, short_form
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.secrets.masking import mask
@@ -40,11 +42,8 @@ def gap_in(
         own = job.selected.subject.instrument
         other = title(masked(outcome.failure, Scope(own=own)), own)
         return gap(f"the input now fails in another way, which may hide this crash: {other}")
-    for kind, text in outcome.caveats:
-        if kind is Kind.NOT_RUN:
-            return gap(text)
-        if kind is Kind.FALSE_PROPERTY:
-            return gap(f"`false-properties` lists {text}", is_allowed=True)
+    if found := _gap_in_caveats(outcome, job, crash):
+        return found
     if crash is not None:
         if _is_another_test(job, crash):
             found_on = short_form(crash.example.selection)
@@ -60,6 +59,22 @@ def gap_in(
         or _why_unread(outcome, needs)
     )
     return gap(reason) if reason else None
+
+
+def _gap_in_caveats(outcome: Outcome, job: Job, crash: Crash | None) -> Gap | None:
+    if change := replay_meaning.change_in(outcome):
+        advice = "restore the test to check a fix"
+        if crash is not None and job.home:
+            advice += (
+                f", or delete {os.path.relpath(Home(job.home).crash(crash.id))} and fuzz again"
+            )
+        return gap(f"{change}: {advice}")
+    for kind, text in outcome.caveats:
+        if kind is Kind.NOT_RUN:
+            return gap(text)
+        if kind is Kind.FALSE_PROPERTY:
+            return gap(f"`false-properties` lists {text}", is_allowed=True)
+    return None
 
 
 def needs_of_kept(job: Job, name: str, crash: Crash | None) -> Sequence[Need]:
@@ -84,6 +99,22 @@ def required(outcome: Outcome, job: Job, crash: Crash | None) -> Outcome:
         if found and not found.is_allowed:
             raise MissingError(f"the input neither passed nor failed, because {found.reason}")
     return outcome
+
+
+def first_failure(replayer: Replayer, job: Job, case: Case) -> tuple[Case, Outcome]:
+    """Replay an input, and if it passes, the other test cases of its crash until one fails.
+
+    Return that input and its outcome. If none fails, raise MissingError like `required`.
+    """
+    others = case.crash.other_cases if case.crash else ()
+    outcomes = []
+    for data in (case.data, *(sample.input for sample in others)):
+        outcomes.append(replayer.run(data))
+        if outcomes[-1].failure is not None:
+            return dataclasses.replace(case, data=data), outcomes[-1]
+    for outcome in outcomes:
+        required(outcome, job, case.crash)
+    return case, outcomes[0]
 
 
 def gap(reason: str, *, is_allowed: bool = False) -> Gap:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import pathlib
 import re
 from collections.abc import Iterator, Sequence
 from typing import Final
@@ -15,8 +14,8 @@ from fuzzfarm.harness.failures.fingerprint import blamed, title
 from fuzzfarm.harness.failures.origin import causes, with_group_calls
 from fuzzfarm.harness.jobs import permissions
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.output import fitting
-from fuzzfarm.harness.output.wording import counted
+from fuzzfarm.harness.output import failing_cases, fitting
+from fuzzfarm.harness.output.wording import counted, short_path
 from fuzzfarm.targets.support.moved import current_name
 from fuzzfarm.targets.support.secrets.publishing import published
 from fuzzfarm.targets.toolkit import front_ends, injection, input_sequences, notes
@@ -38,7 +37,6 @@ _MACHINERY: Final = (
 _CALL, _REQUEST, _IMPORTS = "call: ", "Request: ", ("from ", "import ")
 _VALUE: Final = re.compile(r""".*?: +(?:b?['"]|[\[({<…]|[\w.]+\(|\S*$)""")
 """The beginning of a line that shows a value after a label."""
-_PACKAGES: Final = re.compile(r".*[/\\](?:site|dist)-packages[/\\]")
 
 
 def describe(crash: Crash, job: Job, suffix: str = "") -> CrashTold:
@@ -53,7 +51,10 @@ def describe(crash: Crash, job: Job, suffix: str = "") -> CrashTold:
     package = job.selected.subject.package
     is_bytes = not job.usual_engine.inputs.is_choices
     of_cluster = example.failure.evidence.brief() if example.failure.evidence else []
-    details = (*_details(example.failure, crash.title), *_about_samples(crash, suffix))
+    cases = tuple(failing_cases.of_crash(crash))
+    details = _details(example.failure, crash.title)
+    if not cases:
+        details += (*failing_cases.suspects(example.failure), *_about_samples(crash, suffix))
     return CrashTold(
         crash=crash.id,
         title=crash.title,
@@ -72,6 +73,7 @@ def describe(crash: Crash, job: Job, suffix: str = "") -> CrashTold:
         else tuple(map(_cut_line, _notes(example.failure, details)[-MOST_LINES:])),
         details=() if of_cluster else details,
         checked_at="" if location or of_cluster else _checked_at(example.failure),
+        cases=cases,
     )
 
 
@@ -173,20 +175,15 @@ def _before(crash: Crash, is_bytes: bool) -> tuple[str, ...]:
     return (f"{len(inputs)} other test case{'' if len(inputs) == 1 else 's'}",)
 
 
-def short_path(file: str) -> str:
-    """Return a file's path relative to `site-packages`, or else to the working directory."""
-    path = pathlib.Path(file)
-    if path.is_relative_to(pathlib.Path.cwd()) and not _PACKAGES.match(file):
-        return str(path.relative_to(pathlib.Path.cwd()))
-    return _PACKAGES.sub("", file)
-
-
 def _cut(text: str) -> str:
     return text if len(text) <= MOST_LETTERS else f"{text[: MOST_LETTERS - 1]}…"
 
 
 def lines(found: CrashTold, state: str) -> Sequence[str]:
     """Return the lines that show a crash in a verbose summary."""
+    if found.cases:
+        decorators = [f"  {line}" for line in found.input if line.startswith("@")]
+        return [*_bug_report(found, state, failing_cases.FULL), *decorators, f"  {found.replay}"]
     what = [f"{found.crash}  {state}", *_failure(found)]
     what += [f"  {line}" for line in (*found.notes, *found.details)]
     what += [f"  checked at {found.checked_at}"] if found.checked_at else []
@@ -197,6 +194,8 @@ def lines(found: CrashTold, state: str) -> Sequence[str]:
 
 def brief_lines(found: CrashTold, state: str, width: int) -> Sequence[str]:
     """Return the lines that show a crash with its reproducer, in which long values are cut."""
+    if found.cases:
+        return [*_bug_report(found, state, failing_cases.BRIEF), f"  {found.replay}"]
     whose = f", found in {found.whose}" if found.whose else ""
     what = [f"{found.crash}  {state}{whose}", *_failure(found)]
     # A sentence is worth several lines, but a value is not.
@@ -213,6 +212,26 @@ def brief_lines(found: CrashTold, state: str, width: int) -> Sequence[str]:
     if advice := found.kind == "oracle" and injection.attribution(found.title, found.whose):
         what.append(f"  {advice}")
     return [*what, *_inputs(found), f"  {found.replay}"]
+
+
+def _bug_report(found: CrashTold, state: str, limits: failing_cases.Limits) -> list[str]:
+    """Return the lines for the crash of a suite, without its replay command."""
+    case = found.cases[0].copy()
+    if found.causes or (len(case["observed"]) == 1 and _repeats(found, case["observed"][0])):
+        case["observed"] = ()
+    _, *report = failing_cases.lines(case, limits)  # the heading names the test
+    report += (f"after {earlier}, in the same process" for earlier in found.behind)
+    if found.kind == "leak":
+        report += found.input
+    if advice := found.kind == "oracle" and injection.attribution(found.title, found.whose):
+        report.append(advice)
+    heading = [f"{found.crash}  {state}", *_failure(found)]
+    return [*heading, *(f"  {line}" for line in report)]
+
+
+def _repeats(found: CrashTold, error: str) -> bool:
+    """Return whether the line of an error adds nothing to the title."""
+    return found.kind == "hang" or error.partition(": ")[2] in found.title
 
 
 def reproducer(found: CrashTold) -> str:

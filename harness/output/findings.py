@@ -13,7 +13,7 @@ from fuzzfarm.harness.events.events import (
     CrashFound,
     RunFinished,
 )
-from fuzzfarm.harness.output import blocked, fitting, packages
+from fuzzfarm.harness.output import blocked, failing_cases, fitting, packages
 from fuzzfarm.harness.output.crash_description import brief_lines, lines, reproducer
 from fuzzfarm.harness.output.run_record import RunRecord
 from fuzzfarm.harness.output.wording import counted
@@ -23,6 +23,8 @@ WHOLE: Final = 5
 """The number of groups that are shown with location and input. Further ones are shown briefly."""
 LISTED: Final = 15
 """The number of groups that are shown at all, unless the user asks for every crash."""
+LISTED_TESTS: Final = 60
+"""The value that replaces `LISTED` if tests of a suite fail, since each of them should be named."""
 BRIEF: Final = 3
 """The number of sentences of evidence, and of suspicious lines, in a summary or a list."""
 
@@ -46,9 +48,9 @@ def crash_line(found: CrashFound, old: Collection[str] = ()) -> str:
     """Format a crash as one line, for logs. `old` are the crashes that the base has too."""
     if found.kind == PRIVATE:
         return f"{found.crash} {_state(found, old)}: {found.title}"
-    size = counted(found.size_bytes, "byte")
+    size = "" if found.has_choices else f", {counted(found.size_bytes, 'byte')}"
     state = _state(found, old)
-    return f"{found.crash} {state}, {found.kind}, {size}: {found.title}  {found.replay}"
+    return f"{found.crash} {state}, {found.kind}{size}: {found.title}  {found.replay}"
 
 
 def triage_options(found: CrashFound) -> str:
@@ -88,7 +90,8 @@ def crashes(
     total = sum(len(group.crashes) for group in groups)
     if every_crash:
         groups = [CrashesGrouped((crash,)) for group in groups for crash in group.crashes]
-    shown = groups if every_crash else groups[:LISTED]
+    has_tests = any(description.cases for description in record.descriptions.values())
+    shown = groups if every_crash else groups[: LISTED_TESTS if has_tests else LISTED]
     ending = [""] if groups else []
     ending += packages.possible_bugs([record.found[it.crashes[0]] for it in possible])
     if len(shown) < (total if layout.is_verbose else len(groups)):
@@ -127,7 +130,15 @@ def _whole(
         yield f"  {_others(first, others, old)}"
     if others and layout.is_verbose:
         yield from (f"    {line}" for line in evidence_lines(group, BRIEF))
+    yield from _further_examples(record, group)
     yield replay
+
+
+def _further_examples(record: RunRecord, group: CrashesGrouped) -> Iterator[str]:
+    """Yield a line for each failing test and each cause in a group, apart from the first."""
+    described = filter(None, map(record.descriptions.get, group.crashes))
+    cases = [case for description in described for case in description.cases]
+    yield from (f"  {line}" for line in failing_cases.further_lines(cases[1:]))
 
 
 def _briefly(
@@ -138,10 +149,17 @@ def _briefly(
     if layout.is_verbose or description is None:
         yield crash_line(first, old)
         yield from [f"  {_others(first, others, old)}"] if others else ()
-        return
-    more = f" (and {len(others)} more)" if others else ""
-    yield fitting.cut(f"{first.crash}  {_age(first, old)}{more}: {first.title}", layout.width)
-    yield fitting.cut(f"  {reproducer(description)}", layout.width)
+    else:
+        more = f" (and {len(others)} more)" if others else ""
+        head, title = f"{first.crash}  {_age(first, old)}{more}: ", first.title
+        if description.cases and len(head + title) > layout.width:
+            title = description.cases[0]["observed"][0]  # the values matter more than the function
+        yield fitting.cut(head + title, layout.width)
+        if not description.cases:
+            yield fitting.cut(f"  {reproducer(description)}", layout.width)
+    if description is not None and description.cases:
+        yield f"  {failing_cases.one_line(description.cases[0])}"
+        yield from _further_examples(record, group)
 
 
 def most_urgent(record: RunRecord, run: RunFinished) -> CrashFound | None:

@@ -11,7 +11,7 @@ from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.events.events import CrashesGrouped, RunFinished
 from fuzzfarm.harness.grouping.groups import Group, SuspiciousLine, groups_of
 from fuzzfarm.harness.home import Home
-from fuzzfarm.harness.output.crash_description import short_path
+from fuzzfarm.harness.output.wording import short_path
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.secrets.publishing import published
 

@@ -10,6 +10,7 @@ from fuzzfarm.harness.events.records import RejectionCount
 from fuzzfarm.harness.output import outlook, packages, rejections
 from fuzzfarm.harness.output.omissions import Omissions
 from fuzzfarm.harness.output.run_record import RunRecord
+from fuzzfarm.harness.output.suite_counts import with_xfail_notes
 from fuzzfarm.harness.output.wording import counted, slowest
 
 
@@ -110,7 +111,7 @@ def _rejections(record: RunRecord, job: str) -> tuple[list[RejectionCount], int]
 
 def _is_idle(test: SuiteTestFinished) -> bool:
     """Return whether a test neither ran nor failed. It can fail before its first test case."""
-    return not (test.executions or test.failures or test.has_died)
+    return not (test.executions or test.failures or test.expected_failures or test.has_died)
 
 
 def _tests(tests: list[SuiteTestFinished], *, is_complete: bool) -> Iterator[str]:
@@ -118,6 +119,7 @@ def _tests(tests: list[SuiteTestFinished], *, is_complete: bool) -> Iterator[str
 
     With `is_complete`, every test that ran has a line.
     """
+    tests = with_xfail_notes(tests)
     reasons = Counter(test.note for test in tests if _is_idle(test))
     alike = Omissions()
     for test in tests:

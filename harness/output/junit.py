@@ -5,7 +5,7 @@ from __future__ import annotations
 import pathlib
 import re
 import xml.etree.ElementTree as ET
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Iterator
 from typing import Final
 
 from fuzzfarm.harness.events.events import (
@@ -21,7 +21,9 @@ from fuzzfarm.harness.events.events import (
 )
 from fuzzfarm.harness.events.records import Item
 from fuzzfarm.harness.exit_status import INTERRUPTED
-from fuzzfarm.harness.output.findings import OLD
+from fuzzfarm.harness.output import failing_cases
+from fuzzfarm.harness.output.findings import OLD, triage_options
+from fuzzfarm.harness.output.suite_counts import with_xfail_notes
 from fuzzfarm.targets.support.escaping import for_markup
 from fuzzfarm.targets.support.secrets.publishing import published
 
@@ -36,8 +38,7 @@ class Junit:
         self._path = path
         self._jobs: dict[str, list[ET.Element]] = {}
         self._crashes: dict[str, list[CrashFound]] = {}
-        self._tests: dict[str, str] = {}
-        """The Hypothesis test that failed, by crash ID."""
+        self._descriptions: dict[str, CrashTold] = {}
         self._results: list[tuple[str, ET.Element, SuiteTestFinished | JobFinished]] = []
         """The cases whose results depend on which crashes turn out to be old."""
 
@@ -51,8 +52,8 @@ class Junit:
                 ]
                 if found.failed_again and not (found.accepted or found.is_optional):
                     self._crashes[job].append(found)
-            case CrashTold(crash=crash, test=name):
-                self._tests[crash] = name
+            case CrashTold() as description:
+                self._descriptions[description.crash] = description
             case SuiteTestFinished() as test:
                 self._results.append((job, self._add(job, test.test, test.active_s), test))
             case JobFinished() as end if job not in self._jobs:
@@ -87,7 +88,8 @@ class Junit:
         self, job: str, case: ET.Element, end: SuiteTestFinished | JobFinished, old: Collection[str]
     ) -> None:
         """Give a case its result. An old crash is only mentioned in the case's output."""
-        found = self._crashes.get(job, ())
+        found = [self._updated(crash) for crash in self._crashes.get(job, ())]
+        reports: list[str] = []
         failing = [it for it in found if it.crash not in old]
         excused = {it.crash: it.title for it in found if it.crash in old}
         if isinstance(end, JobFinished):
@@ -96,13 +98,38 @@ class Junit:
         else:
             count = len(end.failures)
             if failing or not count:  # otherwise each failure of the test is an old crash
-                excused = {it: excused[it] for it in excused if self._tests.get(it) == end.test}
+                excused = {it: excused[it] for it in excused if self._fails(it, end.test)}
             is_old = bool(excused) and (not failing or len(excused) >= count)
             failures = [f"distinct failures: {count}"] if count and not is_old else []
             note, skipped = end.note, not (end.executions or is_old)
-        shown = [f"{it.title}\n{it.replay}" for it in failing] if failures else []
+            if end.expected_failures and not failures:  # as in pytest's own reports
+                note, skipped = with_xfail_notes([end])[0].note, True
+            reports = [text for crash in failing for text in self._reports(crash, end.test)]
+        if failures:
+            failures += reports or [f"{it.title}\n{it.replay}" for it in failing]
         notes = (note, *(f"{crash} is {OLD}: {title}" for crash, title in excused.items()))
-        _fill(case, [*failures, *shown], "\n".join(filter(None, notes)), skipped=skipped)
+        _fill(case, failures, "\n".join(filter(None, notes)), skipped=skipped)
+
+    def _updated(self, found: CrashFound) -> CrashFound:
+        description = self._descriptions.get(found.crash)
+        return found if description is None else found.updated(description)
+
+    def _fails(self, crash: str, test: str) -> bool:
+        """Return whether a crash has an example for a test."""
+        description = self._descriptions.get(crash)
+        if description is None:
+            return False
+        return test in (description.test, *(case["test"] for case in description.cases))
+
+    def _reports(self, found: CrashFound, test: str) -> Iterator[str]:
+        """Yield the report of each example that a crash has for a test."""
+        if (description := self._descriptions.get(found.crash)) is None:
+            return
+        for number, case in enumerate(description.cases):
+            if case["test"] == test:
+                # Replaying a crash runs only its first example.
+                shows = f"triage show {found.crash}{triage_options(found)}"
+                yield "\n".join([*failing_cases.lines(case), shows if number else found.replay])
 
     def _write(self) -> None:
         top = ET.Element("testsuites", name="fuzzfarm")

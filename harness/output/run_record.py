@@ -59,8 +59,8 @@ class RunRecord:
             case CrashFound() as found:
                 self.crashes[job] += found.crash not in self.found
                 self.found[found.crash] = found
-            case CrashTold() as descriptions:
-                self.descriptions[descriptions.crash] = descriptions
+            case CrashTold() as description:
+                self._describe(description)
             case CrashesGrouped() as group:
                 self.groups.append(group)
             case AttemptBlocked() as attempt:
@@ -78,6 +78,11 @@ class RunRecord:
                 self.items = items
             case JobFinished() as finished:
                 self.finished[job] = finished
+
+    def _describe(self, description: CrashTold) -> None:
+        self.descriptions[description.crash] = description
+        if first := self.found.get(description.crash):
+            self.found[first.crash] = first.updated(description)
 
     def refusals(self) -> dict[str, str]:
         """Return the reason for each job that did not run. Parallel workers count as one job."""

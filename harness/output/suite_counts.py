@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
@@ -34,6 +34,8 @@ class Tally:
             note=report.note,
             idle=report.idle,
             has_died=report.has_died,
+            is_xfail=report.is_xfail,
+            expected_failures=report.expected_failures,
         )
 
     def forget(self, fingerprint: str, *, notes: bool) -> None:
@@ -46,6 +48,25 @@ class Tally:
     def finished(self) -> list[SuiteTestFinished]:
         """Return the totals for each test, in the order of the suite."""
         return together([*self._before.values(), *self._now.values()])
+
+
+def with_xfail_notes(tests: Sequence[SuiteTestFinished]) -> list[SuiteTestFinished]:
+    """Return the totals of a suite, with notes on whether its marked tests still fail."""
+    # One mark covers all parameters of a function, of which only some need to fail.
+    still_failing = {
+        test.test.partition("[")[0]
+        for test in tests
+        if test.expected_failures or test.failures or test.has_died
+    }
+    noted = []
+    for test in tests:
+        note, function = test.note, test.test.partition("[")[0]
+        if test.expected_failures:
+            note = "; ".join(filter(None, ("still fails, as its xfail mark expects", note)))
+        elif test.is_xfail and test.executions and not note and function not in still_failing:
+            note = "marked xfail, but did not fail: remove the mark if the bug is fixed"
+        noted.append(test._replace(note=note))
+    return noted
 
 
 def together(tests: Iterable[SuiteTestFinished]) -> list[SuiteTestFinished]:
@@ -64,6 +85,7 @@ def together(tests: Iterable[SuiteTestFinished]) -> list[SuiteTestFinished]:
                 note=test.note or before.note,
                 idle=test.idle and before.idle,
                 has_died=test.has_died or before.has_died,
+                expected_failures=before.expected_failures + test.expected_failures,
             )
         )
     return list(found.values())

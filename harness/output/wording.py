@@ -2,6 +2,12 @@
 
 from __future__ import annotations
 
+import pathlib
+import re
+from typing import Final
+
+_PACKAGES: Final = re.compile(r".*[/\\](?:site|dist)-packages[/\\]")
+
 
 def counted(count: int, thing: str, ending: str = "s") -> str:
     """Return a count followed by a noun in the singular or plural.
@@ -15,3 +21,11 @@ def counted(count: int, thing: str, ending: str = "s") -> str:
 def slowest(slowest_s: float) -> str:
     """Format the duration of the slowest execution, or an upper bound if none was measured."""
     return f"{slowest_s * 1000:.0f} ms" if slowest_s else "< 40 ms"
+
+
+def short_path(file: str) -> str:
+    """Return a file's path relative to `site-packages`, or else to the working directory."""
+    path = pathlib.Path(file)
+    if path.is_relative_to(pathlib.Path.cwd()) and not _PACKAGES.match(file):
+        return str(path.relative_to(pathlib.Path.cwd()))
+    return _PACKAGES.sub("", file)

@@ -11,6 +11,8 @@ class Owed(enum.StrEnum):
     JOB = "job"
     KEPT_INPUT = "kept input"
     """A regression input. Evidence names it by its file name, which is usually a crash ID."""
+    UNSELECTED_INPUT = "unselected input"
+    """A regression input of a test that the job's own paths or options leave out."""
     FINDING = "finding"
     """A failure that still had to be confirmed, or a program that had to be compared."""
     FILE = "changed file"

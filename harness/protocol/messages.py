@@ -253,6 +253,8 @@ class Test(NamedTuple):
     note: str
     idle: bool
     has_died: bool = False
+    is_xfail: bool = False
+    expected_failures: int = 0
 
 
 class Outcome(NamedTuple):

@@ -76,6 +76,8 @@ class Spec:
     timeout."""
     known_failures: tuple[str, ...] = ()
     """The fingerprints of stored crashes, which a worker need not shrink again."""
+    id_scope: tuple[str, str] = ("", "")
+    """The target and the package on which the IDs of the job's crashes depend."""
     budget_s: float = 0.0
     """The time budget of the whole run."""
     inputs: tuple[str, ...] = ()

@@ -18,6 +18,7 @@ from fuzzfarm.harness.jobs.interpreter import Environment
 from fuzzfarm.harness.jobs.plan import Job, with_instrumented_builds
 from fuzzfarm.harness.jobs.replay import Outcome, Replayer
 from fuzzfarm.harness.jobs.replay_cases import replaying
+from fuzzfarm.harness.jobs.replay_meaning import change_in
 from fuzzfarm.targets.discovery.selection import Selected
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.secrets.masking import mask
@@ -113,6 +114,8 @@ def _verdict_of(crash: Crash, job: Job, replays: Replayer) -> Attempt:
         if outcome.refused is not None:
             skipped = _skipped(replays.error_of(outcome))
             return dataclasses.replace(skipped, is_unfit=not outcome.is_unloadable)
+        if change := change_in(outcome):
+            return Attempt(Verdict.SKIP, change)
         if outcome.failure is None:
             is_accepted = not outcome.caveats
             continue

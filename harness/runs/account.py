@@ -163,8 +163,11 @@ class Account:
             reports = [
                 *filter(None, (self._reports.get((Owed.KEPT_INPUT, it, name)) for it in jobs))
             ]
+            unselected = [self._reports.get((Owed.UNSELECTED_INPUT, job, name)) for job in jobs]
             if replayed := [report for report in reports if report["tested"]]:
                 yield replayed[0]
+            elif unselected[0] and all(unselected):
+                yield not_tested(Owed.KEPT_INPUT, name, unselected[0]["detail"], 0, jobs[0])
             else:
                 reason = reports[0]["detail"] if reports else "nothing replayed it"
                 yield not_tested(Owed.KEPT_INPUT, name, reason, code, jobs[0])

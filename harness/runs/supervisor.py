@@ -366,8 +366,7 @@ class Supervisor:
             yield from self._notices()
             if last and corpus.removed:
                 text = (
-                    f"corpus minimized: {corpus.removed} of {corpus.measured} inputs removed as "
-                    "redundant"
+                    f"corpus minimized: {corpus.removed:,} removed, {corpus.size():,} inputs left"
                 )
                 yield self._envelope(Noticed(text), running.job)
 

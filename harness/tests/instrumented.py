@@ -60,7 +60,9 @@ def left_out(farm: Farm) -> dict[str, str]:
 
 def titles(farm: Farm) -> list[str]:
     """Return the titles of the crashes that the last run found."""
-    return sorted({event["title"] for event in farm.said("CrashFound")})
+    # The first event for a Hypothesis test leaves out the message, which is not shrunk yet.
+    events = (*farm.said("CrashFound"), *farm.said("CrashTold"))
+    return sorted({*{event["crash"]: event["title"] for event in events}.values()})
 
 
 def python(script: str, folder: pathlib.Path) -> str:

@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 import collections
+import dataclasses
 import hashlib
 import itertools
+import math
 import pathlib
 import traceback
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING
 
+from fuzzfarm.harness.failures.case_report import CaseReport, Cause
 from fuzzfarm.harness.failures.failure import Failure, to_record
 from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.harness.failures.unnamed import Variety
@@ -67,15 +70,18 @@ class FailureRecorder:
         confinement.on_block(self._follow_block)
         self.latest: str | None = None
         """The fingerprint of the latest error that `keep` got, or None if that was no verdict."""
+        self.is_expected: Callable[[BaseException], bool] = lambda _error: False
+        """A function that recognizes and counts the failures that the user has declared."""
         self.takes_smaller = True
         """Whether a smaller input of a known failure is reported."""
         self.counts: dict[str, int] = {}
         """The number of failures per fingerprint since the last `take_counts`."""
 
-    def keep(self, error: BaseException, data: bytes) -> str | None:
+    def keep(self, error: BaseException, data: bytes, *, only_if_new: bool = False) -> str | None:
         """Record that `data` failed with `error`.
 
-        Return the fingerprint if it is new, and None otherwise.
+        Return the fingerprint if it is new, and None otherwise. With `only_if_new`, a smaller input
+        of a known failure is only counted.
         """
         let_go(error)
         self.latest = None
@@ -83,24 +89,20 @@ class FailureRecorder:
             return None
         self._failing.offer(data)
         try:
-            return self._keep(error, data)
+            return self._keep(error, data, math.inf if only_if_new else doubts.size(data))
         finally:
             is_gone = servers.is_failure(error) and not error.has_survived
             if is_gone and isinstance(self._recent, collections.deque):
                 self._recent.clear()  # these inputs cannot cause the server's next failure
 
-    def _keep(self, error: BaseException, data: bytes) -> str | None:
+    def _keep(self, error: BaseException, data: bytes, size: float) -> str | None:
         key = path_of(error)
         known = self._fingerprint_of.get(key)
         # `fingerprint_of` may have cached a fingerprint for which no input has been reported yet.
         is_sample = servers.is_failure(error) and self._variety.admits(
             key, servers.failure_of(error), data
         )
-        if (
-            known in self._smallest
-            and not is_sample
-            and not self._improves(known, doubts.size(data))
-        ):
+        if known in self._smallest and not is_sample and not self._improves(known, size):
             self.latest = known
             self.counts[known] = self.counts.get(known, 0) + 1
             return None
@@ -110,16 +112,23 @@ class FailureRecorder:
         fingerprint = self.latest = self._fingerprint(key, failure)
         self.counts[fingerprint] = self.counts.get(fingerprint, 0) + 1
         new = fingerprint not in self._smallest
-        if new or is_sample or self._improves(fingerprint, doubts.size(data)):
+        if new or is_sample or self._improves(fingerprint, size):
             self._report(fingerprint, failure, data)
         return fingerprint if new else None
+
+    def keep_example(self, error: BaseException, data: bytes, cause: Cause | None = None) -> None:
+        """Report a test case of a known failure whatever its size, for its test or its cause."""
+        failure = servers.failure_of(error)
+        if cause is not None:
+            failure = dataclasses.replace(failure, case=CaseReport(cause=cause))
+        self._report(self.fingerprint_of(error), failure, data)
 
     def is_blocked(self, error: BaseException) -> bool:
         """Return whether the error is no verdict, as when the sandbox caused it, and count it.
 
         End the worker instead if the error comes from a resource that a leak has used up.
         """
-        if servers.is_undecided(error):
+        if servers.is_undecided(error) or self.is_expected(error):
             return True
         if self._leaks is not None and isinstance(error, leaks.SHORTAGES):
             let_go(error)
@@ -160,7 +169,7 @@ class FailureRecorder:
         self._fingerprint_of[key] = identity
         return identity
 
-    def _improves(self, fingerprint: str, size: int) -> bool:
+    def _improves(self, fingerprint: str, size: float) -> bool:
         return self.takes_smaller and is_worth_it(
             size, self._smallest[fingerprint], self._reports[fingerprint] <= IMPROVEMENTS
         )
@@ -195,7 +204,7 @@ def recent_inputs(most: int) -> collections.deque[bytes]:
     return collections.deque(maxlen=max(most, servers.RECENT if servers.are_used() else 16))
 
 
-def is_worth_it(size: int, smallest: int, takes_any: bool) -> bool:
+def is_worth_it(size: float, smallest: int, takes_any: bool) -> bool:
     """Return whether an input of `size` bytes should replace the smallest input of its crash.
 
     With `takes_any`, every smaller input does. Otherwise it must be a fifth smaller, which can

@@ -95,7 +95,6 @@ class LoadRequest(NamedTuple):
     instrumented: bool
     rewrite: Rewrite | None
     hooks: Hooks
-    on_project: Callable[[TestSuite], None] | None
 
 
 Loader = Callable[[Loaded, LoadRequest], Loaded]
@@ -108,13 +107,11 @@ def load_job(
     instrumented: bool,
     rewrite: Rewrite | None = None,
     hooks: Hooks = CALLS,
-    on_project: Callable[[TestSuite], None] | None = None,
 ) -> Loaded:
     """Install the instrumentation, import the subject and then load the check.
 
     `rewrite` transforms the source of instrumented modules, and `hooks` selects how instrumented
-    code reports coverage. `on_project` is called with a suite once its root is known, before any of
-    the project's code is imported.
+    code reports coverage.
 
     Raise FarmError if the check or the adapter cannot be loaded, and MissingError if a package is
     not installed.
@@ -149,7 +146,7 @@ def load_job(
         check = _with_flags(check, adapter)
     inputs = check.inputs(subject)
     loader: Loader = load(spec.loader or BYTES_LOADER)
-    request = LoadRequest(f"check {spec.check} of {name}", instrumented, rewrite, hooks, on_project)
+    request = LoadRequest(f"check {spec.check} of {name}", instrumented, rewrite, hooks)
     watching = detectors.for_check(spec, check, subject)
     loaded = Loaded(check, subject, inputs, _never, adapter, None, detectors=watching)
     loaded = loader(loaded, request)

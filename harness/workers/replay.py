@@ -12,6 +12,7 @@ runs one input itself and exits. If `Spec.probe` is set, the subject is instrume
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import functools
 import json
@@ -25,7 +26,7 @@ from typing import Any, TextIO
 
 from fuzzfarm.harness.failures.failure import to_record
 from fuzzfarm.harness.failures.fingerprint import fingerprint
-from fuzzfarm.harness.protocol import last_input, outlines
+from fuzzfarm.harness.protocol import case_log, last_input, outlines
 from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.messages import Begun, Ended, InternalError, Outcome, Refused
 from fuzzfarm.harness.protocol.spec import Spec, read
@@ -87,7 +88,10 @@ def execute_one(spec: Spec, loaded: Loaded, channel: Channel, request: dict[str,
         runs += 1
         last_input.write(memory, data)
         try:
-            run(data, loaded.adapter)
+            with contextlib.ExitStack() as stack:
+                if case is not None:
+                    stack.enter_context(case_log.writing(folder, is_last=runs > len(earlier)))
+                run(data, loaded.adapter)
             uncaught_errors.settle(threads)
         except BaseException as error:  # any exception is the requested outcome
             return error

@@ -11,6 +11,7 @@ from typing import Final
 from fuzzfarm.harness.crashes import provenance, store
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.output.failing_cases import has_choices
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.reports.action.action_inputs import ActionInputs
 from fuzzfarm.reports.action.step import Outcome
@@ -18,6 +19,7 @@ from fuzzfarm.targets.support.escaping import for_terminal
 from fuzzfarm.targets.support.output_streams import unguarded
 from fuzzfarm.targets.support.secrets.publishing import published
 from fuzzfarm.triage import replay_commands
+from fuzzfarm.triage.github.markdown import details
 from fuzzfarm.triage.markup import code, fence
 
 MAX_BYTES: Final = 700_000
@@ -84,7 +86,8 @@ def reproduction(home: Home, ids: Sequence[str]) -> str:
     for crash in crashes[:MOST_REPLAYS]:
         if commands := replay_commands.with_input(crash):
             parts.append(f"Reproduce {code(crash.id)} without the artifact:")
-            parts.append(fence("\n".join(commands), "sh"))
+            block = fence("\n".join(commands), "sh")
+            parts.append(details("commands", block) if has_choices(crash) else block)
     return "".join(f"{part}\n\n" for part in parts)
 
 

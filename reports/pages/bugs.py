@@ -14,6 +14,7 @@ from fuzzfarm.harness.failures.fingerprint import blamed, parts
 from fuzzfarm.harness.failures.fingerprint_line import Parts
 from fuzzfarm.harness.failures.frames import Sieve
 from fuzzfarm.harness.failures.origin import origin, resolved
+from fuzzfarm.harness.output import failing_cases
 from fuzzfarm.harness.output.crash_description import preview
 from fuzzfarm.targets.toolkit import input_sequences, notes
 from fuzzfarm.targets.toolkit.wire import dialogs
@@ -33,6 +34,7 @@ URGENCY: Final = (
 _OPEN: Final = ("confirmed", "minimized", "new", "filed")
 """The states among which severity decides the order."""
 MOST_STEPS: Final = 60
+MOST_REPORTS: Final = 8
 LITERAL_BYTES: Final = 600
 """Size in bytes of the largest input that the suggested test includes as a literal."""
 _COMPARED: Final = re.compile(r"\n  (expected|actual): +(.*)")
@@ -82,6 +84,16 @@ class Bug:
         is_case = rest and head.startswith(("Failing test case", "Falsifying example", "state = "))
         self.program = head.splitlines() if is_case else []
         """The lines of the failing Hypothesis test case, if the failure has one."""
+        self.cases = failing_cases.of_crash(crash)
+        """The examples of a suite's crash."""
+        self.has_choices = failing_cases.has_choices(crash)
+
+    @property
+    def reports(self) -> list[str]:
+        """The bug report of each example. After the first few, they share a list."""
+        reports = [failing_cases.lines(case) for case in self.cases[:MOST_REPORTS]]
+        reports.append(failing_cases.further_lines(self.cases[MOST_REPORTS:]))
+        return ["\n".join(lines) for lines in reports if lines]
 
     @property
     def title(self) -> tuple[str, str]:
@@ -107,6 +119,8 @@ class Bug:
     @property
     def input(self) -> str:
         """A one-line preview of the smallest input."""
+        if self.cases:
+            return failing_cases.one_line(self.cases[0]).split("::", 1)[-1]
         if steps := [line for line in self.program if line.startswith("state.")]:
             return " → ".join(
                 line[6:].partition("(")[0] for line in steps[:12] if "teardown" not in line

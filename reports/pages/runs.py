@@ -13,6 +13,7 @@ from markupsafe import Markup
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.events.events import SuiteTestFinished
 from fuzzfarm.harness.output import outlook
+from fuzzfarm.harness.output.suite_counts import with_xfail_notes
 from fuzzfarm.reports.fold import Job, Run
 from fuzzfarm.reports.pages import charts
 from fuzzfarm.reports.pages.facts import Curve, Facts
@@ -97,7 +98,8 @@ def suites(
         target, _, check = one.job.name.partition("@")[0].partition(":")
         found = registry.found.get(target)
         goals = getattr(found and found.target.checks.get(check), "thresholds", {})
-        yield from ((one, it, goals.get(it.test, "no failures")) for it in one.job.tests.values())
+        for test in with_xfail_notes([*one.job.tests.values()]):
+            yield one, test, goals.get(test.test, "no failures")
 
 
 @dataclasses.dataclass(slots=True)

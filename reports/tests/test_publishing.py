@@ -28,6 +28,7 @@ WRITES = re.compile(
     r"|create_(?:issue|comment)\(|github\.(?:send|upload)\(| in packed\("
 )
 INDIRECT = {
+    "harness/commands/coverage.py": "harness/gaps/measurement.py",
     "reports/action/differences.py": "triage/markup.py",
     "reports/action/encryption.py": "reports/action/privacy.py",
     "reports/action/history.py": "reports/pages/page.py",
@@ -57,7 +58,8 @@ UNPUBLISHED = {
 @pytest.fixture(scope="module")
 def sources():
     paths = (path.relative_to(ROOT) for name in PUBLISHERS for path in (ROOT / name).rglob("*.py"))
-    chosen = (path for path in paths if set(LOCAL).isdisjoint(path.parts))
+    chosen = [path for path in paths if set(LOCAL).isdisjoint(path.parts)]
+    chosen.append(pathlib.Path("harness/gaps/measurement.py"))
     return {str(path): (ROOT / path).read_text(encoding="utf-8") for path in chosen}
 
 

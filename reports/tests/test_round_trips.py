@@ -46,6 +46,9 @@ FAILURES = {
     "Masking.sealed": st.binary().map(bytes.hex),
     "Masking.part_ids": st.lists(st.tuples(TEXTS, CRASH_IDS), max_size=2).map(tuple),
     "Failure.text": READABLE,
+    # An import drops any source that is not plain data.
+    "Value.source": st.lists(st.integers(), max_size=2).map(repr),
+    "Value.modules": st.sampled_from([(), ("decimal",)]),
 }
 
 
@@ -187,6 +190,7 @@ def entry_of(path):
 def test_rulings_are_read_as_they_were(new_home, data):
     kinds = [typing.get_args(it)[0] for it in typing.get_type_hints(rulings.Rulings).values()]
     ids = {f"{kind.__name__}.{name}": CRASH_IDS for kind in kinds for name in ("crash", "into")}
+    ids["Dismissed.time"] = st.datetimes().map(str)
     decided, place = data.draw(values_of(rulings.Rulings, ids)), new_home().root
     rulings.write(place, decided)
     read = rulings.read(place)

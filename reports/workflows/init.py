@@ -16,7 +16,7 @@ from fuzzfarm.harness.home import DEFAULT
 from fuzzfarm.harness.planning.planning import selected
 from fuzzfarm.harness.subcommands import python_option
 from fuzzfarm.reports.nightly.commands import matrix_jobs
-from fuzzfarm.reports.workflows import address, templates
+from fuzzfarm.reports.workflows import address, skill, templates
 from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.discovery.requirements import PROGRAM
@@ -41,21 +41,51 @@ _NAMESPACES: Final = "sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
     metavar="OWNER/NAME@COMMIT",
     help="Use the action at this address (default: where fuzzfarm was installed from).",
 )
-@click.option("--print", "prints", is_flag=True, help="Print the workflow, and write no file.")
+@click.option(
+    "--skill",
+    "skill_folder",
+    is_flag=False,
+    flag_value=skill.FOLDER,
+    metavar="[DIR]",
+    help=f"Write the skill for coding agents to DIR (default: {skill.FOLDER}), and no workflow.",
+)
+@click.option("--print", "prints", is_flag=True, help="Print the file instead of writing it.")
 @python_option
-def command(selections: tuple[str, ...], is_matrix: bool, action: str | None, prints: bool) -> None:
+def command(
+    selections: tuple[str, ...],
+    is_matrix: bool,
+    action: str | None,
+    skill_folder: str | None,
+    prints: bool,
+) -> None:
     """Write a GitHub workflow for nightly runs and pull requests.
 
     \b
     Examples:
       fuzz init           # fuzz the whole project in one job
       fuzz init --matrix  # use one job for each target
+      fuzz init --skill   # teach your coding agent to write properties
 
     Shows what there is to fuzz, writes .github/workflows/fuzz.yml, and adds the state directory to
     .gitignore. Each SELECTION is as for `fuzz run`.
 
-    Nothing is overwritten. Exits with code 2 if a different workflow has that name.
+    Nothing is overwritten. Exits with code 2 if a different file has that name.
     """
+    if skill_folder is None:
+        _workflow(selections, action, is_matrix=is_matrix, prints=prints)
+    elif selections or is_matrix or action:
+        raise FarmError("--skill writes no workflow: run fuzz init again for the other arguments")
+    elif prints:
+        click.echo(skill.text(), nl=False)
+    elif skill_folder == skill.FOLDER:
+        click.echo(skill.install(pathlib.Path(os.path.relpath(project_root()), skill.FOLDER)))
+    else:
+        click.echo(skill.install(pathlib.Path(skill_folder)))
+
+
+def _workflow(
+    selections: tuple[str, ...], action: str | None, *, is_matrix: bool, prints: bool
+) -> None:
     root = _repository()
     lines, items = _jobs(selections, is_matrix=is_matrix)
     heading = "found to fuzz, in a job each:" if is_matrix else "found to fuzz:"

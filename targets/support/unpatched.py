@@ -110,6 +110,11 @@ class Patches:
     def __init__(self) -> None:
         self._undone: list[_Patch] = []
 
+    @property
+    def has_undone(self) -> bool:
+        """Whether any patch is waiting for `apply`."""
+        return bool(self._undone)
+
     def undo(self) -> None:
         """Restore the originals, and keep what replaced them. This runs after every test case."""
         before = len(self._undone)

@@ -14,6 +14,10 @@ class Kind(enum.StrEnum):
 
     NOT_RUN = "not run"
     """The input did not reach the test. The text has the cause and the fix."""
+    NOT_SELECTED = "not selected"
+    """The paths or options of the job leave out the input's test. The text is the test's ID."""
+    TEST_CHANGED = "test changed"
+    """An edited Hypothesis test cannot take the stored values. The text is the reason."""
     ALLOWED_ERROR = "allowed error"
     """The code raised an exception that the user allows. The text is the name of the class."""
     REJECTED = "rejected"

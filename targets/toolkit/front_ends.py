@@ -153,6 +153,10 @@ class FrontEnd:
         """Return the command that reproduces a crash in a folder without fuzzfarm, or else ""."""
         return ""
 
+    def owning_test(self, _data: bytes, /) -> str | None:
+        """Return the test that a stored input is for, if the front end collects tests."""
+        return None
+
     def show_input(self, _data: bytes, /) -> str | None:
         """Return a stored input as one line of code, or None if it is best shown as bytes."""
         return None

@@ -35,14 +35,15 @@ def test_of(check: Property | Machine, subject: object, where: str, max_examples
         chosen = settings(stateful_step_count=check.steps, **options)
         return get_state_machine_test(_machine(check, subject, where), settings=chosen)
     strategy = cast("Callable[[], Any]", load(check.strategy, where))
-    run = cast("Callable[[Any, Any], object]", load(check.check, where))
-    run = awaiting.checking(run, f"{where}: {check.check}")
+    function = cast("Callable[[Any, Any], object]", load(check.check, where))
+    run = awaiting.checking(function, f"{where}: {check.check}")
 
     @settings(**options)
     @given(_made(strategy, where, check.strategy))
     def test(value: Any) -> None:
         run(value, subject)
 
+    cast("Any", test).hypothesis.inner_test.__doc__ = function.__doc__
     return test
 
 

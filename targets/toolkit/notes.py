@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+import contextlib
+from collections.abc import Callable, Iterator
 from typing import Final
 
 from fuzzfarm.targets.toolkit.oracles import shown
@@ -34,6 +35,18 @@ def record_with(sink: Callable[[str], object] | None) -> None:
     while sink is not None and _preparations:
         _preparations.pop()()
     _sink = sink
+
+
+@contextlib.contextmanager
+def copied_to(receive: Callable[[str], object]) -> Iterator[None]:
+    """Within this context, also pass each recorded note to a second function."""
+    usual = _sink
+    if usual is not None:
+        record_with(lambda line: (receive(line), usual(line)))
+    try:
+        yield
+    finally:
+        record_with(usual)
 
 
 def before_recording(prepare: Callable[[], None]) -> None:

@@ -88,7 +88,7 @@ def command(
         )
     elif private:
         for copy in regressions.copies_of(found, check, crash):
-            if copy.name == crash.id:
+            if regressions.crash_of(copy.name) == crash.id:
                 regressions.remove(copy)
     else:
         if problem := regressions.git_problem(keep_input(found, check, crash, is_accepted=True)):

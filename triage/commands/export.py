@@ -17,12 +17,14 @@ from fuzzfarm.targets.discovery.registry import Registry, discover
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage import damaged_folders
 from fuzzfarm.triage.crash_entry import entries
-from fuzzfarm.triage.export import junit, markdown, records, sarif
+from fuzzfarm.triage.export import junit, markdown, marks, patches, records, sarif
+from fuzzfarm.triage.export.cases import case_of
 from fuzzfarm.triage.export.closure import Library
+from fuzzfarm.triage.export.examples import Replayers
 from fuzzfarm.triage.export.standalone import file_name, pytest_file
 from fuzzfarm.triage.text import safe
 
-FORMATS = ("pytest", "json", "sarif", "junit", "markdown")
+FORMATS = ("pytest", "patch", "xfail", "json", "sarif", "junit", "markdown")
 STDOUT = pathlib.Path("-")
 
 
@@ -68,8 +70,10 @@ def command(
     Without a CRASH-ID, all stored crashes are exported.
 
     The pytest format is a test that fails until the bug is fixed and needs only the subject and
-    pytest. The json format holds all data, and `triage import` reads it. The sarif format is SARIF
-    2.1.0 for code scanning, junit is XML for CI systems, and markdown is a page to read.
+    pytest. The patch format adds an @example to each failing Hypothesis test, for `git apply`. The
+    xfail format is a patch too: it marks those tests, so that plain pytest passes while runs still
+    fuzz them. The json format holds all data, and `triage import` reads it. The sarif format is
+    SARIF 2.1.0 for code scanning, junit is XML for CI systems, and markdown is a page to read.
 
     SARIF omits fixed and accepted crashes, because GitHub would show them as open alerts. To
     include them, give their IDs, or --state fixed for the fixed ones. Damaged crash folders are
@@ -80,6 +84,14 @@ def command(
     registry = discover()
     if form == "pytest":
         return _write_tests(chosen, registry, output, store) or damaged_folders.exit_code()
+    if output.is_dir():
+        raise FarmError(f"--output {output} is a folder: name a file for format {form}")
+    if form == "patch":
+        return _write_patch(chosen, registry, output, store) or damaged_folders.exit_code()
+    if form == "xfail":
+        if not crash_ids:
+            chosen = [crash for crash in chosen if crash.is_open and marks.marks_of(crash)]
+        return _write_marks(chosen, output) or damaged_folders.exit_code()
     match form:
         case "json":
             text = records.document(_without_secret_inputs(chosen))
@@ -96,8 +108,6 @@ def command(
         case _:
             groups = [described(group) for group in groups_of(store, chosen)]
             text = markdown.document(entries(chosen, registry), home, groups)
-    if output.is_dir():
-        raise FarmError(f"--output {output} is a folder: name a file for format {form}")
     _write(output, text)
     return damaged_folders.exit_code()
 
@@ -144,6 +154,7 @@ def _write_tests(chosen: list[Crash], registry: Registry, output: pathlib.Path, 
         _write(output, pytest_file(chosen[0], registry, home=store))
         return 0
     code, library = 0, Library()
+    replayers = click.get_current_context().with_resource(Replayers())
     try:
         output.mkdir(parents=True, exist_ok=True)
     except OSError as error:
@@ -153,7 +164,7 @@ def _write_tests(chosen: list[Crash], registry: Registry, output: pathlib.Path, 
     for crash in chosen:
         path = output / file_name(crash)
         try:
-            _write(path, pytest_file(crash, registry, library, store))
+            _write(path, pytest_file(crash, registry, library, store, replayers))
         except FarmError as error:
             click.echo(f"triage: {safe(str(error))}", err=True)
             code = error.exit_code
@@ -162,9 +173,65 @@ def _write_tests(chosen: list[Crash], registry: Registry, output: pathlib.Path, 
     return code
 
 
-def _write(output: pathlib.Path, text: str) -> None:
+def _write_patch(chosen: list[Crash], registry: Registry, output: pathlib.Path, store: Home) -> int:
+    """Write one patch for all crashes. Return the exit code, which is 2 if any is left out."""
+    root, examples, problems = _repository().resolve(), [], []
+    replayers = click.get_current_context().with_resource(Replayers())
+    for crash in chosen:
+        try:
+            case = case_of(crash, registry, store, replayers)
+        except FarmError as error:
+            problems.append(str(error))
+            continue
+        reasons = ["it is not a failure of a Hypothesis test in a pytest suite"]
+        if case.is_of_suite:
+            reasons = [patches.obstacle(example, root) for example in case.examples]
+            examples += [each for each, why in zip(case.examples, reasons, strict=True) if not why]
+        for reason in dict.fromkeys(filter(None, reasons)):
+            problems.append(f"{crash.id} has no patch, because {reason}: use --format pytest")
+    for problem in problems:
+        click.echo(f"triage: {safe(problem)}", err=True)
+    if examples:
+        _write(output, text := patches.patch(examples, root))
+        if not text:
+            click.echo("the patch is empty, because the tests have these examples", err=True)
+    return FarmError.exit_code if problems or not chosen else 0
+
+
+def _write_marks(chosen: list[Crash], output: pathlib.Path) -> int:
+    """Write one patch for all crashes. Return the exit code, which is 2 if any is left out."""
+    if not chosen:
+        raise FarmError("no Hypothesis test has an open crash: `triage list` shows the crashes")
+    root, wanted, problems = _repository().resolve(), [], []
+    for crash in chosen:
+        of_crash = marks.marks_of(crash)
+        if not of_crash or crash.kind == "leak":
+            problems.append(f"{crash.id} fails no test under pytest: use `triage accept`")
+            continue
+        for mark in of_crash:
+            if reason := marks.obstacle(mark, root):
+                advice = f'add @pytest.mark.xfail(reason="{crash.id}") by hand'
+                problems.append(f"{crash.id} has no mark, because {reason}: {advice}")
+            else:
+                wanted.append(mark)
+        if crash.kind == "death":
+            click.echo(
+                f"{crash.id} kills its process, so runs still report it unless you accept it: "
+                f"triage accept {crash.id} --reason TEXT",
+                err=True,
+            )
+    for problem in problems:
+        click.echo(f"triage: {safe(problem)}", err=True)
+    if wanted:
+        _write(output, text := marks.patch(wanted, root))
+        if not text:
+            click.echo("the patch is empty, because the tests have these marks", err=True)
+    return FarmError.exit_code if problems else 0
+
+
+def _write(output: pathlib.Path, text: str | bytes) -> None:
     """Write the text to stdout, a device or a pipe, or replace a regular file atomically."""
-    data = text.encode("utf-8")
+    data = text.encode("utf-8") if isinstance(text, str) else text
     if output == STDOUT:
         click.echo(data, nl=False)
         return

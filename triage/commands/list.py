@@ -13,12 +13,13 @@ import click
 from fuzzfarm.harness.crashes.crash import STATES, Crash, to_json
 from fuzzfarm.harness.grouping.groups import Group, groups_of
 from fuzzfarm.harness.home import default_root, find_home, home_option
+from fuzzfarm.harness.output import failing_cases
 from fuzzfarm.harness.output.findings import BRIEF, evidence_lines, more_members
 from fuzzfarm.harness.output.group_description import described
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.targets.discovery.own_code import named_in, selections_of
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.triage import damaged_folders
+from fuzzfarm.triage import compact, damaged_folders
 from fuzzfarm.triage.decisions import accepted_of
 from fuzzfarm.triage.similarity import likenesses
 from fuzzfarm.triage.text import line, safe
@@ -44,8 +45,19 @@ from fuzzfarm.triage.text import line, safe
     help="Use this state directory (default: $FUZZ_HOME, or else .fuzz).",
 )
 @click.option("--json", "as_json", is_flag=True, help="Print the result as one JSON object.")
+@click.option(
+    "--compact",
+    "is_compact",
+    is_flag=True,
+    help="Print the open crashes as JSON for a coding agent: under 2 KB each, without stacks.",
+)
 def command(
-    target: str, state: str | None, every_crash: bool, home: pathlib.Path | None, as_json: bool
+    target: str,
+    state: str | None,
+    every_crash: bool,
+    home: pathlib.Path | None,
+    as_json: bool,
+    is_compact: bool,
 ) -> int:
     """List the stored crashes in groups by probable cause, the most severe first.
 
@@ -76,10 +88,14 @@ def command(
     )
     # A filter does not change the groups, so that a group has one name in every command.
     # No group spans two targets, so only the targets whose groups are shown need grouping.
-    targets = {crash.target for crash in chosen} if as_json or not every_crash else set()
+    is_for_program = as_json or is_compact
+    targets = {crash.target for crash in chosen} if is_for_program or not every_crash else set()
     groups = groups_of(store, [crash for crash in known if crash.target in targets])
     group_of = {crash.id: group.simplest.id for group in groups for crash in group.members}
-    if as_json:
+    if is_compact:
+        wanted = [crash for crash in chosen if crash.is_open or state or every_crash]
+        click.echo(_compact(wanted, groups, home))
+    elif as_json:
         shown = {group_of[crash.id] for crash in chosen}
         record = {
             "crashes": [to_json(crash) | {"group": group_of[crash.id]} for crash in chosen],
@@ -108,10 +124,23 @@ def command(
             merge = f"triage merge {one.into} {one.crash}{home_option(home)}"
             click.echo(f"probably the same: {safe(one.why)}: {merge}", err=True)
     damaged_folders.report(problems)
-    if not chosen and not as_json:
+    if not chosen and not is_for_program:
         others = f" ({len(known)} did not match)" if known else ""
         click.echo(f"no matching crashes in {store.root}{others}", err=True)
     return damaged_folders.exit_code()
+
+
+def _compact(chosen: Sequence[Crash], groups: Sequence[Group], home: pathlib.Path | None) -> str:
+    """Return one JSON object with a line for each crash, in the order of the groups."""
+    tolerated = accepted_of(chosen)
+    states = {crash.id: "accepted" if crash.id in tolerated else crash.state for crash in chosen}
+    findings = (
+        json.dumps(compact.record(crash, group.simplest.id, states[crash.id], home))
+        for group in groups
+        for crash in group.members
+        if crash.id in states
+    )
+    return '{"findings": [\n' + ",\n".join(findings) + "\n]}"
 
 
 def _lines(
@@ -120,17 +149,27 @@ def _lines(
     """Yield the lines for the groups of the chosen crashes, or without groups for each crash."""
     tolerated = accepted_of(chosen)
     if groups is None:
-        yield from (line(crash, home, accepted=crash.id in tolerated) for crash in chosen)
+        for crash in chosen:
+            yield line(crash, home, accepted=crash.id in tolerated)
+            yield from _examples([crash])
         return
     states = {crash.id: "accepted" if crash.id in tolerated else crash.state for crash in chosen}
     for group in groups:
         members = [crash for crash in group.members if crash.id in states]
         if members:
             yield line(members[0], home, accepted=members[0].id in tolerated)
+            yield from _examples(members)
         if len(members) > 1:
             first, *others = (states[crash.id] for crash in members)
             yield f"  {more_members(others, first)}"
             yield from (f"    {safe(text)}" for text in evidence_lines(described(group), BRIEF))
+
+
+def _examples(crashes: Sequence[Crash]) -> Iterator[str]:
+    """Yield a line for each failing Hypothesis test and each further cause."""
+    if cases := [case for crash in crashes for case in failing_cases.of_crash(crash)]:
+        yield f"  {failing_cases.one_line(cases[0])}"
+        yield from (f"  {text}" for text in failing_cases.further_lines(cases[1:]))
 
 
 def _named_by(text: str) -> set[str]:

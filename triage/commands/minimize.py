@@ -117,9 +117,13 @@ def _line(done: Minimized, home: pathlib.Path | None) -> str:
             f"fresh processes failed; the input of {len(crash.data)} bytes is unchanged; run "
             f"`triage verify {crash.id}` to try again"
         )
-    if result.is_opaque:
+    if result.is_opaque or result.has_slipped:
         done_before = "Hypothesis has already shrunk this test case"
-        if crash.kind in ("death", "memory"):
+        if result.has_slipped:
+            done_before = "the smaller test case that was found may have another cause"
+        elif result.failure and result.failure.case and result.failure.case.is_rebuilt:
+            done_before = "the test changed, and still fails on the stored values"
+        elif crash.kind in ("death", "memory"):
             done_before = "a test case that kills its process cannot be shrunk without guidance"
         return f"{crash.id}  {done_before}; the input is unchanged  {replay_command(crash, home)}"
     if result.interrupted:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 import json
 import os
 import pathlib
@@ -16,6 +17,7 @@ from fuzzfarm.harness.crashes.crash import AS, Crash, to_json
 from fuzzfarm.harness.crashes.store import load
 from fuzzfarm.harness.grouping.groups import Group, groups_of
 from fuzzfarm.harness.home import Home, default_root, find_home
+from fuzzfarm.harness.output import failing_cases
 from fuzzfarm.harness.output.findings import evidence_lines
 from fuzzfarm.harness.output.group_description import described
 from fuzzfarm.harness.output.wording import counted
@@ -24,7 +26,7 @@ from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.frontends.pyfunction.programs import source
 from fuzzfarm.targets.toolkit import doubts, front_ends
 from fuzzfarm.triage import damaged_folders, finding
-from fuzzfarm.triage.crash_entry import entries
+from fuzzfarm.triage.crash_entry import Entry, entries
 from fuzzfarm.triage.text import direct_command, hex_dump, literal, moment, replay_command, safe
 
 MAX_MEMBERS = 20
@@ -40,7 +42,12 @@ MAX_MEMBERS = 20
     help="Use this state directory (default: $FUZZ_HOME, or else .fuzz).",
 )
 @click.option("--json", "as_json", is_flag=True, help="Print the result as one JSON object.")
-def command(crash_id: str, every_crash: bool, home: pathlib.Path | None, as_json: bool) -> None:
+@click.option(
+    "--verbose", "-v", is_flag=True, help="Also show the encoded form of a Hypothesis test case."
+)
+def command(
+    crash_id: str, every_crash: bool, home: pathlib.Path | None, as_json: bool, verbose: bool
+) -> None:
     """Show a crash's explanation, group, history, stack and input.
 
     \b
@@ -62,7 +69,7 @@ def command(crash_id: str, every_crash: bool, home: pathlib.Path | None, as_json
         click.echo(json.dumps(record, indent=1))
         return
     about_group = _group_lines(group, None if every_crash else MAX_MEMBERS)
-    for text in _lines(crash, store.crash(crash.id), home, about_group):
+    for text in _lines(crash, store.crash(crash.id), home, about_group, is_verbose=verbose):
         click.echo(text)
 
 
@@ -84,14 +91,22 @@ def _group_lines(group: Group, most: int | None) -> Iterator[str]:
         return
     yield f"group of {count:,} crashes with the same probable cause, the simplest first"
     yield from (f"  {safe(text)}" for text in evidence_lines(described(group)))
-    yield from (f"  {crash.id}  {crash.state:<9}  {safe(crash.title)}" for crash in listed)
+    for crash in listed:
+        yield f"  {crash.id}  {crash.state:<9}  {safe(crash.title)}"
+        for case in failing_cases.of_crash(crash)[:1]:
+            yield f"    {failing_cases.one_line(case)}"
     if len(listed) < count:
         yield f"  and {count - len(listed):,} more, which --all lists"
     yield ""
 
 
 def _lines(
-    crash: Crash, folder: pathlib.Path, home: pathlib.Path | None, about_group: Iterator[str]
+    crash: Crash,
+    folder: pathlib.Path,
+    home: pathlib.Path | None,
+    about_group: Iterator[str],
+    *,
+    is_verbose: bool,
 ) -> Iterator[str]:
     example = crash.example
     original = example.original_bytes
@@ -104,8 +119,7 @@ def _lines(
     is_own = bool(named_in(example.selection)[0])
     yield f"{crash.id}  {safe(crash.title)}"
     yield ""
-    yield from finding.explanation(entry, pathlib.Path.cwd())
-    yield ""
+    yield from _explanations(entry, folder)
     yield from about_group
     facts = {
         "kind": crash.kind,
@@ -131,16 +145,33 @@ def _lines(
         "replay": replay_command(crash, home),
         label: direct_command(crash, folder / "input", pathlib.Path.cwd()),
     }
+    shows_bytes = is_verbose or not failing_cases.has_choices(crash)
+    if not shows_bytes:
+        del facts["input"]
     for name, value in facts.items():
         if value:
             yield f"{name:<12} {safe(value)}"
     yield ""
     yield "evidence" if example.failure.evidence else "stack"
-    yield from (
-        f"  {safe(text, keep=chr(9))}" for text in finding.stack(example.failure).splitlines()
-    )
-    if example.failure.evidence:  # the input is the schedule above
-        return
+    stack = example.failure.text if is_verbose else finding.stack(crash)
+    yield from (f"  {safe(text, keep=chr(9))}" for text in stack.splitlines())
+    if shows_bytes and not example.failure.evidence:  # a cluster's input is the schedule above
+        yield from _input_lines(crash, folder)
+
+
+def _explanations(entry: Entry, folder: pathlib.Path) -> Iterator[str]:
+    crash = entry.crash
+    alone = dataclasses.replace(crash, samples=())  # the further examples follow in full
+    yield from finding.explanation(dataclasses.replace(entry, crash=alone), pathlib.Path.cwd())
+    yield ""
+    for sample, explanation in finding.further_examples(crash, pathlib.Path.cwd()):
+        yield "further example with this ID, which may be another bug"
+        yield from (f"  {text}" for text in (*explanation, _replay(crash, sample, folder)))
+        yield ""
+
+
+def _input_lines(crash: Crash, folder: pathlib.Path) -> Iterator[str]:
+    example = crash.example
     yield ""
     yield "input, with its secrets masked" if example.has_secret else "input"
     if example.shown.startswith(doubts.HEAD):
@@ -153,11 +184,16 @@ def _lines(
 
 def _sample_lines(crash: Crash, folder: pathlib.Path) -> Iterator[str]:
     """Yield the other inputs of an unnamed crash, each with its last line of output."""
-    selection = shlex.quote(crash.example.replay_selection)
     for sample in crash.other_samples:
-        file = shlex.quote(os.path.relpath(folder / samples.FOLDER / sample.name))
+        if sample.failure is not None:
+            continue
         yield ""
         yield "different input with this ID, which may be another bug"
         yield f"  {literal(sample.data, crash.target)}"
         yield f"  {safe(sample.output.strip().rpartition(chr(10))[2])}"
-        yield f"  fuzz replay {file} {selection}"
+        yield f"  {_replay(crash, sample, folder)}"
+
+
+def _replay(crash: Crash, sample: samples.Sample, folder: pathlib.Path) -> str:
+    file = os.path.relpath(folder / samples.FOLDER / sample.name)
+    return shlex.join(["fuzz", "replay", file, crash.example.replay_selection])

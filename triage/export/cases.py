@@ -21,6 +21,7 @@ from fuzzfarm.targets.toolkit import front_ends, injection, input_sequences, lar
 from fuzzfarm.targets.toolkit.kinds import Fuzz, Subject, Wire
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
 from fuzzfarm.triage.export import isolated, servers
+from fuzzfarm.triage.export.examples import Example, Replayers, examples_of, not_exportable
 from fuzzfarm.triage.export.function_calls import Call, call_of
 from fuzzfarm.triage.text import direct_command
 
@@ -44,6 +45,18 @@ class Case:
     """The code that replaces the check and the adapter, if the subject is a named function."""
     server: ServerSettings | None = None
     """The entry of the user's server, if that is the subject."""
+    examples: tuple[Example, ...] = ()
+    """The test cases, if the check is a Hypothesis test."""
+
+    @property
+    def is_of_suite(self) -> bool:
+        """Whether the crash is a failure of the user's own Hypothesis tests."""
+        return engine_of(self.check).capabilities.tests_project
+
+    @property
+    def function(self) -> str:
+        """The reference to the check's function, or to the one that makes its state machine."""
+        return getattr(self.check, "machine", "") or self.check.check
 
     @property
     def starts_server(self) -> bool:
@@ -81,7 +94,7 @@ class Case:
     @property
     def references(self) -> tuple[str, ...]:
         """The functions that the test calls."""
-        usual = () if self.call else (self.check.check, self.subject.adapter)
+        usual = () if self.call else (self.function, self.subject.adapter)
         late = [servers.SETTLE] * self.starts_server
         detecting = _IN_SERVER if self.server and self.server.command else _DETECTING
         return (*usual, *[detecting] * bool(self.detector), *late)
@@ -92,7 +105,9 @@ class Case:
         return len(input_sequences.split(self.crash.data)) > 1
 
 
-def case_of(crash: Crash, registry: Registry, home: Home | None) -> Case:
+def case_of(
+    crash: Crash, registry: Registry, home: Home | None, shared: Replayers | None = None
+) -> Case:
     """Return what the test of a crash runs. Raise FarmError if it cannot be exported."""
     if crash.example.has_secret:
         raise FarmError(
@@ -128,6 +143,9 @@ def case_of(crash: Crash, registry: Registry, home: Home | None) -> Case:
         )
     is_server = pattern.subject == server_subjects.SUBJECT and bool(subject.describe)
     is_repeatable = not engine_of(check).capabilities.repeats_trials
+    if engine_of(check).inputs.is_choices and not front_ends.named(found.name).generates_calls:
+        case = Case(crash, pattern, found, cast("Fuzz", check), subject)
+        return _with_examples(case, registry, home or open_home(default_root()), shared)
     if found.runs_named_code and not is_server and is_repeatable:
         return _named_case(crash, pattern, registry, home)
     if what := engine_of(check).not_exportable:
@@ -139,6 +157,18 @@ def case_of(crash: Crash, registry: Registry, home: Home | None) -> Case:
     if found.built_in and pattern.subject == server_subjects.APPLICATION and subject.describe:
         server = application_entry(pattern.argument)
     return Case(crash, pattern, found, cast("Fuzz | Wire", check), subject, server=server)
+
+
+def _with_examples(case: Case, registry: Registry, home: Home, shared: Replayers | None) -> Case:
+    """Return the case of a Hypothesis test with its examples, which takes a replay."""
+    crash = case.crash
+    if not case.is_of_suite and (case.found.built_in or case.subject.describe):
+        raise not_exportable(crash, "it is a Hypothesis test case of a built-in target or a server")
+    if case.detector:
+        raise not_exportable(crash, f"only fuzzfarm's detector for {case.detector} shows it")
+    with Replayers() as own:
+        replayer = (shared or own).of(crash, registry, home)
+        return dataclasses.replace(case, examples=tuple(examples_of(crash, replayer)))
 
 
 def _named_case(crash: Crash, pattern: Pattern, registry: Registry, home: Home | None) -> Case:

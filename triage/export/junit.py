@@ -7,6 +7,7 @@ import pathlib
 import xml.etree.ElementTree as ET
 from collections.abc import Sequence
 
+from fuzzfarm.harness.output import failing_cases
 from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.support.escaping import for_markup
 from fuzzfarm.targets.support.secrets.publishing import published
@@ -79,15 +80,16 @@ def _case(suite: ET.Element, entry: Entry, home: pathlib.Path | None) -> None:
         kind = _safe(crash.example.failure.type or crash.kind)
         element = ET.SubElement(case, outcome, type=kind, message=_safe(crash.title))
         lines = finding.explanation(entry, pathlib.Path.cwd())
-        element.text = _safe("\n".join([*lines, "", finding.stack(crash.example.failure)]))
+        element.text = _safe("\n".join([*lines, "", finding.stack(crash)]))
     facts = [
         f"state: {crash.state}" + (f", failed {crash.reproduced}" if crash.reproduced else ""),
         f"seen: {crash.count} times, {crash.package} {', '.join(crash.versions)}".rstrip(),
         f"failed on: {short_form(crash.example.selection)}",
         f"fingerprint: {crash.fingerprint}",
-        f"input: {literal(crash.example.shown, crash.target)}",
-        f"replay: {replay_command(crash, home)}",
     ]
+    if not failing_cases.has_choices(crash):
+        facts.append(f"input: {literal(crash.example.shown, crash.target)}")
+    facts.append(f"replay: {replay_command(crash, home)}")
     ET.SubElement(case, "system-out").text = _safe("\n".join(facts))
 
 

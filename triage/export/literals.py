@@ -6,10 +6,12 @@ import base64
 import re
 import textwrap
 import zlib
+from collections.abc import Iterable
 
 MAX_COLUMNS = 100
 READABLE = 2000
 """The maximum length of an uncompressed bytes literal, in characters of source."""
+_WIDTH = 96
 _REPEATED = re.compile(rb"(.{1,16}?)\1{15,}", re.DOTALL)
 
 
@@ -47,6 +49,16 @@ def in_docstring(text: str) -> str:
     )
     plain = plain.replace("\\", "\\\\").replace('"""', '\\"\\"\\"')
     return plain + " " if plain.endswith('"') else plain
+
+
+def as_docstring(paragraphs: Iterable[str]) -> str:
+    """Return the source of a module's docstring. Empty paragraphs are left out."""
+    shown = [
+        textwrap.fill(in_docstring(text), _WIDTH, break_long_words=False, break_on_hyphens=False)
+        for text in paragraphs
+        if text
+    ]
+    return '"""' + "\n\n".join(shown) + '\n"""'
 
 
 def _parts(data: bytes) -> list[str]:

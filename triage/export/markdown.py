@@ -7,6 +7,7 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 
 from fuzzfarm.harness.events.events import CrashesGrouped
+from fuzzfarm.harness.output import failing_cases
 from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.triage import finding
 from fuzzfarm.triage.crash_entry import Entry
@@ -67,7 +68,7 @@ def _cells(entry: Entry) -> list[str]:
         inline(crash.kind),
         f"{crash.state}{accepted}",
         str(crash.count),
-        str(crash.example.size_bytes),
+        "–" if failing_cases.has_choices(crash) else str(crash.example.size_bytes),
     ]
 
 
@@ -82,10 +83,15 @@ def _section(entry: Entry, home: pathlib.Path | None) -> Iterator[str]:
     yield from (f"- {name}: {value}" for name, value in _facts(entry) if value)
     yield f"- Replay: {code(replay_command(crash, home))}"
     yield ""
-    lines = [safe(line, keep="\t") for line in finding.stack(example.failure).splitlines()]
+    lines = [safe(line, keep="\t") for line in finding.stack(crash).splitlines()]
     if len(lines) > MAX_TRACE_LINES:
         lines = [f"… {len(lines) - MAX_TRACE_LINES} earlier lines", *lines[-MAX_TRACE_LINES:]]
     yield fence("\n".join(lines))
+    for _, explanation in finding.further_examples(crash, pathlib.Path.cwd()):
+        yield from ("", "A further example, which may be another bug:", "")
+        yield fence("\n".join(explanation))
+    if failing_cases.has_choices(crash):
+        return
     yield ""
     yield f"Input, {example.size_bytes} bytes, sha256 {code(example.sha256)}:"
     yield ""

@@ -16,6 +16,7 @@ from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
 from fuzzfarm.harness.failures.failure import Failure, Frame
+from fuzzfarm.harness.output import failing_cases
 from fuzzfarm.targets.support.escaping import for_json
 from fuzzfarm.targets.support.secrets.publishing import published
 from fuzzfarm.triage import finding
@@ -183,11 +184,13 @@ def _result(
 def _message(entry: Entry, root: pathlib.Path, home: pathlib.Path | None) -> str:
     crash = entry.crash
     versions = f" {', '.join(crash.versions)}" if crash.versions else ""
+    size = f", with {crash.example.size_bytes} bytes of input"
+    if failing_cases.has_choices(crash):
+        size = ""
     lines = [
         f"{crash.title}.",
         *finding.explanation(entry, root, with_input=not crash.example.has_secret),
-        f"{crash.id} ({crash.kind}, {crash.state}) was seen in {crash.package}{versions}, "
-        f"with {crash.example.size_bytes} bytes of input.",
+        f"{crash.id} ({crash.kind}, {crash.state}) was seen in {crash.package}{versions}{size}.",
         f"Replay it with: {replay_command(crash, home)}",
     ]
     return "\n".join(map(_text, lines))

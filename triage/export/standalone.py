@@ -33,22 +33,26 @@ from fuzzfarm.targets.support.secrets.publishing import published
 from fuzzfarm.targets.toolkit import input_sequences, notes
 from fuzzfarm.targets.toolkit.kinds import for_check
 from fuzzfarm.triage import finding
-from fuzzfarm.triage.export import isolated, layout, printable, servers
+from fuzzfarm.triage.export import isolated, layout, printable, properties, servers
 from fuzzfarm.triage.export.cases import Case, case_of
 from fuzzfarm.triage.export.closure import Closure, Library
 from fuzzfarm.triage.export.dependencies import below
-from fuzzfarm.triage.export.literals import in_docstring, is_packed, of_bytes
+from fuzzfarm.triage.export.examples import Replayers
+from fuzzfarm.triage.export.literals import as_docstring, in_docstring, is_packed, of_bytes
 from fuzzfarm.triage.export.statements import Import, is_standard
 
 _METER = "fuzzfarm.targets.toolkit.resource"
 _ASYNC = re.compile(r"async|await|aio|coroutine", re.IGNORECASE)
-_WIDTH = 96
 _MACHINERY = ("contextlib", "importlib.abc", "importlib.machinery", "linecache", "os", "sys")
 """The modules that the importer in `embedded.py.txt` needs."""
 
 
 def pytest_file(
-    crash: Crash, registry: Registry, library: Library | None = None, home: Home | None = None
+    crash: Crash,
+    registry: Registry,
+    library: Library | None = None,
+    home: Home | None = None,
+    replayers: Replayers | None = None,
 ) -> str:
     """Return the source of a test file for `crash`, whose target is in `registry`.
 
@@ -64,7 +68,9 @@ def pytest_file(
             f"{crash.id}`, "
             "so that every run checks it"
         )
-    case = case_of(crash, registry, home)
+    case = case_of(crash, registry, home, replayers)
+    if case.is_of_suite:
+        return _of_suite(case)
     wanted = tuple(map(_start, case.references))
     closure = (library or Library()).closure(_roots(case), wanted)
     if case.call and not case.is_isolated:
@@ -74,11 +80,28 @@ def pytest_file(
     return _with_copied_code(case, closure)
 
 
+def _of_suite(case: Case) -> str:
+    """Return a test file that calls the user's own Hypothesis tests."""
+    crash = case.crash
+    tests = ", ".join(dict.fromkeys(example.log.report.test for example in case.examples))
+    paragraphs = (
+        crash.title,
+        f"{crash.id}, found by fuzzing {tests}.",
+        f"To replay it with fuzzfarm: {crash.replay}",
+    )
+    parts = properties.suite_parts(crash, case.check, case.examples)
+    source = printable.python(published(_joined([as_docstring(paragraphs), *parts])))
+    _require_python(crash, source, source)
+    return source
+
+
 def _with_copied_code(case: Case, closure: Closure) -> str:
     """Return a test file that includes the code of the closure."""
     crash = case.crash
     *before, last = input_sequences.split(crash.data)
-    constants = {} if case.call and not case.detector else {"DATA": of_bytes(last)}
+    constants = (
+        {} if case.examples or (case.call and not case.detector) else {"DATA": of_bytes(last)}
+    )
     if before:
         constants["BEFORE"] = "[\n" + "".join(f"    {one!r},\n" for one in before) + "]"
     modules = ["base64", "zlib"] if any(map(is_packed, constants.values())) else []
@@ -104,12 +127,17 @@ def _with_copied_code(case: Case, closure: Closure) -> str:
         imports += [*plain[0], *_entries(case, closure)]
         code = [plain[1]] if plain[1] else []
     calls = _calls(case, flat=plain is not None, metered=metered)
+    calls = dataclasses.replace(calls, awaits=awaits)
     own = [
         _docstring(case, closure),
         *([layout.import_lines(imports)] if imports else []),
         *(f"{name} = {value}" for name, value in constants.items()),
         *(isolated.AWAITED if awaits else ()),
-        *_test(case, dataclasses.replace(calls, awaits=awaits), others),
+        *_test(
+            case,
+            properties.calls_of_check(case, closure, calls) if case.examples else calls,
+            others,
+        ),
     ]
     last_part = ['if __name__ == "__main__":\n    main()'] if case.is_isolated else []
     source = _joined([*own, *code, *last_part])
@@ -151,7 +179,7 @@ def _may_be_asynchronous(case: Case, closure: Closure) -> bool:
     frames = (frame for link in links(case.crash.example.failure) for frame in link.frames)
     if any(is_event_loop(frame) or frame.module.startswith("asyncio.") for frame in frames):
         return True
-    if not all(closure.embeds(_start(one)[0]) for one in (case.check.check, case.subject.adapter)):
+    if not all(closure.embeds(_start(one)[0]) for one in (case.function, case.subject.adapter)):
         return True
     users = (module for module in closure.modules if not below(module.name, FARM))
     pieces = (piece for module in users for piece in module.pieces)
@@ -169,7 +197,7 @@ def _entries(case: Case, closure: Closure) -> Iterator[Import]:
 def _calls(case: Case, *, flat: bool, metered: bool) -> isolated.Calls:
     """Return the source fragments with which the test calls the adapter and the check."""
     references = case.references
-    check, adapter = (it.partition(":")[2] for it in (case.check.check, case.subject.adapter))
+    check, adapter = (it.partition(":")[2] for it in (case.function, case.subject.adapter))
     check = "lambda _: subject()" if case.call else check
     if case.detector:
         check = f"detecting({check}, {(case.detector,)!r}, {case.roots!r})"
@@ -247,12 +275,7 @@ def _docstring(case: Case, closure: Closure) -> str:
         _server(case),
         f"To replay it with fuzzfarm: {crash.replay}",
     ]
-    shown = [
-        textwrap.fill(in_docstring(text), _WIDTH, break_long_words=False, break_on_hyphens=False)
-        for text in paragraphs
-        if text
-    ]
-    return '"""' + "\n\n".join(shown) + '\n"""'
+    return as_docstring(paragraphs)
 
 
 def _requirements(case: Case, closure: Closure) -> Iterator[str]:
@@ -316,6 +339,8 @@ def _needed(case: Case, closure: Closure) -> list[str]:
     has_stand_in = case.subject.adapter.endswith("_anywhere")
     needed = ["pytest", *_others(case, closure).values()]
     needed += ["atheris"] if case.harness and not has_stand_in else []
+    if case.examples:
+        needed.append("hypothesis")
     if subject.package is not None:
         needed[1:1] = wanted_requirements(subject, case.pattern.version, with_) or [subject.package]
     else:

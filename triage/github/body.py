@@ -10,11 +10,13 @@ import base64
 import dataclasses
 import pathlib
 import re
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 
 from fuzzfarm.harness.crashes.crash import Crash, Trial
+from fuzzfarm.harness.crashes.examples import with_sample
 from fuzzfarm.harness.crashes.provenance import UNKNOWN, Provenance
 from fuzzfarm.harness.grouping.groups import Group
+from fuzzfarm.harness.output import failing_cases
 from fuzzfarm.harness.output.group_description import described
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.targets.discovery.own_code import named_in, short_form
@@ -87,6 +89,8 @@ def issue(
         "them are fixed."
     )
     evidence = _without_home("\n".join(group_items(described(group), with_members=False)))
+    if cases := [case for other in others for case in failing_cases.of_crash(other)]:
+        evidence += "\n\n" + fence(_without_home("\n".join(failing_cases.further_lines(cases))))
     listed = roster.section([crash, *others])
     limit = MAX_BODY - len(listed.encode("utf-8", "replace")) - roster.reserved(listed)
     sections = [first, facts, f"### Group\n\n{intro}\n\n{evidence}", *rest]
@@ -107,6 +111,7 @@ def report(crash: Crash, extras: TargetContent) -> list[str]:
         "fuzzfarm closes this issue once it has verified a fix. Add the label `wontfix` or "
         "`fuzz-ignore` to stop all updates.",
         *_test(crash, extras),
+        *_further_examples(crash),
     ]
 
 
@@ -122,7 +127,7 @@ def tally(crash: Crash, total: Tally) -> str:
     ]
     if total.versions:
         lines.append(f"- failed in {_listed(total.versions)}")
-    if total.smallest:
+    if total.smallest and not failing_cases.has_choices(crash):
         lines.append(f"- smallest input: {total.smallest[0]} bytes, {code(total.smallest[1])}")
     for name, (_, good, bad, last, fixed) in total.bisections.items():
         lines.append(f"- {code(name)}: {_span(good, bad, last, fixed)}")
@@ -278,6 +283,8 @@ def _replay(crash: Crash) -> str:
     if commands := replay_commands.with_input(crash):
         where = " in a checkout, with the project installed" if crash.example.source else ""
         parts += [f"Run this{where}:", fence("\n".join(commands), "sh")]
+        if failing_cases.has_choices(crash):
+            parts = [details("commands with the encoded test case", "\n\n".join(parts))]
     importing = replay_commands.importing(_provenance(crash))
     if importing and not crash.example.has_secret:  # no artifact holds a secret
         parts.append("To work on the crash with `triage`, import the run's artifact:")
@@ -287,7 +294,17 @@ def _replay(crash: Crash) -> str:
     return "\n\n".join(parts)
 
 
+def _further_examples(crash: Crash) -> Iterator[str]:
+    for sample, lines in finding.further_examples(crash, pathlib.Path.cwd()):
+        parts = [fence(_without_home("\n".join(lines)))]
+        if commands := replay_commands.with_input(with_sample(crash, sample.data)):
+            parts.append(fence("\n".join(commands), "sh"))
+        yield details("further example, which may be another bug", "\n\n".join(parts))
+
+
 def _input(crash: Crash) -> list[str]:
+    if failing_cases.has_choices(crash):  # the commands for the replay contain them
+        return []
     example = crash.example
     before = f", {example.original_bytes} before it was minimized" if example.original_bytes else ""
     if example.original_bytes == example.size_bytes:
@@ -313,7 +330,7 @@ def _input(crash: Crash) -> list[str]:
 
 
 def _stack(crash: Crash) -> str:
-    text = _without_home(finding.stack(crash.example.failure))
+    text = _without_home(finding.stack(crash))
     if len(text) <= MAX_STACK:
         return text
     half = MAX_STACK // 2

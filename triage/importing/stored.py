@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import dataclasses
 import hashlib
 import json
 import re
@@ -13,6 +14,7 @@ from fuzzfarm.harness.archive.local_corpus import keep, objection
 from fuzzfarm.harness.crashes import folder as crash_folder
 from fuzzfarm.harness.crashes.crash import Crash, merge
 from fuzzfarm.harness.crashes.files import MAX_JSON_BYTES, TRACE_BYTES
+from fuzzfarm.harness.crashes.stored_meanings import without_code
 from fuzzfarm.harness.events.event_log import NAME as JOURNAL
 from fuzzfarm.harness.events.masked_events import masked_log
 from fuzzfarm.harness.grouping import traces
@@ -67,8 +69,19 @@ def _read(content: Mapping[str, bytes], name: str, label: str) -> Crash | Refuse
     """Parse the contents of a crash folder that is called `name`."""
     found = crash_folder.parse(name, content)
     if isinstance(found, Crash):
+        found = _without_code(found)
         return merge(found, found)  # merging with itself sorts every list
     return Refused(label, found.reason)
+
+
+def _without_code(found: Crash) -> Crash:
+    """Remove the stored values that a replay would have to rebuild by running foreign code."""
+    example = dataclasses.replace(found.example, failure=without_code(found.example.failure))
+    samples = tuple(
+        dataclasses.replace(sample, failure=sample.failure and without_code(sample.failure))
+        for sample in found.samples
+    )
+    return dataclasses.replace(found, example=example, samples=samples)
 
 
 def exported(entry: Entry) -> Iterator[Crash | Refused] | None:

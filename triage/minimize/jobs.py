@@ -101,7 +101,9 @@ class Result:
     others: tuple[Other, ...] = ()
     interrupted: bool = False
     is_opaque: bool = False
-    """Whether the input is a test case that only Hypothesis itself can read and shrink."""
+    """Whether the input is a test case that only Hypothesis can shrink, or that was rebuilt."""
+    has_slipped: bool = False
+    """Whether a smaller test case was discarded, because it has another cause."""
 
     @property
     def reproducible(self) -> bool:
@@ -185,9 +187,10 @@ class _Work:
         if last.failure is None or identity != self._wanted:
             return self._result(data, data, outcomes, complete=False, interrupted=False)
         self._pool.until_s = self._began_s + self._options.seconds - self._reserve_s(last.failure)
-        if _is_opaque(self._job, data):
+        is_rebuilt = last.failure.case is not None and last.failure.case.is_rebuilt
+        if is_rebuilt or _is_opaque(self._job, data):
             replays = self._clean.repeat(data, self._options.replays, 1, self._is_late)
-            result = self._result(data, data, replays, complete=True, interrupted=False)
+            result = self._result(data, data, replays, complete=not is_rebuilt, interrupted=False)
             return dataclasses.replace(result, is_opaque=True)
         # An outline costs one execution, which for a hang takes the whole time limit.
         outline = None if last.failure.kind in ("hang", "death") else self._clean.outline

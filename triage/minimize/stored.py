@@ -33,6 +33,7 @@ from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 from fuzzfarm.targets.toolkit.references import load
+from fuzzfarm.triage.minimize.causes import with_same_cause
 from fuzzfarm.triage.minimize.jobs import (
     Options,
     Progress,
@@ -42,6 +43,7 @@ from fuzzfarm.triage.minimize.jobs import (
     minimize_job,
 )
 from fuzzfarm.triage.minimize.leaks import minimize_leak
+from fuzzfarm.triage.verification import verify
 
 ORIGINAL = "original"
 UNFINISHED = pathlib.Path("minimizing", "input")
@@ -69,6 +71,8 @@ def minimize_crash(
     job = replay_cases.job_of(replay_cases.of_crash(crash, registry), registry, home)
     decided = rulings.read(rulings.place(job.selected.found))
     crash = _renamed(home, crash, job, decided)
+    if crash.other_cases:  # the first example may be fixed while another still fails
+        crash = verify(home, registry, crash, replay_cases.of_crash(crash, registry), 1).crash
     if exact_line(crash.example.failure, crash.example.own) is None:
         with replay_cases.replaying(home, job) as replays:
             replays.run(crash.data)  # the subject may set the secret that its fingerprint has
@@ -91,7 +95,8 @@ def minimize_crash(
                 result = minimize(job, crash.data, folder, fingerprint, options, save.take)
         finally:
             save.flush()
-    if result.complete:
+    result = with_same_cause(job, crash, result)
+    if result.complete or result.has_slipped:
         shutil.rmtree(unfinished.parent, ignore_errors=True)
     elif result.failed:
         write_atomic(unfinished, result.data)
@@ -140,7 +145,7 @@ class _Save:
 
 def _store_pass(home: Home, crash: Crash, job: Job, tries: int) -> Crash:
     """Store that the crash did not reproduce. A minimizer does not observe why its inputs pass."""
-    inputs = (crash.data, *(sample.data for sample in crash.other_samples))
+    inputs = (crash.data, *(sample.input for sample in crash.other_samples))
     with replay_cases.replaying(home, job) as replays:
         outcomes = [replays.run(data) for data in inputs]
     if any(outcome.fingerprint == exact_fingerprint(crash) for outcome in outcomes):
@@ -161,7 +166,7 @@ def _store(home: Home, crash: Crash, job: Job, result: Result) -> Crash:
             original = example.original_bytes or (home.crash(crash.id) / ORIGINAL).stat().st_size
             example = dataclasses.replace(
                 example,
-                data=result.data,
+                data=bytes(result.data),
                 failure=failure,
                 title=title(failure, example.own),
                 original_bytes=original if result.complete else example.original_bytes,

@@ -107,20 +107,20 @@ def test_only_an_exception_or_a_crash_is_a_bug_of_the_package(kind: str) -> None
 def test_without_notes_the_input_is_what_was_sent() -> None:
     failure = Failure("exception", "ValueError", "bad", text=TRACEBACK)
     assert explained(failure)[1:] == ["input: b'$-0\\r\\n'", "observed: ValueError: bad"]
-    assert finding.stack(failure) == TRACEBACK
+    assert finding.stack(crash_of(failure)) == TRACEBACK
 
 
 def test_a_hypothesis_test_case_is_what_was_sent() -> None:
     failure = Failure("exception", "ValueError", text=f"state.put(key=0)\n\n{TRACEBACK}")
     assert explained(failure)[1:3] == ["test case:", "  state.put(key=0)"]
-    assert finding.stack(failure) == TRACEBACK
+    assert finding.stack(crash_of(failure)) == TRACEBACK
 
 
 def test_notes_that_do_not_fit_stay_in_the_stack() -> None:
     notes = "".join(f"  sent: {number}\n" for number in range(20))
     failure = Failure("exception", "ValueError", text=f"{HEADING}\n{notes}\n{TRACEBACK}")
     assert explained(failure)[1:3] == ["… 8 earlier lines", "sent: 8"]
-    assert "  sent: 0\n" in finding.stack(failure)
+    assert "  sent: 0\n" in finding.stack(crash_of(failure))
 
 
 def test_a_long_message_keeps_its_values_and_is_escaped() -> None:

@@ -251,7 +251,7 @@ def lists(tmp_path_factory):
         (folder / "shop" / f"{name}.py").write_text(textwrap.dedent(code))
     command = [sys.executable, "-B", "-c", DRIVER]
     subprocess.run(command, cwd=folder, env={"COVERAGE_CORE": "ctrace"}, check=True, timeout=300)
-    return analyze(line_coverage.report([folder], None, None).details, ["shop"])
+    return analyze(line_coverage.report([folder], None, None).details, ["shop"])[:2]
 
 
 EXPECTED = {

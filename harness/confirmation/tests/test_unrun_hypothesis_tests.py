@@ -9,6 +9,7 @@ from hypothesis.database import choices_to_bytes
 
 from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.jobs import replay_cases, replay_evidence
+from fuzzfarm.harness.tests.farm import Farm
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.frontends.pytest.stored import stored
 
@@ -38,7 +39,11 @@ def test_skips(n): pytest.skip("later")
 @given(st.integers())
 def test_marked(n): pass
 
-@pytest.mark.xfail
+@pytest.mark.xfail(strict=True)
+@given(st.integers())
+def test_xfail_fixed(n): pass
+
+@pytest.mark.xfail(run=False)
 @given(st.integers())
 def test_xfail(n): pass
 
@@ -53,6 +58,7 @@ REASONS = {
     "takes_more": "strategies",
     "skips": "skipped (later)",
     "marked": "test_marked",
+    "xfail_fixed": "",
     "xfail": "test_xfail",
     "lacks_fixture": "setup failed",
     "deleted": "does not collect",
@@ -75,3 +81,16 @@ def test_only_a_test_case_that_ran_is_evidence(
             gap = replay_evidence.gap_in(outcome, job, None)
             assert (gap is not None) == bool(reason), (name, gap)
             assert gap is None or reason in gap.reason, name
+
+
+@pytest.mark.integration
+def test_kept_inputs_of_unselected_tests_are_listed_and_do_not_fail_the_run(tmp_path):
+    farm = Farm(tmp_path / ".fuzz", tmp_path)
+    (tmp_path / "pyproject.toml").touch()
+    kept = tmp_path / ".fuzzfarm" / "pytest" / "regressions" / "tests"
+    kept.mkdir(parents=True)
+    for file in ("test_lab.py", "test_other.py"):
+        (tmp_path / file).write_text(f"{TESTS}\n@given(st.integers())\ndef test_chosen(n): pass\n")
+        (kept / file[:-3]).write_bytes(stored(f"{file}::test_marked", choices_to_bytes([7])))
+    done = farm.fuzz("run", "--pytest", "test_lab.py -k chosen", "--executions", "5", "--jobs", "1")
+    assert (done.code, done.stdout.count("test_marked is not selected")) == (0, 2), done

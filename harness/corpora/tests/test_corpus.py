@@ -214,7 +214,7 @@ def test_only_what_no_subject_wants_is_removed(store: Corpus) -> None:
     assert names(store) == {shared}
     store.judge("other", {shared: IDLE})
     assert names(store) == set()
-    assert (store.measured, store.removed, store.size()) == (5, 2, 0)
+    assert (store.removed, store.size()) == (2, 0)
 
 
 def test_an_input_stays_until_each_running_subject_has_measured_it(tmp_path: Path) -> None:

@@ -8,6 +8,7 @@ import pytest
 from fuzzfarm.harness.crashes import samples
 from fuzzfarm.harness.crashes.samples import Sample
 from fuzzfarm.harness.failures.fingerprint import title
+from fuzzfarm.harness.failures.masked import Scope
 from fuzzfarm.harness.failures.native_reports import failure_from_output
 from fuzzfarm.harness.failures.unnamed import Variety, is_unnamed
 from fuzzfarm.harness.tests.farm import Farm, named
@@ -67,7 +68,9 @@ def test_the_smallest_input_of_each_sort_is_kept_in_any_order():
 def test_a_sample_shows_no_secret(monkeypatch):
     monkeypatch.setenv("SHOP_TOKEN", secret := "k3y-8f2a91c4d7e6b5a0")
     monkeypatch.setattr(masking, "current", lambda: masking.of_project(None))
-    kept = samples.without_secrets([Sample(secret.encode(), ""), Sample(b"a", f"bad {secret}")])
+    kept = samples.without_secrets(
+        [Sample(secret.encode(), ""), Sample(b"a", f"bad {secret}")], Scope()
+    )
     assert kept == (Sample(b"a", "bad ***"),)
 
 

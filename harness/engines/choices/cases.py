@@ -10,6 +10,7 @@ import collections
 import contextlib
 import functools
 import inspect
+import random
 import sys
 import traceback
 from collections.abc import Callable, Sequence, Sized
@@ -27,6 +28,7 @@ from fuzzfarm.harness.engines.choices.internals import (
     rules_of,
     spare_random_states,
 )
+from fuzzfarm.harness.engines.choices.meaning.recording import Recorder
 from fuzzfarm.harness.engines.choices.outline import Outliner
 from fuzzfarm.harness.instrumentation.changed_statements import Watching
 from fuzzfarm.harness.workers import uncaught_errors
@@ -37,6 +39,8 @@ if TYPE_CHECKING:
     from fuzzfarm.harness.injection.watch import Watch as Detectors
 
 _STEP: Final = "execute:rule:"
+MOST_DRAWS: Final = 200
+"""The number of attempts to get past the strategies of a test that is to run on stored values."""
 
 
 class Steps(collections.defaultdict[str, float]):
@@ -66,6 +70,8 @@ class Case:
     def __init__(self, state: Any, detectors: Detectors | None = None) -> None:
         self.detectors = detectors
         self._state = state
+        self._former_choices: Sequence[Any] = ()
+        """The choices of rebuilt values, in which the detectors look for their payloads."""
         self._skips = skips()
         self.skipped = ""
         """The reason for the test's most recent skip."""
@@ -136,7 +142,25 @@ class Case:
         guidance.require_choices(stored)
         choices = choices_from_bytes(stored)
         if choices is not None:
-            self.narrate(choices, emit)
+            with Recorder() as recorder:
+                recorder.watch(self._state)
+                if recorder.is_rebuilding:
+                    self.rebuild(choices, emit, recorder)
+                else:
+                    self.narrate(choices, emit)
+
+    def rebuild(
+        self, choices: Sequence[Any], emit: Callable[[object], None], recorder: Recorder
+    ) -> None:
+        """Call the test once with any test case, whose values the recorder replaces."""
+        self._former_choices = choices
+        for seed in range(MOST_DRAWS):
+            caveats.observed.clear()
+            data = ConjectureData(random=random.Random(seed), prefix=() if seed else choices)
+            with with_reporter(emit):
+                self._once(data, is_final=True)
+            if recorder.has_begun:
+                return
 
     def _once(self, data: ConjectureData, **terms: bool) -> Status:
         try:
@@ -144,7 +168,7 @@ class Case:
                 self._state.execute_once(data, **terms)
             else:
                 test = functools.partial(self._state.execute_once, data, **terms)
-                self.detectors.run_test(test, lambda: data.choices)
+                self.detectors.run_test(test, lambda: (*data.choices, *self._former_choices))
             if uncaught_errors.noted:
                 uncaught_errors.raise_first()
         except StopTest as stop:

@@ -55,7 +55,7 @@ ENGINE = Engine(
     is_python=True,
     forking=Forking(WORKER, f"{_PACKAGE}.loaders:load_test"),
     rejects=_rejects,
-    not_exportable="a Hypothesis test case",
+    not_exportable="",
 )
 
 STRATEGY = Engine(
@@ -85,5 +85,5 @@ PYTEST = Engine(
     ),
     is_python=True,
     forking=Forking(WORKER, f"{_PACKAGE}.loaders:load_suite"),
-    not_exportable="a Hypothesis test case",
+    not_exportable="",
 )

@@ -7,16 +7,27 @@ import random
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
+from hypothesis.errors import StopTest
+
 from fuzzfarm.harness.changes import focus
 from fuzzfarm.harness.engines.choices.cases import Case, Steps
-from fuzzfarm.harness.engines.choices.feedback import Feature, Feedback, Operands, server_branches
+from fuzzfarm.harness.engines.choices.features import Features
+from fuzzfarm.harness.engines.choices.feedback import (
+    Feature,
+    Feedback,
+    Operands,
+    branch_of,
+    server_branches,
+)
 from fuzzfarm.harness.engines.choices.internals import ConjectureData, Status
 from fuzzfarm.harness.engines.choices.known_failures import KnownFailures
+from fuzzfarm.harness.engines.choices.lean_data import LeanData
 from fuzzfarm.harness.engines.choices.mutate import Mutator
+from fuzzfarm.harness.engines.choices.plain_runs import Tee
 from fuzzfarm.harness.engines.choices.pool import Entry, Pool
 from fuzzfarm.harness.engines.choices.provider import Bias, Guided, Recorder
+from fuzzfarm.harness.engines.choices.rarity import Rarity
 from fuzzfarm.harness.engines.choices.sequences import Sequences
-from fuzzfarm.harness.engines.choices.states import States
 from fuzzfarm.harness.engines.choices.trees import Token, Value, tree_of
 from fuzzfarm.harness.workers import servers
 from fuzzfarm.harness.workers.context import WorkerContext
@@ -67,37 +78,7 @@ NARROW: Final = 0.5
 NARROW_OTHERS: Final = 0.1
 """The value that replaces `NARROW` for other tests."""
 _KEPT_OPERANDS: Final = 200
-MAX_EVENTS: Final = 1000
-"""The maximum number of distinct events that count as features.
-
-Without a limit, a test that passes its data to `event()` would have every test case kept.
-"""
-
-
-class Rarity:
-    """A record of which features occurred in exactly one sampled execution, and which in
-    several."""
-
-    def __init__(self) -> None:
-        self.sampled = 0
-        self._once: set[Feature] = set()
-        self._again: set[Feature] = set()
-
-    def add(self, features: set[Feature]) -> None:
-        """Add the features of one sampled execution."""
-        self.sampled += 1
-        self._again |= self._once & features
-        self._once |= features
-
-    @property
-    def seen(self) -> int:
-        """The number of distinct features in the sample."""
-        return len(self._once)
-
-    @property
-    def singletons(self) -> int:
-        """The number of features seen in exactly one sampled execution."""
-        return len(self._once) - len(self._again)
+_KEPT_PASSING: Final = 12
 
 
 class Explorer:
@@ -118,6 +99,8 @@ class Explorer:
     ) -> None:
         self.pool = Pool(rng)
         self.executions = 0
+        self.finds = 0
+        """The number of executions that had a new feature."""
         self.valid = False
         """Whether any test case was valid. `assume` and `filter` may reject them all."""
         self.rarity = Rarity()
@@ -125,6 +108,10 @@ class Explorer:
         """Whether to add the next execution to the `rarity` sample."""
         self.failed = False
         """Whether the latest execution failed."""
+        self.passed: ConjectureData | None = None
+        """The latest test case, if it passed."""
+        self.first_passed: dict[tuple[Any, ...], None] = {}
+        """The choices of the first few test cases that passed."""
         self.case = case
         """The test. It may be replaced by the same test with other arguments."""
         self.fresh_share = FRESH
@@ -133,6 +120,8 @@ class Explorer:
         """Valid inputs of the code under test, which are sometimes drawn as strings."""
         self.recorder: Callable[[], Recorder | None] = lambda: None
         """Returns, before each execution, the `Recorder` that writes down its choices."""
+        self.on_entry: Callable[[], None] = lambda: None
+        """Is called when the latest execution has entered the pool with a new feature."""
         self.known = KnownFailures()
         self._repeated = False
         """Whether the latest execution ended in a known failure."""
@@ -145,12 +134,10 @@ class Explorer:
         self._sequences = Sequences()
         self._early = EARLY if case.rules else 0
         self._feedback = feedback
-        self._rng = rng
-        self._keep = keep
+        self._rng, self._keep = rng, keep
         self._data = ConjectureData.for_choices(())
-        self._mutator = Mutator(self.pool, rng, words)
-        self._states = States()
-        self._events: set[tuple[str, str]] = set()
+        self.mutator = Mutator(self.pool, rng, words)
+        self._features = Features(feedback)
         self._new = False
         """Whether the latest execution had a new feature."""
         self._guide, self._leaks = (context.server, context.leaks) if context else (None, None)
@@ -178,16 +165,24 @@ class Explorer:
             self._fresh += _EACH + len(self._data.nodes)
             return found
         entry = self.pool.pick()
-        found = self.attempt(self._mutator.mutate(entry))
-        self._mutator.learn(self._new)
+        if not entry.is_measured:
+            return self.measure(entry)
+        found = self.attempt(self.mutator.mutate(entry))
+        self.mutator.learn(self._new)
         entry.mutants += 1
         entry.repeats += self._repeated
         chance, repair = self._rng.random(), REPAIR_SUM if self._ends_at_a_sum() else REPAIR
         if found is None and (chance < ONWARD or (chance < repair and self._lost(entry))):
             self._data.freeze()
             latest = tuple(subject_files.usable(self._feedback.operands[-_LATEST:]))
-            tokens = self._mutator.repair(Entry(tree_of(self._data), entry.size, latest))
+            tokens = self.mutator.repair(Entry(tree_of(self._data), entry.size, latest))
             found = None if tokens is None else self.attempt(tokens)
+        return found
+
+    def measure(self, entry: Entry) -> ConjectureData | None:
+        """Run an entry again to record its comparisons, and return as `step` does."""
+        found, entry.is_measured = self.replay(entry.choices), True
+        self._note_comparisons(entry, self._data)
         return found
 
     def _probe(self, steering: Steering) -> bool:
@@ -217,13 +212,36 @@ class Explorer:
 
         Return as `step` does.
         """
+        return self._judge(*self._generate(tokens))
+
+    def skim(self, tokens: Sequence[Token], growth: float = 1.0) -> ConjectureData | None:
+        """Run a test case as `attempt` does, but faster, by looking only for new features.
+
+        Its new collections and strings are about `growth` times as long as usual.
+        """
+        with self._feedback.without_distances():
+            data, status, features = self._generate(tokens, growth)
+        if self.failed or (status is Status.VALID and not self.pool.covers(features)):
+            return self._judge(data, status, features, is_measured=False)
+        self._sample(features)
+        return None
+
+    def _sample(self, features: set[Feature]) -> None:
+        if self.sample:
+            self.sample = False
+            self.rarity.add(features)
+
+    def _generate(
+        self, tokens: Sequence[Token], growth: float = 1.0
+    ) -> tuple[ConjectureData, Status, set[Feature]]:
         if self._leaks is not None:
             self._leaks.before_execution()
         narrow = NARROW if self._rules else NARROW_OTHERS
         # Varied values find shallow bugs sooner, so the first test cases are never narrow.
         is_narrow = self.executions > EARLY // 2 and self._rng.random() < narrow
-        bias = Bias(is_narrow, self._rules, self.known.avoided, self.samples)
-        data = self._data = ConjectureData(
+        bias = Bias(is_narrow, self._rules, self.known.avoided, self.samples, growth)
+        kind = LeanData if LeanData.is_usable else ConjectureData
+        data = self._data = kind(
             random=self._rng,
             provider=Guided,
             provider_kw={"tokens": tokens, "stop": STOP if tokens else 0.0, "bias": bias},
@@ -235,7 +253,7 @@ class Explorer:
             features.update(self._sequences.features(steps.order, steps.ends, bias.picks))
         if self.known.repeats:
             self.known.learn(bias.picks, repeated=self._repeated)
-        return self._judge(data, status, features)
+        return data, status, features
 
     def replay(self, choices: Sequence[Any]) -> ConjectureData | None:
         """Run stored choices unchanged, and return as `step` does."""
@@ -243,6 +261,32 @@ class Explorer:
             self._leaks.before_execution()
         data = ConjectureData.for_choices(choices, observer=self.recorder())
         return self._judge(data, *self._run(data, Steps()))
+
+    def adopt(self, data: ConjectureData) -> ConjectureData | None:
+        """Run a test case of Hypothesis's own engine, and return as `step` does.
+
+        Raise Flaky if the test has drawn other things than before from the same choices.
+        """
+        if self._leaks is not None:
+            self._leaks.before_execution()
+        self._data, tree = data, data.observer
+        tee: Any = Tee(tree, self.recorder())
+        data.observer = tee
+        with self._feedback.without_distances():
+            status, features = self._run(data, Steps())
+        if status is Status.INVALID and not data.frozen:
+            with contextlib.suppress(StopTest):
+                data.mark_invalid()
+        data.freeze()
+        data.observer = tree
+        found = self._judge(data, status, features, is_measured=False)
+        if tee.flaky is not None:
+            raise tee.flaky
+        return found
+
+    def branches(self) -> frozenset[int]:
+        """Return the branches that the latest execution took."""
+        return frozenset(map(branch_of, self._feedback.branches()))
 
     def execute(self, data: ConjectureData) -> Status:
         """Run a test case without adding it to the pool, and return its status.
@@ -271,29 +315,19 @@ class Explorer:
         except BaseException as error:  # every exception from the test is a finding
             fingerprint = self._keep(error, data)
             self._repeated = fingerprint is not None and self.known.is_repeat(fingerprint)
-            self._is_worth_mutating = fingerprint is not None and _is_cheap(error)
+            self._is_worth_mutating = fingerprint is not None and is_cheap(error)
             self.failed = True
             status = Status.INTERESTING
         self.valid = self.valid or status in (Status.VALID, Status.INTERESTING)
+        self.passed = data if status is Status.VALID else None
+        if self.passed is not None and len(self.first_passed) < _KEPT_PASSING:
+            self.first_passed[data.choices] = None
         self._spent += _EACH + len(data.nodes)
-        features: set[Feature] = {*self._feedback.branches()}
+        features = self._features.of(data, steps)
         if self._guide is not None:
             edges = self._guide.end()
             self._is_slow = edges is None
             features.update(server_branches(edges or ()))
-        for event in ((key, str(value)) for key, value in data.events.items()):
-            if len(self._events) < MAX_EVENTS:
-                self._events.add(event)
-            if event in self._events:
-                features.add(event)
-        for label, value in data.target_observations.items():
-            features.add((label, _bucket(value)))
-            self._feedback.apart[label] = -value
-        if steps.order:
-            features.update(("step", name) for name in steps.order)
-            # Only the final state counts, because shorter test cases end in the intermediate
-            # states.
-            features.update(self._states.features(data.hypothesis_runner))
         return status, features
 
     def _judge(
@@ -301,15 +335,15 @@ class Explorer:
         data: ConjectureData,
         status: Status,
         features: set[Feature],
+        *,
+        is_measured: bool = True,
     ) -> ConjectureData | None:
         pool = self.pool
         # Copy it, because finalizers and other threads may run the subject's code at any time.
         apart = self._feedback.apart.copy()
         pool.see(features)
         self._new = False
-        if self.sample:
-            self.sample = False
-            self.rarity.add(features)
+        self._sample(features)
         # A failing test case stays in the pool, though not in the corpus, until one that passes has
         # its features. Otherwise the code on the way to a bug would never be explored.
         is_usable = status in (Status.VALID, Status.INVALID) or self._is_worth_mutating
@@ -318,24 +352,33 @@ class Explorer:
         size = (status is not Status.VALID, len(data.nodes), data.length)
         won, fresh = pool.gains(features, apart, size)
         self._new = fresh and not self._repeated
+        self.finds += self._new
         self._latest_new = self.executions if fresh else self._latest_new
         if not won:
             return None
-        operands = dict.fromkeys(
-            subject_files.usable(self._feedback.operands[: 10 * _KEPT_OPERANDS])
-        )
-        operands = dict.fromkeys(self._server_operands(data)) | operands
         data.freeze()
         tree = tree_of(data)
         if not tree.values:
             return None
-        reached = frozenset(goal for goal, far in apart.items() if far == 0 and type(goal) is int)
-        kept = tuple(operands)[:_KEPT_OPERANDS]
-        entry = Entry(tree, size, kept, reached, has_failed=self.failed)
+        entry = Entry(tree, size, (), has_failed=self.failed, choices=data.choices)
+        self._note_comparisons(entry, data)
+        entry.is_measured = is_measured
         if status is Status.VALID:
             self._weigh(entry, data)
-        pool.add(entry, won)
+        removed = pool.add(entry, won)
+        if self._leaks is not None:
+            self._leaks.own_bytes += entry.memory_bytes - sum(old.memory_bytes for old in removed)
+        if fresh:
+            self.on_entry()
         return data if fresh and status is Status.VALID else None
+
+    def _note_comparisons(self, entry: Entry, data: ConjectureData) -> None:
+        """Store the comparisons of the latest execution in its entry."""
+        own = subject_files.usable(self._feedback.operands[: 10 * _KEPT_OPERANDS])
+        operands = dict.fromkeys([*self._server_operands(data), *own])
+        entry.operands = tuple(operands)[:_KEPT_OPERANDS]
+        goals = self._feedback.apart.copy().items()
+        entry.reached = frozenset(goal for goal, far in goals if far == 0 and type(goal) is int)
 
     def _weigh(self, entry: Entry, data: ConjectureData) -> None:
         """Record a test case's distance from changed code, which takes a run."""
@@ -358,14 +401,7 @@ class Explorer:
         return [*self._guide.replacements(joined)[: _KEPT_OPERANDS // 2]]
 
 
-def _is_cheap(error: BaseException) -> bool:
+def is_cheap(error: BaseException) -> bool:
     """Return whether a failure costs neither a timeout, nor much memory, nor a server's restart."""
     is_costly = isinstance(error, MemoryError | RecursionError) or servers.is_failure(error)
     return isinstance(error, Exception) and not is_costly
-
-
-def _bucket(value: float) -> int:
-    """Return a logarithmic bucket for a `target()` value, so that each doubling is a new
-    feature."""
-    whole = int(value) if abs(value) < 1e300 else 0
-    return whole.bit_length() if whole >= 0 else -whole.bit_length()

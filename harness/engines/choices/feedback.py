@@ -8,9 +8,11 @@ one that compares the operands and records how close they were.
 from __future__ import annotations
 
 import collections
+import contextlib
 import itertools
 import operator
-from collections.abc import Callable, Hashable, Iterable
+import sys
+from collections.abc import Callable, Hashable, Iterable, Iterator
 from typing import Any, Final
 
 from fuzzfarm.harness.instrumentation import branch_counts, string_hooks, sys_monitoring
@@ -93,12 +95,15 @@ class Feedback:
         order."""
         self.operands: list[Operands] = []
         """The operand pairs of comparisons whose operands differed."""
+        self.boundaries: set[tuple[str, int]] = set()
+        """The ordering comparisons whose operands were equal, where a mistake by one shows."""
         self.apart: dict[Goal, float] = {}
         """The smallest distance between the operands at each comparison location; 0 means reached.
 
         For an ordering comparison, the location stands for the result True, and its bitwise
         complement for False.
         """
+        self._measuring = self._comparing()
 
     def branches(self) -> set[int]:
         """Return the branches taken, as features that include the hit-count bucket (see
@@ -122,7 +127,17 @@ class Feedback:
         self._is_installed = True
         module: Any = atheris
         module._trace_branch = self.trail.append
-        module._trace_cmp = self._comparing()
+        module._trace_cmp = self._measuring
+
+    @contextlib.contextmanager
+    def without_distances(self) -> Iterator[None]:
+        """Within this context, let comparisons record neither their operands nor distances."""
+        hooks = vars(sys.modules["atheris"]) if self._is_installed else {}
+        hooks["_trace_cmp"] = _compare
+        try:
+            yield
+        finally:
+            hooks["_trace_cmp"] = self._measuring
 
     def answers(
         self,
@@ -144,6 +159,7 @@ class Feedback:
         self.trail.clear()
         self.operands.clear()
         self.apart.clear()
+        self.boundaries.clear()
 
     def _comparing(self) -> string_hooks.Compares:
         """Return the comparison hook.
@@ -159,13 +175,13 @@ class Feedback:
             if kind is not type(right) or kind not in _MEASURED:
                 return result
             if len(known) == _OPERANDS:
-                if self._may_stop:
-                    self._may_stop = False
-                    self._compares.enable(False)
+                self._stop_if_allowed()
                 if next(ticks):
                     return result
             if left == right:
                 apart = 0
+                if which not in _EQUALITY:
+                    self.boundaries.add(("boundary", site))
             elif kind is int:
                 apart = abs(left - right)
                 if apart > _COUNTED:
@@ -186,6 +202,11 @@ class Feedback:
             return result
 
         return compare
+
+    def _stop_if_allowed(self) -> None:
+        if self._may_stop:
+            self._may_stop = False
+            self._compares.enable(False)
 
     def _containing(self) -> Callable[[Any, Any], bool]:
         """Return the hook for `item in container`.
@@ -231,11 +252,18 @@ class Feedback:
         return asks
 
 
+def _compare(left: Any, right: Any, which: int, _site: int, _constant: bool) -> Any:
+    return string_hooks.OPERATORS[which](left, right)
+
+
 def _differing(left: Any, right: Any) -> int:
     """Return how many items of the longer sequence follow the common prefix, and at least 1."""
-    count = 0
-    for one, other in zip(left, right, strict=False):
-        if one != other or count == _LONGEST:
-            break
-        count += 1
-    return max(min(max(len(left), len(right)), _LONGEST) - count, 1)
+    longest = len(left) if len(left) > len(right) else len(right)
+    if longest > _LONGEST:
+        longest, left = _LONGEST, left[:_LONGEST]
+    if left[:1] == right[:1]:  # most operands already differ in their first item
+        for one, other in zip(left, right, strict=False):
+            if one != other:
+                break
+            longest -= 1
+    return longest or 1

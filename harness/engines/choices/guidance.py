@@ -31,6 +31,7 @@ _SYMPTOMS: Final = (AttributeError, TypeError, LookupError, ImportError, NotImpl
 _OUR_METHOD: Final = re.compile(r"(Guided|Recorder|Steps|Outliner|_Seeding)\.\w+\(\) ")
 _OWN: Final = re.compile(
     r"fuzzfarm(\.harness.*|\.reports(?!\.bench\.choices).*|\.triage.*"
+    r"|\.targets\.(support|frontends\.pytest)\..+"
     r"|\.targets(\.\w+|\.(toolkit|support|discovery|frontends)\.\w+)?)?"
 )
 """A pattern for the farm's own modules. It does not match the modules inside a target's package."""

@@ -13,12 +13,12 @@ import types
 from collections.abc import Callable, Iterator
 from typing import Any, Final, NamedTuple
 
-from hypothesis import control
+from hypothesis import control, core
 from hypothesis.core import encode_failure
 from hypothesis.internal import charmap
 from hypothesis.internal.conjecture import providers
 from hypothesis.internal.conjecture.choice import ChoiceNode, ChoiceT, choice_permitted
-from hypothesis.internal.conjecture.data import ConjectureData, DataObserver, Status
+from hypothesis.internal.conjecture.data import MAX_DEPTH, ConjectureData, DataObserver, Status
 from hypothesis.internal.conjecture.engine import ConjectureRunner, RunIsComplete
 from hypothesis.internal.conjecture.providers import HypothesisProvider
 from hypothesis.internal.conjecture.shrinker import sort_key
@@ -28,6 +28,7 @@ from hypothesis.internal.escalation import InterestingOrigin
 from hypothesis.internal.intervalsets import IntervalSet
 from hypothesis.internal.reflection import function_digest, nicerepr
 from hypothesis.stateful import Rule, RuleStrategy
+from hypothesis.strategies._internal.lazy import unwrap_strategies
 
 from fuzzfarm.targets.support.unpatched import unpatched
 
@@ -58,6 +59,13 @@ def database_of(state: Any) -> tuple[Any, bytes]:
     """Return the example database of a call, which may be None, and the call's key in it."""
     key = getattr(state.wrapped_test, "_hypothesis_internal_database_key", None)
     return state.settings.database, function_digest(state.test) if key is None else key
+
+
+def fixed_random(state: Any) -> random.Random | None:
+    """Return the generator of a call that has a seed or is derandomized, and otherwise None."""
+    seeds = (state.wrapped_test._hypothesis_internal_use_seed, core.global_force_seed)
+    is_fixed = state.settings.derandomize or any(seed is not None for seed in seeds)
+    return state.random if is_fixed else None
 
 
 def draw_text(data: Any, alphabet: str) -> str:
@@ -140,6 +148,7 @@ def protect_unicode_tables() -> tuple[types.CodeType, ...]:
 
 __all__ = [
     "ITEM",
+    "MAX_DEPTH",
     "ChoiceNode",
     "ChoiceT",
     "ConjectureData",
@@ -160,4 +169,5 @@ __all__ = [
     "rules_of",
     "sort_key",
     "spare_random_states",
+    "unwrap_strategies",
 ]

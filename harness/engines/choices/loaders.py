@@ -5,7 +5,7 @@ from __future__ import annotations
 import dataclasses
 from typing import TYPE_CHECKING, cast
 
-from fuzzfarm.harness.engines.choices import compatibility
+from fuzzfarm.harness.engines.choices import compatibility, guidance
 from fuzzfarm.harness.failures import ownership
 from fuzzfarm.harness.instrumentation import import_hook
 from fuzzfarm.harness.workers.loading import Describer, Loaded, LoadRequest
@@ -37,8 +37,6 @@ def load_suite(loaded: Loaded, request: LoadRequest) -> Loaded:
 
     def ready() -> None:
         ownership.current = ownership.Project(str(suite.root), suite.installed())
-        if request.on_project is not None:
-            request.on_project(suite)
         # Hypothesis warns about test cases that run before its pytest plugin is loaded.
         if compatibility.problem(of_suite=True):
             from fuzzfarm.harness.engines.choices.unguided.calls import PublicInterceptor
@@ -50,7 +48,9 @@ def load_suite(loaded: Loaded, request: LoadRequest) -> Loaded:
             )
 
     suite.configure(ready)
+    guidance.pass_over_own_modules()  # Hypothesis's plugin gathers constants during collection
     suite.collect()
+    ownership.current = ownership.Project(str(suite.root), suite.installed(), suite.libraries)
     case: Describer
     if compatibility.problem(of_suite=True):
         from fuzzfarm.harness.engines.choices.unguided import suite_cases as unguided_cases
@@ -59,5 +59,7 @@ def load_suite(loaded: Loaded, request: LoadRequest) -> Loaded:
     else:
         from fuzzfarm.harness.engines.choices.suites import suite_cases
 
+        if request.instrumented and suite.libraries:
+            import_hook.install(suite.libraries, request.rewrite, request.hooks)
         case = suite_cases.OfSuite(suite, loaded.detectors)
     return dataclasses.replace(loaded, run=case.run, case=case, suite=suite)

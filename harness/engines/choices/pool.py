@@ -6,8 +6,8 @@ import collections
 import dataclasses
 import itertools
 import random
-from collections.abc import Iterable, Mapping
-from typing import Final
+from collections.abc import Collection, Iterable, Mapping
+from typing import Any, Final
 
 from fuzzfarm.harness.changes.focus import Function, with_share
 from fuzzfarm.harness.engines.choices.feedback import Feature, Goal, Operands, branch_of, is_again
@@ -72,6 +72,10 @@ class Entry:
     """
     has_failed: bool = False
     """Whether the test fails on it. Such an entry is not in the corpus."""
+    choices: tuple[Any, ...] = ()
+    """The choices that replay it."""
+    is_measured: bool = True
+    """Whether its comparisons were recorded, so that `operands` and `reached` are complete."""
     nearness: float = 1.0
     """The factor by which it is favoured, because it executes changed code or comes near it."""
     changed: tuple[Function, ...] = ()
@@ -79,6 +83,11 @@ class Entry:
     mutants: int = 0
     repeats: int = 0
     """The number of its mutants that only repeated a known failure."""
+
+    @property
+    def memory_bytes(self) -> int:
+        """A generous estimate of the memory that the entry and its features take."""
+        return 400 * (10 + len(self.tree.tokens) + len(self.operands) + len(self.reached))
 
 
 _WEIGHTS: Final[dict[type, float]] = {Near: 2.0, Fact: 0.2, Run: 0.01}
@@ -94,6 +103,7 @@ class Pool:
     def __init__(self, rng: random.Random) -> None:
         self._rng = rng
         self._owners: dict[Feature, Entry] = {}
+        self._of_passing: set[Feature] = set()
         self._apart: dict[Goal, float] = {}
         self._seen: collections.Counter[Feature] = collections.Counter()
         self._tried: collections.Counter[Goal] = collections.Counter()
@@ -131,6 +141,19 @@ class Pool:
     def has_seen(self, feature: Feature) -> bool:
         """Return whether any execution had the feature."""
         return feature in self._seen
+
+    def passing_with(self, branches: Collection[int]) -> list[tuple[Any, ...]]:
+        """Return a passing test case for each of these branches that has one, the rarest first."""
+        owners: dict[int, Entry] = {}
+        for feature in sorted(self._owners, key=self._seen.__getitem__, reverse=True):
+            entry = self._owners[feature]
+            if type(feature) is int and branch_of(feature) in branches and not entry.size[0]:
+                owners.setdefault(branch_of(feature), entry)
+        return [entry.choices for entry in dict.fromkeys(reversed(owners.values()))]
+
+    def covers(self, features: set[Feature]) -> bool:
+        """Return whether passing test cases have had all these features, apart from runs."""
+        return all(type(feature) is Run for feature in features - self._of_passing)
 
     def see(self, features: Iterable[Feature]) -> None:
         """Count the features of one execution."""
@@ -187,6 +210,8 @@ class Pool:
                 before.owned -= 1
             self._owners[feature] = entry
             entry.owned += 1
+            if not entry.size[0]:
+                self._of_passing.add(feature)
             weight += self._weight(feature, entry)
         gone = [other for other in self.entries if not other.owned]
         if gone:

@@ -12,6 +12,7 @@ from typing import Any, Final
 from hypothesis.database import choices_to_bytes
 
 from fuzzfarm.harness.engines.choices.internals import (
+    ITEM,
     ConjectureData,
     DataObserver,
     HypothesisProvider,
@@ -42,6 +43,8 @@ _STRAY: Final = 0.05
 """The probability that a draw of a narrow test case ignores its limit."""
 _SAMPLED: Final = 0.5
 """The probability that a new string is one of the samples, if there are any."""
+_GROWN: Final = 60
+"""The number of values after which a test case stops growing, as nested collections multiply."""
 _REDRAWS: Final = 3
 """The number of attempts to draw a value that no known failure needs."""
 
@@ -58,6 +61,8 @@ class Bias:
     """The probability with which each of some values is drawn again."""
     samples: Sequence[bytes] = ()
     """The strings to draw in addition to random ones."""
+    growth: float = 1.0
+    """The factor by which new collections and strings are longer than usual."""
     picks: list[Pick] = dataclasses.field(default_factory=list)
     """The values that the test case has drawn so far, except for the ends of sequences."""
 
@@ -153,6 +158,8 @@ class Guided(HypothesisProvider):
         if value is None:
             if self._stop and 0 < p < _RARE and not self._within and self._random is not None:
                 return self._random.random() < self._stop
+            if self._label == ITEM and 0 < p < 1 and self._may_grow():
+                return super().draw_boolean(1 - (1 - p) / self._bias.growth)
             value = super().draw_boolean(p)
         if p == 0.5 and not self._within:  # a flag, and not the end of a sequence
             site = (self._label, len(self._bias.picks) if not self._bias.rules else 0)
@@ -205,6 +212,9 @@ class Guided(HypothesisProvider):
             self._within = True
             try:
                 value = usual(*args, **kwargs)
+                if kind in (str, bytes) and self._may_grow():
+                    for _ in range(round(self._bias.growth) - 1):
+                        value = (value + usual(*args, **kwargs))[: kwargs.get("max_size")]
             finally:
                 self._within = False
         earlier.append(value)
@@ -212,6 +222,9 @@ class Guided(HypothesisProvider):
         if self._bias.is_narrow:
             self._of_site.setdefault(site, []).append(value)
         return value
+
+    def _may_grow(self) -> bool:
+        return self._bias.growth > 1 and len(self._bias.picks) < _GROWN
 
     def _sample(self, kind: type, constraints: Any) -> Any:
         """Sometimes return one of the samples as text or bytes, and otherwise None."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import functools
 import mmap
 import os
 import random
@@ -11,23 +12,29 @@ import traceback
 from collections.abc import Callable, Sequence
 from typing import Any, Final
 
+from hypothesis.database import choices_to_bytes
+
 from fuzzfarm.harness.engines.choices import cases
 from fuzzfarm.harness.engines.choices.cases import Case
-from fuzzfarm.harness.engines.choices.explore import Explorer
+from fuzzfarm.harness.engines.choices.explore import Explorer, is_cheap
+from fuzzfarm.harness.engines.choices.failures.examples import SHRINK_S, Examples, Tools
+from fuzzfarm.harness.engines.choices.failures.study import Study
 from fuzzfarm.harness.engines.choices.feedback import Feedback
 from fuzzfarm.harness.engines.choices.guidance import pass_over_own_modules
 from fuzzfarm.harness.engines.choices.internals import ConjectureData
 from fuzzfarm.harness.engines.choices.provider import Recorder
-from fuzzfarm.harness.engines.choices.shrink import shrink
+from fuzzfarm.harness.engines.choices.shrink import Shrunk
 from fuzzfarm.harness.engines.choices.trees import Value
+from fuzzfarm.harness.failures import ownership
+from fuzzfarm.harness.failures.case_report import Cause
+from fuzzfarm.harness.instrumentation.jumps import JumpTracer
 from fuzzfarm.harness.protocol.messages import InternalError
 from fuzzfarm.harness.workers.context import WorkerContext
 from fuzzfarm.harness.workers.failure_recorder import FailureRecorder, let_go
 from fuzzfarm.harness.workers.lifecycle import INTERNAL_ERROR, refuse
 from fuzzfarm.targets.toolkit import vocabulary
+from fuzzfarm.targets.toolkit.oracles import Violation
 
-SHRINK_S: Final = 3.0
-"""The CPU seconds for shrinking the first test case of a failure."""
 FIRST_SHRINK_S: Final = 0.4
 """The CPU seconds of the first shrinking attempt in a time-limited run.
 
@@ -39,7 +46,7 @@ SHRINK_SHARE: Final = 0.15
 """The fraction of a test's time that shrinking may take."""
 
 
-@dataclasses.dataclass(slots=True)
+@dataclasses.dataclass
 class Surroundings:
     """The state that all searches of a worker share.
 
@@ -59,12 +66,25 @@ class Surroundings:
     deterministic: bool = False
     """Whether the run is deterministic, and measures time by counting executions."""
     known_failures: Sequence[str] = ()
-    """The fingerprints of crashes that earlier runs have confirmed, which need no shrinking."""
+    """The fingerprints of crashes that earlier runs have confirmed."""
     is_time_limited: bool = False
     """Whether finding failures takes priority over shrinking them.
 
     A time-limited run may have only seconds for a check with many bugs.
     """
+    finds_causes: bool = False
+    """Whether inputs are test cases, of which a failure keeps one for each cause."""
+
+    @functools.cached_property
+    def tracer(self) -> JumpTracer:
+        """The tracer of the code under test."""
+        return JumpTracer(functools.partial(ownership.is_under_test, own=self.context.loaded.own))
+
+    def deadline(self, seconds: float) -> Callable[[], bool]:
+        """Return a test of whether `seconds` of work have passed, or the worker has to stop."""
+        used_s = self.clock(time.process_time)
+        end_s = used_s() + seconds
+        return lambda: self.stopping or used_s() > end_s
 
     def clock(self, usual: Callable[[], float]) -> Callable[[], float]:
         """Return the `usual` clock, or in a deterministic run a clock that counts executions."""
@@ -107,11 +127,7 @@ class Search:
         self._name = name
         self._form = form
         self._smaller = smaller
-        self._failing: list[tuple[str, bytes, float]] = []
-        """The failures waiting to be shrunk: fingerprint, test case, and seconds for the next
-        attempt.
-        """
-        self._first_s = FIRST_SHRINK_S if around.is_time_limited else SHRINK_S
+        self._failures: dict[str, Examples] = {}
         self._shrinking_s = SHRINK_SHARE * HEAD_START_S if around.is_time_limited else -SHRINK_S
         """The seconds that count against the share of time for shrinking."""
         self.fingerprints: set[str] = set()
@@ -120,6 +136,11 @@ class Search:
             case, around.feedback, rng, self._keep, words=around.words, context=around.context
         )
         self.explorer.recorder = self._record
+        first_s = FIRST_SHRINK_S if around.is_time_limited else SHRINK_S
+        self._tools = Tools(
+            self.explorer, self._keep_if_new, form, self._report, around.deadline, first_s
+        )
+        self._study = Study(self.explorer, around.tracer, self._keep_if_new)
         for fingerprint in around.known_failures:
             self.explorer.known.know(fingerprint)
 
@@ -153,29 +174,23 @@ class Search:
         entries = self.explorer.pool.entries
         return bool(entries) and entries[-1] is not latest
 
+    def unfinished(self) -> list[Examples]:
+        """Return the failures that have a test case to shrink or to trace."""
+        return [examples for examples in self._failures.values() if examples.has_work]
+
     def shrink(self, spent_s: float, clock: Callable[[], float]) -> None:
-        """Shrink the next waiting failure, unless shrinking has used up its share of `spent_s`."""
-        if not self._failing or self._shrinking_s > SHRINK_SHARE * spent_s:
-            return
-        fingerprint, data, try_s = self._failing.pop(0)
-        waiting, before_s = len(self._failing), clock()
-        used_s = self._around.clock(time.process_time)
-        end_s = used_s() + try_s
-        recorder = _Smallest(self._around.recorder, self._form)
-        best = shrink(
-            self.explorer,
-            recorder,
-            fingerprint,
-            data,
-            lambda: self._around.stopping or used_s() > end_s,
-        )
-        recorder.hand_over()
-        self._smaller(best)
-        # Failures found while shrinking were recorded and are already small.
-        del self._failing[waiting:]
-        if used_s() > end_s and try_s < SHRINK_S:
-            self._failing.append((fingerprint, best, 2 * try_s))
-        self._shrinking_s += clock() - before_s
+        """Work on the next waiting failure, unless that has used up its share of `spent_s`."""
+        if self._shrinking_s <= SHRINK_SHARE * spent_s and (waiting := self.unfinished()):
+            before_s = clock()
+            min(waiting, key=lambda examples: examples.attempts).work()
+            self._shrinking_s += clock() - before_s
+
+    def _report(self, shrunk: Shrunk, cause: Cause | None) -> None:
+        if cause is None and not self._name:
+            self._around.recorder.keep(shrunk.error, shrunk.input)
+        else:
+            self._around.recorder.keep_example(shrunk.error, shrunk.input, cause or Cause())
+        self._smaller(choices_to_bytes(shrunk.choices))
 
     def _record(self) -> Recorder | None:
         around = self._around
@@ -188,49 +203,47 @@ class Search:
         # A named test is from a user's suite, where even a FarmError is a test failure.
         if not self._name:
             refuse(error, self._around.context.channel)
+        if self._around.recorder.is_expected(error):  # the search learns to avoid it
+            return self._around.recorder.fingerprint_of(error)
         if self._around.recorder.is_blocked(error):
             return None
         try:
-            encoded = cases.stored(data)
-            self._around.recorder.keep(error, self._form(encoded))
-            fingerprint = self._around.recorder.fingerprint_of(error)
-            if (
-                fingerprint not in self.fingerprints
-            ):  # new to this test, though the worker may know it
-                self.fingerprints.add(fingerprint)
-                if fingerprint not in self._around.known_failures:
-                    self._failing.append((fingerprint, encoded, self._first_s))
-                self._smaller(encoded)
+            return self._record_failure(error, data)
         except BaseException:  # our own bug must not look like a bug of the subject
             self._around.context.channel.send(InternalError(traceback.format_exc()))
             os._exit(INTERNAL_ERROR)
+
+    def _keep_if_new(self, error: BaseException, data: ConjectureData) -> str:
+        """Return the fingerprint of a failure that happened while another one was examined."""
+        let_go(error)
+        fingerprint = self._around.recorder.fingerprint_of(error)
+        if self._around.finds_causes and fingerprint not in self.fingerprints:
+            self._keep(error, data)
         return fingerprint
 
-
-class _Smallest:
-    """A failure recorder that keeps only the smallest test case, because a run confirms only a few
-    inputs per crash.
-    """
-
-    def __init__(self, recorder: FailureRecorder, form: Form) -> None:
-        self._recorder, self._form = recorder, form
-        self._best: tuple[BaseException, bytes] | None = None
-        self.fingerprint_of = recorder.fingerprint_of
-
-    def keep(self, error: BaseException, data: bytes) -> None:
-        """Record a failure unless it is larger than the best so far.
-
-        At equal size, the shrinker's later test case is simpler.
-        """
+    def _record_failure(self, error: BaseException, data: ConjectureData) -> str:
+        around, recorder = self._around, self._around.recorder
         let_go(error)
-        formed = self._form(data)
-        if self._best is None or len(formed) <= len(self._best[1]):
-            self._best = error, formed
-
-    def hand_over(self) -> None:
-        """Pass the smallest failure to the worker's recorder, which reports it."""
-        if self._best is not None:
-            self._recorder.keep(*self._best)
+        # The key of a violation already names its cause.
+        is_studied = around.finds_causes and is_cheap(error) and not isinstance(error, Violation)
+        encoded = cases.stored(data)
+        # A smaller test case may have another cause, so only the shrinker replaces an example.
+        is_new = recorder.keep(error, self._form(encoded), only_if_new=is_studied) is not None
+        fingerprint = recorder.latest or recorder.fingerprint_of(error)
+        if fingerprint not in self.fingerprints:
+            self.fingerprints.add(fingerprint)
+            self._smaller(encoded)
+            if self._name and not is_new:  # another test has this failure too
+                recorder.keep_example(error, self._form(encoded))
+            is_known = fingerprint in around.known_failures
+            if is_studied or not is_known:
+                study = self._study if is_studied else None
+                self._failures[fingerprint] = Examples(
+                    fingerprint, data.choices, self._tools, study
+                )
+        if fingerprint in self._failures:
+            self._failures[fingerprint].offer(Shrunk(data.choices, self._form(encoded), error))
+        return fingerprint
 
 
 def words() -> list[Value]:

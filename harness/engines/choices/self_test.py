@@ -20,6 +20,8 @@ from hypothesis.stateful import RuleBasedStateMachine, get_state_machine_test, r
 from fuzzfarm.harness.engines.choices import cases, internals, printing, shrink
 from fuzzfarm.harness.engines.choices.explore import Explorer
 from fuzzfarm.harness.engines.choices.feedback import Feedback
+from fuzzfarm.harness.engines.choices.lean_data import LeanData
+from fuzzfarm.harness.engines.choices.plain_runs import PlainRuns
 from fuzzfarm.harness.engines.choices.provider import Recorder
 from fuzzfarm.harness.engines.choices.trees import tree_of
 from fuzzfarm.harness.protocol import last_input
@@ -53,11 +55,13 @@ def run(*, of_suite: bool) -> None:
     )
     with warnings.catch_warnings(), internals.without_traces(), _machine_base_restored():
         warnings.simplefilter("ignore")
+        LeanData.is_usable = _is_lean_data_faithful(options)
         _check_values(options)
         _check_machine(options)
         _check_shrinking(options)
         if of_suite:
             _check_interception(options)
+            _check_plain_runs(options)
 
 
 def _expect(holds: object, what: str) -> None:
@@ -87,6 +91,30 @@ def _machine_base_restored() -> Iterator[None]:
     finally:
         for name in vars(RuleBasedStateMachine).keys() - before:
             delattr(RuleBasedStateMachine, name)
+
+
+def _is_lean_data_faithful(options: settings) -> bool:
+    """Return whether Hypothesis's own class repeats the test cases that `LeanData` generates."""
+    seen: list[object] = []
+    numbers = st.integers(0, 9).filter(lambda number: number % 3).map(str)
+
+    @options
+    @given(st.sets(numbers | st.booleans(), min_size=1, max_size=3), st.binary(max_size=2))
+    def test(items: set[object], raw: bytes) -> None:
+        seen.append((items, raw))
+
+    case, rng = cases.of_test(test), random.Random(0)
+    try:
+        for _ in range(_STEPS):
+            lean = LeanData(random=rng)
+            case.execute(lean)
+            usual = internals.ConjectureData.for_choices(lean.choices)
+            case.execute(usual)
+            if (tree_of(lean).tokens, lean.length) != (tree_of(usual).tokens, usual.length):
+                return False
+    except Exception:  # whatever has changed, the engine also works without this class
+        return False
+    return bool(seen) and seen[::2] == seen[1::2]
 
 
 def _check_values(options: settings) -> None:
@@ -138,23 +166,31 @@ def _check_machine(options: settings) -> None:
     _expect(lines[-1].steps and next(iter(lines[-1].spare)), "finding the steps of a state machine")
 
 
-class _Recorder:
-    def fingerprint_of(self, error: BaseException, /) -> str:
-        return type(error).__name__
-
-    def keep(self, _error: BaseException, _data: bytes, /) -> None:
-        return None
-
-
 def _check_shrinking(options: settings) -> None:
     @options
     @given(st.integers(0, 9))
     def test(_number: int) -> None:
         raise _PlantedError
 
-    case, start = cases.of_test(test), choices_to_bytes((1,))
-    best = shrink.shrink(case, _Recorder(), _PlantedError.__name__, start, lambda: False)
-    _expect(best == choices_to_bytes((0,)), "shrinking")
+    best = shrink.shrink(cases.of_test(test), (1,), lambda *_: True, lambda: False)
+    _expect(best and best.choices == (0,), "shrinking")
+
+
+def _check_plain_runs(options: settings) -> None:
+    seen: list[bool] = []
+
+    @options
+    @given(st.booleans())
+    def test(flag: bool) -> None:
+        seen.append(flag)
+
+    memory = mmap.mmap(-1, 1 << 16)
+    runs = PlainRuns(_explorer(cases.of_test(test), memory).adopt, random.Random(0), 5)
+    runs.run(lambda: False)
+    _expect(seen == [False], "pausing Hypothesis's engine")
+    runs.run(lambda: True)
+    is_recorded = last_input.of(memory) == choices_to_bytes((True,))
+    _expect(runs.is_exhausted and is_recorded, "resuming Hypothesis's engine")
 
 
 def _check_interception(options: settings) -> None:
@@ -176,6 +212,7 @@ def _check_interception(options: settings) -> None:
         with printing.examples(call.state, lines.append):
             cases.Case(call.state).replay((2,))
         internals.database_of(call.state)
+        internals.fixed_random(call.state)
         lines.append(internals.parts_of(call.state).named)
 
     interceptor = Interceptor(Patches())

@@ -5,10 +5,9 @@ from __future__ import annotations
 import contextlib
 import random
 from collections.abc import Callable, Sequence
-from typing import Any, Protocol
+from typing import Any, NamedTuple, Protocol
 
 from hypothesis import HealthCheck, Phase, settings
-from hypothesis.database import choices_from_bytes
 from hypothesis.errors import HypothesisException, StopTest
 
 from fuzzfarm.harness.engines.choices.cases import stored
@@ -19,7 +18,9 @@ from fuzzfarm.harness.engines.choices.internals import (
     InterestingOrigin,
     RunIsComplete,
     Status,
+    sort_key,
 )
+from fuzzfarm.harness.workers.failure_recorder import let_go
 
 
 class _OverError(BaseException):
@@ -33,14 +34,12 @@ class Executes(Protocol):
         """Run one test case and return its status. The test's exceptions propagate."""
 
 
-class Recorder(Protocol):
-    """The interface of a failure recorder, such as `workers.failure_recorder.FailureRecorder`."""
+class Shrunk(NamedTuple):
+    """A failing test case. `input` is the form in which it is stored."""
 
-    def fingerprint_of(self, error: BaseException, /) -> str:
-        """Return the fingerprint of a failure."""
-
-    def keep(self, error: BaseException, data: bytes, /) -> str | None:
-        """Record that `data` failed with `error`."""
+    choices: tuple[ChoiceT, ...]
+    input: bytes
+    error: BaseException
 
 
 def run_shrinker(test: Callable[[ConjectureData], None], choices: Sequence[ChoiceT]) -> None:
@@ -64,39 +63,41 @@ def run_shrinker(test: Callable[[ConjectureData], None], choices: Sequence[Choic
 
 def shrink(
     executes: Executes,
-    recorder: Recorder,
-    fingerprint: str,
-    data: bytes,
+    choices: Sequence[ChoiceT],
+    is_wanted: Callable[[BaseException, ConjectureData], bool],
     is_over: Callable[[], bool],
-) -> bytes:
-    """Return the smallest test case with fingerprint `mark` that is found before `is_over()` is
-    true.
+    form: Callable[[bytes], bytes] = bytes,
+    on_pass: Callable[[tuple[ChoiceT, ...]], object] = lambda _: None,
+) -> Shrunk | None:
+    """Return the smallest test case with a wanted failure that is found until `is_over()`.
 
-    Every test case that fails with this fingerprint is passed to `recorder`.
+    Return None if `choices` do not fail in that way. `form` converts the serialized choices of the
+    latest execution to the input to store, and `on_pass` receives each passing test case.
     """
-    choices = choices_from_bytes(data)
-    best = data
+    best: Shrunk | None = None
+    best_size: Any = None
     origin: Any = None
 
     def fails(case: ConjectureData) -> None:
-        nonlocal best, origin
+        nonlocal best, best_size, origin
         if is_over():
             raise _OverError
         try:
-            executes.execute(case)
+            if executes.execute(case) is Status.VALID:
+                on_pass(case.choices)
             return
         except BaseException as error:  # every exception from the test is a finding
-            if recorder.fingerprint_of(error) != fingerprint:
-                return
-            encoded = stored(case)
-            recorder.keep(error, encoded)
-            if (len(encoded), encoded) < (len(best), best):
-                best = encoded
-            origin = origin or InterestingOrigin.from_exception(error)
+            let_go(error)
+            found = Shrunk(case.choices, form(stored(case)), error)
+        # Outside the handler, the errors of further executions do not get this one as context.
+        if not is_wanted(found.error, case):
+            return
+        size = (len(found.input), sort_key(case.nodes))
+        if best is None or size < best_size:
+            best, best_size = found, size
+        origin = origin or InterestingOrigin.from_exception(found.error)
         case.mark_interesting(origin)
 
-    if choices is None:
-        return best
     # Keep the best so far if time is up or the shrinker gives up, as it does on a flaky test.
     with contextlib.suppress(_OverError, StopTest, HypothesisException):
         run_shrinker(fails, choices)

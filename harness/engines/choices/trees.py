@@ -7,7 +7,7 @@ list of values would be misaligned from the first change on.
 from __future__ import annotations
 
 import dataclasses
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from fuzzfarm.harness.engines.choices.internals import ChoiceNode, ConjectureData
 
@@ -31,8 +31,8 @@ CLOSE: Final = Close()
 Token = Value | Open | Close | None
 """An element of a flattened tree. None stands for a value that is to be redrawn."""
 
-_CHOICE, _DISCARDED, _KEPT = 3, 1, 2
-_LABELS = 4
+CHOICE, DISCARDED, KEPT = 3, 1, 2
+LABELS = 4
 """The lowest number in Hypothesis's span trail that starts a span.
 
 The excess over it is the label's index.
@@ -40,8 +40,7 @@ The excess over it is the label's index.
 _opens: dict[int, Open] = {}
 
 
-@dataclasses.dataclass(frozen=True, slots=True)
-class Span:
+class Span(NamedTuple):
     """The tokens from `begin` up to but excluding `end`, including the span's `Open` and
     `Close`."""
 
@@ -70,27 +69,28 @@ def tree_of(data: ConjectureData) -> Tree:
     """Return the tree of an executed test case, without forced choices and draws that a filter
     discarded.
     """
-    record: Any = data._ConjectureData__span_record  # type: ignore[attr-defined]  # no public way
+    # A `LeanData` is its own record.
+    record: Any = data if hasattr(data, "trail") else vars(data)["_ConjectureData__span_record"]
     tokens: list[Token] = []
     nodes: list[ChoiceNode | None] = []
     begun: list[int] = []
     chosen = iter(data.nodes)
     for mark in record.trail:
-        if mark == _CHOICE:
+        if mark == CHOICE:
             node = next(chosen)
             if not node.was_forced:
                 tokens.append(node.value)
                 nodes.append(node)
-        elif mark == _DISCARDED:
+        elif mark == DISCARDED:
             begin = begun.pop()
             del tokens[begin:], nodes[begin:]
-        elif mark == _KEPT:
+        elif mark == KEPT:
             begun.pop()
             tokens.append(CLOSE)
             nodes.append(None)
         else:
             begun.append(len(tokens))
-            tokens.append(_open(record.labels[mark - _LABELS]))
+            tokens.append(_open(record.labels[mark - LABELS]))
             nodes.append(None)
     tokens += [CLOSE] * len(begun)
     nodes += [None] * len(begun)

@@ -65,6 +65,7 @@ class ChoicesWorker:
         self._drawn: Drawn | None = None
         self._planned: Planned | None = None
         if isinstance(loaded.case, Case):
+            around.finds_causes = not spec.package.startswith("fuzzfarm.")
             self._search = Search(loaded.case, around, rng)
         elif loaded.inputs.strategy is not None:
             around.memory = None

@@ -204,7 +204,7 @@ def test_later_crashes_are_brief_but_keep_their_reproducers(capsys) -> None:
     receive([*map(crash, names), *description, END, finished(new=tuple(names))])
     lines = capsys.readouterr().out.splitlines()
     assert (len(lines) <= 40, lines.count("  call: cart.pay()")) == (True, 2)
-    assert lines[lines.index("crash-6  new: KeyError in a.b[0]") + 1].startswith("  call: cart.add")
+    assert lines[lines.index("crash-6  new: KeyError") + 1].startswith("  call: cart.add")
 
 
 def test_a_package_without_a_total_of_branches_shows_their_count() -> None:

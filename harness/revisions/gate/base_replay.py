@@ -179,7 +179,13 @@ class _Base:
         crash = question.crash
         if file := self._imported_from_change(selected):
             return self._leaked(file)
-        examples = (dataclasses.replace(crash.example, data=it) for it in inputs)
+        failure = crash.example.failure
+        if failure.case is not None and not failure.case.is_rebuilt:
+            # Values that only the changed test generates may be invalid for the base.
+            failure = dataclasses.replace(
+                failure, case=dataclasses.replace(failure.case, meaning=None)
+            )
+        examples = (dataclasses.replace(crash.example, data=it, failure=failure) for it in inputs)
         crashes = [dataclasses.replace(crash, example=it) for it in examples]
         # The inputs of an unnamed crash may be different bugs, so the base must have them all.
         needs_all = is_unnamed(crash.example.failure)

@@ -166,6 +166,19 @@ class Session:
             remarks.reject(runner.rejection)
         return None if len(runner.results) == len(runner.steps) - 1 else Outcome.REJECTED
 
+    def holds(
+        self, program: Program, execute: Callable[[bytes], object] | None = None
+    ) -> bool | None:
+        """Run a program while learning. Return whether its law holds, or None if unknown."""
+        (execute or self.execute)(dumps(program))
+        error = self.error
+        is_of_object = program.law and program.law.kind in laws.OF_OBJECTS
+        # Only these properties reach the methods with which an object is copied or pickled.
+        if error and is_of_object and self.is_from_change(error):
+            self.report_recorded(error)
+        has_run = self._runner.program and len(self._runner.results) >= len(program.steps)
+        return False if error and has_run else self._runner.has_finished or None
+
     def _attempt(self, data: bytes) -> BaseException | None:
         try:
             self.interruptions.begin()

@@ -188,14 +188,7 @@ class CallSearch:
 
     def _lessons(self, *, is_recorded: bool) -> Iterator[None]:
         def holds(program: Program) -> bool | None:
-            self._search.subject.execute(dumps(program))
-            error = self._session.error
-            is_of_object = program.law and program.law.kind in laws.OF_OBJECTS
-            # Only these properties reach the methods with which an object is copied or pickled.
-            if error and is_of_object and self._session.is_from_change(error):
-                self._session.report_recorded(error)
-            has_run = self._runner.program and len(self._runner.results) >= len(program.steps)
-            return False if error and has_run else self._runner.has_finished or None
+            return self._session.holds(program, self._search.subject.execute)
 
         return self._session.properties.learn(holds, is_recorded=is_recorded)
 

@@ -18,6 +18,8 @@ from typing import Any, Final
 from fuzzfarm.harness.protocol.spec import Spec, read
 from fuzzfarm.harness.protocol.subjects import check_and_subject
 from fuzzfarm.harness.workers import confinement, file_reads, limits
+from fuzzfarm.harness.workers.analysis import suite_log
+from fuzzfarm.harness.workers.analysis.library_tracer import CallerTracer
 from fuzzfarm.targets.frontends.pyfunction import preparation
 from fuzzfarm.targets.frontends.pyfunction.programs.api import Api
 from fuzzfarm.targets.frontends.pyfunction.recording import examples, stored, suites
@@ -44,6 +46,10 @@ class _Task:
         flags = os.O_WRONLY | os.O_CREAT | os.O_APPEND
         output = os.open(pathlib.Path(spec.folder, RECORDING), flags, 0o600)
         self._recorder = Recorder(functools.partial(os.write, output), confinement.blocks)
+        self._observer: suites.Observer | None = None
+        if "arcs" in task:
+            log = suite_log.Writer(pathlib.Path(task["arcs"]))
+            self._observer = CallerTracer(log, self._settings.own).tracing
 
     def note_read(self, path: str) -> None:
         """Record that a file was read. The supervisor decides whether it is local."""
@@ -58,7 +64,7 @@ class _Task:
 
     def tests(self, until_s: float) -> None:
         install = functools.partial(self._install, [])
-        suite = suites.Suite(self._recorder, install, until_s, self._task["edited"])
+        suite = suites.Suite(self._recorder, install, until_s, self._task["edited"], self._observer)
         suite.run([*map(pathlib.Path, self._task["tests"])], pathlib.Path(self._task["root"]))
 
     def examples(self, until_s: float) -> None:
@@ -69,7 +75,7 @@ class _Task:
     def run(self, work: Callable[[float], None]) -> None:
         try:
             # The recording is kept for later runs, so a busy machine must not shorten it.
-            work(own_time.now_s() + self._settings.record_seconds)
+            work(own_time.now_s() + self._task["seconds"])
         except FarmError:  # the workers report that the package cannot be imported
             return
         except Exception as error:  # the run goes on without the rest of the recording

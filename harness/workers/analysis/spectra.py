@@ -21,12 +21,12 @@ import signal
 import sys
 import threading
 import time
-from collections.abc import Callable, Iterator
-from types import FrameType
-from typing import Any, Final
+from collections.abc import Iterator
+from typing import Final
 
 from fuzzfarm.harness.failures import ownership
 from fuzzfarm.harness.failures.fingerprint import fingerprint
+from fuzzfarm.harness.instrumentation.jumps import JumpTracer, Step
 from fuzzfarm.harness.protocol import last_input, spectra
 from fuzzfarm.harness.protocol.spec import Spec, read
 from fuzzfarm.harness.protocol.spectra import Failing, Jump, Request, Spectrum
@@ -58,71 +58,11 @@ LARGEST_BYTES: Final = 1 << 16
 """The size limit of the inputs that are traced."""
 _WORD: Final = re.compile(rb"[A-Za-z_]{2,40}")
 
-Step = tuple[str, str, int, int]
-"""A jump as the tracer records it: the module, its file, the previous line and the line."""
 Feature = Step | str
 
 
 class _AbandonedError(BaseException):
     """The execution took too long. It is no Exception, so that the subject does not catch it."""
-
-
-class _Tracer:
-    """A trace function that records the jumps between the lines of the subject, in all threads."""
-
-    def __init__(self) -> None:
-        self.own: tuple[str, ...] = ()
-        self._is_ours: dict[str, bool] = {}
-        """Whether each file that has run belongs to the subject."""
-        self._steps: dict[Step, None] = {}
-        self._raised: dict[int, tuple[BaseException, int]] = {}
-        """Each exception by its identity, with the number of steps before it was first raised."""
-        threading.settrace(self._called)
-
-    def run(self, function: Callable[[], object]) -> tuple[list[Step], BaseException | None]:
-        """Call a function, and return its steps and its exception.
-
-        The steps end where that exception began, because unrelated errors share their handlers.
-        """
-        self._steps, self._raised, error = {}, {}, None
-        signal.setitimer(signal.ITIMER_VIRTUAL, EXECUTION_S)
-        signal.setitimer(signal.ITIMER_REAL, WAITING_S)
-        sys.settrace(self._called)
-        try:
-            try:
-                function()
-            finally:
-                sys.settrace(None)
-                signal.setitimer(signal.ITIMER_VIRTUAL, 0)
-                signal.setitimer(signal.ITIMER_REAL, 0)
-        except BaseException as raised:  # any exception is an outcome
-            error = raised
-        steps = list(self._steps)
-        end = self._raised[id(error)][1] if id(error) in self._raised else len(steps)
-        return steps[:end], error
-
-    def _called(self, frame: FrameType, _event: str, _argument: object) -> Any:
-        file = frame.f_code.co_filename
-        is_ours = self._is_ours.get(file)
-        if is_ours is False:
-            return None
-        module, before = str(frame.f_globals.get("__name__")), 0
-        if is_ours is None:
-            is_own = f"{module}.".startswith(tuple(f"{name}." for name in self.own))
-            self._is_ours[file] = is_own or ownership.is_project(module, file)
-            if not self._is_ours[file]:
-                return None
-
-        def stepped(frame: FrameType, event: str, argument: Any) -> Any:
-            nonlocal before
-            if event == "line":
-                self._steps[module, file, before, frame.f_lineno] = None
-                before = frame.f_lineno
-            elif event == "exception":
-                self._raised.setdefault(id(argument[1]), (argument[1], len(self._steps)))
-            return stepped
-
-        return stepped
 
 
 class _Study:
@@ -131,7 +71,9 @@ class _Study:
     def __init__(self, spec: Spec, request: Request) -> None:
         self._spec, self._request = spec, request
         self._folder = pathlib.Path(spec.folder)
-        self._tracer = _Tracer()
+        self._own: tuple[str, ...] = ()
+        self._tracer = JumpTracer(self._is_tested)
+        threading.settrace(self._tracer.on_call)
         self._load = functools.cache(self._loaded)
         self._load(spec.check)
         startup.loaded()
@@ -174,8 +116,11 @@ class _Study:
     def _loaded(self, check: str) -> Loaded:
         spec = dataclasses.replace(self._spec, check=check, loader=self._request.loaders[check])
         loaded = load_job(spec, instrumented=False)
-        self._tracer.own = loaded.own
+        self._own = loaded.own
         return loaded
+
+    def _is_tested(self, module: str, file: str) -> bool:
+        return ownership.is_under_test(module, file, self._own)
 
     def _corpus(self) -> Iterator[bool]:
         """Trace corpus inputs, and yield after each portion. Slow ones make a portion shorter."""
@@ -215,7 +160,7 @@ class _Study:
             return {}, ""
         loaded = self._load(check)
         last_input.write(self._memory, data)
-        steps, error = self._tracer.run(functools.partial(loaded.run, data, loaded.adapter))
+        steps, error = self._tracer.run(functools.partial(_run_briefly, loaded, data))
         text = data.partition(b"\0")[2] if loaded.suite is not None else data
         found = () if text.startswith(doubts.HEAD) else _WORD.findall(text)  # a program is JSON
         words = (word.decode().lower() for word in found)
@@ -242,6 +187,16 @@ class _Study:
         jumps = [_jump(step, passing[step]) for step in rarest if not isinstance(step, str)]
         words = [(word, passing[word]) for word in rarest if isinstance(word, str)]
         return Spectrum(len(self._passed), jumps, words, crash in self._complete)
+
+
+def _run_briefly(loaded: Loaded, data: bytes) -> None:
+    signal.setitimer(signal.ITIMER_VIRTUAL, EXECUTION_S)
+    signal.setitimer(signal.ITIMER_REAL, WAITING_S)
+    try:
+        loaded.run(data, loaded.adapter)
+    finally:
+        signal.setitimer(signal.ITIMER_VIRTUAL, 0)
+        signal.setitimer(signal.ITIMER_REAL, 0)
 
 
 def _jump(step: Step, passing: int) -> Jump:

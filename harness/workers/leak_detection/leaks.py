@@ -46,6 +46,11 @@ class LeakWatch:
     """A monitor that compares resource usage with samples taken each time the executions double."""
 
     def __init__(self, channel: Channel, folder: pathlib.Path) -> None:
+        self.own_bytes = 0
+        """The memory that the engine holds on purpose, whose growth is no sign of a leak."""
+        self.noise_bytes = SUSPICIOUS.memory
+        """The growth of memory that is never suspicious."""
+        self._own_bytes_before = 0
         self._channel = channel
         self._folder = folder
         self._meter = resource_usage.Meter()
@@ -98,6 +103,7 @@ class LeakWatch:
         if not self._samples or executions >= 2 * self._samples[-1][0]:
             self._samples.append((max(executions, 1), now))
             self._suspect_steady_growth()
+            self._own_bytes_before = self.own_bytes
 
     def after_failure(self) -> None:
         """Exit this process if the failure was probably caused by a leak that has exhausted a
@@ -162,8 +168,10 @@ class LeakWatch:
         if self._has_suspected or len(self._samples) < 4:
             return
         (first, a), (second, b), (third, c) = self._samples[-3:]
+        own_growth = max(self.own_bytes - self._own_bytes_before, 0)
+        suspicious = SUSPICIOUS._replace(memory=self.noise_bytes + own_growth)
         for name, before, after, least in zip(
-            Usage._fields, b.since(a), c.since(b), SUSPICIOUS, strict=True
+            Usage._fields, b.since(a), c.since(b), suspicious, strict=True
         ):
             rates = before / (second - first), after / (third - second)
             if after >= least and 0.6 * rates[0] <= rates[1] <= 3 * rates[0]:

@@ -220,7 +220,7 @@ def test_mutations_begin_before_a_large_corpus_was_run(backlog: Backlog) -> None
     found, needed = {data[-3:] for data in left if b" n" in data}, needed_ends()
     assert needed <= found <= {*needed, b"n%02d" % NEEDS}, "a mutation may reach the last branch"
     assert len([data for data in left if re.fullmatch(rb"stored \w+", data)]) <= 1
-    assert re.search(r"corpus minimized: \d+ of \d+ inputs removed as redundant", output)
+    assert re.search(r"corpus minimized: [\d,]+ removed, [\d,]+ inputs left", output)
 
 
 @pytest.mark.integration

@@ -1,29 +1,50 @@
-"""`fuzz bench suites`: how fast the Hypothesis tests of real packages find injected bugs."""
+"""`fuzz bench suites`: fuzzfarm, repeated pytest and `hypothesis fuzz` on the same suites."""
 
 from __future__ import annotations
 
+import dataclasses
 import fnmatch
-import json
 import pathlib
 import time
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any, NamedTuple
 
 import click
 
 from fuzzfarm.harness.durations import SECONDS
-from fuzzfarm.harness.home import default_root, open_home, write_atomic
+from fuzzfarm.harness.home import Home, default_root, open_home
 from fuzzfarm.reports.bench.choices import verdicts
 from fuzzfarm.reports.bench.choices.race import Result
-from fuzzfarm.reports.bench.choices.verdicts import Row
-from fuzzfarm.reports.bench.suites import race
-from fuzzfarm.reports.bench.suites.cases import CASES, SUITES, Case
+from fuzzfarm.reports.bench.suites import faults, measuring, table
+from fuzzfarm.reports.bench.suites.cases import CASES, Suite
+from fuzzfarm.reports.bench.suites.installing import PYTHON, prepare
+from fuzzfarm.reports.bench.suites.measuring import Subject
+from fuzzfarm.reports.bench.suites.results import Key, Results, Run, Tool
+from fuzzfarm.targets.discovery import requirements
 from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.support.escaping import for_terminal
 
 SOONER = 5
-"""Number of injected bugs that fuzzfarm must find sooner than pytest."""
+"""Number of built-in bugs that fuzzfarm must find sooner than pytest."""
 EARLY = 0.95
 """Minimum fraction of its time budget that a run of an unchanged suite must use."""
-LATE_S = 10.0
-"""Seconds by which a run may exceed its budget, for starting, confirming crashes and stopping."""
+PATIENCE = 20
+"""The longest wait for a run of another command, as a multiple of its CPU budget."""
+
+
+class _Options(NamedTuple):
+    seconds: float
+    seeds: int
+    only: str
+    output: pathlib.Path | None
+    home: pathlib.Path | None
+    suites: tuple[str, ...]
+    extras: tuple[str, ...]
+    tools: tuple[str, ...]
+    faults: int | None
+    fault_seed: int
+    again: bool
+    prepare: bool
 
 
 @click.command("suites")
@@ -32,7 +53,7 @@ LATE_S = 10.0
     type=SECONDS,
     default=60.0,
     show_default=True,
-    help="Limit each run to this many seconds: CPU time for pytest, and wall time for fuzzfarm.",
+    help="Limit each run to this many CPU seconds, for all of its processes.",
 )
 @click.option(
     "--seeds",
@@ -47,93 +68,224 @@ LATE_S = 10.0
 @click.option(
     "--output",
     type=pathlib.Path,
-    help="Write the results to this JSON file (default: bench/suites-TIME.json in the state "
-    "directory).",
+    help="Add the results to this JSON file, and skip the runs that it has (default: "
+    "bench/suites-TIME.json in the state directory).",
 )
 @click.option(
     "--home",
     type=pathlib.Path,
     help="Keep environments and results in this state directory (default: .fuzz).",
 )
-def command(
-    seconds: float, seeds: int, only: str, output: pathlib.Path | None, home: pathlib.Path | None
-) -> int:
-    """Compare `fuzz run` with repeated pytest runs on bugs injected into real packages.
+@click.option(
+    "--suite",
+    "suites",
+    multiple=True,
+    metavar="FILE=REQUIREMENT",
+    help="Run the tests in FILE on this library, instead of the built-in cases. Can be repeated.",
+)
+@click.option(
+    "--with",
+    "extras",
+    multiple=True,
+    metavar="REQUIREMENT",
+    help="Also install REQUIREMENT for each --suite. Can be repeated.",
+)
+@click.option(
+    "--tool",
+    "tools",
+    multiple=True,
+    type=click.Choice([tool.value for tool in Tool]),
+    default=[tool.value for tool in Tool],
+    help="Run only this tool. Can be repeated.",
+)
+@click.option(
+    "--faults",
+    type=click.IntRange(min=1),
+    metavar="N",
+    help="Inject up to N one-line faults that survive one pytest run into each --suite's library.",
+)
+@click.option("--fault-seed", default=1, show_default=True, help="Draw the faults with this seed.")
+@click.option("--again", is_flag=True, help="Repeat the selected runs that --output already has.")
+@click.option("--prepare", is_flag=True, help="Only install, choose faults and fill the caches.")
+def command(**values: Any) -> int:
+    """Compare `fuzz run` with repeated pytest and `hypothesis fuzz`, at equal CPU time.
 
     \b
     Examples:
-      fuzz bench suites              # use the usual sizes
-      fuzz bench suites --seconds 5  # use a short time limit
+      fuzz bench suites --seconds 5                    # find the built-in bugs
+      fuzz bench suites --suite test_rows.py=rows==1.2 # count the tests that fail
 
-    Both tools run the package's own Hypothesis tests, and their CPU times are compared. First, each
-    suite is fuzzed without an injected bug for the whole time budget.
+    Use --python to measure another Python. Commands with the same --output and --home share the
+    work.
 
-    Exit with code 1 if that run fails a test or does not end on time, or if fuzzfarm is faster than
-    pytest on fewer than five bugs. pytest reports an immediate failure sooner, because it starts
-    one process rather than three.
+    Exit with code 3 if a tool could not run. With the built-in cases, exit with code 1 if fuzzfarm
+    fails or ends early on an unchanged suite, or is faster than pytest on fewer than five bugs.
     """
-    if seconds < 5 or seeds < 1:
+    options = _Options(**values)
+    if options.seconds < 5 or options.seeds < 1:
         raise FarmError("--seconds must be at least 5 and --seeds at least 1")
-    chosen = [case for case in CASES if _is_selected(case, only)]
-    if not chosen:
-        names = ", ".join(case.name for case in CASES)
-        raise FarmError(f"--only {only!r} matches no case: choose from {names}")
-    store = open_home(home or default_root())
+    if (options.faults or options.extras) and not options.suites:
+        raise FarmError("--faults and --with need a suite: add --suite FILE=REQUIREMENT")
+    suites = _selected(options)
+    home = open_home(options.home or default_root())
     name = time.strftime("suites-%Y%m%d-%H%M%S.json", time.gmtime())
-    path = output or store.root / "bench" / name
-    path.parent.mkdir(parents=True, exist_ok=True)
+    path = options.output or home.root / "bench" / name
+    results = Results(path, home.root / "bench" / "locks")
+    earlier = results.read()
     try:
-        sound = _unchanged(chosen, seconds, store.envs)
-        rows = _race(chosen, (seconds, seeds), store.envs, path)
+        plan = _plan(list(_subjects(suites, options, home)), options)
+        _measure(plan, options, results, earlier)
     except MissingError as error:
         raise FarmError(str(error)) from error
-    for line in verdicts.summary(rows):
-        click.echo(line)
+    if options.prepare:
+        return 0
+    saved = results.read()
+    runs = {key: saved[key] for key in plan if key in saved}
     click.echo(f"results: {path}", err=True)
-    sooner = [row for row in rows if row.median_s(race.OURS) < row.median_s(race.PYTEST)]
-    click.echo(f"fuzzfarm has the lower median time on {len(sooner)} of {len(rows)} cases")
-    return 0 if sound and len(sooner) >= min(len(rows), SOONER) else 1
+    if options.suites:
+        counted = "Faults found" if options.faults else "Tests made to fail"
+        click.echo(f"{counted} on Python {PYTHON}, as means over the seeds:")
+        for line in table.lines(runs, options.seconds):
+            click.echo(for_terminal(line))
+    is_reached = bool(options.suites) or _judge_cases(plan, runs, results, options.seconds)
+    if any(run.error for key, run in runs.items() if key.tool in options.tools):
+        return MissingError.exit_code
+    return 0 if is_reached else 1
 
 
-def _unchanged(chosen: list[Case], seconds: float, envs: pathlib.Path) -> bool:
-    """Fuzz each suite without an injected bug, and return whether all pass and end on time."""
-    sound = True
-    for suite in SUITES:
-        if not any(case.suite is suite for case in chosen):
+def _selected(options: _Options) -> dict[str, Suite]:
+    """Return the suite of each selected built-in case or file, by the name of that."""
+    suites = {case.name: case.suite for case in CASES}
+    if options.suites:
+        suites = dict(_read_suite(text, options.extras) for text in options.suites)
+    if len(suites) < len(options.suites):
+        raise FarmError("two suites have the same file name and requirement: rename one file")
+    globs = options.only.split(",")
+    chosen = {
+        name: suite
+        for name, suite in suites.items()
+        if any(fnmatch.fnmatch(text, glob) for glob in globs for text in (name, suite.package))
+    }
+    if not chosen:
+        raise FarmError(f"--only {options.only!r} matches no case: choose from {', '.join(suites)}")
+    return chosen
+
+
+def _read_suite(text: str, extras: tuple[str, ...]) -> tuple[str, Suite]:
+    file, _, package = text.partition("=")
+    if not package or package.startswith("="):
+        raise FarmError(f"--suite {text!r} is incomplete: write FILE=REQUIREMENT")
+    for requirement in (package, *extras):
+        requirements.read(requirement)
+    path = pathlib.Path(file)
+    try:
+        source = path.read_bytes()
+    except OSError as error:
+        raise FarmError(f"cannot read {file} ({error.strerror}): name a file of tests") from error
+    # Under its own name, the file could hide the library.
+    suite = Suite(package, "test_suite.py", source=source, extras=extras)
+    return package if path.stem == suite.library else f"{path.name}={package}", suite
+
+
+def _subjects(suites: Mapping[str, Suite], options: _Options, home: Home) -> Iterator[Subject]:
+    if not options.suites:
+        for suite in dict.fromkeys(suites.values()):
+            yield Subject(f"{suite.package}, unchanged", prepare(suite, home.envs))
+        for case in CASES:
+            if case.name in suites:
+                installed = prepare(case.suite, home.envs, case.plant)
+                yield Subject(case.name, installed, has_one_bug=True)
+        return
+    for name, suite in suites.items():
+        unchanged = prepare(suite, home.envs)
+        if options.faults is None:
+            yield Subject(name, unchanged)
             continue
-        ran = race.whole(suite, race.prepare(suite, None, envs), seconds)
+        found = faults.survivors(unchanged, options.faults, options.fault_seed, home.root / "bench")
         click.echo(
-            f"{suite.package}, unchanged: {ran.tests} tests, {ran.active} of them ran, "
-            f"{ran.executions:,} executions, {ran.failures} failed; "
-            f"{ran.wall_s:.1f} s of {seconds:g} s"
+            f"{name}: {len(found.faults)} of {found.tried} faults survive one pytest run of the "
+            f"{len(found.tests)} passing tests"
         )
-        on_time = EARLY * seconds <= ran.wall_s <= seconds + LATE_S
-        sound = sound and ran.active > 0 and not ran.failures and on_time
-    return sound
+        changed = prepare(suite, home.envs, faults=found.faults)
+        changed = dataclasses.replace(changed, tests=found.tests)
+        yield Subject(name, changed, faults=found.faults, unchanged=unchanged)
 
 
-def _race(
-    chosen: list[Case], terms: tuple[float, int], envs: pathlib.Path, path: pathlib.Path
-) -> list[Row]:
-    seconds, seeds = terms
-    width = max(len(case.name) for case in chosen)
-    click.echo(verdicts.head([*race.SIDES], width))
-    rows: list[Row] = []
-    for case in chosen:
-        installed = race.prepare(case.suite, case, envs)
-        results: dict[str, list[Result]] = {side: [] for side in race.SIDES}
-        for seed in range(1, seeds + 1):
-            for side, run in race.SIDES.items():
-                results[side].append(run(case.suite, installed, seconds, seed))
-        sides = {side: tuple(all_) for side, all_ in results.items()}
-        rows.append(Row(case.name, case.suite.package, seconds, sides))
-        click.echo(verdicts.line(rows[-1], width))
-        # Save after each case, so that an interrupted benchmark keeps its results.
-        record = {**verdicts.record(rows), "bench": "suites"}
-        write_atomic(path, (json.dumps(record, indent=1) + "\n").encode())
-    return rows
+def _plan(subjects: Sequence[Subject], options: _Options) -> dict[Key, Subject]:
+    """Return the runs of all tools. Only fuzzfarm runs an unchanged built-in suite, and once."""
+    return {
+        subject.key(tool, options.seconds, seed): subject
+        for seed in range(1, options.seeds + 1)
+        for subject in subjects
+        for tool in Tool
+        if options.suites or subject.has_one_bug or (tool, seed) == (Tool.OURS, 1)
+    }
 
 
-def _is_selected(case: Case, only: str) -> bool:
-    names = (case.name, case.suite.package)
-    return any(fnmatch.fnmatch(name, one) for one in only.split(",") for name in names)
+def _measure(
+    plan: Mapping[Key, Subject], options: _Options, results: Results, earlier: Mapping[Key, Run]
+) -> None:
+    """Make the missing runs that no other command is making, and then wait for the others."""
+    outdated = {key: run for key, run in earlier.items() if run.error or options.again}
+    waiting = [key for key in plan if key.tool in options.tools]
+    warm = set()
+    for wait_s in (0.0, PATIENCE * options.seconds):
+        for key in waiting.copy():
+            with results.claim(key, wait_s) as is_ours:
+                if not is_ours:
+                    continue
+                waiting.remove(key)
+                if results.read().get(key) != outdated.get(key):
+                    continue
+                if (key.subject, key.tool) not in warm:
+                    measuring.warm_up(plan[key], Tool(key.tool))
+                    warm.add((key.subject, key.tool))
+                if options.prepare:
+                    continue
+                run = measuring.measure(plan[key], Tool(key.tool), key.seconds, key.seed)
+                results.update({key: run})
+            outcome = run.error or f"found {len(run.found)} in {run.cpu_s:.1f} CPU seconds"
+            line = f"{key.subject}, seed {key.seed}: {key.tool} {outcome}"
+            click.echo(for_terminal(line), err=True)
+    if waiting:
+        raise FarmError(f"another command has not finished {waiting[0].subject}: end it, and retry")
+
+
+def _judge_cases(
+    plan: Mapping[Key, Subject], runs: Mapping[Key, Run], results: Results, seconds: float
+) -> bool:
+    """Print and save the times of the built-in cases, and return whether the goal is met."""
+    is_sound = True
+    by_case: dict[str, verdicts.Row] = {}
+    for key, run in runs.items():
+        cases = run.cases.values()
+        if plan[key].has_one_bug:
+            empty = verdicts.Row(key.subject, plan[key].installed.suite.package, seconds, {})
+            sides = by_case.setdefault(key.subject, empty).sides
+            result = Result(min(run.found.values(), default=None), sum(cases), run.error)
+            sides[key.tool] = (*sides.get(key.tool, ()), result)
+            continue
+        click.echo(
+            f"{key.subject}: {len(cases)} tests, {sum(map(bool, cases))} of them ran, "
+            f"{sum(cases):,} executions, {len(run.found)} failed; "
+            f"{run.cpu_s:.1f} s of {seconds:g} s"
+        )
+        is_sound = is_sound and not run.found and run.cpu_s >= EARLY * seconds
+    tools = [tool.value for tool in Tool if all(tool in row.sides for row in by_case.values())]
+    if Tool.OURS not in tools:
+        click.echo("there is nothing to compare yet: run --tool ours with the same --output")
+        return is_sound
+    rows = [
+        dataclasses.replace(row, sides={tool: row.sides[tool] for tool in tools})
+        for row in by_case.values()
+    ]
+    results.update({}, **verdicts.record(rows))
+    width = max(map(len, by_case))
+    click.echo(verdicts.head(tools, width))
+    for line in (*(verdicts.line(row, width) for row in rows), *verdicts.summary(rows)):
+        click.echo(for_terminal(line))
+    if Tool.PYTEST not in tools:
+        return is_sound
+    sooner = [row for row in rows if row.median_s(Tool.OURS) < row.median_s(Tool.PYTEST)]
+    click.echo(f"fuzzfarm has the lower median time on {len(sooner)} of {len(rows)} cases")
+    return is_sound and len(sooner) >= min(len(rows), SOONER)

@@ -30,7 +30,7 @@ _STOP: Final = ((signal.SIGINT, 60.0),)
 
 
 @dataclasses.dataclass(slots=True)
-class _Events:
+class Events:
     """The figures and problems in the output of `fuzz run --json`."""
 
     executions: int = 0
@@ -39,6 +39,7 @@ class _Events:
     last: str = ""
 
     def read(self, line: bytes) -> None:
+        """Take the next line."""
         try:
             event = json.loads(line)
         except ValueError:
@@ -72,7 +73,7 @@ class Farm:
         is_cold = settings.cache == "cold"
         cache = folder / "cache" if is_cold else self.warm_cache
         cold_start_s = None if is_cold else self._warm_up(folder / "warm-up")
-        events = _Events()
+        events = Events()
         options = ["--seed", str(seed), "--seconds", f"{settings.seconds * _WALL_FACTOR:.0f}"]
         command = self._command(options, folder, cache)
         ran = metering.run(command, metering.after_start(settings.seconds), events.read)

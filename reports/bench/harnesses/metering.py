@@ -49,6 +49,8 @@ class Command:
     """Whether stdout is read along with stderr. Otherwise it is discarded."""
     ready_at: Callable[[bytes], float | None] = lambda _: None
     """A function that returns the Unix time of the first execution, if its line contains one."""
+    is_done: Callable[[float], bool] | None = None
+    """A function that gets the CPU seconds of each measurement, and can end the command early."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -88,7 +90,7 @@ def run(
     before_s = _reaped_s()
     with _started(command) as (child, pipe):
         output = _Output(child.pid, pipe, command, read, before_s)
-        stopped = _wait_for_budget(child.pid, output, budget)
+        stopped = _wait_for_budget(child.pid, output, budget, command.is_done)
         for number, patience_s in command.stop:
             os.kill(child.pid, number)
             end_s = time.monotonic() + patience_s
@@ -174,17 +176,25 @@ class _Output:
         return True
 
 
-def _wait_for_budget(pid: int, output: _Output, budget: Callable[[float | None], float]) -> bool:
+def _wait_for_budget(
+    pid: int,
+    output: _Output,
+    budget: Callable[[float | None], float],
+    is_done: Callable[[float], bool] | None,
+) -> bool:
     """Wait until the command exits, and return False, or until it has to be stopped."""
     marked_cpu_s, marked_s = 0.0, time.monotonic()
+    poll_s = POLL_S if is_done is None else START_POLL_S
     while _is_running(pid):
         used_s = output.measure().cpu_s
         if used_s >= marked_cpu_s + _PROGRESS_S:
             marked_cpu_s, marked_s = used_s, time.monotonic()
+        if is_done is not None and is_done(used_s):
+            return True
         left_s = budget(output.start_s) - used_s
         if left_s <= 0 or time.monotonic() - marked_s > IDLE_S:
             return True
-        output.read_for(START_POLL_S if output.is_starting else max(0.01, min(POLL_S, left_s / 2)))
+        output.read_for(START_POLL_S if output.is_starting else max(0.01, min(poll_s, left_s / 2)))
     return False
 
 

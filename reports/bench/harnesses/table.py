@@ -45,11 +45,11 @@ def lines(summaries: Mapping[str, Summary], settings: Settings) -> Iterator[str]
             cells.append(["", name, *_cells(row.farm, row)])
             called = "the farm" if name == FARM else name
             notes += (*_notes(row.harness, called, row.farm), *_differences(row, called))
-    yield from ("", *_aligned(cells, 2))
+    yield from ("", *aligned(cells, 2))
     yield from ["", *map(for_terminal, notes)] if notes else []
     columns = [dict(_totals(summary)) for summary in summaries.values()]
     totals = [[label.partition("|")[0], *(it[label] for it in columns)] for label in columns[0]]
-    yield from ("", *_aligned([["", *summaries], *totals], 1 + len(columns)))
+    yield from ("", *aligned([["", *summaries], *totals], 1 + len(columns)))
 
 
 def _cells(tool: Tool, row: Row | None) -> list[str]:
@@ -85,7 +85,7 @@ def _totals(summary: Summary) -> Iterator[tuple[str, str]]:
     yield "median start-up in CPU seconds", f"{usual} (cold cache: {cold})"
 
 
-def _aligned(rows: Sequence[list[str]], texts: int) -> Iterator[str]:
+def aligned(rows: Sequence[list[str]], texts: int) -> Iterator[str]:
     """Yield rows with the first `texts` columns aligned to the left, and the rest to the right."""
     shown = [[for_terminal(cell) for cell in row] for row in rows]
     widths = [max(map(len, column)) for column in zip(*shown, strict=True)]

@@ -1,2 +1,1 @@
-"""Compares how fast `fuzz run --pytest` and pytest find injected bugs with a package's own
-tests."""
+"""Compares `fuzz run` with repeated pytest and `hypothesis fuzz` on Hypothesis suites."""

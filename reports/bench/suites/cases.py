@@ -5,12 +5,14 @@ from __future__ import annotations
 import dataclasses
 from typing import Final
 
+from packaging.requirements import Requirement
+
 from fuzzfarm.reports.bench.choices.cases import Plant
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Suite:
-    """A package with tests in its source distribution."""
+    """A package with tests, which are in its source distribution unless `source` has them."""
 
     package: str
     """The package as `NAME==VERSION`."""
@@ -18,10 +20,19 @@ class Suite:
     """The path of the tests within the source distribution."""
     environ: tuple[tuple[str, str], ...] = ()
     mended: Plant | None = None
-    """A fix for a bug in the tests themselves, which both tools would otherwise find in every case.
+    """A fix for a bug in the tests themselves, which all tools would otherwise find in every case.
 
     Its file path is relative to the source distribution.
     """
+    source: bytes | None = None
+    """The content of the file `tests`, for a suite that the user has named."""
+    extras: tuple[str, ...] = ()
+    """Further requirements."""
+
+    @property
+    def library(self) -> str:
+        """The name of the package."""
+        return Requirement(self.package).name
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

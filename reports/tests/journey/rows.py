@@ -229,7 +229,6 @@ ROWS = {
         "test_pairs.py",
         executions=300,
         minimal_bytes=200,
-        exceptions={"export_pytest": "is a Hypothesis test case"},
     ),
     "target": _python(
         {

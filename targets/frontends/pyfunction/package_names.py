@@ -45,7 +45,7 @@ def recognize(text: str, options: Options) -> list[str]:
         return []
     if path.is_dir() and not is_folder and not any(it.module == text for it in found):
         return []  # a folder of tests or of other projects
-    return [it for source in found for it in _of_source(source, options)]
+    return [it for source in found for it in of_source(source, options)]
 
 
 def own_packages(options: Options | None = None, *, needs_metadata: bool = True) -> dict[str, str]:
@@ -60,12 +60,13 @@ def own_packages(options: Options | None = None, *, needs_metadata: bool = True)
         # A service may have only a list of requirements, but a loose file there is a script.
         is_versioned = (inventory.root / ".git").exists() and package.location.is_dir()
         if is_packaged or is_versioned or not needs_metadata:
-            for text in _of_source(packages.source_of(package), options or {}):
+            for text in of_source(packages.source_of(package), options or {}):
                 found[package.name] = text
     return found
 
 
-def _of_source(source: packages.Source, options: Options) -> list[str]:
+def of_source(source: packages.Source, options: Options) -> list[str]:
+    """Return the selection for a package, or none if it cannot be imported."""
     usual, folder = locating.search_folders(), str(source.top.parent)
     module = locating.find(source.module, (folder, *usual))
     if module is None:

@@ -44,6 +44,8 @@ class Calls:
     explicit: Callable[[str], bool]
     """A function that takes a call's label and returns whether to run its explicit examples."""
     is_plain: bool
+    on_call: Callable[[str, Any], None] | None = None
+    """A function that receives the label and the state of each call before its examples run."""
     labels: list[str] = dataclasses.field(default_factory=list)
     raised: list[str] = dataclasses.field(default_factory=list)
     in_thread: bool = False
@@ -56,6 +58,8 @@ class Calls:
         self._counts[name] += 1
         count = self._counts[name]
         self.labels.append("" if not self.is_plain else name if count == 1 else f"{name}#{count}")
+        if self.on_call is not None:
+            self.on_call(self.labels[-1], state)
 
     def escaped(self, error: BaseException | None) -> str | None:
         """Return the label of the call whose failure ended the test with this error, if any."""

@@ -16,9 +16,7 @@ from typing import Final
 
 from fuzzfarm.targets.support.text_encoding import text_of
 
-_TOOLS: Final = frozenset(
-    ("fuzzfarm", "atheris", "hypothesis", "pytest", "_pytest", "pluggy", "py")
-)
+TOOLS: Final = frozenset(("fuzzfarm", "atheris", "hypothesis", "pytest", "_pytest", "pluggy", "py"))
 """Packages that run the tests, and are not under test even if they are installed from a folder."""
 _INSTALLED: Final = frozenset(("site-packages", "dist-packages", "__pypackages__", ".eggs"))
 _NOT_SOURCES: Final = (pathlib.Path(contextlib.__file__).parent, pathlib.Path(sys.prefix, "bring"))
@@ -57,7 +55,7 @@ def local_modules() -> tuple[str, ...]:
                 # conda's packages name the folder in which they were built, on another machine.
                 if not origin["dir_info"].get("editable") and pathlib.Path(folder).is_dir():
                     modules += _modules(importlib.metadata.Distribution.at(path.parent))
-    return tuple(module for module in modules if module not in _TOOLS)
+    return tuple(module for module in modules if module not in TOOLS)
 
 
 def is_local_source(path: str) -> bool:
@@ -85,7 +83,7 @@ def _is_installed(file: pathlib.Path) -> bool:
     for entry in map(pathlib.Path, sys.path):
         if file != entry and file.is_relative_to(entry):
             top = _module(file.relative_to(entry))
-            if top in _TOOLS or top in _installed_in(entry):
+            if top in TOOLS or top in _installed_in(entry):
                 return True
     return False
 

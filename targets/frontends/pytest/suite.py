@@ -15,10 +15,15 @@ import traceback
 from collections.abc import Callable, Sequence
 from typing import Any, Final
 
-from fuzzfarm.targets.frontends.pytest import plugins
+from fuzzfarm.targets.frontends.pytest import plugins, xfail
 from fuzzfarm.targets.frontends.pytest.calls import Body, Calls, Interceptor
 from fuzzfarm.targets.frontends.pytest.detect import Detector, imports_hypothesis, is_decorated
-from fuzzfarm.targets.frontends.pytest.distribution import own_modules
+from fuzzfarm.targets.frontends.pytest.distribution import (
+    is_local_source,
+    local_modules,
+    own_modules,
+)
+from fuzzfarm.targets.frontends.pytest.library import installed_under_test
 from fuzzfarm.targets.frontends.pytest.watcher import Ended, Watcher, first_line, keep_quiet
 from fuzzfarm.targets.support import unpatched
 from fuzzfarm.targets.support.errors import FarmError, MissingError
@@ -61,6 +66,11 @@ class TestSuite:
         self._items: dict[str, Any] = {}
         self.root = pathlib.Path()
         """pytest's root folder, which is taken as the root of the project."""
+        self.libraries: tuple[str, ...] = ()
+        """The installed packages under test, if the collected tests use no code of the project."""
+        self.latest = ""
+        """The test that is running, or else the one that ran last."""
+        self._ignores_xfail = False
 
     @property
     def tests(self) -> tuple[str, ...]:
@@ -100,6 +110,7 @@ class TestSuite:
             given = shlex.join(self._arguments)
             raise FarmError(f"pytest {given}: {first_line(error)}") from error
         keep_quiet(self._config.option)
+        self._ignores_xfail = self._config.option.runxfail
         self._leave_out(_TAKES_FAULTS)  # the farm installs its own handler to locate crashes
 
     def collect(self) -> None:
@@ -137,6 +148,18 @@ class TestSuite:
                 f"pytest {given}: no Hypothesis test among the {len(session.items)} collected "
                 f"tests: {self._first_broken() or next(skipped, hint)}"
             )
+        if not self.installed():
+            modules = [item.module.__name__ for item in self._items.values()]
+            modules += [name for name in sys.modules if name.rpartition(".")[2] == "conftest"]
+            is_local = functools.partial(self._is_local_module, local_modules())
+            self.libraries = installed_under_test(modules, is_local)
+
+    def _is_local_module(self, copies: Sequence[str], name: str) -> bool:
+        """Return whether a module is in the project or its workspace, or installed from there."""
+        file = getattr(sys.modules.get(name), "__file__", None)
+        if name.partition(".")[0] in copies:
+            return True
+        return bool(file and (self.is_own(file) or is_local_source(file)))
 
     def _first_broken(self) -> str:
         return next((f"{file}: {why}" for file, why in self._watcher.broken.items()), "")
@@ -171,9 +194,32 @@ class TestSuite:
         file = getattr(sys.modules.get(name), "__file__", None)
         return name.partition(".")[0] in self.installed() or bool(file and self.is_own(file))
 
+    def leaves_out(self, test: str) -> bool:
+        """Return whether this suite's arguments exclude a test, and not the project's settings."""
+        if test in self._items:
+            return False
+        if test in self.left_out.get(_DESELECTED, ()):
+            return any(word.startswith(("-k", "-m", "--deselect")) for word in self._arguments)
+        file, _, name = test.partition("::")
+        for argument in self._config.args:
+            path, _, wanted = argument.partition("::")
+            named = (self._config.invocation_params.dir / path).resolve()
+            has_name = wanted in ("", name) or name.startswith((f"{wanted}::", f"{wanted}["))
+            if has_name and (self.root / file).resolve().is_relative_to(named):
+                return False
+        return not set(self._config.args).isdisjoint(self._arguments)
+
     def is_plain(self, test: str) -> bool:
         """Return whether a test calls `@given` functions, rather than being one."""
         return not is_decorated(self._items[test])
+
+    def expectation(self, test: str) -> xfail.Expectation | None:
+        """Return the failures that a test's `xfail` marks expect, or None if none applies."""
+        return None if self._ignores_xfail else xfail.expectation_of(self._items[test])
+
+    def item(self, test: str) -> Any:
+        """Return pytest's item for a test."""
+        return self._items[test]
 
     def _leave_out(self, *names: str) -> None:
         plugins = self._config.pluginmanager
@@ -182,13 +228,18 @@ class TestSuite:
                 plugins.unregister(name=name)
 
     def turn(
-        self, test: str, body: Body, after: str | None, explicit: Callable[[str], bool]
+        self,
+        test: str,
+        body: Body,
+        after: str | None,
+        explicit: Callable[[str], bool],
+        on_call: Callable[[str, Any], None] | None = None,
     ) -> Ended:
         """Run one time slice: set up the test, let `body` run its test cases, and tear it down.
 
         `after` is the test that runs next. Fixtures that both tests share, such as those of their
         module, stay set up. `explicit` takes the label of a call, and returns whether to run its
-        explicit examples.
+        explicit examples. For `on_call`, see `Calls`.
         """
         import pytest
 
@@ -196,13 +247,17 @@ class TestSuite:
         # pytest keeps the scopes that contain `nextitem`. To set up the same test again, pass its
         # parent.
         next_item = item.parent if after == test else self._items.get(after or "")
-        if _is_expected_to_fail(item):
+        if xfail.has_expected_failure_decorator(item):
             self._tear_down(next_item)
-            return Ended(
-                reason="expected to fail: marked with xfail or expectedFailure", meant=True
-            )
+            return Ended(reason="expected to fail: marked with expectedFailure", meant=True)
+        self.latest = test
+        # `run=False` keeps a known hang or fatal signal from pytest, but the farm survives those.
+        expectation = self.expectation(test)
+        item.config.option.runxfail = self._ignores_xfail or bool(
+            expectation and expectation.crashes
+        )
         unpatched.remember()
-        self._watcher.begin(Calls(body, explicit, self.is_plain(test)))
+        self._watcher.begin(Calls(body, explicit, self.is_plain(test), on_call))
         left: str | None = None
         try:
             with self.patches.applied():
@@ -215,6 +270,10 @@ class TestSuite:
         if ended.error is None:
             return ended
         return dataclasses.replace(ended, test=self._user_of(ended.error) or test)
+
+    def move_to(self, test: str) -> Ended:
+        """Tear down the fixtures that the next test does not share, and return any failure."""
+        return self._tear_down(self._items[test])
 
     def close(self) -> Ended:
         """Tear down the fixtures that stayed set up between time slices, and return any failure."""
@@ -260,12 +319,3 @@ def suite(argument: str) -> TestSuite:
         command = install_advice.for_project(["pytest"])
         raise MissingError(f"fuzzing a test suite needs pytest: {command}") from error
     return TestSuite([*map(relocated, shlex.split(argument))])
-
-
-def _is_expected_to_fail(item: Any) -> bool:
-    """Return whether an `xfail` mark or unittest's `expectedFailure` applies to the test."""
-    from _pytest.skipping import evaluate_xfail_marks
-
-    if any(getattr(part, "__unittest_expecting_failure__", False) for part in (item.obj, item.cls)):
-        return True
-    return evaluate_xfail_marks(item) is not None

@@ -14,7 +14,7 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
 from fuzzfarm.harness.engines.choices.cases import Case
-from fuzzfarm.harness.engines.choices.internals import ConjectureData, Status
+from fuzzfarm.harness.engines.choices.internals import ConjectureData, Status, parts_of
 from fuzzfarm.harness.workers import confinement
 from fuzzfarm.targets.frontends.pytest.calls import Call
 from fuzzfarm.targets.frontends.pytest.suite import TestSuite
@@ -26,6 +26,9 @@ if TYPE_CHECKING:
 
 MAX_RUNS: Final = 4
 """The maximum runs of the test in one time slice. A failure raised to the test ends a run early."""
+TRUSTED: Final = 16
+"""One in this many test cases is searched for patches, if the test has neither fixtures nor left
+any patch so far."""
 
 
 class SuiteCase(Case):
@@ -49,6 +52,10 @@ class SuiteCase(Case):
         """The choices to run before all other test cases."""
         self._patches = patches
         self._counted = counted
+        parts = parts_of(state)
+        self._may_patch = counted is not None or bool(parts.arguments or parts.named)
+        self._without_patches = 0
+        """The number of test cases in a row that have left no patch."""
 
     def execute(self, data: ConjectureData) -> Status:
         """Run one test case, and return its status."""
@@ -56,13 +63,23 @@ class SuiteCase(Case):
         try:
             return super().execute(data)
         except BaseException as error:  # every exception is a finding, unless the test catches it
+            self._without_patches = 0
             is_known = self._counted is None or type(error).__qualname__ in self._counted
             if is_known or confinement.blocked_attempt(error):
                 raise
             self.held = self.held or (error, data.choices)
             return Status.OVERRUN  # a test case with this status is never kept
         finally:
+            self._undo_patches()
+
+    def _undo_patches(self) -> None:
+        """Undo the test's patches. Looking for them takes a tenth of a small test's time."""
+        self._without_patches += 1
+        count = self._without_patches
+        if self._may_patch or count < TRUSTED or count % TRUSTED == 0:
             self._patches.undo()
+            if self._patches.has_undone:
+                self._may_patch = True
 
 
 class InnerCalls:

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from fuzzfarm.harness.engines.choices import guidance, printing
 from fuzzfarm.harness.engines.choices.cases import Case
 from fuzzfarm.harness.engines.choices.internals import protect_unicode_tables
+from fuzzfarm.harness.engines.choices.meaning.recording import Recorder
 from fuzzfarm.harness.engines.choices.suites.suite_replay import Replays
 from fuzzfarm.targets.frontends.pytest.calls import Call
 from fuzzfarm.targets.frontends.pytest.suite import TestSuite
@@ -38,3 +39,11 @@ class OfSuite(Replays):
             emit(printing.reproduce_failure(values))
             with printing.examples(call.state, emit):
                 Case(call.state, self.detectors).narrate(values, emit)
+
+    def rebuild(
+        self, call: Call, choices: bytes, emit: Callable[[object], None], recorder: Recorder
+    ) -> None:
+        """Run this call on the stored values that the recorder has."""
+        values = choices_from_bytes(choices) or ()
+        with self.suite.patches.applied():
+            Case(call.state, self.detectors).rebuild(values, emit, recorder)

@@ -5,8 +5,10 @@ from __future__ import annotations
 import dataclasses
 from typing import Final
 
+from fuzzfarm.harness.engines.choices.failures.examples import Examples
 from fuzzfarm.harness.engines.choices.search import Search
 from fuzzfarm.harness.engines.choices.suites.inner_given import InnerCalls
+from fuzzfarm.harness.engines.choices.suites.strategies import Strategies
 from fuzzfarm.harness.protocol.messages import Test
 from fuzzfarm.harness.workers.corpus.corpus_backlog import Item
 from fuzzfarm.harness.workers.scheduler import Account
@@ -15,9 +17,13 @@ from fuzzfarm.targets.frontends.pytest.watcher import Ended
 SKIPS: Final = 100
 """The number of test cases after which a test that skips, and has never passed, counts as
 skipped."""
+FAILING: Final = 0.15
+"""The weight of a test that has failed. It can still show another bug."""
+EXHAUSTED: Final = 0.02
+"""The weight of a test whose possible test cases have all run."""
 
 
-@dataclasses.dataclass(slots=True)
+@dataclasses.dataclass(slots=True, eq=False)
 class Tested:
     """The record of one test in this process. `note` describes a problem outside its test cases."""
 
@@ -28,6 +34,7 @@ class Tested:
     turns: int = 0
     searches: dict[str, Search] = dataclasses.field(default_factory=dict)
     """The search for each call of a `@given` function, by the call's label."""
+    strategies: dict[str, Strategies] = dataclasses.field(default_factory=dict)
     inner: InnerCalls | None = None
     """The state of the inner calls if this is a plain test that calls `@given` functions."""
     note: str = ""
@@ -37,6 +44,8 @@ class Tested:
     """Whether the test gets no more time slices."""
     has_died: bool = False
     """Whether the test killed an earlier process, which then could not report its test cases."""
+    fails_as_expected: bool = False
+    """Whether the test has shown a failure that its `xfail` mark tolerates."""
     waiting: dict[str, list[Item]] = dataclasses.field(default_factory=dict)
     """The stored test cases to run first, by the label of their call."""
     fingerprints: set[str] = dataclasses.field(default_factory=set)
@@ -55,9 +64,29 @@ class Tested:
     @property
     def has_tested(self) -> bool:
         """Whether any of its test cases ran to the end, or the test failed."""
-        return bool(self.fingerprints) or any(
-            search.explorer.valid for search in self.searches.values()
-        )
+        if self.fingerprints or self.fails_as_expected:
+            return True
+        return any(search.explorer.valid for search in self.searches.values())
+
+    @property
+    def is_starting(self) -> bool:
+        """Whether the test has not yet had all that a plain run would give it."""
+        return not self.turns or any(call.is_starting for call in self.strategies.values())
+
+    @property
+    def weight(self) -> float:
+        """The test's share of the time, relative to that of a test that passes."""
+        return max(map(self._weight_of, self.strategies), default=1.0)
+
+    def _weight_of(self, label: str) -> float:
+        if self.strategies[label].is_exhausted:
+            return EXHAUSTED
+        has_failed = self.fails_as_expected or self.searches[label].fingerprints
+        return FAILING if has_failed else 1.0
+
+    def unfinished(self) -> list[Examples]:
+        """Return the test's failures that have a test case to shrink or to trace."""
+        return [examples for search in self.searches.values() for examples in search.unfinished()]
 
     def review(self, ended: Ended, *, explored: bool) -> None:
         """Decide after a time slice whether the test gets another.

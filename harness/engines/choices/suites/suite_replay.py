@@ -5,8 +5,9 @@ from __future__ import annotations
 import abc
 import signal
 from collections.abc import Callable
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
+from fuzzfarm.harness.engines.choices.meaning.recording import Recorder
 from fuzzfarm.targets.frontends.pytest.calls import Call
 from fuzzfarm.targets.frontends.pytest.stored import choices_of, label_of, test_of
 from fuzzfarm.targets.frontends.pytest.suite import TestSuite
@@ -37,6 +38,12 @@ class Replays(abc.ABC):
     def replay(self, call: Call, choices: bytes, emit: Callable[[object], None] | None) -> None:
         """Run a test case of this call, and pass `emit` its decorators and its arguments."""
 
+    @abc.abstractmethod
+    def rebuild(
+        self, call: Call, choices: bytes, emit: Callable[[object], None], recorder: Recorder
+    ) -> None:
+        """Run this call on the stored values that the recorder has."""
+
     def run(self, stored: bytes, _subject: object) -> None:
         """Run the test case that is serialized in `stored`. The test's exceptions propagate."""
         self._once(stored, None)
@@ -52,6 +59,10 @@ class Replays(abc.ABC):
 
     def _once(self, stored: bytes, emit: Callable[[object], None] | None) -> None:
         test, choices = test_of(stored), stored.partition(b"\0")[2]
+        if test is not None and self.suite.leaves_out(test):
+            caveats.add(caveats.Kind.NOT_SELECTED, test)
+            caveats.not_run(f"{test} is not among the selected tests: select it")
+            return
         if test is None or test not in self.suite.tests:
             caveats.not_run(f"pytest does not collect {test or 'its test'}: restore the test")
             return
@@ -59,7 +70,18 @@ class Replays(abc.ABC):
             self.require(choices)
         if choices_of(stored) is None and bound_of(choices) is None:
             choices = b""
-        label, is_plain = label_of(stored), self.suite.is_plain(test)
+        with Recorder(self.suite.item(test)) as recorder:
+            self._run_test(test, label_of(stored), choices, emit, recorder)
+
+    def _run_test(
+        self,
+        test: str,
+        label: str,
+        choices: bytes,
+        emit: Callable[[object], None] | None,
+        recorder: Recorder,
+    ) -> None:
+        is_plain = self.suite.is_plain(test)
         raised: BaseException | None = None
         reached = False
 
@@ -74,13 +96,23 @@ class Replays(abc.ABC):
                     if label:
                         emit(f"# for the call of {label} in this test:")
                 try:
-                    self.replay(call, choices, emit)
+                    if emit is not None and recorder.is_rebuilding:
+                        self.rebuild(call, choices, emit, recorder)
+                    else:
+                        self.replay(call, choices, emit)
                 except BaseException as error:  # pytest must not catch and report it
                     raised = error
 
-        ended = self.suite.turn(test, body, None, lambda _: not choices and not label)
+        def watch(other: str, state: Any) -> None:
+            if other == label:
+                recorder.watch(state)
+            elif not label:
+                recorder.watch(state, has_meaning=False)
+
+        runs_examples = not (choices or label or recorder.is_rebuilding)
+        ended = self.suite.turn(test, body, None, lambda _: runs_examples, watch)
         if label and not reached:
-            ended = self._after_earlier_calls(test, label, body)
+            ended = self._after_earlier_calls(test, label, body, watch)
         # The code around an inner call may rely on all the test cases that were not run.
         error = raised or (None if label and ended.in_call else ended.error)
         if error is not None:
@@ -89,7 +121,13 @@ class Replays(abc.ABC):
             cause = ended.reason or "it no longer makes this call to Hypothesis"
             caveats.not_run(f"{test} did not run ({cause}): let it run")
 
-    def _after_earlier_calls(self, test: str, label: str, target: Callable[[Call], None]) -> Ended:
+    def _after_earlier_calls(
+        self,
+        test: str,
+        label: str,
+        target: Callable[[Call], None],
+        watch: Callable[[str, Any], None],
+    ) -> Ended:
         """Run a test that only reaches the call `label` if Hypothesis really runs the earlier ones.
 
         An earlier call that fails the test is skipped in the next attempt.
@@ -108,7 +146,7 @@ class Replays(abc.ABC):
             target(call)
 
         while True:
-            ended = self.suite.turn(test, body, None, is_needed)
+            ended = self.suite.turn(test, body, None, is_needed, watch)
             escaped = ended.calls.escaped(ended.error) if ended.calls else None
             if reached or escaped is None or escaped in failing:
                 return ended

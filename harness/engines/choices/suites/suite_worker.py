@@ -1,29 +1,30 @@
-"""The worker that fuzzes a pytest suite, giving time slices to all of its Hypothesis tests.
-
-Tests are scheduled as a run schedules jobs: fairly, with a bonus for new coverage. The first slices
-are short, so that each of hundreds of tests runs soon.
-"""
+"""The worker that fuzzes a pytest suite, giving time slices to all of its Hypothesis tests."""
 
 from __future__ import annotations
 
+import gc
+import math
 import os
 import pathlib
 import random
 import signal
 import traceback
-from collections.abc import Callable
-from typing import Any, Final
+from typing import Final
 
-from fuzzfarm.harness.engines.choices import guidance
+from fuzzfarm.harness.engines.choices import cases, guidance
 from fuzzfarm.harness.engines.choices.cases import Case
 from fuzzfarm.harness.engines.choices.feedback import Feedback
-from fuzzfarm.harness.engines.choices.internals import database_of, protect_unicode_tables
+from fuzzfarm.harness.engines.choices.internals import ConjectureData, protect_unicode_tables
 from fuzzfarm.harness.engines.choices.provider import Recorder
 from fuzzfarm.harness.engines.choices.search import COUNTED_PER_S, Search, Surroundings, words
 from fuzzfarm.harness.engines.choices.stored_cases import Shelf
 from fuzzfarm.harness.engines.choices.suites import suite_order
+from fuzzfarm.harness.engines.choices.suites.expected_failures import ExpectedFailures
 from fuzzfarm.harness.engines.choices.suites.inner_given import InnerCalls, SuiteCase
+from fuzzfarm.harness.engines.choices.suites.lending import Lender
+from fuzzfarm.harness.engines.choices.suites.strategies import ExampleDatabase, Strategies
 from fuzzfarm.harness.engines.choices.suites.suite_entry import Tested
+from fuzzfarm.harness.engines.choices.suites.suite_schedule import SHARES, Purpose, Schedule, Slice
 from fuzzfarm.harness.engines.choices.worker import REPORT_S
 from fuzzfarm.harness.instrumentation import omissions
 from fuzzfarm.harness.protocol import last_input
@@ -36,11 +37,9 @@ from fuzzfarm.harness.protocol.messages import (
     Over,
     Progress,
 )
-from fuzzfarm.harness.protocol.spec import NO_DATABASE
 from fuzzfarm.harness.workers import lifecycle, limits
 from fuzzfarm.harness.workers.context import WorkerContext
 from fuzzfarm.harness.workers.corpus.corpus_backlog import Item
-from fuzzfarm.harness.workers.scheduler import charge, pick, pulls
 from fuzzfarm.harness.workers.timing.clock import now_s
 from fuzzfarm.harness.workers.timing.watchdog import Watch
 from fuzzfarm.targets.frontends.pytest.calls import Call
@@ -49,13 +48,10 @@ from fuzzfarm.targets.frontends.pytest.suite import TestSuite
 from fuzzfarm.targets.frontends.pytest.watcher import Ended
 from fuzzfarm.targets.support.unpatched import unpatched
 
-FIRST_S: Final = 0.05
-"""The seconds of a test's first time slice.
-
-Each slice is twice as long as the previous one, up to `LONGEST_S`.
-"""
-LONGEST_S: Final = 2.0
-MOST_DOUBLINGS: Final = 10
+MAX_WARM_UP_MIB: Final = 32
+"""The most growth that is put down to imports and caches, which take about 1 MiB for each test."""
+GC_THRESHOLDS: Final = (10_000, 5, 5)
+"""With Python's defaults, collecting the garbage of Hypothesis takes a tenth of the time."""
 
 
 class SuiteEngine:
@@ -72,6 +68,7 @@ class SuiteEngine:
         folder = context.folder
         deaths = suite_order.deaths(folder)
         self._recorder = context.recorder()
+        self._expected = ExpectedFailures(context, self._suite, self._recorder)
         feedback = Feedback(loaded.own)
         feedback.install()
         memory = last_input.create(folder, loaded.check.max_size_bytes)
@@ -80,6 +77,8 @@ class SuiteEngine:
         )
         self._around.known_failures = spec.known_failures
         self._is_counted = spec.deterministic or spec.executions >= 0
+        self._around.is_time_limited = not self._is_counted
+        self._around.finds_causes = True
         self._tests = [
             Tested(name) for name in suite_order.ordered(self._suite.tests, spec.job, deaths)
         ]
@@ -95,6 +94,10 @@ class SuiteEngine:
             if count >= suite_order.DEATHS and name in self._by_name:
                 self._by_name[name].note = f"stopped after killing {count} worker processes"
                 self._by_name[name].over = True
+        self._schedule = Schedule(self._tests, spec.executions, lambda: self._around.executions)
+        if context.leaks is not None:
+            context.leaks.noise_bytes += min(len(self._tests), MAX_WARM_UP_MIB) << 20
+        self._lender = Lender()
         self._reported_s = 0.0
         self._current: Search | None = None
         self._reached: dict[Search, tuple[int, int]] = {}
@@ -138,6 +141,7 @@ class SuiteEngine:
         This never returns.
         """
         signal.signal(signal.SIGTERM, self._stop)
+        gc.set_threshold(*GC_THRESHOLDS)
         self._watch.start()
         limits.limit_memory(self._loaded.check.memory_mib)
         self._channel.send_ready()
@@ -150,19 +154,20 @@ class SuiteEngine:
         for test in self._tests:
             self._report_test(test)
         self._report_coverage(INITIAL)
-        last, chosen = None, self._next(None)
-        while chosen is not None and not self._around.stopping and not self._enough():
-            after = self._next(chosen)
-            self._run_slice(chosen, after)
+        last = None
+        while not self._around.stopping and (chosen := self._schedule.next()) is not None:
+            if last is not None and (ended := self._suite.move_to(chosen.test.name)).error:
+                self._report_test(self._keep(last, ended))
+            self._run_slice(chosen)
             for item in self._shelf.portion():
                 self._sort(item)
-            last, chosen = chosen, self._next(None) if after is None or after.over else after
+            last = chosen.test
         ended = self._suite.close()
         if last is not None:
             self._report_test(self._keep(last, ended))
         if last is not None and not any(test.has_tested for test in self._tests):
             self._channel.send(last.message()._replace(idle=True))  # the run must not pass
-        if chosen is None:
+        if all(test.over for test in self._tests):
             self._channel.send(Over())
         self._shelf.send()
         self.report()
@@ -182,45 +187,16 @@ class SuiteEngine:
         """Read the scheduler's clock, which counts executions if the budget does."""
         return self._around.executions / COUNTED_PER_S if self._is_counted else now_s()
 
-    def _enough(self) -> bool:
-        """Return whether the executions are done. Every test gets its first slice regardless."""
-        is_spent = 0 <= self._spec.executions <= self._around.executions
-        return is_spent and all(test.turns or test.over for test in self._tests)
-
-    def _slice_s(self, test: Tested) -> float:
-        """Return the length of a test's next slice, which leaves executions for the others."""
-        limit_s = min(FIRST_S * 2.0 ** min(test.turns, MOST_DOUBLINGS), LONGEST_S)
-        if self._spec.executions < 0:
-            return limit_s
-        executions = self._spec.executions / len(self._tests)
-        if test.turns:
-            executions = min(executions, self._spec.executions - self._around.executions)
-        return min(limit_s, executions / COUNTED_PER_S)
-
-    def _next(self, now: Tested | None) -> Tested | None:
-        """Return the test to run after `now`.
-
-        If no other test is left, return `now`, which may be None.
-        """
-        waiting = [
-            index
-            for index, test in enumerate(self._tests)
-            if not test.over and (test is not now or len(self._tests) == 1)
-        ]
-        index = pick([test.account for test in self._tests], waiting)
-        return now if index is None else self._tests[index]
-
-    def _run_slice(self, test: Tested, after: Tested | None) -> None:
-        limit_s = self._slice_s(test)
+    def _run_slice(self, planned: Slice) -> None:
+        test, limit_s = planned.test, self._schedule.seconds(planned)
         features, began_s, real_s = test.features, self._now_s(), now_s()
-
-        explored = False
+        explored = has_worked = False
 
         def explore(label: str, case: SuiteCase) -> None:
-            nonlocal explored
+            nonlocal explored, has_worked
             explored = True
             try:
-                self._explore(test, label, case, limit_s)
+                has_worked |= self._explore(planned, label, case, limit_s)
             except BaseException as error:  # pytest would report it as a test failure
                 if guidance.involves_hypothesis(error):
                     guidance.give_up(error)
@@ -232,25 +208,18 @@ class SuiteEngine:
 
         if self._around.memory is not None:  # the test's fixtures may kill the process
             Recorder(self._around.memory, self._around.executions, stored(test.name, b""))
-        following = after.name if after else None
         if test.inner is None:
-            ended = self._suite.turn(test.name, body, following, lambda _: test.turns == 0)
+            ended = self._suite.turn(test.name, body, test.name, lambda _: test.turns == 0)
         else:
-            ended = test.inner.turn(explore, following)
+            ended = test.inner.turn(explore, test.name)
         test.turns += 1
-        test.active_s += now_s() - real_s
-        pull = pulls([other.account for other in self._tests])[self._tests.index(test)]
-        ran_s = max(self._now_s() - began_s, 1e-3)
-        test.account = charge(test.account, ran_s, test.features - features, pull)
-        self._take(test, ended, explored)
-        self._report_test(test)
-
-    def _take(self, test: Tested, ended: Ended, explored: bool) -> None:
-        """Record any failure outside the test cases of a time slice, and decide whether the test
-        continues.
-        """
         self._keep(test, ended)
+        test.fails_as_expected = self._expected.has_failed(test.name)
+        test.active_s += now_s() - real_s
+        ran_s = max(self._now_s() - began_s, 1e-3)
+        self._schedule.charge(planned, ran_s, test.features - features, was_idle=not has_worked)
         test.review(ended, explored=explored)
+        self._report_test(test)
 
     def _keep(self, test: Tested, ended: Ended) -> Tested:
         """Record a failure that happened outside test cases, and return the test that it belongs
@@ -268,45 +237,63 @@ class SuiteEngine:
         test.fingerprints.add(self._recorder.fingerprint_of(ended.error))
         return test
 
-    def _explore(self, test: Tested, label: str, case: SuiteCase, limit_s: float) -> None:
-        """Run the test cases of one `@given` call.
+    def _explore(self, planned: Slice, label: str, case: SuiteCase, limit_s: float) -> bool:
+        """Run test cases of one `@given` call, and return whether it had the planned work.
 
         All calls of a test share the slice's `limit_s`.
         """
+        test = planned.test
+        case.own_process()
         if label not in test.searches:
-            name = stored(test.name, b"", label)
-            save = _saving(case.state)
-            test.searches[label] = Search(
-                case, self._around, self._rng, name, lambda choices: name + choices, save
-            )
+            self._begin(test, label, case)
         search = self._current = test.searches[label]
         search.explorer.case = case
-        until_s = self._now_s() + limit_s / len(test.searches)
-        # The deadline for replaying its corpus, which may be large.
-        half_s = (self._now_s() + until_s) / 2
-        if self._around.deterministic:
-            half_s = float("inf")  # a deterministic run replays the whole corpus
-
-        def goes_on(end_s: float) -> bool:
-            return self._now_s() < end_s and not self._around.stopping and case.held is None
-
         if case.first is not None:
             search.replay(case.first)
-        waiting, before = test.waiting.get(label, []), search.explorer.executions
-        while waiting and goes_on(half_s):
-            item = waiting.pop()
-            choices = choices_of(item.data)
-            if choices is not None:
+        if planned.purpose in SHARES:
+            if waiting := search.unfinished():
+                min(waiting, key=lambda examples: examples.attempts).work()
+            return bool(waiting)
+        strategies, is_start = test.strategies[label], planned.purpose is Purpose.START
+        has_work = strategies.is_starting or not is_start
+        until_s = self._now_s() + limit_s / len(test.searches)
+
+        def goes_on(end_s: float = until_s) -> bool:
+            return self._now_s() < end_s and not self._around.stopping and case.held is None
+
+        # A corpus may be large, so only a deterministic run replays it all at once.
+        half_s = math.inf if self._around.deterministic else (self._now_s() + until_s) / 2
+        stored_cases = test.waiting.get(label, [])
+        while stored_cases and goes_on(half_s):
+            item = stored_cases.pop()
+            if (choices := choices_of(item.data)) is not None:
                 self._shelf.judge(item, search, added=search.replay(choices))
         self._report_coverage(IMPORTED)
-        # Once a call is set up, run at least one test case, however short the time is.
-        while search.explorer.executions == before or goes_on(until_s):
-            kept = search.step()
-            if kept is not None:
-                self._shelf.store(kept)
-                self._report_coverage(SEARCH)
-            search.shrink(test.account.ran_s, self._now_s)
+        weight = test.weight
+        strategies.run_batch(goes_on)  # once a call is set up, it runs however short the time is
+        while not is_start and goes_on() and test.weight == weight:
+            strategies.run_batch(goes_on)
+        self._suite.patches.undo()
         self._report_coverage(SEARCH)
+        return has_work
+
+    def _begin(self, test: Tested, label: str, case: SuiteCase) -> None:
+        """Create the search of a call, and replay the failures that plain pytest would replay."""
+        name, database = stored(test.name, b"", label), ExampleDatabase(case.state)
+        search = test.searches[label] = Search(
+            case, self._around, self._rng, name, lambda choices: name + choices, database.save
+        )
+
+        def keep(data: ConjectureData) -> None:
+            self._suite.patches.undo()  # a new branch of the test may have left one
+            self._shelf.store(name + cases.stored(data))
+
+        test.strategies[label] = Strategies(
+            search, case.state, self._rng, keep, self._now_s, self._lender
+        )
+        # A deterministic run must not depend on earlier runs.
+        for choices in () if self._around.deterministic else database.saved():
+            search.replay(choices)
 
     def _sort(self, item: Item) -> None:
         """Queue a stored test case for the next time slices of its test."""
@@ -315,7 +302,7 @@ class SuiteEngine:
             test.waiting.setdefault(label_of(item.data), []).append(item)
 
     def _report_test(self, test: Tested) -> None:
-        self._channel.send(test.message())
+        self._channel.send(self._expected.added_to(test.message()))
 
     def _report_coverage(self, origin: str) -> None:
         if self._current is not None:
@@ -323,17 +310,3 @@ class SuiteEngine:
             self._reached[self._current] = (pool.branches, pool.features)
         edges, features = (sum(it[part] for it in self._reached.values()) for part in (0, 1))
         self._channel.send(Coverage(edges, features, origin, self._around.executions))
-
-
-def _saving(state: Any) -> Callable[[bytes], None]:
-    """Return a function that saves a failing test case to the test's own Hypothesis database, where
-    plain `pytest` finds it.
-    """
-    database, key = database_of(state)
-    database = None if os.environ.get(NO_DATABASE) else database
-
-    def save(choices: bytes) -> None:
-        if database is not None:
-            database.save(key, choices)
-
-    return save

@@ -106,7 +106,7 @@ def test_data_guarded_by_a_checksum_is_mutated(monkeypatch) -> None:
 
 
 def test_events_with_data_do_not_make_the_pool_grow_without_end(monkeypatch) -> None:
-    monkeypatch.setattr(explore, "MAX_EVENTS", 10)
+    monkeypatch.setattr("fuzzfarm.harness.engines.choices.features.MAX_EVENTS", 10)
 
     @TERMS
     @given(st.integers())

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
-from hypothesis.database import choices_from_bytes, choices_to_bytes
+from hypothesis.database import choices_from_bytes
 
 from fuzzfarm.harness.engines.choices.cases import Case, of_test
 from fuzzfarm.harness.engines.choices.shrink import shrink
@@ -24,20 +24,9 @@ def within(limit_s: float) -> Callable[[], bool]:
     return lambda: time.monotonic() > end_s
 
 
-class Kept:
-    """A recorder that fingerprints failures by type and counts them."""
-
-    def __init__(self) -> None:
-        self.count = 0
-
-    def fingerprint_of(self, error: BaseException) -> str:
-        """Return the name of the error's type."""
-        return type(error).__name__
-
-    def keep(self, error: BaseException, _data: bytes) -> str | None:
-        """Count the failure without storing it."""
-        self.count += 1
-        return type(error).__name__
+def raises(kind):
+    """Return a test of whether a failure has this type."""
+    return lambda error, _data: isinstance(error, kind)
 
 
 def test_the_smallest_test_case_of_the_same_failure_is_given() -> None:
@@ -51,10 +40,8 @@ def test_the_smallest_test_case_of_the_same_failure_is_given() -> None:
         if number > 20:
             raise KeyError(number)
 
-    kept = Kept()
-    small = shrink(of_test(test), kept, "ValueError", choices_to_bytes((77_777,)), within(5.0))
-    assert choices_from_bytes(small) == (500,)
-    assert kept.count > 1
+    small = shrink(of_test(test), (77_777,), raises(ValueError), lambda: False)
+    assert small.choices == choices_from_bytes(small.input) == small.error.args == (500,)
 
 
 def test_shrinking_stops_on_request() -> None:
@@ -65,8 +52,8 @@ def test_shrinking_stops_on_request() -> None:
     def test(number: int) -> None:
         assert number < 500
 
-    data = choices_to_bytes((77_777,))
-    assert shrink(of_test(test), Kept(), "AssertionError", data, lambda: True) == data
+    is_over = itertools.chain([False], itertools.repeat(True)).__next__
+    assert shrink(of_test(test), (77_777,), raises(AssertionError), is_over).choices == (77_777,)
 
 
 def flaky() -> Case:
@@ -90,6 +77,5 @@ def flaky() -> Case:
 @pytest.mark.parametrize("first", [True, False])
 def test_a_flaky_strategy_keeps_the_best_result(first: bool) -> None:
     """Hypothesis abandons such a test with its own error. The best result so far is used."""
-    case, kept = flaky(), Kept()
-    data = choices_to_bytes((True, first, 300, True, "a", 200, False))
-    assert shrink(case, kept, "AssertionError", data, within(3.0))
+    choices = (True, first, 300, True, "a", 200, False)
+    assert shrink(flaky(), choices, raises(AssertionError), within(3.0))

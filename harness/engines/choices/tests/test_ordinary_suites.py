@@ -69,13 +69,15 @@ def test_a_later_inner_function_replays_and_minimizes(inner: tuple[Farm, Done]) 
     crash = confirmed(farm)["KeyError in test_inner.test_several.second"]
     done = farm.triage("minimize", crash, "--seconds", "100")
     assert done.code == 0, done.stdout + done.stderr
-    assert "@example(number=201)" in farm.fuzz("replay", crash).stdout
+    assert "arguments: number=201" in farm.fuzz("replay", crash).stdout
 
 
 def test_no_example_is_offered_that_is_not_python(inner: tuple[Farm, Done]) -> None:
     """One argument prints as `<object object at 0x…>`, which cannot be pasted above a test."""
     farm, _ = inner
-    shown = farm.fuzz("replay", confirmed(farm)["TimeoutError in test_inner.test_async"]).stdout
+    shown = farm.fuzz(
+        "replay", "-v", confirmed(farm)["TimeoutError in test_inner.test_async"]
+    ).stdout
     assert ("@reproduce_failure(" in shown, "@example(" in shown) == (True, False)
 
 

@@ -37,8 +37,8 @@ FAILING = {
     "TestLock::runTest": "AssertionError in test_own.Lock.third: the lock opens",
 }
 LEFT_OUT = {
-    "test_expected": "expected to fail: marked with xfail or expectedFailure",
-    "TestOfClass::test_of_a_known_bug": "expected to fail: marked with xfail or expectedFailure",
+    "test_expected": "expected to fail: [NOTRUN] as known",
+    "TestOfClass::test_of_a_known_bug": "expected to fail: marked with expectedFailure",
     "test_skipped": "skipped: not today",
     "test_with_a_broken_fixture": "setup failed: no such device",
     "test_with_a_fixture_that_leaves": "setup failed: no database",
@@ -170,11 +170,11 @@ def test_fixtures_are_torn_down(fuzzed: tuple[Farm, Done]) -> None:
 def test_a_failure_is_reported_in_the_words_of_hypothesis(fuzzed: tuple[Farm, Done]) -> None:
     """The report has the arguments, and the lines to paste above the test."""
     farm, _ = fuzzed
-    output = farm.fuzz("replay", crash_named(farm, FAILING["test_deep"])).stdout
+    output = farm.fuzz("replay", "--verbose", crash_named(farm, FAILING["test_deep"])).stdout
     assert output.startswith("tests/test_own.py::test_deep\n@reproduce_failure(")
     assert "@example(first=123456789, second=246913579)" in output
     steps = farm.fuzz("replay", crash_named(farm, FAILING["TestLock::runTest"])).stdout
-    assert "state.second(number=4711)\nstate.third()" in steps
+    assert "state.second(number=4711)\n  state.third()" in steps
 
 
 def test_plain_pytest_replays_what_was_found(fuzzed: tuple[Farm, Done]) -> None:

@@ -215,7 +215,7 @@ def with_packages(farm: Farm, packages: pathlib.Path, home: str = ".fuzz") -> Ch
 
 def crash_with(farm: Farm, text: str) -> str:
     """Return the ID of the only crash whose title has this text."""
-    (found,) = {event["crash"] for event in farm.said("CrashFound") if text in event["title"]}
+    (found,) = {event["crash"] for event in farm.said("CrashTold") if text in event["title"]}
     return str(found)
 
 
@@ -259,6 +259,9 @@ def test_a_suite_has_the_same_crashes_without_guidance(
     assert replayed.code == 1
     assert "number=1001" in replayed.stdout
     assert Farm(farm.home, farm.project).fuzz("replay", crash).code == 1
+    edited = SUITE.replace("(-9999, 9999)", "(0, 1)").replace("(1, 5)", "(0, 0)")
+    (tmp_path / "test_library.py").write_text(edited, encoding="utf-8")
+    assert [farm.fuzz("replay", it).code for it in (crash, crash_with(farm, "Counter"))] == [1, 1]
     (tmp_path / "library.py").write_text(LIBRARY.replace("> 1000", "> 99999"), encoding="utf-8")
     assert farm.triage("verify", crash).code == 0
     assert farm.crashes[crash]["state"] == "fixed"

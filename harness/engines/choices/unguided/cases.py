@@ -186,6 +186,8 @@ class _Replay:
     def __init__(self, call: GivenCall, body: Body, position: int, emit: Emit | None) -> None:
         self._call, self._body, self._position, self._emit = call, body, position, emit
         self.count = 0
+        self.shows_arguments = True
+        self.has_ended = False
         self.error: BaseException | None = None
         self._is_inside = False
         self._heading: object = ""
@@ -206,7 +208,8 @@ class _Replay:
         if self.count > self._position:
             raise Stop
         self._is_inside = self.count == self._position
-        self._report(self._heading)
+        if self.shows_arguments:
+            self._report(self._heading)
         try:
             error = self._body.failure(self._call.test, arguments, named)
         except UnsatisfiedAssumption:
@@ -215,7 +218,7 @@ class _Replay:
         finally:
             self._is_inside = False
         if self.count == self._position:
-            self.error = error
+            self.error, self.has_ended = error, True
             raise Stop
 
 
@@ -261,6 +264,19 @@ def replay(call: GivenCall, body: Body, value: bytes, emit: Emit | None = None) 
     if once.error is not None and not (has_usual_format() and sizes[-1] > sizes[0]):
         raise once.error
     return bool(once.count)
+
+
+def rebuild(call: GivenCall, body: Body, emit: Emit) -> None:
+    """Run any test case, whose values a recorder replaces, and raise its failure."""
+    guidance.pass_over_own_modules()
+    once = _Replay(call, body, 1, emit)
+    once.shows_arguments = False
+    with contextlib.suppress(HypothesisException):  # the caveat below reports it
+        once.run(0, phases=[Phase.generate], database=None)
+    if once.error is not None:
+        raise once.error
+    if not once.has_ended:
+        caveats.not_run("the test rejects the stored values: let it run")
 
 
 def replay_stored(call: GivenCall, body: Body, stored: bytes, emit: Emit | None) -> None:

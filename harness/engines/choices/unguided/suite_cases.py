@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+from fuzzfarm.harness.engines.choices.meaning.recording import Recorder
 from fuzzfarm.harness.engines.choices.suites.suite_replay import Replays
 from fuzzfarm.harness.engines.choices.unguided import cases
 from fuzzfarm.harness.engines.choices.unguided.calls import given_call
@@ -26,3 +27,10 @@ class OfSuite(Replays):
             cases.replay_stored(given_call(call), body, choices, emit)
         elif cases.has_usual_format():  # an explicit example, or a test case of `just` or `none`
             cases.replay(given_call(call), body, choices, emit)
+
+    def rebuild(
+        self, call: Call, choices: bytes, emit: Callable[[object], None], recorder: Recorder
+    ) -> None:
+        """Run this call on the stored values that the recorder has."""
+        del choices, recorder
+        cases.rebuild(given_call(call), cases.Body(self.detectors, self.suite.patches), emit)

@@ -13,6 +13,7 @@ from hypothesis.errors import HypothesisException
 
 from fuzzfarm.harness.engines.choices.stored_cases import Shelf
 from fuzzfarm.harness.engines.choices.suites import suite_order
+from fuzzfarm.harness.engines.choices.suites.expected_failures import ExpectedFailures
 from fuzzfarm.harness.engines.choices.suites.suite_replay import run_unwatched
 from fuzzfarm.harness.engines.choices.unguided import rounds
 from fuzzfarm.harness.engines.choices.unguided.calls import given_call
@@ -111,6 +112,7 @@ class SuiteWorker:
         self._shelf = Shelf(spec, channel, loaded.check.max_size_bytes)
         deaths = suite_order.deaths(context.folder)
         self._process = rounds.Process(context)
+        self._expected = ExpectedFailures(context, suite, self._process.recorder)
         names = suite_order.ordered(suite.tests, spec.job, deaths)
         self._tests = {name: _Tested(name, has_died=name in deaths) for name in names}
         for name, test in self._tests.items():
@@ -127,7 +129,7 @@ class SuiteWorker:
         self._sort(self._shelf.begin())
         self._sort(item.data for item in self._shelf.first())
         for test in self._tests.values():
-            self._channel.send(test.message())
+            self._report(test)
         last, chosen = None, self._next(None)
         while chosen is not None and not process.is_stopping:
             if process.is_over and chosen.turns:  # every test gets its first round regardless
@@ -139,7 +141,8 @@ class SuiteWorker:
         ended = self._suite.close()
         if last is not None:
             self._keep(last, ended)
-            if not any(test.has_tested for test in self._tests.values()):
+            tested = any(test.has_tested for test in self._tests.values())
+            if not tested and not any(map(self._expected.has_failed, self._tests)):
                 self._channel.send(last.message()._replace(idle=True))  # the run must not pass
         if chosen is None:
             self._channel.send(Over())
@@ -152,6 +155,9 @@ class SuiteWorker:
         if self._process.is_stopping:
             os._exit(0)
         self._process.is_stopping = True
+
+    def _report(self, test: _Tested) -> None:
+        self._channel.send(self._expected.added_to(test.message()))
 
     def _sort(self, inputs: Iterable[bytes]) -> None:
         for data in inputs:
@@ -194,7 +200,7 @@ class SuiteWorker:
         test.turns += 1
         test.active_s += now_s() - began_s
         test.review(ended, is_plain=is_plain)
-        self._channel.send(test.message())
+        self._report(test)
 
     def _explore(self, test: _Tested, call: Call, *, keeps: bool) -> rounds.Found | None:
         if call.label not in test.searches:
@@ -234,4 +240,4 @@ class SuiteWorker:
             test = self._tests.get(ended.test, test)
             recorder.keep(ended.error, stored(test.name, b""))
             test.fingerprints.add(recorder.fingerprint_of(ended.error))
-            self._channel.send(test.message())
+            self._report(test)

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, cast
 from hypothesis import strategies as st
 from hypothesis.errors import HypothesisException
 
+from fuzzfarm.harness.engines.choices.meaning.recording import Recorder
 from fuzzfarm.harness.engines.choices.stored_cases import Shelf
 from fuzzfarm.harness.engines.choices.unguided import calls, cases, rounds
 from fuzzfarm.harness.protocol.spec import Spec
@@ -39,7 +40,12 @@ class OfCheck:
 
     def describe(self, stored: bytes, emit: Callable[[object], None]) -> None:
         """Run the test case in `stored`, and pass the callback its arguments or steps."""
-        cases.replay_stored(self.call, cases.Body(self._detectors), stored, emit)
+        with Recorder() as recorder:
+            recorder.watch(self.call)
+            if recorder.is_rebuilding:
+                cases.rebuild(self.call, cases.Body(self._detectors), emit)
+            else:
+                cases.replay_stored(self.call, cases.Body(self._detectors), stored, emit)
 
 
 def _call_of(spec: Spec, loaded: Loaded) -> calls.GivenCall:

@@ -21,6 +21,7 @@ from fuzzfarm.targets.frontends.pyfunction.recording import stored
 from fuzzfarm.targets.frontends.pyfunction.recording.time_limit import Overdue, limited
 from fuzzfarm.targets.frontends.pyfunction.recording.wrappers import Recorder
 from fuzzfarm.targets.frontends.pyfunction.seeds.files import text_in
+from fuzzfarm.targets.frontends.pytest import detect
 from fuzzfarm.targets.support.errors import one_line
 from fuzzfarm.targets.support.processes import own_time
 
@@ -33,6 +34,8 @@ _OPTIONS: Final = (
     *("-o", "addopts=", "-o", "filterwarnings=", "-o", "required_plugins="),
     *(f"-pno:{it}" for it in ("cacheprovider", "pytest_cov", "xdist", "randomly", "timeout")),
 )
+Observer = Callable[[str], contextlib.AbstractContextManager[None]]
+"""A function that takes the ID of a test, and returns the context in which it runs."""
 
 
 class Suite:
@@ -44,9 +47,13 @@ class Suite:
         install: Callable[[], object],
         until_s: float,
         edited: Sequence[str],
+        observer: Observer | None = None,
     ) -> None:
-        """`edited` has the tests that a change has touched, as `FILE::FUNCTION`, or `*`."""
-        self._edited = edited
+        """`edited` has the tests that a change has touched, as `FILE::FUNCTION`, or `*`.
+
+        With an observer, the Hypothesis tests are left out.
+        """
+        self._edited, self._observer = edited, observer
         self._recorder, self._install, self._until_s = recorder, install, until_s
         self._failures: dict[str, str] = {}
         """The error of each file that cannot be imported."""
@@ -72,6 +79,21 @@ class Suite:
             self._report(f"{which} cannot run ({cause}); install the dependencies of the tests")
         if self._late:
             self._report(f"{self._late:,} tests were left out for lack of time; see record-seconds")
+
+    def _wanted(self, items: Sequence[Any]) -> Sequence[Any]:
+        """Return the items of pytest that are to run."""
+        if self._observer is None or "hypothesis" not in sys.modules:
+            return items
+        modules = {getattr(getattr(item, "module", None), "__name__", "") for item in items}
+        detector = detect.Detector(modules.__contains__)
+        return [
+            item
+            for item in items
+            if not detect.is_decorated(item) and not detector.may_call_hypothesis(item)
+        ]
+
+    def _observed(self, test: str) -> contextlib.AbstractContextManager[None]:
+        return self._observer(test) if self._observer else contextlib.nullcontext()
 
     def _is_edited(self, test: Any) -> bool:
         """Return whether a change has touched an item of pytest or a case of unittest."""
@@ -124,6 +146,13 @@ class Suite:
                 if report.failed:
                     suite._failures[report.nodeid] = _cause(str(report.longrepr))
 
+            @pytest.hookimpl(hookwrapper=True)  # type: ignore[untyped-decorator]
+            def pytest_runtest_call(self, item: Any) -> Generator[None]:
+                with suite._observed(item.nodeid):
+                    yield
+
+            pytest_runtest_setup = pytest_runtest_call
+
             def pytest_runtest_logreport(self, report: Any) -> None:
                 self.has_passed &= not (report.failed or report.skipped)
 
@@ -131,7 +160,7 @@ class Suite:
             def pytest_runtestloop(self, session: Any) -> bool:
                 recorder.end_test(stored.TESTS, has_passed=False)
                 by_file = collections.defaultdict(list)
-                for item in session.items:
+                for item in suite._wanted(session.items):
                     by_file[item.nodeid.partition("::")[0]].append(item)
                 for item, following in suite._in_time(list(by_file.values())):
                     self.has_passed = True
@@ -155,7 +184,11 @@ class Suite:
                 self._failures[name] = f"{type(error).__name__}: {one_line(error)}"
         for case, _ in self._in_time(groups):
             result = unittest.TestResult()
-            with contextlib.suppress(Overdue, SystemExit), self._limited():
+            with (
+                contextlib.suppress(Overdue, SystemExit),
+                self._limited(),
+                self._observed(case.id()),
+            ):
                 unittest.TestSuite([case]).run(result)
             self._end(case, has_passed=result.wasSuccessful())
 

@@ -1,0 +1,1 @@
+"""Runs a suite once, with or without guidance, for `fuzz coverage`."""

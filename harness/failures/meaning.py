@@ -1,0 +1,162 @@
+"""The values that the choices of a Hypothesis test case gave, which outlive edits of the test."""
+
+from __future__ import annotations
+
+import dataclasses
+import hashlib
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from typing import Any
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Value:
+    """An argument, or a value that a test drew."""
+
+    name: str
+    """The parameter, or the variable that received the draw."""
+    source: str = ""
+    """A Python expression for the value, or "" if it cannot be rebuilt."""
+    modules: tuple[str, ...] = ()
+    """The modules that `source` needs."""
+    state: str = ""
+    """A digest of the content, which does not depend on addresses or the order of sets."""
+    recipe: str = ""
+    """A digest of the strategy and its choices, for an object whose content a fix may change."""
+    is_guess: bool = False
+    """Whether `source` counts only if its result has the same `state`."""
+
+    def is_same(self, other: Value) -> bool:
+        """Return whether two values are equal, or were made in the same way."""
+        pairs = [(self.state, other.state), (self.recipe, other.recipe)]
+        if not (self.is_guess or other.is_guess):
+            pairs.append((self.source, other.source))
+        return any(own and own == theirs for own, theirs in pairs)
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Step:
+    """The call of a test function, or of one rule of a state machine."""
+
+    rule: str = ""
+    arguments: tuple[Value, ...] = ()
+    draws: tuple[Value, ...] = ()
+    results: tuple[str, ...] = ()
+    """The variables for the values that the rule added to bundles."""
+    code: str = ""
+    """A digest of the function's body, with the helpers and constants that it uses."""
+    draw_sites: int = 0
+    """The number of places in that code that draw a value."""
+
+    def is_repeated_by(self, other: Step) -> bool:
+        """Return whether another step has called the same function with the same values."""
+        if self.rule != other.rule or not _are_same(self.arguments, other.arguments):
+            return False
+        if self.code and self.code == other.code:
+            return True  # only the code under test can have changed what the function draws
+        return self.draw_sites == other.draw_sites and _are_same(self.draws, other.draws)
+
+
+def _are_same(first: Sequence[Value], second: Sequence[Value]) -> bool:
+    if len(first) != len(second):
+        return False
+    ordered = (sorted(values, key=lambda value: value.name) for values in (first, second))
+    return all(a.name == b.name and a.is_same(b) for a, b in zip(*ordered, strict=True))
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Meaning:
+    """The calls of one test case."""
+
+    steps: tuple[Step, ...] = ()
+    choices: str = ""
+    """A digest of the choices that had this meaning."""
+    strategies: str = ""
+    """A digest of the strategies, if one of them failed. There are no steps then."""
+
+    def is_repeated_by(self, other: Meaning, *, has_failed: bool) -> bool:
+        """Return whether a replay has made these calls, up to its failure if it had one."""
+        if self.strategies:
+            return has_failed
+        if len(other.steps) < len(self.steps) and not (has_failed and other.steps):
+            return False
+        return all(map(Step.is_repeated_by, self.steps, other.steps))
+
+    def values(self) -> Iterator[Value]:
+        """Yield all arguments and draws."""
+        for step in self.steps:
+            yield from (*step.arguments, *step.draws)
+
+    def with_sources(self, is_allowed: Callable[[Value], bool]) -> Meaning:
+        """Return the meaning with only the allowed sources. All values can still be compared."""
+
+        def screened(values: tuple[Value, ...]) -> tuple[Value, ...]:
+            return tuple(
+                value if is_allowed(value) else dataclasses.replace(value, source="", modules=())
+                for value in values
+            )
+
+        steps = (
+            dataclasses.replace(
+                step, arguments=screened(step.arguments), draws=screened(step.draws)
+            )
+            for step in self.steps
+        )
+        return dataclasses.replace(self, steps=tuple(steps))
+
+
+class CaseInput(bytes):
+    """A stored input with its meaning, which every replayer then honours.
+
+    It equals its plain bytes. An input that is derived from it has no meaning.
+    """
+
+    meaning: Meaning
+
+
+def attached(data: bytes, meaning: Meaning | None) -> bytes:
+    """Return an input that carries this meaning, or none."""
+    if meaning is None:
+        return bytes(data)
+    result = CaseInput(data)
+    result.meaning = meaning
+    return result
+
+
+def meaning_of(data: bytes) -> Meaning | None:
+    """Return the meaning that an input carries."""
+    return data.meaning if isinstance(data, CaseInput) else None
+
+
+def digest(content: str | bytes) -> str:
+    """Return a short digest."""
+    data = content.encode(errors="surrogatepass") if isinstance(content, str) else content
+    return hashlib.sha256(data).hexdigest()[:16]
+
+
+def from_record(record: Mapping[str, Any]) -> Meaning:
+    """Convert the result of `dataclasses.asdict` back. Raise KeyError, TypeError or ValueError."""
+    steps = tuple(map(step_from, record["steps"]))
+    return Meaning(steps, str(record["choices"]), str(record["strategies"]))
+
+
+def step_from(record: Mapping[str, Any]) -> Step:
+    """Convert the record of a step back."""
+    return Step(
+        rule=str(record["rule"]),
+        arguments=tuple(map(_value_from, record["arguments"])),
+        draws=tuple(map(_value_from, record["draws"])),
+        results=tuple(map(str, record["results"])),
+        code=str(record["code"]),
+        draw_sites=int(record["draw_sites"]),
+    )
+
+
+def _value_from(record: Mapping[str, Any]) -> Value:
+    return Value(
+        name=str(record["name"]),
+        source=str(record["source"]),
+        modules=tuple(map(str, record["modules"])),
+        state=str(record["state"]),
+        recipe=str(record["recipe"]),
+        is_guess=bool(record["is_guess"]),
+    )

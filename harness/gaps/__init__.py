@@ -1,0 +1,1 @@
+"""Finds what fuzzing and properties leave untested, for coverage reports and briefs."""

@@ -1,0 +1,247 @@
+"""Builds the brief of `fuzz suggest --properties` from the inventory, a recording and coverage."""
+
+from __future__ import annotations
+
+import ast
+import collections
+import copy
+import dataclasses
+import re
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from typing import Final
+
+from fuzzfarm.harness.blockers.missed import Comparison, first_line
+from fuzzfarm.harness.blockers.results import Rejection, SuiteGaps
+from fuzzfarm.harness.blockers.source import FileCoverage, package_of, short_path
+from fuzzfarm.harness.blockers.symbols import Measured
+from fuzzfarm.harness.changes.changed_files import Changes
+from fuzzfarm.harness.gaps import known_calls, measurement
+from fuzzfarm.harness.gaps.brief_records import Brief, Covered, HeldLaw, Need
+from fuzzfarm.harness.gaps.package_code import PackageCode
+from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.jobs.plan import make_jobs
+from fuzzfarm.targets.discovery.own_code import suite_of
+from fuzzfarm.targets.discovery.registry import discover
+from fuzzfarm.targets.frontends.pyfunction.programs import laws
+from fuzzfarm.targets.frontends.pyfunction.recording.stored import Call
+from fuzzfarm.targets.frontends.pyfunction.suggesting.packages import Source
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.inventory.package_files import Package
+from fuzzfarm.targets.support.secrets.publishing import published
+from fuzzfarm.targets.support.source.scopes import Function
+
+SAMPLE_BYTES: Final = 400
+"""The stored size up to which a recorded call is easy to read."""
+MAX_PROMISE: Final = 300
+MAX_USES: Final = 100
+"""The number of recorded calls up to which a callable's rank grows with them."""
+DOCUMENTED, UNCALLED = 4, 4
+"""The factors for a callable that the documents name, and for one that no property calls."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Request:
+    """The scope of a brief."""
+
+    source: Source
+    suites: Sequence[str]
+    """The pytest arguments of the existing properties."""
+    changes: Changes | None
+    limit: int
+
+
+def build(request: Request, home: Home) -> Brief:
+    """Run a package's tests, and return its brief. Raise FarmError if it has nothing to call."""
+    source = request.source
+    package = Package(source.module.partition(".")[0], source.top)
+    code = PackageCode(package, source.module)
+    scope = _Scope(code, request)
+    known = known_calls.observe(Source(package.name, source.top), home, with_laws=True)
+    details, gaps, notes = _existing(request.suites, home)
+    facts = _Facts(code, scope, known, code.with_coverage(details), gaps)
+    ranked = facts.ranked()
+    return Brief(
+        package=source.module,
+        base=request.changes.base if request.changes else None,
+        covered=facts.covered(),
+        callables=tuple(facts.need(function) for function in ranked[: request.limit]),
+        other_callables=tuple(facts.name(function) for function in ranked[request.limit :]),
+        laws=tuple(facts.laws()),
+        rejections=facts.rejections(),
+        notes=(*known.notes, *notes),
+    )
+
+
+def _existing(
+    suites: Sequence[str], home: Home
+) -> tuple[Sequence[FileCoverage], SuiteGaps, Sequence[str]]:
+    """Measure the existing properties. Return their coverage, their gaps and the notes."""
+    empty = SuiteGaps((), (), (), (), ())
+    if not suites:
+        return (), empty, ()
+    selections = tuple(map(suite_of, suites))
+    try:
+        jobs, _ = make_jobs(selections, discover(), home, (), 1)
+        report, result = measurement.measure(
+            selections, jobs, home, lambda _: None, measurement.Wanted()
+        )
+    except FarmError as error:
+        return (), empty, [published(f"the existing properties were not measured: {error}")]
+    return report.details, result.suite or empty, result.notes
+
+
+class _Scope:
+    """The part of a package that a brief is about."""
+
+    def __init__(self, code: PackageCode, request: Request) -> None:
+        self._module = module = request.source.module
+        self.public = [
+            function
+            for function, name in code.public.items()
+            if package_of(name, [module]) or package_of(function.source.module, [module])
+        ]
+        if not self.public:
+            raise FarmError(
+                f"{module} has no public function or method in Python source: name another module"
+            )
+        self.changed: set[Measured] | None = None
+        if request.changes is not None:
+            near = code.near(request.changes)
+            self.changed = {function for function in near if not near[function]}
+            callers = [one for one in self.public if self.changed & code.reach[one]]
+            # Where the call graph loses track, the names in the code still point to the callers.
+            self.public = callers or [function for function in self.public if function in near]
+
+    def has(self, scope: Measured) -> bool:
+        """Return whether the code of a function is in the scope."""
+        if self.changed is not None:
+            return scope in self.changed
+        return bool(package_of(scope.source.module, [self._module])) or scope in self.public
+
+
+class _Facts:
+    """All that is known about the functions in the scope."""
+
+    def __init__(
+        self,
+        code: PackageCode,
+        scope: _Scope,
+        known: known_calls.KnownCalls,
+        tested: Mapping[Measured, Measured],
+        gaps: SuiteGaps,
+    ) -> None:
+        self._code, self._scope, self._known = code, scope, known
+        self._tested, self._gaps = tested, gaps
+        self._unvaried = {function.name: function.parameters for function in gaps.unvaried}
+        by_name = collections.defaultdict[str, list[Call]](list)
+        for call in known.recording.calls:
+            by_name[call.program.steps[-1].name].append(call)
+        self._calls = collections.defaultdict[Measured, list[Call]](list)
+        for name, calls in by_name.items():
+            for function in code.definitions(name):
+                self._calls[function] += calls
+
+    def name(self, function: Measured) -> str:
+        """Return the name under which users call a function."""
+        return self._code.public[function].removesuffix(".__init__").removesuffix(".__new__")
+
+    def _untested(self, function: Measured) -> int:
+        return sum(self._tested[reached].size for reached in self._code.reach[function])
+
+    def ranked(self) -> list[Measured]:
+        """Return the public functions that need a property, with the greatest need first."""
+        public, reach, changed = self._scope.public, self._code.reach, self._scope.changed
+        callers = collections.Counter(reached for one in public for reached in reach[one])
+
+        def order(function: Measured) -> tuple[bool, float, str]:
+            # Shared code is divided among its callers, so that thin wrappers do not fill the list.
+            need = 1 + sum(self._tested[one].size / callers[one] for one in reach[function])
+            need *= 0.5 + min(len(self._calls[function]), MAX_USES)
+            if self.name(function).rpartition(".")[2] in self._known.recording.documented:
+                need *= DOCUMENTED
+            if not self._tested[function].was_called:
+                need *= UNCALLED
+            return function not in (changed or ()), -need, self.name(function)
+
+        by_name: dict[str, Measured] = {}
+        for function in sorted(public, key=order):
+            if changed or self._untested(function) or self._code.public[function] in self._unvaried:
+                by_name.setdefault(self.name(function), function)
+        return list(by_name.values())
+
+    def need(self, function: Measured) -> Need:
+        """Describe a function for the brief."""
+        promise = _docstring(function)
+        if self.name(function) != self._code.public[function] and function.parent is not None:
+            promise = _docstring(function.parent) or promise
+        return Need(
+            name=self.name(function),
+            parameters=published(_parameters(function)),
+            promise=published(promise)[:MAX_PROMISE],
+            file=short_path(function.source.coverage.path),
+            line=first_line(function),
+            is_called=self._tested[function].was_called,
+            untested=self._untested(function),
+            unvaried=self._unvaried.get(self._code.public[function], ()),
+            samples=_samples(self._calls[function]),
+        )
+
+    def laws(self) -> Iterator[HeldLaw]:
+        """Yield the laws that involve a function in the scope, or its class."""
+        wanted = {*self._scope.public, *(function.parent for function in self._scope.public)}
+        for law in self._known.laws:
+            names = (law.subject, *law.partners)
+            if any(wanted.intersection(self._code.definitions(name)) for name in names):
+                yield HeldLaw(law.kind, laws.short(law.subject), laws.title(law), law.evidence)
+
+    def rejections(self) -> tuple[Rejection, ...]:
+        """Return the untriggered rejections in the scope."""
+        modules = [scope for scope in self._tested.values() if scope.parent is None]
+        wanted = {(str(scope.file), scope.name) for scope in self._tested if self._scope.has(scope)}
+        found = Comparison(modules, self._known.reaches).rejections()
+        return tuple(one for one in found if (one.path, one.function) in wanted)
+
+    def covered(self) -> Covered:
+        """Return what the existing properties reach."""
+        public, tested = self._scope.public, self._tested
+        called = {self.name(function) for function in public if tested[function].was_called}
+        sources = {tested[scope].source for scope in tested if self._scope.has(scope)}
+        branches = sum(len(source.coverage.executed_branches) for source in sources)
+        missing = sum(len(source.coverage.missing_branches) for source in sources)
+        return Covered(
+            tests=self._gaps.tests,
+            callables=tuple(sorted(called)),
+            all_callables=len(set(map(self.name, public))),
+            branches=branches,
+            all_branches=branches + missing,
+        )
+
+
+def _docstring(scope: Measured) -> str:
+    if not isinstance(scope.node, Function | ast.ClassDef):
+        return ""
+    return " ".join((ast.get_docstring(scope.node) or "").partition("\n\n")[0].split())
+
+
+def _parameters(function: Measured) -> str:
+    """Return the parameters without annotations, which would double the length of the brief."""
+    if not isinstance(function.node, Function):
+        return ""
+    arguments = copy.deepcopy(function.node.args)
+    for node in ast.walk(arguments):
+        if isinstance(node, ast.arg):
+            node.annotation = None
+    return re.sub(r"^(self|cls)(, /)?(, |$)", "", ast.unparse(arguments))
+
+
+def _samples(calls: Collection[Call]) -> tuple[str, ...]:
+    """Return a typical call that has returned, and the one with the most arguments."""
+    valid = sorted((call for call in calls if not call.error), key=lambda call: len(call.line()))
+    short = [call.program for call in valid if len(call.line()) <= SAMPLE_BYTES]
+    if short:
+        richest = max(reversed(short), key=lambda program: len([*program.steps[-1].slots()]))
+        chosen = [short[len(short) // 3], richest]
+    else:
+        chosen = [call.program for call in valid[:1]]
+    texts = dict.fromkeys(map(known_calls.text_of, chosen))
+    return tuple(text for text in texts if 0 < len(text) <= known_calls.MAX_PROGRAM)

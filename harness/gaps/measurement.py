@@ -1,0 +1,203 @@
+"""Measures the coverage of jobs, and returns what they leave untested as records."""
+
+from __future__ import annotations
+
+import dataclasses
+import os
+import pathlib
+import time
+from collections.abc import Callable, Iterator, Sequence
+
+from fuzzfarm.harness import line_coverage
+from fuzzfarm.harness.blockers import suite_trace
+from fuzzfarm.harness.blockers.analysis import analyze
+from fuzzfarm.harness.blockers.missed import Reach
+from fuzzfarm.harness.blockers.results import Measurement
+from fuzzfarm.harness.crashes import regressions
+from fuzzfarm.harness.crashes import store as crash_store
+from fuzzfarm.harness.engines import hit_counts
+from fuzzfarm.harness.engines.hit_counts import FileHits
+from fuzzfarm.harness.gaps import known_calls
+from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.line_coverage import Part, Report
+from fuzzfarm.harness.native_coverage import measuring
+from fuzzfarm.harness.native_coverage import pages as native_pages
+from fuzzfarm.harness.workers.analysis.time_limit import HANG_S
+from fuzzfarm.targets.discovery.own_code import short_form
+from fuzzfarm.targets.frontends.pyfunction.suggesting.packages import sources_of
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.secrets.publishing import published
+from fuzzfarm.targets.support.temporary_folders import temporary_folder
+from fuzzfarm.targets.toolkit import front_ends
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Wanted:
+    """The optional results of a measurement."""
+
+    pages: pathlib.Path | None = None
+    lcov: pathlib.Path | None = None
+    comparison: bool = False
+    """Whether Hypothesis tests are compared with the ordinary tests and with package runs."""
+
+
+@dataclasses.dataclass(slots=True)
+class _Collected:
+    """The results of the jobs that have been measured so far."""
+
+    traces: list[pathlib.Path] = dataclasses.field(default_factory=list)
+    """The folders with the data of coverage.py."""
+    native: list[FileHits] = dataclasses.field(default_factory=list)
+    suites: list[suite_trace.SuiteTrace] = dataclasses.field(default_factory=list)
+    notes: list[str] = dataclasses.field(default_factory=list)
+    crash_ids: set[str] = dataclasses.field(default_factory=set)
+    inputs: int = 0
+    lost: int = 0
+
+
+def _collect(
+    jobs: list[Job], store: Home, scratch: pathlib.Path, warn: Callable[[str], None]
+) -> _Collected:
+    """Run the inputs of all jobs, each with its engine's tool or else with coverage.py."""
+    stored = [it for it in crash_store.crashes(store) if isinstance(it, crash_store.Crash)]
+    found = _Collected()
+    for number, job in enumerate(jobs):
+        paths, crashes = line_coverage.inputs_of(job, store), line_coverage.crashes_of(job, stored)
+        if job.engine.capabilities.tests_project:
+            found.traces.append(folder := scratch / str(number))
+            failed = line_coverage.write_failing(job, store, crashes, folder)
+            suite = suite_trace.trace(job, [*paths, *failed[0]], failed[HANG_S], folder)
+            found.suites.append(suite)
+            inputs, failing = len(suite.inputs), len(suite.inputs.difference(paths))
+            notes = suite.notes
+        elif job.usual_engine.cover is None:
+            found.traces.append(folder := scratch / str(number))
+            done, died = line_coverage.trace(job, paths, folder, always_loads=True)
+            failing, more_died = line_coverage.trace_crashes(job, store, crashes, folder)
+            inputs, notes = done + failing, ()
+            found.lost += died + more_died
+        else:
+            kept = (data for _, data in regressions.of(job.selected))
+            data = (*measuring.contents(paths), *kept, *(it.data for it in crashes))
+            hits = measuring.measure(job, data, store.root, scratch)
+            inputs, failing, notes = hits.inputs, hits.failing, hits.notes
+            found.native += hits.files
+        # A failing input of this job may belong to a crash whose example another job found.
+        subject = job.selected.found.name, job.package
+        related = (it for it in stored if (it.target, it.package) == subject)
+        found.crash_ids.update(crash.id for crash in (*crashes, *related))
+        found.inputs += inputs
+        name, of_crashes = short_form(job.name), f", {failing:,} of them failing" if failing else ""
+        warn(f"{name}: {inputs:,} input{'s' * (inputs != 1)}{of_crashes}")
+        for note in notes:
+            found.notes.append(f"{name}: {note}")
+            warn(found.notes[-1])
+    return found
+
+
+def _other_inputs(found: _Collected, store: Home, warn: Callable[[str], None]) -> list[Reach]:
+    """Run the ordinary tests and the corpora of the packages that the suites reach."""
+    reaches: list[Reach] = []
+    packages = sorted({package for suite in found.suites for package in suite.reached})
+    for package in packages:
+        try:
+            known = known_calls.observe(sources_of(package)[0], store)
+        except FarmError as error:
+            notes: Sequence[str] = [f"it was not compared with its ordinary tests: {error}"]
+        else:
+            reaches += known.reaches
+            notes = known.notes
+        for note in notes:
+            found.notes.append(f"{package}: {note}")
+            warn(found.notes[-1])
+    return reaches
+
+
+def _report(
+    found: _Collected, scratch: pathlib.Path, pages: pathlib.Path | None, lcov: pathlib.Path | None
+) -> Report:
+    """Write the HTML view and the LCOV file. Python code alone gets the pages of coverage.py."""
+    if not found.native:
+        return line_coverage.report(found.traces, pages, lcov)
+    traced = scratch / "python.lcov"
+    python = line_coverage.report(found.traces, None, traced)
+    text = traced.read_text(encoding="utf-8") if python.files else ""
+    files = hit_counts.merged([*hit_counts.from_lcov(text), *found.native])
+    if pages is not None:
+        native_pages.write(files, found.notes, pages)
+    if lcov is not None:
+        lcov.write_bytes(os.fsencode(hit_counts.to_lcov(files)))
+    parts = tuple(_part(it.path, [it]) for it in files)
+    return Report(parts, _part("total", files), python.details)
+
+
+def _part(name: str, files: Sequence[FileHits]) -> Part:
+    lines = [count > 0 for it in files for count in it.lines.values()]
+    branches = [count > 0 for it in files for count in it.branches.values()]
+    return Part(name, sum(lines), len(lines), sum(branches), len(branches))
+
+
+def measure(
+    selections: tuple[str, ...],
+    jobs: list[Job],
+    store: Home,
+    warn: Callable[[str], None],
+    wanted: Wanted,
+) -> tuple[Report, Measurement]:
+    """Run the inputs of all jobs, and write the wanted reports.
+
+    `warn` receives lines on the progress and the limits. Raise FarmError if no code is measured.
+    """
+    with temporary_folder("fuzzfarm-coverage-") as scratch:
+        found = _collect(jobs, store, scratch, warn)
+        report = _report(found, scratch, wanted.pages, wanted.lcov)
+    if found.suites and not report.files:
+        raise FarmError(
+            f"{', '.join(map(short_form, selections))}: no test reaches Python code of a library, "
+            "and test files are not measured; move the code under test to a module of its own"
+        )
+    if not found.inputs:
+        warn("no stored inputs were run: `fuzz run` collects them")
+    if found.lost:
+        warn(
+            f"{found.lost} batches of inputs crashed or timed out, so their coverage is missing "
+            "and their paths may be listed as blocked"
+        )
+    if not report.files:
+        raise FarmError(
+            f"{found.inputs} inputs covered no line of {', '.join(selections)}: the code under "
+            "test must run in the process of the check"
+        )
+    packages = [name for job in jobs for name in job.selected.subject.instrument]
+    packages += sorted({name for suite in found.suites for name in suite.files.values()})
+    reaches = _other_inputs(found, store, warn) if wanted.comparison else []
+    blockers, uncalled, gaps = analyze(
+        report.details, packages, set(_harnesses(jobs)), found.suites, reaches
+    )
+    if found.native:
+        uncalled += measuring.uncalled(hit_counts.merged(found.native))
+        uncalled.sort(key=lambda it: -it.reachable)
+    return report, Measurement(
+        selections=tuple(published(short_form(text)) for text in selections),
+        time_s=int(time.time()),
+        inputs=found.inputs,
+        lines=report.total.lines,
+        all_lines=report.total.all_lines,
+        crashes=tuple(sorted(found.crash_ids)),
+        blockers=tuple(blockers),
+        all_blockers=len(blockers),
+        uncalled=tuple(uncalled),
+        all_uncalled=len(uncalled),
+        has_python=bool(report.details),
+        notes=tuple(map(published, found.notes)),
+        suite=gaps,
+    )
+
+
+def _harnesses(jobs: list[Job]) -> Iterator[str]:
+    """Yield the paths of the harness files, whose functions are not part of the subject's API."""
+    for job in jobs:
+        if described := job.selected.subject.described:
+            files = front_ends.named(job.selected.found.name).harness_files(described)
+            yield from (str(file.resolve()) for file in files)
