@@ -22,8 +22,8 @@ from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.plan import make_jobs
 from fuzzfarm.targets.discovery.own_code import suite_of
 from fuzzfarm.targets.discovery.registry import discover
-from fuzzfarm.targets.frontends.pyfunction.programs import laws
-from fuzzfarm.targets.frontends.pyfunction.recording.stored import Call
+from fuzzfarm.targets.frontends.pyfunction.programs import properties
+from fuzzfarm.targets.frontends.pyfunction.programs.recording.stored import Call
 from fuzzfarm.targets.frontends.pyfunction.suggesting.packages import Source
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.inventory.package_files import Package
@@ -192,7 +192,9 @@ class _Facts:
         for law in self._known.laws:
             names = (law.subject, *law.partners)
             if any(wanted.intersection(self._code.definitions(name)) for name in names):
-                yield HeldLaw(law.kind, laws.short(law.subject), laws.title(law), law.evidence)
+                yield HeldLaw(
+                    law.kind, properties.short(law.subject), properties.title(law), law.evidence
+                )
 
     def rejections(self) -> tuple[Rejection, ...]:
         """Return the untriggered rejections in the scope."""

@@ -10,7 +10,7 @@ from typing import Final
 from fuzzfarm.harness.blockers.listing import INPUT_COLUMNS, cut, one_line, printable
 from fuzzfarm.harness.gaps.brief_records import Brief, Covered, Need
 from fuzzfarm.harness.output.wording import counted
-from fuzzfarm.targets.frontends.pyfunction.programs import laws
+from fuzzfarm.targets.frontends.pyfunction.programs import properties
 
 COLUMNS: Final = 120
 LONG, SHORT = 20, 5
@@ -92,7 +92,7 @@ def _laws(brief: Brief) -> list[str]:
     """Return a line for each law, but only one for the protocols of a class."""
     body, protocols = [], collections.defaultdict[str, list[str]](list)
     for law in brief.laws:
-        if law.kind in (*laws.OF_OBJECTS, laws.EQUALITY, laws.EQUAL_HASHES, laws.ORDER):
+        if law.kind in properties.OF_DATA_MODEL:
             protocols[law.subject].append(law.kind)
         else:
             body.append(f"- {law.title} ({law.evidence})")

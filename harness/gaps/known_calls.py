@@ -11,7 +11,7 @@ from typing import Final
 from fuzzfarm.harness import line_coverage
 from fuzzfarm.harness.blockers.missed import Reach
 from fuzzfarm.harness.blockers.results import Origin
-from fuzzfarm.harness.engines.programs import survey
+from fuzzfarm.harness.engines.programs.processes import survey
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import recordings, single_task
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
@@ -19,8 +19,8 @@ from fuzzfarm.harness.workers.analysis import suite_log
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.frontends.pyfunction import package_names
 from fuzzfarm.targets.frontends.pyfunction.programs import source
-from fuzzfarm.targets.frontends.pyfunction.programs.program import Law, Program, dumps, loads
-from fuzzfarm.targets.frontends.pyfunction.recording import stored
+from fuzzfarm.targets.frontends.pyfunction.programs.program import Program, Property, dumps, loads
+from fuzzfarm.targets.frontends.pyfunction.programs.recording import stored
 from fuzzfarm.targets.frontends.pyfunction.suggesting.packages import Source
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.secrets.publishing import published
@@ -44,7 +44,7 @@ class KnownCalls:
     recording: stored.Recording
     reaches: Sequence[Reach]
     """The inputs that reach new code, with the most instructive first."""
-    laws: Sequence[Law]
+    laws: Sequence[Property]
     notes: Sequence[str]
 
 
@@ -62,7 +62,7 @@ def observe(package: Source, home: Home, *, with_laws: bool = False) -> KnownCal
         file.write_bytes(b"".join([*effects, *(call.line() for call in calls)]))
         task = [survey.__name__, str(call_log)]
         if with_laws:
-            task.append(survey.LAWS)
+            task.append(survey.PROPERTIES)
         job = dataclasses.replace(job, recording=str(file))
         answer = single_task.run(job, task, (), scratch, LIMIT_S)
         reaches = sorted(_reaches(calls, call_log, test_log), key=_rank)
@@ -70,7 +70,7 @@ def observe(package: Source, home: Home, *, with_laws: bool = False) -> KnownCal
     if answer is None:
         notes.append("a recorded or stored call killed its process, so the later ones did not run")
     else:
-        laws = [Law(*fields) for fields in answer[survey.LAWS]]
+        laws = [Property(*fields) for fields in answer[survey.PROPERTIES]]
         if answer["late"]:
             notes.append(f"{answer['late']:,} of {len(calls):,} calls were too slow to replay")
     return KnownCalls(recording, reaches, laws, [published(note) for note in notes])

@@ -14,14 +14,14 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any, Final
 
 from fuzzfarm.harness.early_start import variables
+from fuzzfarm.harness.engines.programs.processes import call_recorder
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import confinement, strays
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.workers.analysis import call_recorder
 from fuzzfarm.targets.frontends.pyfunction import seeds
 from fuzzfarm.targets.frontends.pyfunction.contents import text_of
-from fuzzfarm.targets.frontends.pyfunction.recording import sources, stored
-from fuzzfarm.targets.frontends.pyfunction.recording.stand_ins import StandIns
+from fuzzfarm.targets.frontends.pyfunction.programs.recording import sources, stored
+from fuzzfarm.targets.frontends.pyfunction.programs.recording.stand_ins import StandIns
 from fuzzfarm.targets.support import user_cache
 from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.support.secrets import masking

@@ -9,15 +9,15 @@ import pathlib
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Final
 
+from fuzzfarm.harness.engines.programs.differences.comparisons import ImportFailure, Side
+from fuzzfarm.harness.engines.programs.processes import inspector
 from fuzzfarm.harness.events.records import Item
 from fuzzfarm.harness.jobs import confinement
 from fuzzfarm.harness.planning.obligations import not_tested
-from fuzzfarm.harness.protocol.comparisons import ImportFailure, Side
 from fuzzfarm.harness.protocol.evidence import Owed
 from fuzzfarm.harness.revisions.changed_code import ChangedCode
 from fuzzfarm.harness.revisions.versions import Pair, start
 from fuzzfarm.harness.runs.run_status import FAILED
-from fuzzfarm.harness.workers.analysis import inspector
 from fuzzfarm.targets.frontends.pyfunction.oracles.other_version import Ended
 from fuzzfarm.targets.frontends.pyfunction.programs.api import MOST_MODULES
 from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings

@@ -44,7 +44,10 @@ FOR_LINUX = {
         *("targets/toolkit/wire/activity.py", "targets/mysql_proxy/backends/", "targets/release/"),
     ),
     "names that are only compared": (
-        *("harness/sandbox/redirection.py", "targets/frontends/pyfunction/recording/encoding.py"),
+        *(
+            "harness/sandbox/redirection.py",
+            "targets/frontends/pyfunction/programs/recording/encoding.py",
+        ),
         *("targets/support/moved.py", "triage/export/statements.py"),
     ),
     "benchmarks for developers": ("reports/bench/",),

@@ -8,7 +8,7 @@ import sqlite3
 
 import pytest
 
-from fuzzfarm.harness.search.calls.tests import shop
+from fuzzfarm.harness.engines.programs.tests import shop
 from fuzzfarm.harness.tests.farm import Farm, git
 
 pytestmark = pytest.mark.integration

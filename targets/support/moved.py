@@ -44,6 +44,7 @@ MOVED = {
     "project": "support.project",
     "pyfunction": "frontends.pyfunction",
     "pyfunction.cron": "scheduler.cron.grammar",
+    "pyfunction.programs.laws": "frontends.pyfunction.programs.properties",
     "pyharness": "frontends.pyharness",
     "pytest": "frontends.pytest",
     "pytest_plugin": "discovery.pytest_plugin",

@@ -11,16 +11,16 @@ import signal
 import time
 from typing import Final
 
+from fuzzfarm.harness.engines.programs.differences import comparisons
+from fuzzfarm.harness.engines.programs.differences.comparisons import Log, Side
+from fuzzfarm.harness.engines.programs.differences.investigation import Investigation
+from fuzzfarm.harness.engines.programs.differences.observing import ComparingSession
+from fuzzfarm.harness.engines.programs.processes import observer
 from fuzzfarm.harness.engines.programs.searching import ProgramsWorker
-from fuzzfarm.harness.protocol import comparisons
-from fuzzfarm.harness.protocol.comparisons import Log, Side
-from fuzzfarm.harness.search.differences.investigation import Investigation
-from fuzzfarm.harness.search.differences.observing import ComparingSession
 from fuzzfarm.harness.search.scheduler import Strategy
-from fuzzfarm.harness.workers.analysis import observer
 from fuzzfarm.harness.workers.context import WorkerContext
 from fuzzfarm.targets.frontends.pyfunction.programs.program import dumps
-from fuzzfarm.targets.frontends.pyfunction.recording import stored
+from fuzzfarm.targets.frontends.pyfunction.programs.recording import stored
 from fuzzfarm.targets.support.effort import clock
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 

@@ -6,9 +6,9 @@ import collections
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Final
 
+from fuzzfarm.harness.engines.programs.search.session import Session
 from fuzzfarm.harness.protocol.evidence import Owed
 from fuzzfarm.harness.protocol.messages import Evidence
-from fuzzfarm.harness.search.calls.session import Session
 from fuzzfarm.targets.frontends.pyfunction.programs.api import Member
 from fuzzfarm.targets.frontends.pyfunction.programs.subject import Calls
 

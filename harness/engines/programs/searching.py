@@ -13,17 +13,17 @@ from typing import Any
 
 from fuzzfarm.harness.engines.atheris.worker import AtherisWorker
 from fuzzfarm.harness.engines.programs.evidence import CallEvidence
+from fuzzfarm.harness.engines.programs.search.interruptions import Interrupted
+from fuzzfarm.harness.engines.programs.search.session import Session
+from fuzzfarm.harness.engines.programs.search.strategies import CallSearch
 from fuzzfarm.harness.failures.failure import Hang
 from fuzzfarm.harness.instrumentation import branch_counts
 from fuzzfarm.harness.protocol.messages import InternalError, Over
-from fuzzfarm.harness.search.calls.interruptions import Interrupted
-from fuzzfarm.harness.search.calls.session import Session
-from fuzzfarm.harness.search.calls.strategies import CallSearch
 from fuzzfarm.harness.search.loop import Outcome, Subject
 from fuzzfarm.harness.search.scheduler import Strategy
 from fuzzfarm.harness.workers import confinement, lifecycle
 from fuzzfarm.harness.workers.context import WorkerContext
-from fuzzfarm.targets.frontends.pyfunction.recording import stored
+from fuzzfarm.targets.frontends.pyfunction.programs.recording import stored
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.doubts import HEAD
 from fuzzfarm.targets.toolkit.generation.fields import Field

@@ -2,9 +2,9 @@
 
 import pytest
 
+from fuzzfarm.harness.engines.programs.model.knowledge import EFFECTS
 from fuzzfarm.harness.protocol.evidence import Owed
 from fuzzfarm.harness.revisions.diff.tests.projects import BRIEFLY, edit, events, repository
-from fuzzfarm.harness.search.calls.knowledge import EFFECTS
 from fuzzfarm.harness.tests.evidence import with_evidence
 
 pytestmark = pytest.mark.integration

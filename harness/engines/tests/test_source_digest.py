@@ -3,7 +3,7 @@
 import pytest
 
 from fuzzfarm.harness.engines import server_digest, source_digest
-from fuzzfarm.harness.search.calls.tests.shop import write
+from fuzzfarm.harness.engines.programs.tests.shop import write
 from fuzzfarm.harness.tests.farm import git
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
 

@@ -9,7 +9,7 @@ import pathlib
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
-from fuzzfarm.harness.protocol.comparisons import Finding, Side
+from fuzzfarm.harness.engines.programs.differences.comparisons import Finding, Side
 from fuzzfarm.harness.revisions.versions import start
 from fuzzfarm.targets.frontends.pyfunction.oracles import values
 from fuzzfarm.targets.frontends.pyfunction.oracles.other_version import Ended, OtherVersion

@@ -9,7 +9,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
 from fuzzfarm.harness.changes.hunks import Change, Hunk
-from fuzzfarm.harness.protocol.comparisons import Finding
+from fuzzfarm.harness.engines.programs.differences.comparisons import Finding
 from fuzzfarm.targets.frontends.pyfunction.programs.outcomes import DIRECTIONS, RESULT, STATE
 from fuzzfarm.targets.frontends.pyfunction.programs.program import Program, loads
 

@@ -10,6 +10,8 @@ from typing import Any, Final, NamedTuple
 
 from fuzzfarm.harness.changes.hunks import Change
 from fuzzfarm.harness.crashes import store
+from fuzzfarm.harness.engines.programs.differences import comparisons
+from fuzzfarm.harness.engines.programs.differences.comparisons import Finding, Side, Tally
 from fuzzfarm.harness.events.events import (
     CrashFound,
     DifferenceFound,
@@ -25,8 +27,6 @@ from fuzzfarm.harness.failures.fingerprint import crash_id
 from fuzzfarm.harness.failures.security import security_reason
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.protocol import comparisons
-from fuzzfarm.harness.protocol.comparisons import Finding, Side, Tally
 from fuzzfarm.harness.protocol.evidence import Owed
 from fuzzfarm.harness.revisions.changed_code import location_of, statements
 from fuzzfarm.harness.revisions.diff import confirmation, groups, intentions

@@ -11,6 +11,8 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 from fuzzfarm.harness.changes.changed_files import Changes
+from fuzzfarm.harness.engines.programs.differences import comparisons
+from fuzzfarm.harness.engines.programs.differences.comparisons import Side
 from fuzzfarm.harness.events.events import RunFinished
 from fuzzfarm.harness.events.records import Item
 from fuzzfarm.harness.home import Home
@@ -21,8 +23,6 @@ from fuzzfarm.harness.planning.obligations import Results
 from fuzzfarm.harness.planning.options import Options, new_name
 from fuzzfarm.harness.planning.planning import Plan, planned, selected
 from fuzzfarm.harness.planning.request import RunRequest
-from fuzzfarm.harness.protocol import comparisons
-from fuzzfarm.harness.protocol.comparisons import Side
 from fuzzfarm.harness.revisions.affected import Choice, choose
 from fuzzfarm.harness.revisions.changed_code import ChangedCode
 from fuzzfarm.harness.revisions.diff import intentions

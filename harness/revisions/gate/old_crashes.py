@@ -11,6 +11,7 @@ from fuzzfarm.harness import signals
 from fuzzfarm.harness.changes.checkout import checkout_of
 from fuzzfarm.harness.crashes import pending, store
 from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.engines.programs.ranking.ranks import MISTAKES
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.output.crash_description import describe
@@ -19,7 +20,6 @@ from fuzzfarm.harness.revisions.changed_code import ChangedCode
 from fuzzfarm.harness.revisions.gate import base_environment, base_questions, base_replay
 from fuzzfarm.harness.revisions.gate.base_replay import Answer, OnBase
 from fuzzfarm.harness.revisions.gate.working_tree import frames_of
-from fuzzfarm.harness.search.calls.ranks import MISTAKES
 from fuzzfarm.targets.support import git
 from fuzzfarm.targets.support.errors import FarmError
 

@@ -8,6 +8,7 @@ import pytest
 
 from fuzzfarm.harness.changes.changed_files import changes
 from fuzzfarm.harness.changes.checkout import checkout_of
+from fuzzfarm.harness.engines.programs.tests.shop import write
 from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.jobs.plan import make_jobs
 from fuzzfarm.harness.planning.obligations import Results
@@ -16,7 +17,6 @@ from fuzzfarm.harness.revisions.changed_code import ChangedCode
 from fuzzfarm.harness.revisions.diff.tests.projects import BRIEFLY, edit, events, repository
 from fuzzfarm.harness.revisions.interfaces import Imports, lost_names
 from fuzzfarm.harness.revisions.versions import Base, Pair
-from fuzzfarm.harness.search.calls.tests.shop import write
 from fuzzfarm.harness.tests.farm import ROOT, git, named
 from fuzzfarm.targets.discovery.own_code import selections_of
 from fuzzfarm.targets.discovery.registry import discover

@@ -75,11 +75,11 @@ def test_few_executions_fail_the_health_check_only_for_lack_of_a_cpu(facts, reas
 
 LIMITS = {
     "recorded test": """
-from fuzzfarm.targets.frontends.pyfunction.recording.time_limit import Overdue, limited
+from fuzzfarm.targets.frontends.pyfunction.programs.recording.time_limit import Overdue, limited
 limit = limited(0.4)
 """,
     "compared call": """
-from fuzzfarm.harness.workers.analysis.observer import _Overdue as Overdue, _limited
+from fuzzfarm.harness.engines.programs.processes.observer import _Overdue as Overdue, _limited
 limit = _limited(0.1)
 """,
 }

@@ -14,8 +14,8 @@ from fuzzfarm.targets.frontends.pyfunction.contents import Content
 from fuzzfarm.targets.frontends.pyfunction.oracles.agreement import Agreement, mutable
 from fuzzfarm.targets.frontends.pyfunction.oracles.round_trip import RoundTrip
 from fuzzfarm.targets.frontends.pyfunction.oracles.scaling import HARMFUL_S
-from fuzzfarm.targets.frontends.pyfunction.programs.laws import MISFITS
 from fuzzfarm.targets.frontends.pyfunction.programs.program import loads
+from fuzzfarm.targets.frontends.pyfunction.programs.properties import MISFITS
 from fuzzfarm.targets.frontends.pyfunction.programs.source import source_of
 from fuzzfarm.targets.frontends.pyfunction.rejections import Rejections
 from fuzzfarm.targets.frontends.pyfunction.source_code import Code, Writer
@@ -115,7 +115,7 @@ def _of_program(data: bytes, subject: Prepared, failed: Failed) -> Script:
         *earlier, last = lines = source_of(program, writer)
     except MISFITS:
         raise FarmError("the input's property does not fit its steps") from None
-    if program.law is None:
+    if program.prop is None:
         rules = [subject.calls.runner.rules(program.steps[-1].name)]
         lines = [*earlier, *_tolerant(writer, [last], rules, failed)]
     return _script(writer, lines)

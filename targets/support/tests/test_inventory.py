@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from fuzzfarm.harness.search.calls.tests.shop import write
+from fuzzfarm.harness.engines.programs.tests.shop import write
 from fuzzfarm.harness.tests.farm import Farm
 from fuzzfarm.targets.frontends.api.naming import own_applications, recognize
 from fuzzfarm.targets.support.inventory.package_files import is_test

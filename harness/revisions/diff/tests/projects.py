@@ -2,7 +2,7 @@
 
 import json
 
-from fuzzfarm.harness.search.calls.tests.shop import write
+from fuzzfarm.harness.engines.programs.tests.shop import write
 from fuzzfarm.harness.tests.farm import Farm, git
 
 BEFORE = """\

@@ -73,8 +73,8 @@ class Step(NamedTuple):
         return Step(self.kind, self.name, arguments, keywords)
 
 
-class Law(NamedTuple):
-    """A property that is checked after the last step; see `laws`."""
+class Property(NamedTuple):
+    """A property that is checked after the last step; see `properties`."""
 
     kind: str
     subject: str
@@ -91,11 +91,13 @@ class Program(NamedTuple):
     """The steps, and what the search knew about them when it reported their failure."""
 
     steps: Sequence[Step]
-    law: Law | None = None
+    prop: Property | None = None
     doubt: str = ""
     """The reason why a failure is only a possible bug, or "" for a likely one."""
     lazy: Mapping[str, str] = {}
     """The way in which the result of each callable was completed, if it had to be."""
+    grounds: Mapping[str, Any] = {}
+    """The rules that have ranked the failure, as the fields of `ranks.Grounds`."""
 
     def at(self, path: Path) -> Value:
         """Return the value at a position."""
@@ -114,7 +116,7 @@ class Program(NamedTuple):
 
     def with_step(self, index: int, step: Step) -> Program:
         """Return the program with one step replaced."""
-        return Program([*self.steps[:index], step, *self.steps[index + 1 :]], self.law)
+        return Program([*self.steps[:index], step, *self.steps[index + 1 :]], self.prop)
 
     def values(self) -> Iterator[tuple[Path, Value]]:
         """Yield every value with its position, the outer ones first."""
@@ -126,12 +128,14 @@ class Program(NamedTuple):
         """Return the program with steps at an index. They refer to results by the new indexes."""
         count = len(steps)
         later = (it.renumbered(lambda n: n + count * (n >= index)) for it in self.steps[index:])
-        return Program([*self.steps[:index], *steps, *later], self.law)
+        return Program([*self.steps[:index], *steps, *later], self.prop)
 
     def only(self, indexes: Sequence[int]) -> Program:
         """Return the program with only these steps. Raise KeyError if they need another one."""
         numbers = {old: new for new, old in enumerate(indexes)}
-        return Program([self.steps[it].renumbered(numbers.__getitem__) for it in indexes], self.law)
+        return Program(
+            [self.steps[it].renumbered(numbers.__getitem__) for it in indexes], self.prop
+        )
 
     def needed_for(self, *indexes: int) -> list[int]:
         """Return these steps, and those that make or may change the results which they use."""
@@ -194,8 +198,14 @@ def encoded(value: object) -> bytes:
 def dumps(program: Program) -> bytes:
     """Return the stored form of a program."""
     record: dict[str, object] = {"program": 1, "steps": program.steps}
-    if program.law or program.doubt or program.lazy:
-        record |= {name: it for name, it in zip(program._fields, program, strict=True) if it}
+    if program.prop:
+        record["law"] = program.prop
+    if program.doubt:
+        record["doubt"] = program.doubt
+    if program.lazy:
+        record["lazy"] = program.lazy
+    if program.grounds:
+        record["grounds"] = program.grounds
     return encoded(record)
 
 
@@ -228,8 +238,8 @@ def loads(data: bytes) -> Program | None:
             return None
         if len(record) == 2:
             return Program(steps) if steps else None
-        law = Law(*record["law"]) if "law" in record else None
+        prop = Property(*record["law"]) if "law" in record else None
         doubt, lazy = str(record.get("doubt", "")), dict(record.get("lazy", {}))
-        return Program(steps, law, doubt, lazy) if steps else None
+        return Program(steps, prop, doubt, lazy, dict(record.get("grounds", {}))) if steps else None
     except (ValueError, TypeError, KeyError, RecursionError):
         return None

@@ -12,14 +12,14 @@ from typing import Any, Final, NamedTuple
 
 from fuzzfarm.targets.frontends.pyfunction import callee, rejections
 from fuzzfarm.targets.frontends.pyfunction.names import Name
-from fuzzfarm.targets.frontends.pyfunction.programs import laws
+from fuzzfarm.targets.frontends.pyfunction.programs import properties
 from fuzzfarm.targets.frontends.pyfunction.programs.operators import OPERATORS
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     CALL,
     GET,
     METHOD,
-    Law,
     Program,
+    Property,
     Step,
 )
 from fuzzfarm.targets.frontends.pyfunction.programs.values import Builder
@@ -59,7 +59,7 @@ class Runner:
         self.rules = functools.cache(self._rules)
         """Return the rules for the errors of the callable with a name."""
         self.steps: Sequence[Step] = ()
-        """The steps of the latest run, including those of its law."""
+        """The steps of the latest run, including those of its property."""
         self.results: list[Any] = []
         """The results of the steps that have returned."""
         self.rejection: Rejection | None = None
@@ -68,16 +68,16 @@ class Runner:
         self.given: list[tuple[int | str, Any]] = []
         """The arguments of the latest step, with their indexes or keywords."""
         self.has_finished = False
-        """Whether all steps have returned, and any law has held."""
+        """Whether all steps have returned, and any property has held."""
         self.missing = ""
         """The reason why the program does not fit the code, if it uses a name that is gone."""
         self.lazy: dict[str, str] = {}
         self.program: Program | None = None
         self.has_obligation = False
-        """Whether the latest run has come to the steps that its law requires to succeed."""
+        """Whether the latest run has come to the steps that its property requires to succeed."""
         self.forbidden: set[str] = set()
         """The names of the callables at which a program ends."""
-        self.checks_laws = True
+        self.checks_properties = True
 
     def forget(self) -> None:
         """Forget the latest program, so that it is plain whether the next input is one."""
@@ -93,11 +93,11 @@ class Runner:
         self.rejection, self.error, self.missing = None, None, ""
         self.has_finished = self.has_obligation = False
         try:
-            law = program.law if self.checks_laws else None
-            if law is None or laws.label(law) in self._settings.false_properties:
+            prop = program.prop if self.checks_properties else None
+            if prop is None or properties.label(prop) in self._settings.false_properties:
                 self.has_finished = self._perform(program.steps)
             else:
-                self.has_finished = self._check(program.steps, law)
+                self.has_finished = self._check(program.steps, prop)
         finally:
             self._close()
 
@@ -200,51 +200,55 @@ class Runner:
                     allowed += errors
         return Rejections(member, settings.own, allowed, settings.only_allow)
 
-    def _check(self, steps: Sequence[Step], law: Law) -> bool:
-        """Return whether a law applies and holds. Raise Violation if it applies and does not."""
+    def _check(self, steps: Sequence[Step], prop: Property) -> bool:
+        """Return whether a property applies and holds. Raise Violation if it is broken."""
         if not self._perform(steps[:-1]):
             return False
         try:
-            claim = laws.claim_of(steps, law)
-        except laws.MISFITS:
+            claim = properties.claim_of(steps, prop)
+        except properties.MISFITS:
             return False
-        if not self._perform(claim.steps[: claim.strict_from]) or not self._fits(claim, law):
+        if not self._perform(claim.steps[: claim.strict_from]) or not self._fits(claim, prop):
             return False
         self.has_obligation = True
         if not self._perform(claim.steps):
             if self.rejection is None or self.rejection.rule == rejections.ALLOWED:
                 return False
             key = f"rejects with {self.rejection.exception.rpartition('.')[2]}"
-            raise _violation(law, key, actual=raised(self.rejection))
+            raise _violation(prop, key, actual=raised(self.rejection))
         try:
             operands = [self.builder.build(it, self.results) for it in claim.operands]
-            actual, expected = laws.evaluator(claim.sides)(*operands)
+            actual, expected = properties.evaluator(claim.sides)(*operands)
             is_equal = bool(actual == expected) or _is_alike(actual, expected)
         except Exception as error:
             if any(self.own_frames(error)):
                 if (rejection := self._verdict(steps[-1], error)) is None:
                     raise
-                if law.kind in laws.ITERATING or rejection.rule == rejections.ALLOWED:
+                if prop.kind in properties.ITERATING or rejection.rule == rejections.ALLOWED:
                     return False
             outcome = raised(rejections.rejection_of(error, rejections.RAISED))
-            raise _violation(law, f"raises {type(error).__name__}", actual=outcome) from None
+            raise _violation(prop, f"raises {type(error).__name__}", actual=outcome) from None
         if not is_equal:
-            raise _violation(law, "differs", expected=expected, actual=actual)
+            raise _violation(prop, "differs", expected=expected, actual=actual)
         return True
 
-    def _fits(self, claim: laws.Claim, law: Law) -> bool:
+    def _fits(self, claim: properties.Claim, prop: Property) -> bool:
         if claim.instance is None:
             return True
         thing = self.results[claim.instance]
         try:
             is_huge = hasattr(thing, "__len__") and len(thing) > MOST_COMPARED
-            if not is_huge and law.kind in laws.ITERATING:
+            if not is_huge and prop.kind in properties.ITERATING:
                 is_huge = len(list(itertools.islice(thing, MOST_COMPARED + 1))) > MOST_COMPARED
             # An object that cannot be compared or printed at all says nothing about its copies.
-            if law.kind in laws.OF_OBJECTS and law.kind not in laws.ITERATING and not is_huge:
-                _ = str(thing) if law.kind.endswith("text") else operator.eq(thing, thing)
-            return type(thing) is self.builder.resolve(law.subject) and not is_huge
-        except Exception:  # a program without the law reports such an error, if it is a bug
+            if (
+                prop.kind in properties.OF_OBJECTS
+                and prop.kind not in properties.ITERATING
+                and not is_huge
+            ):
+                _ = str(thing) if prop.kind.endswith("text") else operator.eq(thing, thing)
+            return type(thing) is self.builder.resolve(prop.subject) and not is_huge
+        except Exception:  # a program without the property reports such an error, if it is a bug
             return False
 
     def _close(self) -> None:
@@ -261,11 +265,11 @@ def _is_alike(actual: object, expected: object) -> bool:
     return "nan" in text.lower() and text == shown(expected)
 
 
-def _violation(law: Law, how: str, **values: Any) -> Violation:
-    label = laws.label(law)
-    text, key = f"it is not true that {laws.title(law)}", f"{label} {how}"
-    suffix = f", with {law.cause}" if law.cause else ""
+def _violation(prop: Property, how: str, **values: Any) -> Violation:
+    label = properties.label(prop)
+    text, key = f"it is not true that {properties.title(prop)}", f"{label} {how}"
+    suffix = f", with {prop.cause}" if prop.cause else ""
     error = Violation(text + suffix, key=key + suffix, **values)
     advice = f'if it need not hold, set false-properties = ["{label}"] under [{TABLE}]'
-    error.args = (f"{error}\n  the property {law.evidence}\n  {advice}",)
+    error.args = (f"{error}\n  the property {prop.evidence}\n  {advice}",)
     return error

@@ -15,7 +15,7 @@ from typing import Any, Final
 
 from fuzzfarm.targets.frontends.pyfunction import locating, names
 from fuzzfarm.targets.frontends.pyfunction.definitions import Sources
-from fuzzfarm.targets.frontends.pyfunction.programs import laws
+from fuzzfarm.targets.frontends.pyfunction.programs import properties
 from fuzzfarm.targets.frontends.pyfunction.programs.api import Api
 from fuzzfarm.targets.frontends.pyfunction.settings import TABLE, FunctionSettings
 from fuzzfarm.targets.support.errors import FarmError
@@ -72,7 +72,7 @@ class Skipped:
             remarks.remark(f"entry of `skip` that matches nothing in this release ({entry})")
         for label in self._settings.false_properties:
             kind, *callables = label.split(" ")
-            is_known = laws.is_kind(kind) and callables and all(map(self._exists, callables))
+            is_known = properties.is_kind(kind) and callables and all(map(self._exists, callables))
             if self._settings.is_package and not is_known:
                 remarks.remark(f"entry of `false-properties` that matches nothing ({label})")
 

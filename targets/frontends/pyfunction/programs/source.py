@@ -8,7 +8,7 @@ import re
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.programs import laws
+from fuzzfarm.targets.frontends.pyfunction.programs import properties
 from fuzzfarm.targets.frontends.pyfunction.programs.operators import OPERATORS, arity
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     BYTES,
@@ -37,8 +37,8 @@ _RESERVED: Final = ("copy", "pickle", "item", "index", "error")
 
 def source_of(program: Program, writer: Writer) -> list[str]:
     """Return one statement for each step, and any assertion. `writer` gets their imports."""
-    law = program.law
-    claim = law and laws.claim_of(program.steps, law)
+    prop = program.prop
+    claim = prop and properties.claim_of(program.steps, prop)
     steps = claim.steps if claim else program.steps
     operands = (it for value in (claim.operands if claim else ()) for _, it in within(value))
     used = {index for step in steps for index in references(step)}
@@ -75,7 +75,7 @@ def lines_of(data: bytes) -> list[str]:
     program, writer = loads(data), Writer()
     try:
         lines = source_of(program, writer) if program else []
-    except laws.MISFITS:
+    except properties.MISFITS:
         return []
     return ["; ".join(writer.imports), *writer.setup, *lines] if lines else []
 

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from fuzzfarm.targets.frontends.pyfunction import names, rejections
 from fuzzfarm.targets.frontends.pyfunction.contents import Content, Form
-from fuzzfarm.targets.frontends.pyfunction.programs import laws, source
+from fuzzfarm.targets.frontends.pyfunction.programs import properties, source
 from fuzzfarm.targets.frontends.pyfunction.programs.api import Api, Member
 from fuzzfarm.targets.frontends.pyfunction.programs.program import CALL, METHOD, Program, loads
 from fuzzfarm.targets.frontends.pyfunction.programs.running import Runner
@@ -120,15 +120,15 @@ class Calls:
     def _forbid_skipped(self, program: Program) -> None:
         """Apply `skip` to a stored program, which may know a callable by another name."""
         used = [step.name for step in program.steps]
-        if program.law is not None:
-            used += [name.removesuffix("?") for name in program.law.partners]
+        if program.prop is not None:
+            used += [name.removesuffix("?") for name in program.prop.partners]
         self.runner.forbidden.update(filter(self.skipped.covers, used))
 
     def _add_caveats(self, program: Program) -> None:
         """Record what keeps a replay that has just passed from showing a fix."""
         runner, step = self.runner, self.runner.current()
-        if program.law and laws.label(program.law) in self.settings.false_properties:
-            caveats.add(caveats.Kind.FALSE_PROPERTY, laws.label(program.law))
+        if program.prop and properties.label(program.prop) in self.settings.false_properties:
+            caveats.add(caveats.Kind.FALSE_PROPERTY, properties.label(program.prop))
         if step is None:
             return
         if step.name in runner.forbidden:

@@ -8,12 +8,18 @@ import pytest
 
 from fuzzfarm.targets.discovery.own_code import selections_of
 from fuzzfarm.targets.frontends.pyfunction import package_names
-from fuzzfarm.targets.frontends.pyfunction.programs import laws, source
-from fuzzfarm.targets.frontends.pyfunction.programs.program import Law, Program, Step, dumps, loads
+from fuzzfarm.targets.frontends.pyfunction.programs import properties, source
+from fuzzfarm.targets.frontends.pyfunction.programs.program import (
+    Program,
+    Property,
+    Step,
+    dumps,
+    loads,
+)
+from fuzzfarm.targets.frontends.pyfunction.programs.recording import encoding
 from fuzzfarm.targets.frontends.pyfunction.programs.running import Runner
 from fuzzfarm.targets.frontends.pyfunction.programs.shrinking import Shrinker
 from fuzzfarm.targets.frontends.pyfunction.programs.values import Builder
-from fuzzfarm.targets.frontends.pyfunction.recording import encoding
 from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import doubts
@@ -79,10 +85,10 @@ def test_a_program_cannot_call_other_code(tmp_path):
     )
 
 
-def test_a_broken_law_fails_alike_in_the_runner_and_in_its_source():
+def test_a_broken_property_fails_alike_in_the_runner_and_in_its_source():
     steps = [Step("call", "fractions:Fraction", [1]), Step("call", "fractions:Fraction", [2])]
     steps.append(Step("method", "fractions:Fraction.__sub__", [["ref", 0], ["ref", 1]]))
-    program = Program(steps, Law("commutativity", steps[-1].name, evidence="held for all 3"))
+    program = Program(steps, Property("commutativity", steps[-1].name, evidence="held for all 3"))
     with pytest.raises(Violation, match=r"(?s)is commutative.*held for all 3.*false-properties"):
         runner("fractions").run(program)
     with pytest.raises(AssertionError):
@@ -147,8 +153,8 @@ def test_a_project_runs_its_packages_but_not_its_scripts_or_a_whole_namespace(pr
     assert [*package_names.own_packages()] == ["acme.tools", "mylib"]
 
 
-@pytest.mark.parametrize("kind", [laws.EQUALITY, laws.EQUAL_HASHES, laws.ORDER])
+@pytest.mark.parametrize("kind", [properties.EQUALITY, properties.EQUAL_HASHES, properties.ORDER])
 @pytest.mark.parametrize("arguments", [[], [1]])
 def test_a_property_of_pairs_needs_two_objects(kind, arguments):
-    with pytest.raises(laws.MISFITS):
-        laws.claim_of([Step("call", "shop:Price", arguments)], Law(kind, "shop:Price"))
+    with pytest.raises(properties.MISFITS):
+        properties.claim_of([Step("call", "shop:Price", arguments)], Property(kind, "shop:Price"))

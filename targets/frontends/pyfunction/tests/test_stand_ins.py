@@ -12,7 +12,7 @@ import uuid
 import pytest
 
 from fuzzfarm.harness.tests.farm import git
-from fuzzfarm.targets.frontends.pyfunction.recording.stand_ins import StandIns
+from fuzzfarm.targets.frontends.pyfunction.programs.recording.stand_ins import StandIns
 from fuzzfarm.targets.support.secrets.local_files import Boundary, boundary_of
 from fuzzfarm.targets.support.secrets.local_values import LocalValues, PublicText
 

@@ -1,0 +1,274 @@
+"""Compares a worker's programs with the base, and turns those that differ into small findings."""
+
+from __future__ import annotations
+
+import collections
+from collections.abc import Callable
+from typing import Final, NamedTuple
+
+from fuzzfarm.harness.changes.focus import Trace
+from fuzzfarm.harness.engines.programs.differences.batches import Batches, Executed
+from fuzzfarm.harness.engines.programs.differences.comparisons import Finding, Log, Tally
+from fuzzfarm.harness.engines.programs.differences.observing import ComparingSession
+from fuzzfarm.harness.engines.programs.differences.suspects import Suspects, shape_of
+from fuzzfarm.harness.engines.programs.model.knowledge import Sample
+from fuzzfarm.harness.engines.programs.ranking.ranks import MISTAKES, REJECTED, rank
+from fuzzfarm.harness.search.nearness import Nearness
+from fuzzfarm.targets.frontends.pyfunction.oracles.other_version import OtherVersion
+from fuzzfarm.targets.frontends.pyfunction.oracles.values import HOLE
+from fuzzfarm.targets.frontends.pyfunction.programs import outcomes
+from fuzzfarm.targets.frontends.pyfunction.programs.outcomes import (
+    CRASH,
+    HANG,
+    REWORDED,
+    SLOWER,
+    Difference,
+    Outcome,
+)
+from fuzzfarm.targets.frontends.pyfunction.programs.program import Program, dumps, loads
+from fuzzfarm.targets.frontends.pyfunction.programs.shrinking import Shrinker
+from fuzzfarm.targets.support.effort import clock
+
+SHRINK_TRIES, SLOW_TRIES = 400, 15
+"""The number of candidates for shrinking a difference, and for one that takes long."""
+SHRINK_S: Final = 0.5
+LAST_LOOKS, BRIEF_LOOKS = 20, 200
+"""The most suspects that are looked at after the search, and the most further ones, unshrunk."""
+REPEATS: Final = 2
+"""The number of further times that both versions must give the same outcomes."""
+
+
+class _Seen(NamedTuple):
+    """A program that differs, with the outcomes on the base and here."""
+
+    program: Program
+    difference: Difference
+    before: Outcome
+    after: Outcome
+    doubt: str
+
+    @property
+    def kind(self) -> tuple[str, str]:
+        return self.difference.direction, self.difference.message
+
+
+class Investigation:
+    """The comparisons of one worker. `report` stores a new crash, and returns its fingerprint."""
+
+    def __init__(
+        self,
+        session: ComparingSession,
+        nearness: Nearness,
+        base: OtherVersion,
+        log: Log,
+        report: Callable[[BaseException, bytes], str],
+    ) -> None:
+        self._session, self._nearness, self._log, self._report = session, nearness, log, report
+        self.suspects, self.tally = Suspects(), Tally()
+        self.batches = Batches(base, self._receive, self.tally.aliases)
+        self._shapes: dict[tuple[str, str], set[str]] = collections.defaultdict(set)
+        self._varying: dict[str, set[str]] = {}
+        """The callables whose results vary, with the parts that have been seen to."""
+        self._examples: set[bytes] = set()
+        """The calls of edited tests that differ. No other example may shrink to one of them."""
+        self._written: set[tuple[bytes, bool]] = set()
+        self.expected: set[bytes] = set()
+        """The calls of edited tests that have not been compared yet."""
+        self._is_looking = False
+        self._in_hand = 0
+        """The number of unexamined suspects that the current look will settle."""
+        self.is_hurried = False
+        """Whether the worker is about to end, so that no difference is shrunk any more."""
+        session.queue = self._queue
+        nearness.listeners.append(lambda _entry, trace: self._add_trace(trace))
+
+    def _queue(self, executed: Executed) -> None:
+        if not self._is_looking:
+            is_expected = bool(self.expected) and executed.data in self.expected
+            self.expected.discard(executed.data) if is_expected else None
+            self.batches.add(executed._replace(is_expected=True) if is_expected else executed)
+
+    def _add_trace(self, trace: Trace) -> None:
+        """Attach the changed lines to the program that has just run."""
+        if (latest := self._session.latest) is not None:
+            self.batches.add_points(latest, trace.points)
+            steps = (loads(latest.data) or Program([])).steps if trace.points else ()
+            self.tally.callables.update(steps[it].name for it in trace.positions if it < len(steps))
+
+    def trace(self, data: bytes) -> None:
+        """Compare a program, and note the changed lines that it runs."""
+        self._add_trace(self._nearness.trace(data))
+
+    def _receive(self, executed: Executed, before: Outcome) -> None:
+        tally, points = self.tally, executed.points or ()
+        difference = outcomes.compared(
+            before, executed.outcome, self._varying.get(executed.name, ())
+        )
+        tally.counts["compared"] += before.status not in (outcomes.UNFIT, outcomes.STOPPED)
+        if points and before.status != outcomes.UNFIT:
+            tally.reached.update(points)
+        if difference is None or difference.direction == REWORDED:
+            tally.counts["reworded"] += difference is not None
+            tally.agreeing.update(points if before.status != outcomes.UNFIT else ())
+        else:
+            self.suspects.add(executed, difference)
+
+    def step(self, budget_s: float) -> None:
+        """Look at suspects for some time."""
+        until_s = clock.searching_s() + budget_s
+        while self.suspects and clock.searching_s() < until_s:
+            self._examine(self.suspects.take)
+
+    def finish(self) -> None:
+        """Compare the programs that still wait, and look at the differences of a new kind."""
+        self.batches.flush()
+        for _ in range(0 if self.is_hurried else LAST_LOOKS):
+            if self.suspects.has_novel():
+                self._examine(self.suspects.take)
+        self.is_hurried = True
+        for _ in range(BRIEF_LOOKS):
+            if self.suspects.unexamined():
+                self._examine(self.suspects.take_unexamined)
+
+    def record(self) -> None:
+        """Write the totals, with the work that is lost if the worker ends now."""
+        self.tally.counts["unconfirmed"] = self.suspects.unexamined() + self._in_hand
+        self.tally.counts["uncompared"] = self.batches.uncompared()
+        self._log.write(self.tally)
+
+    def record_suspects(self) -> None:
+        """Write the totals if the unexamined suspects have changed, because the worker may die."""
+        if self.tally.counts["unconfirmed"] != self.suspects.unexamined() + self._in_hand:
+            self.record()
+
+    def _examine(self, take: Callable[[], Executed]) -> None:
+        before, suspect = self.suspects.unexamined(), take()
+        self._is_looking, self._in_hand = True, before - self.suspects.unexamined()
+        self.record_suspects()
+        try:
+            with self._session.interruptions.hurried():
+                self._look_at(suspect)
+        finally:
+            self._is_looking, self._in_hand = False, 0
+        self.record_suspects()
+
+    def _look_at(self, suspect: Executed) -> None:
+        program = loads(suspect.data) or Program([])
+        if suspect.name in self._session.knowledge.left_out:  # it has begun to wait
+            steps = Program(program.steps[: suspect.outcome.step + 1])
+            self._log.write(Finding(dumps(steps).decode(errors="surrogatepass"), HANG, "", ()))
+            return
+        if (seen := self._first_difference(program)) is None:
+            self.suspects.distrust(suspect.name)
+            return
+        is_slow = seen.difference.direction in (HANG, SLOWER)
+        if not (is_slow or self._repeats(seen)):
+            parts, mismatch = (
+                self._varying.setdefault(seen.program.steps[-1].name, set()),
+                seen.difference.mismatch,
+            )
+            parts.update([mismatch.path] if mismatch and mismatch.path != HOLE else ())
+            self.tally.counts["unstable"] += 1
+            self.suspects.distrust(suspect.name)
+            return
+        if is_slow or suspect.is_expected:  # a smaller input may be too fast to be confirmed
+            self._write(seen, is_expected=suspect.is_expected)
+        if seen.difference.direction != SLOWER and not suspect.is_expected:
+            self._write(self._shrunk(seen, SLOW_TRIES if is_slow else SHRINK_TRIES))
+
+    def _differing(self, program: Program) -> _Seen | None:
+        """Run a program on both versions, and return its difference if its last step has one."""
+        self._nearness.execute(dumps(program))
+        executed, sample = self._session.latest, self._session.sample()
+        if executed is None or sample is None:
+            return None
+        if executed.name in self._varying:
+            self._nearness.execute(executed.data)
+            again = self._session.latest or executed
+            executed = executed._replace(outcome=executed.outcome.shared_with(again.outcome))
+        before = self.batches.outcome(executed)
+        difference = outcomes.compared(before, executed.outcome)
+        if difference is None or difference.direction == REWORDED:
+            return None
+        if min(before.step, executed.outcome.step) < len(program.steps) - 1:
+            return None
+        return _Seen(program, difference, before, executed.outcome, self._doubt(sample, before))
+
+    def _doubt(self, sample: Sample, before: Outcome) -> str:
+        judge = self._session.judge
+        if before.status == outcomes.FAILED and judge.of_arguments(sample):
+            return REJECTED  # the base had no answer to such input either
+        return judge.of_input(sample)
+
+    def _first_difference(self, program: Program) -> _Seen | None:
+        cosmetic = None
+        for end in range(1, len(program.steps) + 1):
+            if seen := self._differing(Program(program.steps[:end])):
+                if not seen.difference.is_cosmetic:
+                    return self._alone(seen)
+                cosmetic = cosmetic or seen
+        return cosmetic
+
+    def _alone(self, seen: _Seen) -> _Seen:
+        """Return the difference with only the steps that make the objects of its last one."""
+        plain = self._session.plain()
+        plain = plain.only(plain.needed_for(len(plain.steps) - 1))
+        again = self._differing(plain) if plain.steps != seen.program.steps else None
+        return again if again and again.kind == seen.kind else seen
+
+    def _repeats(self, seen: _Seen) -> bool:
+        agains = (self._differing(seen.program) for _ in range(REPEATS))
+        return all(it is not None and it.difference == seen.difference for it in agains)
+
+    def _shrunk(self, seen: _Seen, tries: int) -> _Seen:
+        """Reduce a program, without turning it into an example of a more common difference."""
+        points, known = self._points(seen), self._shapes[seen.kind]
+        telling = min(points, key=lambda it: (self.tally.agreeing[it], it), default=None)
+        is_novel = shape_of(seen.difference) not in known
+        best, until_s = seen, clock.now_s() + SHRINK_S
+
+        def accepts(candidate: Program) -> bool:
+            nonlocal best, tries
+            tries -= 1
+            if self.is_hurried or tries < 0 or clock.now_s() > until_s:
+                raise TimeoutError
+            if dumps(candidate) in self._examples:
+                return False
+            again = self._differing(candidate)
+            if again is None or again.kind != seen.kind or rank(again.doubt) > rank(best.doubt):
+                return False
+            if is_novel and shape_of(again.difference) in known:
+                return False
+            if telling is not None and telling not in self._points(again):
+                return False
+            best = again
+            return True
+
+        with self._session.interruptions.hurried():
+            Shrinker(seen.program, accepts, self._session.usual).run()
+        return best
+
+    def _points(self, seen: _Seen) -> frozenset[int]:
+        return self._nearness.trace(dumps(seen.program)).points
+
+    def _write(self, seen: _Seen, *, is_expected: bool = False) -> None:
+        if seen.doubt == REJECTED:
+            self.tally.counts["invalid"] += 1
+            self.suspects.distrust(seen.program.steps[-1].name)
+            return
+        points, shape = self._points(seen), shape_of(seen.difference)
+        data, error, crash = self._session.stored(seen.program), self._session.raised, ""
+        self._shapes[seen.kind].add(shape)
+        self.tally.reached.update(points)
+        if (data, is_expected) in self._written:
+            return
+        self._written.add((data, is_expected))
+        self._examples.update([dumps(seen.program)] * is_expected)
+        # With odd input, a rejection or a wrong type may have become another kind of error.
+        is_excused = seen.doubt and (seen.before.errors or isinstance(error, MISTAKES))
+        if seen.difference.direction == CRASH and error and not (is_excused or is_expected):
+            crash = self._report(error, data)
+        text = data.decode(errors="surrogatepass")
+        self._log.write(
+            Finding(text, *seen.kind, sorted(points), shape, seen.doubt, is_expected, crash)
+        )

@@ -1,0 +1,85 @@
+"""Runs a worker's programs, and notes what a caller sees of each."""
+
+from __future__ import annotations
+
+import collections
+import random
+import time
+from collections.abc import Callable
+from typing import Final
+
+from fuzzfarm.harness.engines.programs.differences.batches import Executed
+from fuzzfarm.harness.engines.programs.search.interruptions import SLOW_S, Interrupted
+from fuzzfarm.harness.engines.programs.search.session import Session
+from fuzzfarm.harness.failures.failure import Hang
+from fuzzfarm.harness.search.loop import Outcome as Verdict
+from fuzzfarm.targets.frontends.pyfunction.programs import outcomes
+from fuzzfarm.targets.frontends.pyfunction.programs.outcomes import (
+    Observer,
+)
+from fuzzfarm.targets.frontends.pyfunction.programs.program import Program, dumps
+from fuzzfarm.targets.frontends.pyfunction.programs.recording.encoding import with_literals
+from fuzzfarm.targets.frontends.pyfunction.programs.subject import Calls
+from fuzzfarm.targets.support.effort import clock
+
+SMALL_BYTES: Final = 400
+COSTLY_S, COSTLY_SHARE = 0.4, 0.01
+"""The effort after which a callable pauses that is slow even for small programs, and its share."""
+
+
+class ComparingSession(Session):
+    """A session that checks no properties and reports no failures, which the base may share."""
+
+    def __init__(self, calls: Calls, rng: random.Random, run: Callable[[bytes], object]) -> None:
+        super().__init__(calls, rng, self._observed, lambda *_: Verdict.REJECTED)
+        self._plain, calls.runner.checks_properties = run, False
+        self._observer = Observer(calls.runner, calls.settings.own)
+        self._costly: dict[str, float] = collections.defaultdict(float)
+        self.latest: Executed | None = None
+        self.raised: BaseException | None = None
+        """The error of the latest program, unless that was a rejection."""
+        self.queue: Callable[[Executed], object] = lambda _: None
+
+    def _observed(self, data: bytes) -> None:
+        began_s, self.latest, self.raised = time.thread_time(), None, None
+        try:
+            self._plain(data)
+        except BaseException as error:
+            self.raised = error
+            raise
+        finally:
+            if (program := self._runner.program) is not None:
+                cpu_s = time.thread_time() - began_s
+                if isinstance(self.raised, Interrupted | Hang):  # it may have been asleep
+                    cpu_s = max(cpu_s, SLOW_S)
+                outcome = self._observer.outcome(self.raised, cpu_s)
+                if outcome.status != outcomes.UNFIT:
+                    self.latest = Executed(data, program.steps[outcome.step].name, outcome)
+                    self.queue(self.latest)
+                if cpu_s > outcomes.SLOW_S and len(data) < SMALL_BYTES and self.raised is None:
+                    self._costly[program.steps[outcome.step].name] += cpu_s
+
+    def ration(self) -> None:
+        """Pause the callables that are slow by design, such as a password hash, or resume them."""
+        for name, spent_s in self._costly.items():
+            if spent_s > COSTLY_S + COSTLY_SHARE * clock.now_s():
+                self._runner.forbidden.add(name)
+            elif name not in self.knowledge.left_out:
+                self._runner.forbidden.discard(name)
+
+    def _is_wanted(self, prop: object) -> bool:
+        del prop
+        return False
+
+    def _failed(self, error: BaseException) -> Verdict:
+        del error
+        return Verdict.REJECTED
+
+    def plain(self) -> Program:
+        """Return the latest program with literals in place of plain results."""
+        return with_literals(self._runner.program or Program([]), self._runner.results)
+
+    def stored(self, program: Program) -> bytes:
+        """Return a program with the ways in which its results were completed."""
+        lazy, names = self._runner.lazy, {it.name for it in program.steps}
+        return dumps(Program(program.steps, lazy={it: lazy[it] for it in lazy if it in names}))

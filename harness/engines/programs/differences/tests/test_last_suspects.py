@@ -1,0 +1,45 @@
+"""The suspects that wait when a comparison ends are examined, or else counted."""
+
+import pytest
+
+from fuzzfarm.harness.engines.programs.differences.batches import Executed
+from fuzzfarm.harness.engines.programs.differences.investigation import LAST_LOOKS
+from fuzzfarm.harness.engines.programs.differences.suspects import Suspects
+from fuzzfarm.harness.revisions.diff.tests.projects import BRIEFLY, edit, events, repository
+from fuzzfarm.targets.frontends.pyfunction.programs.outcomes import (
+    CRASH,
+    FAILED,
+    Difference,
+    Outcome,
+)
+
+
+def test_further_examples_of_an_examined_difference_are_not_owed():
+    suspects, difference = Suspects(), Difference(CRASH, "KeyError")
+    for name in ("f", "g"):
+        suspects.add(Executed(name.encode(), name, Outcome(FAILED)), difference)
+    assert suspects.unexamined() == 2
+    suspects.add(suspects.take()._replace(data=b"another"), difference)
+    assert suspects.unexamined() == 1
+    assert suspects.take_unexamined().name == "g"
+    assert suspects.unexamined() == 0
+
+
+@pytest.mark.integration
+def test_every_function_that_differs_is_reported_after_the_last_execution(tmp_path):
+    count = LAST_LOOKS + 10
+    code = "".join(f"def f{at}(number: int):\n    return {at} + 1\n" for at in range(count))
+    farm = repository(tmp_path, {"many/__init__.py": code, "pyproject.toml": ""})
+    edit(farm, "many/__init__.py", {"+ 1": "+ 2"})
+    done = farm.fuzz("diff", "main", "many", *BRIEFLY, "1", "--json")
+    assert len(events(done.stdout, "DifferenceFound")) == count, done.stderr
+
+
+@pytest.mark.integration
+def test_the_base_still_answers_at_the_time_limit(tmp_path):
+    code = "def double(number: int):\n    return 2 * number\n"
+    farm = repository(tmp_path, {"same/__init__.py": code, "pyproject.toml": ""})
+    edit(farm, "same/__init__.py", {"2 * number": "number * 2"})
+    done = farm.fuzz("diff", "main", "same", "--jobs", "1", "--seconds", "3", "--json")
+    assert events(done.stdout, "DiffFinished"), done.stderr
+    assert "the base cannot run" not in done.stdout

@@ -1,0 +1,1 @@
+"""The facts that a worker learns about a package: its callables, values and properties."""

@@ -1,0 +1,329 @@
+"""What a worker knows about the callables of a package: from their code, tests and executions."""
+
+from __future__ import annotations
+
+import collections
+import dataclasses
+import dis
+import inspect
+import ipaddress
+import itertools
+import pathlib
+import random
+import re
+import sys
+import types
+from collections.abc import Iterator, Sequence
+from typing import Any, Final, NamedTuple
+
+from fuzzfarm.harness.engines.programs.model.signatures import Signature
+from fuzzfarm.harness.engines.programs.model.sites import File, Site, is_container, is_wrapper
+from fuzzfarm.targets.frontends.pyfunction.programs.api import Member
+from fuzzfarm.targets.frontends.pyfunction.programs.program import (
+    BYTES,
+    CALL,
+    FILE,
+    GET,
+    MAKE,
+    NAME,
+    REF,
+    Path,
+    Program,
+    Step,
+    Value,
+)
+from fuzzfarm.targets.frontends.pyfunction.programs.subject import Calls
+from fuzzfarm.targets.support.inventory.roles import names_program
+from fuzzfarm.targets.support.inventory.signs import Signs
+
+EFFECTS: Final = "attempted to reach a server, a process or a file outside the sandbox"
+WAITS, GLOBAL, SKIPPED = "waits or sleeps", "changes global state", "skipped by the settings"
+COMMAND: Final = "belongs to a command-line interface"
+MOST_SAMPLES, MOST_MAKERS, LONGEST_MAKER = 60, 120, 14
+_WAITING: Final = re.compile(r"(^|_)(wait|sleep|serve|listen|acquire|forever|mainloop)(_|$)")
+# Methods called on a shared object would change the results of all later programs.
+_SHARED: Final = re.compile(r"(get_)?((default|global|shared)_)?(instance|singleton)$")
+_SETTING: Final = re.compile(
+    r"(set|(de)?activate|(un|de)?register|(un)?install|enable|disable|configure|reset|clear|"
+    r"(monkey_?|un)?patch|init|setup|use|add|remove|seed)(_|$)"
+)
+_CONTAINERS: Final[dict[str, type]] = {
+    BYTES: bytes,
+    FILE: File,
+    **{it.__name__: it for it in (list, tuple, set, frozenset, dict)},
+}
+_MADE: Final[dict[str, type]] = {
+    "re:compile": re.Pattern,
+    "builtins:iter": type(iter([])),
+    "ipaddress:ip_address": ipaddress.IPv4Address,
+    "ipaddress:ip_network": ipaddress.IPv4Network,
+}
+
+
+class Sample(NamedTuple):
+    """A program that has run, with the types of the results of those steps that have returned."""
+
+    program: Program
+    kinds: Sequence[type]
+
+    @property
+    def has_finished(self) -> bool:
+        """Whether all steps have returned."""
+        return len(self.kinds) >= len(self.program.steps)
+
+
+class Place(NamedTuple):
+    """A value in a program."""
+
+    path: Path
+    value: Value
+    kind: type
+    site: Site
+
+
+@dataclasses.dataclass(slots=True, eq=False)
+class KnownCallable:
+    """A function, constructor, method or property."""
+
+    member: Member
+    signature: Signature
+    recorded: list[Sample] = dataclasses.field(default_factory=list)
+    """Some of the calls that have returned in the tests."""
+    generated: list[Sample] = dataclasses.field(default_factory=list)
+    """Some of the mutants that have returned."""
+    returns: collections.Counter[type] = dataclasses.field(default_factory=collections.Counter)
+    expected: set[str] = dataclasses.field(default_factory=set)
+    """The names of the exception classes that the tests expect."""
+    unprepared: set[str] = dataclasses.field(default_factory=set)
+    """The names of the exception classes with which recorded calls fail in changed code."""
+    rejects_with: set[str] = dataclasses.field(default_factory=set)
+    """The names of the exception classes with which it has rejected input on purpose."""
+    stalls: int = 0
+    """The number of calls that were too slow."""
+    is_reached: bool = False
+    """Whether a call has returned, has rejected its input, or has shown a bug."""
+
+    @property
+    def offset(self) -> int:
+        """The number of arguments before the first parameter."""
+        return int(self.member.kind != CALL)
+
+    def site(self, slot: int | str) -> Site:
+        """Return the site of an argument that is not the receiver."""
+        return self.signature.site(slot if isinstance(slot, str) else slot - self.offset)
+
+
+class Knowledge:
+    """All callables that programs use. `targets` are those whose failures count."""
+
+    def __init__(self, calls: Calls, rng: random.Random) -> None:
+        self.api, self._calls, self._rng = calls.api, calls, rng
+        self._resolve = calls.runner.builder.resolve
+        self._callables: dict[str, KnownCallable] = {}
+        self._signatures: dict[int, tuple[Any, Signature]] = {}
+        self._of_class: dict[type, list[KnownCallable]] = {}
+        self.makers: dict[type, list[tuple[Sample, int]]] = {}
+        """For each class of the package, programs with the index of a step that returns one."""
+        self.by_name: dict[str, list[Site]] = collections.defaultdict(list)
+        """The parameters with recorded values, by their names."""
+        self.takers: dict[type, dict[KnownCallable, int | str]] = collections.defaultdict(dict)
+        """For each type, the callables that have taken it, with the argument's slot."""
+        self.recorded = 0
+        """The number of recorded calls that have returned here, too."""
+        self.texts: list[str] = []
+        self.documented: set[str] = set()
+        """The words and the modules that the README and the manual name."""
+        self.tries_all_types = False
+        """Whether a parameter that takes anything also gets bytes, tuples and sets."""
+        self.left_out: dict[str, str] = {}
+        """The reason for each callable that is not called, by name."""
+        if not calls.is_single:
+            calls.skipped.check_settings()
+        self.targets = [self.of_member(it) for it in calls.targets]
+        if calls.signature is not None:
+            self.targets[0].signature = Signature(calls.signature, 0)
+
+    def _screen(self, member: Member) -> None:
+        attribute = member.name.rpartition(":")[2]
+        if self._calls.is_single or member.function is None:
+            return
+        if self._calls.skipped.covers(member.name):
+            self.leave_out(member.name, SKIPPED)
+        elif self._calls.settings.is_package and _is_command(member):
+            self.leave_out(member.name, COMMAND)
+        elif _WAITING.search(attribute.rpartition(".")[2]):
+            self.leave_out(member.name, WAITS)
+        elif member.kind == CALL and _changes_globals(member):
+            self.leave_out(member.name, GLOBAL)
+
+    def leave_out(self, name: str, reason: str) -> None:
+        """Never call a callable again."""
+        function = getattr(self.api.members.get(name), "function", None)
+        heirs = [it.name for it in self.api.members.values() if it.function is function]
+        for each in (name, *(heirs if reason in (EFFECTS, WAITS) else ())):
+            self.left_out.setdefault(each, reason)
+            self._calls.runner.forbidden.add(each)
+
+    def of_member(self, member: Member) -> KnownCallable:
+        """Return the record of a callable."""
+        if member.key not in self._callables:
+            function = member.function
+            shared = getattr(function, "__func__", function)
+            if id(shared) not in self._signatures or function is None:
+                declared = (lambda: None) if member.kind == GET else function
+                self._signatures[id(shared)] = shared, Signature(declared, int(member.kind != CALL))
+            self._callables[member.key] = KnownCallable(member, self._signatures[id(shared)][1])
+            self._screen(member)
+        return self._callables[member.key]
+
+    def of(self, step: Step) -> KnownCallable:
+        """Return the record of a step's callable."""
+        key = step.key
+        return self._callables.get(key) or self.of_member(
+            self.api.members.get(key) or Member(step.kind, step.name, None)
+        )
+
+    def of_class(self, kind: type) -> list[KnownCallable]:
+        """Return the methods and properties of a class of the package, or none for another type."""
+        if kind not in self._of_class:
+            if (name := self.api.name_of(kind)) and self._calls.settings.is_package:
+                self.api.add(name, kind)
+            members = (it for it in self.api.members.values() if it.owner is kind)
+            self._of_class[kind] = [self.of_member(it) for it in members if it.kind != CALL]
+        return self._of_class[kind]
+
+    def canonical(self, program: Program) -> Program:
+        """Return a recorded program with this worker's names. Raise LookupError if one is gone."""
+        steps = []
+        for step in program.steps:
+            module, _, qualname = step.name.partition(":")
+            first, dot, rest = qualname.partition(".")
+            if step.key in self._callables or module == "builtins":
+                steps.append(step)
+                continue
+            thing = self._resolve(f"{module}:{first}")
+            self.api.add(f"{module}:{first}", thing)
+            steps.append(step._replace(name=f"{self.api.names[id(thing)]}{dot}{rest}"))
+        return Program(steps)
+
+    def with_base_classes(self, program: Program) -> Iterator[Program]:
+        """Yield the program with a public base class in place of a class that it constructs."""
+        for step in program.steps if program.prop is None else ():
+            kind = self.of(step).member.function
+            for base in kind.__mro__[:0:-1] if isinstance(kind, type) else ():
+                if (name := self.api.names.get(id(base))) and self.of(
+                    step._replace(name=name)
+                ).recorded:
+                    renamed = (
+                        re.sub(rf"^{re.escape(step.name)}(?=\.|$)", name, it.name)
+                        for it in program.steps
+                    )
+                    steps = zip(program.steps, renamed, strict=True)
+                    yield Program([it._replace(name=new) for it, new in steps])
+
+    def kind_of(self, value: Value, kinds: Sequence[type]) -> type:
+        """Return the type of a value, given those of the earlier results."""
+        if type(value) is not list:
+            return type(value)
+        if value[0] == REF:
+            return kinds[value[1]] if value[1] < len(kinds) else object
+        if value[0] not in (NAME, MAKE):
+            return _CONTAINERS[value[0]]
+        try:
+            thing = self._resolve(value[1])
+        except LookupError:
+            return object
+        if value[0] == NAME:
+            return type(thing)
+        return thing if isinstance(thing, type) else _MADE.get(value[1], object)
+
+    def places(self, sample: Sample, first: int = 0) -> Iterator[Place]:
+        """Yield the values in the steps from `first` on, without receivers and parts of objects."""
+        for index, step in enumerate(sample.program.steps[first:], first):
+            known = self.of(step)
+            given = (it for it in step.slots() if it[0] != 0 or not known.offset)
+            found: list[tuple[Path, Value, Site]]
+            found = [((index, slot), value, known.site(slot)) for slot, value in given]
+            for path, value, site in found:
+                yield Place(path, value, self.kind_of(value, sample.kinds), site)
+                base, items = (
+                    ((*path, len(value) - 1), value[-1]) if is_wrapper(value) else (path, value)
+                )
+                for at in range(1, len(items)) if is_container(items) else ():
+                    found.append(((*base, at), items[at], site.inner(items, at)))
+
+    def record(self, sample: Sample, *, is_slow: bool) -> None:
+        """Learn from a call that has returned both in a test and here."""
+        step = sample.program.steps[-1]
+        known = self.of(step)
+        for slot, value in step.slots():
+            if slot != 0 or not known.offset:
+                site = known.site(slot)
+                self.by_name[site.name] += [] if site.kinds else [site]
+                self._record_value(site, value, sample.kinds)
+        self.recorded += 1
+        known.signature.is_tested = True
+        if not is_slow:
+            self._keep(known.recorded, sample, MOST_SAMPLES)
+            self.notice(sample)
+
+    def _record_value(self, site: Site, value: Value, kinds: Sequence[type]) -> None:
+        site.record(self.kind_of(value, kinds), value)
+        value = value[-1] if is_wrapper(value) else value
+        for index, inner in site.inner_sites(value[:41] if is_container(value) else None):
+            self._record_value(inner, value[index], kinds)
+
+    def notice(self, sample: Sample, *, is_generated: bool = False) -> None:
+        """Learn which types a program that has returned takes and makes."""
+        steps, last = sample.program.steps, len(sample.program.steps) - 1
+        known = self.of(steps[last])
+        known.returns[sample.kinds[last]] += 1
+        for path, _, kind, site in self.places(sample, last):
+            site.probed += [] if kind in site.probed else [kind]
+            if len(path) == 2 and (not is_generated or site.takes(kind, None)):
+                self.takers[kind].setdefault(known, path[1])
+        if is_generated:
+            self._keep(known.generated, sample, MOST_SAMPLES // 2)
+        receiver = steps[last].arguments[0] if known.offset else [None]
+        for index in (last, *(receiver[1:] if receiver[0] == REF else ())):
+            if last < LONGEST_MAKER and self.api.is_own(kind := sample.kinds[index]):
+                is_changed = index == last or sample.kinds[last] in (types.NoneType, kind)
+                if is_changed:
+                    self._keep(self.makers.setdefault(kind, []), (sample, index), MOST_MAKERS)
+
+    def _keep(self, kept: list[Any], item: object, most: int) -> None:
+        if len(kept) < most:
+            kept.append(item)
+        elif self._rng.random() < 0.3:
+            kept[self._rng.randrange(most // 3, most)] = item
+
+    def callables(self) -> list[KnownCallable]:
+        """Return the callables of the package that have been looked at."""
+        return [it for it in self._callables.values() if it.member.function is not None]
+
+
+def _changes_globals(member: Member) -> bool:
+    """Return whether a function seems to configure its package, which would affect other calls."""
+    code = getattr(inspect.unwrap(member.function), "__code__", None)
+    if code is None or isinstance(member.function, type):
+        return False
+    name = member.name.rpartition(":")[2].rpartition(".")[2]
+    if not _SETTING.match(name):
+        return bool(_SHARED.match(name))
+    steps = [*dis.get_instructions(code)]
+    results = [it for it, after in itertools.pairwise(steps) if after.opname == "RETURN_VALUE"]
+    returns_nothing = all(it.opname == "LOAD_CONST" and it.argval is None for it in results)
+    is_global = any(it.opname == "STORE_GLOBAL" for it in steps) or "activate" in member.name
+    uses_class = inspect.ismethod(member.function) or "." not in member.name.rpartition(":")[2]
+    return is_global or (returns_nothing and uses_class)
+
+
+def _is_command(member: Member) -> bool:
+    """Return whether a callable is a `main`, or lies in the entry point of a program."""
+    module, _, qualname = member.name.partition(":")
+    if qualname.rpartition(".")[2] == "main":
+        return True
+    file = getattr(sys.modules.get(module), "__file__", None)
+    if not (file and any(map(names_program, module.split(".")[1:]))):
+        return False
+    return Signs(pathlib.Path(file), module).parses_arguments

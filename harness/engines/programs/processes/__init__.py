@@ -1,0 +1,1 @@
+"""The processes that record, inspect or run a package without fuzzing it."""

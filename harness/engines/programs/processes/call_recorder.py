@@ -1,0 +1,112 @@
+"""Records the calls that a project's tests and examples make into its package.
+
+The arguments are a specification file and a file with the task. The tests and the examples each
+run in a fork, so that neither can end the other. Both append their lines to `RECORDING`.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import functools
+import json
+import os
+import pathlib
+import sys
+from collections.abc import Callable
+from typing import Any, Final
+
+from fuzzfarm.harness.protocol.spec import Spec, read
+from fuzzfarm.harness.protocol.subjects import check_and_subject
+from fuzzfarm.harness.workers import confinement, file_reads, limits
+from fuzzfarm.harness.workers.analysis import suite_log
+from fuzzfarm.harness.workers.analysis.library_tracer import CallerTracer
+from fuzzfarm.targets.frontends.pyfunction import preparation
+from fuzzfarm.targets.frontends.pyfunction.programs.api import Api
+from fuzzfarm.targets.frontends.pyfunction.programs.recording import examples, stored, suites
+from fuzzfarm.targets.frontends.pyfunction.programs.recording.wrappers import Recorder
+from fuzzfarm.targets.frontends.pyfunction.seeds.files import text_in
+from fuzzfarm.targets.frontends.pyfunction.seeds.mining import readme_of
+from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.processes import own_time
+
+RECORDING: Final = "recording.jsonl"
+MEMORY_MIB: Final = 4096
+
+
+class _Task:
+    """The work of the two forks."""
+
+    def __init__(self, spec: Spec, task: dict[str, Any]) -> None:
+        self._subject = subject = check_and_subject(spec)[1]
+        self._settings, self._task = FunctionSettings.of_subject(subject), task
+        folders = subject.described.folders if subject.described else ()
+        sys.path[:0] = [*spec.builds, *folders]
+        sys.path += [it for it in (*spec.sys_path, task["root"]) if it and it not in sys.path]
+        flags = os.O_WRONLY | os.O_CREAT | os.O_APPEND
+        output = os.open(pathlib.Path(spec.folder, RECORDING), flags, 0o600)
+        self._recorder = Recorder(functools.partial(os.write, output), confinement.blocks)
+        self._observer: suites.Observer | None = None
+        if "arcs" in task:
+            log = suite_log.Writer(pathlib.Path(task["arcs"]))
+            self._observer = CallerTracer(log, self._settings.own).tracing
+
+    def note_read(self, path: str) -> None:
+        """Record that a file was read. The supervisor decides whether it is local."""
+        self._recorder.write(stored.line(read=path, is_local=False))
+
+    def _install(self, conftests: list[str]) -> Api:
+        settings = self._settings
+        if self._recorder.api is None:
+            preparation.set_up(settings.project, settings.django, conftests)
+            self._recorder.install(Api(settings.own[0], settings.own, is_whole=True))
+        return self._recorder.api or Api(settings.module, settings.own, is_whole=False)
+
+    def tests(self, until_s: float) -> None:
+        install = functools.partial(self._install, [])
+        suite = suites.Suite(self._recorder, install, until_s, self._task["edited"], self._observer)
+        suite.run([*map(pathlib.Path, self._task["tests"])], pathlib.Path(self._task["root"]))
+
+    def examples(self, until_s: float) -> None:
+        api = self._install(list(self._settings.conftests))
+        documents = [text_in(pathlib.Path(it)) for it in self._task["documents"]]
+        examples.run(self._recorder, api, documents or [readme_of(self._subject.package)], until_s)
+
+    def run(self, work: Callable[[float], None]) -> None:
+        try:
+            # The recording is kept for later runs, so a busy machine must not shorten it.
+            work(own_time.now_s() + self._task["seconds"])
+        except FarmError:  # the workers report that the package cannot be imported
+            return
+        except Exception as error:  # the run goes on without the rest of the recording
+            problem = f"recording has stopped early ({type(error).__name__}: {error})"
+            self._recorder.write(stored.line(problem=problem.partition("\n")[0][:200]))
+
+
+def main(arguments: list[str]) -> int:
+    """Record the job in a specification file. The caller ends the process group in time."""
+    limits.die_with_parent()
+    limits.no_core_file()
+    spec = read(pathlib.Path(arguments[0]))
+    task = _Task(spec, json.loads(pathlib.Path(arguments[1]).read_bytes()))
+    confinement.begin_loading(spec)
+    children = []
+    for work in (task.tests, task.examples):
+        if (pid := os.fork()) == 0:
+            try:
+                limits.die_with_parent()
+                confinement.begin_executing(spec, pathlib.Path(spec.folder))
+                limits.limit_unwatched_memory(MEMORY_MIB)
+                file_reads.Observer(task.note_read, is_fuzzing=False)
+                task.run(work)
+            finally:
+                os._exit(0)
+        children.append(pid)
+    for pid in children:
+        with contextlib.suppress(OSError):
+            os.waitpid(pid, 0)
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))

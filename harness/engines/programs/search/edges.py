@@ -1,0 +1,124 @@
+"""Tries the simplest boundaries of a call one by one, which chance would take long to combine."""
+
+from __future__ import annotations
+
+import collections
+import itertools
+import random
+import re
+import string
+import types
+from collections.abc import Iterator
+from typing import Final
+
+from fuzzfarm.harness.engines.programs.model.knowledge import Knowledge, Place, Sample
+from fuzzfarm.harness.engines.programs.model.sites import Site, is_container
+from fuzzfarm.targets.frontends.pyfunction import hints
+from fuzzfarm.targets.frontends.pyfunction.programs import properties
+from fuzzfarm.targets.frontends.pyfunction.programs.program import (
+    BYTES,
+    DICT,
+    FILE,
+    METHOD,
+    REF,
+    SET,
+    Program,
+    Property,
+    Step,
+    Value,
+    tag_of,
+)
+
+MOST_PLACES, MOST_OPTIONS = 12, 24
+"""The numbers of values and of optional parameters that are changed for one program."""
+MOST_NUMBERS, _OF_OPTION = 4, 3
+READ_EDGES, MOST_READS = 6, 8
+"""The number of a program's edges after which its object is read, and of the reads for each."""
+SWEEPS: Final = 4
+"""The number of programs in which one parameter gets all special characters."""
+_SPECIALS: Final = (*string.punctuation, *string.whitespace, "é", "😀", "%20")
+_NUMBER: Final = re.compile(r"(?<![A-Za-z])[0-9]+")
+
+
+def edges_of(sample: Sample, knowledge: Knowledge) -> Iterator[Program]:
+    """Yield the program with one value at an edge, one call repeated, or one more option."""
+    program = Program(sample.program.steps)
+    places = sorted(knowledge.places(sample), key=lambda it: (len(it.path), -it.path[0]))
+    yield from _at_edges(program, places)
+    last, step = len(program.steps) - 1, program.steps[-1]
+    for index in [at for at in range(last) if program.steps[at].kind == METHOD][-_OF_OPTION:]:
+        yield program.inserted(last, [program.steps[index]])
+    known = knowledge.of(step)
+    for site in known.signature.options(len(step.arguments) - known.offset)[:MOST_OPTIONS]:
+        for value in _settings(site) if site.name not in step.keywords else ():
+            yield program.with_step(last, step.with_slot(site.name, value))
+
+
+def reads_after(sample: Sample, knowledge: Knowledge, rng: random.Random) -> Iterator[Program]:
+    """Yield the program, also with a last argument at an edge, and then a read of its object.
+
+    A constructor or a method often stores a value without looking at it. The edge then reaches no
+    new code and is not kept, although a later call fails on it.
+    """
+    program, last = Program(sample.program.steps), len(sample.program.steps) - 1
+    step = program.steps[last]
+    is_made = isinstance(knowledge.of(step).member.function, type)
+    is_change = step.kind in (METHOD, SET) and sample.kinds[last] is types.NoneType
+    if not (is_made or (is_change and tag_of(step.arguments[0]) == REF)):
+        return
+    index = last if is_made else step.arguments[0][1]
+    reads = [
+        Step(it.member.kind, it.member.name, [[REF, index]])
+        for it in knowledge.of_class(sample.kinds[index])
+        if it.member.kind != SET
+        and not (it.signature.required or it.member.name in knowledge.left_out)
+    ]
+    places = sorted(knowledge.places(sample, last), key=lambda it: len(it.path))
+    for written in (program, *itertools.islice(_at_edges(program, places), READ_EDGES)):
+        for read in rng.sample(reads, min(len(reads), MOST_READS)):
+            yield Program([*written.steps, read])
+
+
+class Specials:
+    """Puts each character that often needs an escape into each text that is written or read."""
+
+    def __init__(self, knowledge: Knowledge, rng: random.Random) -> None:
+        self._knowledge, self._rng = knowledge, rng
+        self._sweeps: collections.Counter[tuple[object, ...]] = collections.Counter()
+
+    def of(self, sample: Sample, prop: Property) -> Iterator[Program]:
+        """Yield the program with the property and one more character, up to `SWEEPS` times."""
+        program = Program(sample.program.steps, prop)
+        places = (it for it in self._knowledge.places(sample) if type(it.value) is str)
+        for path, text, _, site in itertools.islice(places, MOST_PLACES):
+            key = (properties.family(prop), site)
+            self._sweeps[key] += 1
+            for special in _SPECIALS if self._sweeps[key] <= SWEEPS and not site.is_option else ():
+                at = self._rng.randint(min(len(text), 1), max(len(text) - 1, min(len(text), 1)))
+                yield program.with_value(path, f"{text[:at]}{special}{text[at:] or 'a'}")
+
+
+def _at_edges(program: Program, places: list[Place]) -> Iterator[Program]:
+    for place in places[:MOST_PLACES]:
+        yield from (program.with_value(place.path, it) for it in _edges(place) if it != place.value)
+
+
+def _edges(place: Place) -> list[Value]:
+    value, tag = place.value, tag_of(place.value)
+    if type(value) in (int, float):
+        return [type(value)(0), type(value)(1), -value or type(value)(-1)]
+    if type(value) is str and not place.site.is_option:
+        numbers = itertools.islice(_NUMBER.finditer(value), MOST_NUMBERS)
+        others = (value[: it.start()] + new + value[it.end() :] for it in numbers for new in "x0")
+        return ["", value[:1], value[:-1], value.rstrip().rpartition("\n")[0] or " ", *others]
+    if tag in (BYTES, FILE) and value[-1]:
+        return [[*value[:-1], value[-1][:size]] for size in (0, len(value[-1]) // 2, -1)]
+    if is_container(value):
+        return [[tag], value[: 3 if tag == DICT else 2], [*value, *value[1:] * (tag != DICT)]]
+    return [not value] if type(value) is bool else []
+
+
+def _settings(site: Site) -> list[Value]:
+    choices = [not site.default] if type(site.default) is bool else hints.choices(site.hint)
+    plain = [it for it in choices if type(it) in (bool, int, str) and it != site.default]
+    return (plain or site.values or site.words)[:_OF_OPTION]

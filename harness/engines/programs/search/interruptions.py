@@ -1,0 +1,140 @@
+"""Ends the programs that wait, and the slow ones that would not be reported as hangs anyway."""
+
+from __future__ import annotations
+
+import contextlib
+import resource
+import signal
+import time
+from collections.abc import Iterator
+from types import FrameType
+from typing import Final
+
+from fuzzfarm.harness.engines.programs.model.sites import is_large
+from fuzzfarm.harness.instrumentation import preloaded
+from fuzzfarm.targets.frontends.pyfunction.programs.program import (
+    BYTES,
+    CALL,
+    FILE,
+    Step,
+    references,
+    tag_of,
+    within,
+)
+from fuzzfarm.targets.frontends.pyfunction.programs.running import Runner
+from fuzzfarm.targets.support.effort import Account
+from fuzzfarm.targets.support.processes import own_time
+
+TICK_S: Final = 0.02
+SLOW_S, SUSPECT_S = 0.06, 0.5
+"""The CPU time after which a program with large numbers is ended, and one that may be a hang."""
+IDLE_TICKS, IDLE_WITHIN_S = 5, 2.0
+"""The number of ticks at which a callable that waits has been asleep, and the time for them."""
+HANG_SHARE, TEXT_CREDIT_S, CREDIT_S = 0.03, 4.0, 0.7
+"""The effort for waiting until the watchdog decides, for calls with a text and for others."""
+
+
+class Interrupted(BaseException):
+    """The end of a program without a verdict."""
+
+    def __init__(self, *, is_idle: bool) -> None:
+        super().__init__()
+        self.is_idle = is_idle
+
+
+class Interruptions:
+    """A wall-clock timer that looks at the program that is running."""
+
+    def __init__(self, runner: Runner, *, may_wait: bool) -> None:
+        """With `may_wait`, the watchdog judges the programs that sleep."""
+        self._runner, self._may_wait = runner, may_wait
+        self._number = self._seen = self._switches = 0
+        self._asleep: dict[str, list[float]] = {}
+        self._slow: set[str] = set()
+        """The callables that have been waited for."""
+        self._waited_for = 0
+        self._is_running = self._is_hurried = False
+        self._began_s = self._ticked_s = self._patience_s = self._starved_s = 0.0
+        self._of_texts, self._of_others = Account("", TEXT_CREDIT_S), Account("", CREDIT_S)
+
+    def start(self) -> None:
+        """Start the timer."""
+        signal.signal(signal.SIGALRM, preloaded.unobserved(self._tick))
+        signal.setitimer(signal.ITIMER_REAL, TICK_S, TICK_S)
+
+    def begin(self) -> None:
+        """Note that a program begins."""
+        self._number += 1
+        self._is_running = True
+
+    def end(self) -> None:
+        """Note that the program has ended."""
+        self._is_running = False
+
+    @contextlib.contextmanager
+    def hurried(self, patience_s: float = SLOW_S) -> Iterator[None]:
+        """End every program in the block that takes longer. A TimeoutError ends the block."""
+        self._patience_s = patience_s
+        before, self._is_hurried = self._is_hurried, True
+        try:
+            with contextlib.suppress(TimeoutError):
+                yield
+        finally:
+            self._is_hurried = before
+
+    def _tick(self, _number: int, frame: FrameType | None) -> None:
+        now_s = time.process_time()
+        used_s, self._ticked_s = now_s - self._ticked_s, now_s
+        has_slept = self._has_slept(used_s)
+        step, program = self._runner.current(), self._runner.program
+        if not self._is_running or program is None or _is_importing(frame):
+            self._seen = 0
+            return
+        name = step.name if step else ""
+        if has_slept and not self._may_wait and self._is_idle(name):
+            raise Interrupted(is_idle=True)
+        if self._seen != self._number:
+            self._seen, self._began_s = self._number, now_s - used_s / 2
+        if (running_s := now_s - self._began_s) < SLOW_S:
+            return
+        if self._is_hurried and running_s < self._patience_s:
+            return
+        if self._is_hurried or step is None or is_large(program) or _takes_object(step):
+            raise Interrupted(is_idle=False)
+        values = (it for _, value in step.slots() for _, it in within(value))
+        has_text = any(type(it) is str or tag_of(it) in (BYTES, FILE) for it in values)
+        account = self._of_texts if has_text else self._of_others
+        account.spent_s += used_s
+        if self._waited_for != self._number:
+            # A callable that has been waited for once may need the whole share.
+            if account.left_s(HANG_SHARE) < account.credit_s * (name in self._slow):
+                raise Interrupted(is_idle=False)
+            if running_s > SUSPECT_S:
+                self._waited_for = self._number
+                self._slow.add(name)
+
+    def _has_slept(self, used_s: float) -> bool:
+        """Return whether the process has slept for most of the time since the previous tick."""
+        switches, self._switches = self._switches, resource.getrusage(resource.RUSAGE_SELF).ru_nvcsw
+        if self._switches == switches or used_s >= TICK_S / 5:
+            return False
+        # On a busy machine, a brief wait for a file is followed by a long wait for a CPU.
+        starved_s, self._starved_s = self._starved_s, own_time.starved_s()
+        return self._starved_s - starved_s < TICK_S / 2
+
+    def _is_idle(self, name: str) -> bool:
+        now_s = time.monotonic()
+        recent = [it for it in self._asleep.get(name, ()) if now_s - it < IDLE_WITHIN_S]
+        self._asleep[name] = [*recent, now_s]
+        return len(recent) >= IDLE_TICKS
+
+
+def _takes_object(step: Step) -> bool:
+    """Return whether a call has an object as its argument, which may be endless or huge."""
+    return len(references(step)) > (step.kind != CALL)
+
+
+def _is_importing(frame: FrameType | None) -> bool:
+    while frame is not None and frame.f_code.co_name != "<module>":
+        frame = frame.f_back
+    return frame is not None and frame.f_globals.get("__name__") != "__main__"

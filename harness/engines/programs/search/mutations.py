@@ -1,0 +1,267 @@
+"""Changes the values and the steps of a program."""
+
+from __future__ import annotations
+
+import contextlib
+import random
+from typing import Final
+
+from fuzzfarm.harness.engines.programs.model.knowledge import Knowledge, KnownCallable, Sample
+from fuzzfarm.harness.engines.programs.model.sites import (
+    EMPTY,
+    ITEM,
+    KEY,
+    Site,
+    is_container,
+    is_wrapper,
+)
+from fuzzfarm.harness.engines.programs.search.drafts import MOST_STEPS, Draft, NoValueError
+from fuzzfarm.harness.engines.programs.search.scalars import Scalars
+from fuzzfarm.targets.frontends.pyfunction.programs.program import (
+    BYTES,
+    DICT,
+    FILE,
+    GET,
+    MAKE,
+    REF,
+    Path,
+    Program,
+    Value,
+    references,
+    tag_of,
+    within,
+)
+
+MOST_ITEMS: Final = 400
+_PART: Final = Site("part", is_main=True)
+"""The site of the arguments from which an object of the standard library is made."""
+_SIZE: Final = Site("part", is_main=True, is_size=True)
+_SIZED: Final = ("builtins:range", "builtins:bytearray")
+
+
+class Mutations:
+    """The mutations of one worker. Each returns its parent if it does not apply."""
+
+    def __init__(self, knowledge: Knowledge, scalars: Scalars, rng: random.Random) -> None:
+        self._knowledge, self._scalars, self._rng = knowledge, scalars, rng
+        self._targets = set(knowledge.targets)
+        self.is_whole = False
+        """Whether any callable may be added, and not only the targets."""
+
+    def _draft(self, sample: Sample | None = None, end: int = 0) -> Draft:
+        start = sample and Sample(Program(sample.program.steps[:end]), sample.kinds)
+        draft = Draft(self._knowledge, self._scalars, self._rng, start)
+        draft.others = sample.program.steps if sample else ()
+        return draft
+
+    def new_call(
+        self, known: KnownCallable, given: dict[int | str, Value] | None = None
+    ) -> Program | None:
+        """Return a program that ends with a call, or None if its arguments cannot be made."""
+        draft = self._draft()
+        try:
+            draft.call(known, given)
+        except NoValueError:
+            return None
+        return Program(draft.steps)
+
+    def of_values(self, sample: Sample) -> Program:
+        """Return the program with one or a few other arguments."""
+        for _ in range(self._rng.choice((1, 1, 1, 2, 3))):
+            with contextlib.suppress(NoValueError):
+                sample = self._with_argument(sample)
+        return sample.program
+
+    def of_steps(self, sample: Sample) -> Program:
+        """Return the program with a call added, removed or repeated."""
+        for _ in range(self._rng.choice((1, 1, 2, 3))):
+            with contextlib.suppress(NoValueError):
+                way = self._rng.random()
+                sample = self._with_call(sample) if way < 0.8 else self._rearranged(sample)
+        return sample.program
+
+    def of_property(self, sample: Sample) -> Program:
+        """Return a mutant that ends with the same callable, and has the same property."""
+        prop, last = sample.program.prop, sample.program.steps[-1]
+        has_state = len(sample.program.steps) > 1 and self._rng.random() < 0.5
+        made = self._with_history(sample) if has_state else self.of_values(sample)
+        return Program(made.steps, prop if made.steps[-1].key == last.key else None)
+
+    def _with_history(self, sample: Sample) -> Program:
+        """Return the program with other calls before its last one."""
+        for _ in range(self._rng.choice((1, 1, 2, 3))):
+            with contextlib.suppress(NoValueError):
+                is_added = self._rng.random() < 0.75
+                sample = (
+                    self._with_call(sample, is_last=False) if is_added else self._rearranged(sample)
+                )
+        return self.of_values(sample) if self._rng.random() < 0.4 else sample.program
+
+    def _with_argument(self, sample: Sample) -> Sample:
+        rng, steps = self._rng, sample.program.steps
+        last = min(len(steps) - 1, len(sample.kinds))
+        for _ in range(4):
+            index = last if rng.random() < 0.4 else rng.randint(0, last)
+            step, known = steps[index], self._knowledge.of(steps[index])
+            slots = [slot for slot, _ in step.slots()][known.offset :]
+            options = known.signature.options(len(step.arguments) - known.offset)
+            if slots or options:
+                break
+        draft, way = self._draft(sample, index), rng.random()
+        if known.offset and known.member.owner and (way < 0.06 or not (slots or options)):
+            return _joined(sample, index, draft, (index, 0), draft.instance(known.member.owner))
+        if options and (way < 0.25 or not slots):
+            site = rng.choice(options)
+            return _joined(sample, index, draft, (index, site.name), draft.value(site))
+        if not slots:
+            return sample
+        slot = rng.choice(slots)
+        site = known.site(slot)
+        if way < 0.32 and (site.default is not EMPTY or site is known.signature.rest):
+            return sample._replace(program=sample.program.with_step(index, step.without_slot(slot)))
+        path: Path = (index, slot)
+        value = sample.program.at(path)
+        while tag_of(value) and rng.random() < 0.7:
+            if is_wrapper(value):
+                path, value = (*path, len(value) - 1), value[-1]
+            first = 1 if is_container(value) else 2 if value[0] == MAKE else len(value)
+            if first >= len(value):
+                break
+            at = rng.randrange(first, len(value))
+            site = site.inner(value, at) if first == 1 else _SIZE if value[1] in _SIZED else _PART
+            path, value = (*path, at), value[at]
+        return _joined(
+            sample, index, draft, path, site.limited(self._changed(value, site, draft, sample))
+        )
+
+    def _changed(self, value: Value, site: Site, draft: Draft, sample: Sample) -> Value:
+        rng, scalars, kind, tag = self._rng, self._scalars, type(value), tag_of(value)
+        way, is_part = rng.random(), site in (_PART, _SIZE)
+        if not is_part and (way < 0.2 or (site.is_option and kind is str and way < 0.95)):
+            return draft.value(site)
+        if not is_part and way < 0.33 and (alike := self._alike(value, site, sample)):
+            return rng.choice(alike)
+        if kind in (bool, int, float):
+            return (
+                not value
+                if kind is bool
+                else scalars.real(value)
+                if kind is float
+                else scalars.integer(value)
+            )
+        if kind is str:
+            return scalars.other_text(value)
+        if tag in (BYTES, FILE):
+            return [
+                *value[:-1],
+                scalars.other_text(value[-1] or "").encode("latin-1", "ignore").decode("latin-1"),
+            ]
+        if is_container(value) and len(value) < MOST_ITEMS:
+            return self._container(value, site, draft)
+        other = scalars.standard(value[1]) if tag == MAKE else None
+        return other or (value if is_part else draft.value(site))
+
+    def _alike(self, value: Value, site: Site, sample: Sample) -> list[Value]:
+        """Return other values of the program, because arguments often have to match."""
+        step = self._rng.choice(sample.program.steps)
+        inside = (it for _, given in step.slots() for _, it in within(given))
+        plain = [it for it in inside if not any(tag_of(part) == REF for _, part in within(it))]
+        same = [it for it in plain if (type(it), tag_of(it)) == (type(value), tag_of(value))]
+        return plain if site.is_open else same
+
+    def _container(self, value: Value, site: Site, draft: Draft) -> Value:
+        rng, (tag, *flat), width = self._rng, value, 1 + (value[0] == DICT)
+        items = [flat[at : at + width] for at in range(0, len(flat), width)]
+        at, way = rng.randrange(len(items) or 1), rng.random()
+        if way < 0.3 or not items:
+            new = [draft.value(site.child(KEY if tag == DICT else ITEM))]
+            new += [draft.value(site.inner([DICT, *new], 2))] if tag == DICT else []
+            items.insert(rng.choice((at, len(items))), new)
+        elif way < 0.42:
+            items = []
+        elif way < 0.62:
+            items = [items[at]] if way < 0.5 else [*items[:at], *items[at + 1 :]]
+        elif way < 0.74:
+            items.insert(rng.randint(0, len(items)), items[at])
+        elif way < 0.82:
+            rng.shuffle(items)
+        elif tag == DICT:  # a value moves to another key
+            items[at] = [draft.value(site.child(KEY)), items[at][1]]
+        elif way < 0.87:
+            items *= rng.choice((2, 3, 12))
+        elif way < 0.92 and (site.is_open or site.child(ITEM).is_open):
+            items[at] = [[tag, *items[at]]]
+        elif way < 0.96 and all(type(it) is int for it in flat):
+            return [MAKE, f"builtins:{tag}", self._scalars.standard("builtins:range")]
+        else:
+            return draft.value(site)
+        return [tag, *(it for item in items for it in item)]
+
+    def _with_call(self, sample: Sample, *, is_last: bool = True) -> Sample:
+        """Add a call that takes one of the results, at the end or before a later step."""
+        rng, knowledge, steps = self._rng, self._knowledge, sample.program.steps
+        end = min(len(steps), len(sample.kinds))
+        own = [at for at in range(end - (not is_last)) if knowledge.of_class(sample.kinds[at])]
+        if not (end and (is_last or own)) or len(steps) > MOST_STEPS:
+            return sample
+        index = rng.choice(own) if own and (not is_last or rng.random() < 0.85) else end - 1
+        kind = sample.kinds[index]
+        methods, takers = knowledge.of_class(kind), knowledge.takers.get(kind, {})
+        is_inside = index + 1 < end and (not is_last or rng.random() < 0.45)
+        at = rng.choice((end - 1, rng.randint(index + 1, end - 1))) if is_inside else end
+        if methods and (is_inside or not takers or rng.random() < 0.8):
+            if at < len(steps):  # only a call that changes the object matters to the later steps
+                methods = [it for it in methods if _may_change(it)] or methods
+            known, slot = rng.choice(methods), 0
+        elif takers:
+            known, slot = rng.choice([*takers.items()])  # type: ignore[assignment]
+        else:
+            return sample
+        if not (self.is_whole or known in self._targets or at < len(steps)):
+            return sample
+        draft = self._draft(sample, at)
+        draft.call(known, {slot: [REF, index]})
+        if at == end:
+            return _trimmed(Sample(Program(draft.steps), draft.kinds))
+        kinds = [*draft.kinds, *sample.kinds[at:]]
+        return Sample(sample.program.inserted(at, draft.steps[at:]), kinds)
+
+    def _rearranged(self, sample: Sample) -> Sample:
+        program, kinds = sample
+        at = self._rng.randrange(len(program.steps))
+        if self._rng.random() < 0.5 and at < len(kinds) and len(kinds) < MOST_STEPS:
+            to = self._rng.randint(at + 1, len(kinds))
+            to = min(to, len(program.steps))
+            return Sample(
+                program.inserted(to, [program.steps[at]]), [*kinds[:to], kinds[at], *kinds[to:]]
+            )
+        if len(program.steps) == 1 or any(at in references(it) for it in program.steps):
+            return sample
+        kept = [it for it in range(len(program.steps)) if it != at]
+        return Sample(program.only(kept), [kinds[it] for it in kept if it < len(kinds)])
+
+
+def _may_change(known: KnownCallable) -> bool:
+    is_query = known.returns and all(it in (str, bool, bytes) for it in known.returns)
+    return known.member.kind != GET and not is_query
+
+
+def _joined(sample: Sample, index: int, draft: Draft, path: Path, value: Value) -> Sample:
+    """Return a program with a new value, and with the steps that the draft has added for it."""
+    program, added = sample.program, draft.steps[index:]
+    if not added:
+        changed = program.with_value(path, value)
+        return (
+            _trimmed(Sample(changed, sample.kinds))
+            if tag_of(value) == REF
+            else Sample(changed, sample.kinds)
+        )
+    program = program.inserted(index, added).with_value((index + len(added), *path[1:]), value)
+    return _trimmed(Sample(program, [*draft.kinds, *sample.kinds[index:]]))
+
+
+def _trimmed(sample: Sample) -> Sample:
+    """Return a program without the steps on which its last one does not depend."""
+    kept = sample.program.needed_for(len(sample.program.steps) - 1)
+    kinds = [sample.kinds[it] for it in kept if it < len(sample.kinds)]
+    return Sample(sample.program.only(kept), kinds)

@@ -1,0 +1,211 @@
+"""Runs the rows of the tables that test how failures are ranked, in this process."""
+
+import ast
+import contextlib
+import dataclasses
+import inspect
+import random
+import sys
+import types
+
+import pytest
+
+from fuzzfarm.harness.engines.programs.search.session import Session
+from fuzzfarm.harness.failures.failure import Hang
+from fuzzfarm.targets.frontends.pyfunction.calling import Prepared
+from fuzzfarm.targets.frontends.pyfunction.programs import program as programs
+from fuzzfarm.targets.frontends.pyfunction.programs.program import (
+    Program,
+    Property,
+    Step,
+    dumps,
+    loads,
+)
+from fuzzfarm.targets.frontends.pyfunction.programs.subject import Calls
+from fuzzfarm.targets.frontends.pyfunction.programs.values import STANDARD
+from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
+from fuzzfarm.targets.support.effort import clock
+from fuzzfarm.targets.toolkit import remarks
+
+LIKELY = ""
+MODULE = "ranked"
+PRELUDE = """
+import collections.abc, datetime, enum, itertools, json, os, re, struct, sys, textwrap
+from fuzzfarm.harness.failures.failure import Hang
+
+def _bug(is_reached=True):
+    return [][0] if is_reached else None
+
+def _type_bug(is_reached=True):
+    return len(...) if is_reached else None
+
+def _deep(function, *arguments, **keywords):
+    return _deeper(function, *arguments, **keywords)
+
+def _deeper(function, *arguments, **keywords):
+    return function(*arguments, **keywords)
+
+def _hang(is_reached):
+    if is_reached:
+        raise Hang
+
+def same(number):
+    return number
+"""
+"""The start of every module. The errors of `_bug` and `_type_bug` name no argument."""
+_STANDARD = {name.partition(":")[2]: name for name in STANDARD}
+
+
+@dataclasses.dataclass(frozen=True)
+class Row:
+    """A module, the calls that its tests make, a failing call, and the doubt about that failure."""
+
+    code: str
+    tests: str
+    failing: str = ""
+    doubt: str = LIKELY
+    earlier: str = ""
+    """The calls that the search has made before the failing one."""
+    other_tests: int = 0
+    """The number of recorded calls of an unrelated function."""
+    manual: str = ""
+    """The words in the package's manual."""
+    installed: dict[str, str] = dataclasses.field(default_factory=dict)
+    """The code of other packages, by name."""
+    prop: Property | None = None
+    target: str = ""
+    """The function that is fuzzed instead of the whole module."""
+
+
+def table(rows):
+    """Return a decorator that runs a test once for each named row."""
+    return pytest.mark.parametrize("row", rows.values(), ids=list(rows))
+
+
+class _Parser:
+    """A translator from Python statements to the steps of a program."""
+
+    def __init__(self, source):
+        self.steps, self._variables = [], {}
+        for statement in ast.parse(source).body:
+            value = self._value(statement.value)
+            match statement:
+                case ast.Assign(targets=[ast.Name(id=name)]):
+                    self._variables[name] = value
+                case ast.Assign(targets=[attribute]):
+                    self._step(programs.SET, attribute, [value], {})
+
+    def _value(self, node):
+        match node:
+            case ast.Name(id="nan"):
+                return float("nan")
+            case ast.Name(id=name) if name in self._variables:
+                return self._variables[name]
+            case ast.Name() | ast.Attribute():
+                name = ast.unparse(node)
+                return [programs.NAME, _STANDARD.get(name, f"{MODULE}:{name}")]
+            case ast.List() | ast.Tuple() | ast.Set():
+                return [type(node).__name__.lower(), *map(self._value, node.elts)]
+            case ast.Dict():
+                pairs = zip(node.keys, node.values, strict=True)
+                return [programs.DICT, *(self._value(part) for pair in pairs for part in pair)]
+            case ast.Call(func=ast.Name(id=name)) if name in _STANDARD:
+                return [programs.MAKE, _STANDARD[name], *map(self._value, node.args)]
+            case ast.Call():
+                kind = programs.CALL if isinstance(node.func, ast.Name) else programs.METHOD
+                keywords = {keyword.arg: self._value(keyword.value) for keyword in node.keywords}
+                return self._step(kind, node.func, [*map(self._value, node.args)], keywords)
+        return ast.literal_eval(node)
+
+    def _step(self, kind, callee, arguments, keywords):
+        if kind == programs.CALL:
+            name = f"{MODULE}:{callee.id}"
+        else:
+            receiver = self._value(callee.value)
+            name = f"{self.steps[receiver[1]].name}.{callee.attr}"
+            arguments = [receiver, *arguments]
+        self.steps.append(Step(kind, name, arguments, keywords))
+        return [programs.REF, len(self.steps) - 1]
+
+
+class Worker:
+    """A session that has learned from the tests of a row. Its timer is never started."""
+
+    def __init__(self, row):
+        settings = FunctionSettings(module=MODULE, qualname=row.target, own=[MODULE])
+        calls = Calls(settings, Prepared(settings))
+        self._runner, self._reports = calls.runner, []
+        self.session = Session(calls, random.Random(1), calls.check, self._report)
+        self.knowledge = self.session.knowledge
+        self.knowledge.documented = set(row.manual.split())
+        for sample in self._learn(row.tests):
+            self.knowledge.record(sample, is_slow=False)
+        for sample in [*self._learn("same(1)")] * row.other_tests:
+            self.knowledge.record(sample, is_slow=False)
+        for sample in self._learn(row.earlier):
+            self.knowledge.notice(sample, is_generated=True)
+
+    def _learn(self, source):
+        """Run each call. Yield those that return, and note the errors of the others as expected."""
+        whole = self.program(source)
+        self.session.is_learning = True
+        for index, step in enumerate(whole.steps):
+            self.session.execute(dumps(whole.only(whole.needed_for(index))))
+            if self.session.error is not None:
+                self.knowledge.of(step).expected.add(type(self.session.error).__name__)
+            elif self._runner.rejection is None:
+                assert self._runner.has_finished, step
+                yield self.session.sample()
+        self.session.is_learning = False
+
+    def _report(self, _error, data):
+        self._reports.append(loads(data).doubt)
+
+    def program(self, source):
+        """Return the program for Python statements."""
+        return self.knowledge.canonical(Program(_Parser(source).steps))
+
+    def error_of(self, program):
+        """Run a program that must fail, and return its error."""
+        with pytest.raises((Exception, SystemExit, Hang)) as caught:
+            self._runner.run(program)
+        assert not isinstance(caught.value, NameError), "the row misspells a name"
+        return caught.value
+
+    def reported(self, source):
+        """Return the doubts of the reports that the session makes for a program."""
+        self._reports = []
+        self.session.execute(dumps(self.program(source)))
+        return self._reports
+
+
+def _load(file, code, patch):
+    file.parent.mkdir(exist_ok=True)
+    file.write_text(code, encoding="utf-8")
+    module = types.ModuleType(file.stem)
+    patch.setitem(sys.modules, file.stem, module)
+    exec(compile(code, file, "exec"), vars(module))
+
+
+@contextlib.contextmanager
+def worker_for(row, folder):
+    """Yield a worker whose effort is only counted work, and restore the global state afterwards."""
+    counts = remarks.drain()
+    try:
+        with pytest.MonkeyPatch.context() as patch:
+            patch.setattr(clock, "__dict__", vars(clock).copy())
+            clock.count(lambda: 0.0)
+            modules = {**row.installed, MODULE: PRELUDE + inspect.cleandoc(row.code)}
+            for name, code in modules.items():
+                _load(folder / "site-packages" / f"{name}.py", code, patch)
+            yield Worker(row)
+    finally:
+        remarks.drain()
+        remarks.merge(counts)
+
+
+def doubt_of(row, folder):
+    """Return the doubt about the failing call of a row, as it is written and without shrinking."""
+    with worker_for(row, folder) as worker:
+        error = worker.error_of(worker.program(row.failing)._replace(prop=row.prop))
+        return worker.session.judge.doubt(worker.session.sample(), error)

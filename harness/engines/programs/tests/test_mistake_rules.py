@@ -1,0 +1,220 @@
+"""A TypeError or AttributeError is a likely bug unless the caller may have caused it."""
+
+import pytest
+
+from fuzzfarm.harness.engines.programs.tests.rule_tables import (
+    LIKELY,
+    Row,
+    doubt_of,
+    table,
+)
+
+PASSED_ON = "the call passes its arguments on, and may need others"
+READER = """
+class Reader:
+    def __init__(self, lazy=False): self.lazy = lazy
+    def open(self): self.text = 'a'
+    def read(self): return self.text
+    def peek(self): return self.read()
+    def skip(self, word: str): return word == 'a' or word.absent
+    def second(self, word: str): return word[1]
+    def size(self): _type_bug(self.lazy)
+"""
+VERSION = "def version(*, major=None, minor=None): return major and int(minor)"
+
+
+ARGUMENTS = {
+    "too few arguments for an inner call": Row(
+        "def apply(items): return same(*items)",
+        "apply([1])", "apply([])", PASSED_ON,
+    ),
+    "too many arguments for an inner call": Row(
+        "def apply(items): return same(*items)",
+        "apply([1])", "apply([1, 1])", PASSED_ON,
+    ),
+    "too many arguments for a built-in": Row(
+        "def apply(items): return float(*items)",
+        "apply([1])", "apply([1, 1])", PASSED_ON,
+    ),
+    "a wrong call deep in the package": Row(
+        "def apply(items): return _deep(same, *items)",
+        "apply([1])", "apply([1, 1])", LIKELY,
+    ),
+    "a deep call with variable arguments": Row(
+        "def apply(*items): return _deep(same, *items)",
+        "apply(1)", "apply(1, 1)", PASSED_ON,
+    ),
+    "a deep call from an untested function": Row(
+        "def apply(items: list[int]): return _deep(same, *items)",
+        "", "apply([1, 1])", PASSED_ON,
+    ),
+    "a keyword that the caller has chosen": Row(
+        "def apply(word): return same(**{word: 1})",
+        "apply('number')", "apply('size')", PASSED_ON,
+    ),
+    "a keyword that the package has chosen": Row(
+        "def apply(word: str): return same(size=word)",
+        "", "apply('a')", LIKELY,
+    ),
+    "a keyword that repeats an argument": Row(
+        "def apply(word: str): return same(1, **{word: 1})",
+        "", "apply('number')", PASSED_ON,
+    ),
+    "a keyword that repeats an argument of a built-in": Row(
+        "def apply(word: str): return 'a'.split('b', **{word: 'c'})",
+        "", "apply('sep')", PASSED_ON,
+    ),
+    "a keyword without its usual partner": Row(
+        VERSION, "version(major=1, minor=2); version()", "version(major=1)",
+        "every test passes minor together with major",
+    ),
+    "a keyword that a test passes alone": Row(
+        VERSION, "version(major=1, minor=2); version(major=0)", "version(major=1)", LIKELY,
+    ),
+    "a keyword that no test passes": Row(
+        "def version(*, strict=False): return strict and int(None)",
+        "version()", "version(strict=True)", LIKELY,
+    ),
+    "a missing partner and an error that is not about None": Row(
+        "def version(*, major=None, minor=None): _type_bug(not minor)",
+        "version(major=1, minor=2)", "version(major=1)", LIKELY,
+    ),
+}  # fmt: skip
+
+
+@table(ARGUMENTS)
+def test_arguments_that_do_not_fit_together_are_a_callers_mistake(row, tmp_path):
+    assert doubt_of(row, tmp_path) == row.doubt
+
+
+TYPES = {
+    "two hinted types in one call": Row(
+        "def add(number: int, word: str): return number + word",
+        "", "add(1, 'a')", LIKELY,
+    ),
+    "one of several tested types": Row(
+        "def size(item, exact): return exact and len(item)",
+        "size('a', True); size(1, False)", "size(1, True)",
+        "item may not take a value of type int here",
+    ),
+    "text among several tested types": Row(
+        "def size(item, exact): return exact and abs(item)",
+        "size(1, True); size('a', False)", "size('a', True)",
+        "item may not take a value of type str here",
+    ),
+    "one of two tested types in a list, which is no document": Row(
+        "def dump(items): return _deep(len, items[0])",
+        "dump(['a', 1])", "dump([1])", "items may not take a value of type int here",
+    ),
+    "one of many tested types outside a document": Row(
+        "def size(item, exact=False): return exact and _deep(len, item)",
+        "size(1); size('a'); size([]); size({})", "size(1, True)",
+        "item may not take a value of type int here",
+    ),
+    "the only tested type": Row(
+        "def size(item, exact): return exact and len(item)",
+        "size(1, False)", "size(1, True)", LIKELY,
+    ),
+    "the only hinted type": Row(
+        "def size(item: int, exact): return exact and len(item)",
+        "size('a', True); size(1, False)", "size(1, True)", LIKELY,
+    ),
+    "one of several hinted types": Row(
+        "def size(item: int | list): return len(item)",
+        "", "size(1)", "item may not take a value of type int here",
+    ),
+    "text among several hinted types": Row(
+        "def size(item: int | str): return abs(item)",
+        "", "size('a')", LIKELY,
+    ),
+    "None that is not the default": Row(
+        "def size(item: str | None): return len(item)",
+        "", "size(None)", "item may not take a value of type NoneType here",
+    ),
+    "None that is the default": Row(
+        "def size(word: str, item: str | None = None): return len(item)",
+        "", "size('a', None)", LIKELY,
+    ),
+    "a tested type in a document": Row(
+        "def dump(items: list): return items[1:] and len(items[1])",
+        "dump([1])", "dump([1, 1])", "items may not take a value of type int here",
+    ),
+    "a tested type in a document that fails deep in the package": Row(
+        "def dump(items: list): return items[1:] and _deep(len, items[1])",
+        "dump([1])", "dump([1, 1])", LIKELY,
+    ),
+    "a new type in a document that fails deep in the package": Row(
+        "def dump(items: list): return _deep(len, items[0])",
+        "dump(['a'])", "dump([1])", "items may not take a value of type int here",
+    ),
+    "a parameter without tests and hints": Row(
+        "def parse(word): _type_bug(word == 'b')",
+        "", "parse('b')", "neither tests nor hints show which types the call takes",
+        earlier="parse('a')",
+    ),
+    "a sequence of another type than the tests pass": Row(
+        "def grow(items): items.append(1)",
+        "grow([1])", "grow((1,))", "no test passes a tuple to grow",
+    ),
+    "an untested type that the hint names": Row(
+        "def grow(items: tuple): items.append(1)",
+        "grow([1])", "grow((1,))", LIKELY,
+    ),
+}  # fmt: skip
+
+
+@table(TYPES)
+def test_a_type_that_the_call_may_not_take_is_a_callers_mistake(row, tmp_path):
+    assert doubt_of(row, tmp_path) == row.doubt
+
+
+@pytest.mark.parametrize(
+    ("expression", "doubt"),
+    [
+        ("self.number < word", "it mixes values of different types"),
+        ("self.number - word", "it mixes values of different types"),
+        ("word + self.number", "it mixes values of different types"),
+        ("self.label - word", LIKELY),
+        ("word.join([self.number])", LIKELY),
+    ],
+)
+def test_an_operator_may_fail_for_different_types_from_two_calls(expression, doubt, tmp_path):
+    code = f"""
+    class Amount:
+        def __init__(self, number: int, label: str): self.number, self.label = number, label
+        def mix(self, word: str): return {expression}
+    """
+    assert doubt_of(Row(code, "", "Amount(1, 'm').mix('a')"), tmp_path) == doubt
+
+
+STATES = {
+    "a missing attribute in an untested method": Row(
+        READER, "Reader()", "Reader().read()",
+        "no test makes this call, which may need an object in another state",
+    ),
+    "a type error in an untested method": Row(
+        READER, "Reader(lazy=True)", "Reader(lazy=True).size()", LIKELY,
+    ),
+    "a missing attribute of the object": Row(
+        READER, "reader = Reader(); reader.open(); reader.read()", "Reader().read()",
+        "the call may need an object in another state",
+    ),
+    "a missing attribute in an inner call": Row(
+        READER, "reader = Reader(); reader.open(); reader.peek()", "Reader().peek()", LIKELY,
+    ),
+    "a missing attribute of another object": Row(
+        READER, "Reader().skip('a')", "Reader().skip('b')", LIKELY,
+    ),
+    "an option that no test combines with the call": Row(
+        READER, "Reader().size()", "Reader(lazy=True).size()",
+        "no test makes this call after Reader with lazy",
+    ),
+    "such an option and another class of error": Row(
+        READER, "Reader().second('ab')", "Reader(lazy=True).second('a')", LIKELY,
+    ),
+}  # fmt: skip
+
+
+@table(STATES)
+def test_an_object_in_the_wrong_state_is_a_callers_mistake(row, tmp_path):
+    assert doubt_of(row, tmp_path) == row.doubt

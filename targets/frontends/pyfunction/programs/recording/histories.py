@@ -1,0 +1,176 @@
+"""Remembers how the package's objects were made, so that a call on them becomes a program."""
+
+from __future__ import annotations
+
+import collections
+import dataclasses
+import enum
+import itertools
+from collections.abc import Iterator
+from typing import Any, Final
+
+from fuzzfarm.targets.frontends.pyfunction.programs.api import Api
+from fuzzfarm.targets.frontends.pyfunction.programs.program import (
+    CALL,
+    GET,
+    METHOD,
+    NAME,
+    REF,
+    SET,
+    Program,
+    Step,
+    Value,
+    references,
+)
+from fuzzfarm.targets.frontends.pyfunction.programs.recording.encoding import (
+    UnrecordableError,
+    encode,
+)
+
+MOST_STEPS: Final = 24
+"""The length of a history from which on further changes of an object are not recorded."""
+MOST_OBJECTS, MOST_SEARCHED = 20_000, 400
+_SCALARS: Final = (type(None), bool, int, float, str, bytes)
+
+
+@dataclasses.dataclass(slots=True)
+class _Origin:
+    thing: Any
+    index: int
+    history: set[int]
+    attributes: dict[str, Any]
+    """The public attributes after the latest call, which show what a test has assigned since."""
+
+
+class Histories:
+    """All recorded steps. Their references are indexes into this one list."""
+
+    def __init__(self, api: Api) -> None:
+        self._api = api
+        self._steps: list[Step] = []
+        self._needs: list[set[int]] = []
+        self._origins: dict[int, _Origin] = {}
+        self._recent: collections.deque[tuple[Any, int]] = collections.deque(maxlen=12)
+        self._used: set[int] = set()
+        self._constants = {
+            id(thing): f"{home}:{name}"
+            for home, module in api.modules[::-1]
+            for name, thing in vars(module).items()
+            if api.is_own(type(thing)) and name[:1] != "_"
+        }
+
+    def add(self, kind: str, name: str, arguments: Any, keywords: dict[str, Any]) -> int:
+        """Add the step for a call, and return its index. Raise UnrecordableError if it has none."""
+        outer, self._used = self._used, set()
+        try:
+            values = [encode(it, self._value) for it in arguments]
+            named = {key: encode(it, self._value) for key, it in keywords.items()}
+            if kind != CALL and values[0][0] not in (REF, NAME):
+                raise UnrecordableError(name)
+            return self._append(Step(kind, name, values, named), self._used)
+        finally:
+            self._used = outer
+
+    def program(self, index: int) -> Program:
+        """Return the program that ends with a step."""
+        return Program(self._steps).only(sorted(self._needs[index]))
+
+    def returned(self, index: int, receiver: Any, result: Any) -> None:
+        """Record the outcome of a step. `receiver` is None unless it called a method."""
+        step, origin = self._steps[index], self._origins.get(id(receiver))
+        if origin is not None:
+            attributes = _attributes(receiver)
+            has_changed = step.kind == SET or step.attribute.startswith(("pop", "__next", "read"))
+            has_changed |= step.kind == METHOD and (result is None or result is receiver)
+            has_changed |= any(it is not origin.attributes.get(k) for k, it in attributes.items())
+            if has_changed and len(origin.history) < MOST_STEPS:
+                origin.history |= self._needs[index]
+            origin.attributes = attributes
+        if type(result) not in _SCALARS and (id(result) not in self._origins or step.kind == CALL):
+            self._recent.append((result, index))
+            self._remember(result, index)
+
+    def _append(self, step: Step, used: set[int]) -> int:
+        index = len(self._steps)
+        self._steps.append(step)
+        self._needs.append({index}.union(used, *(self._needs[it] for it in references(step))))
+        return index
+
+    def _remember(self, thing: Any, index: int) -> None:
+        if self._api.is_own(type(thing)) and not isinstance(thing, enum.Enum):
+            if len(self._origins) > MOST_OBJECTS:
+                self._origins = dict(list(self._origins.items())[MOST_OBJECTS // 2 :])
+            history = set(self._needs[index])
+            self._origins[id(thing)] = _Origin(thing, index, history, _attributes(thing))
+
+    def _value(self, thing: Any) -> Value | None:
+        """Return the value for a class, function, constant or object of the package."""
+        kind = type(thing)
+        if id(thing) not in self._origins:
+            if name := self._api.name_of(thing) or self._constants.get(id(thing)):
+                return [NAME, name]
+            if not (name := self._api.name_of(kind)):
+                return None
+            if isinstance(thing, enum.Enum) and thing.name in kind.__members__:
+                return [NAME, f"{name}.{thing.name}"]
+            self._remember(thing, self._derived(thing, name))
+        origin = self._origins.get(id(thing))
+        if origin is None:
+            return None
+        self._add_assignments(origin)
+        self._used |= origin.history
+        return [REF, origin.index]
+
+    def _add_assignments(self, origin: _Origin) -> None:
+        before, origin.attributes = origin.attributes, _attributes(origin.thing)
+        owner = self._api.name_of(type(origin.thing))
+        for name, value in origin.attributes.items():
+            if value is not before.get(name) and len(origin.history) < MOST_STEPS:
+                try:
+                    index = self.add(SET, f"{owner}.{name}", (origin.thing, value), {})
+                except UnrecordableError:
+                    continue
+                origin.history |= self._needs[index]
+
+    def _derived(self, thing: Any, name: str) -> int:
+        """Add the steps that lead to an object which no recorded call has returned."""
+        trails: list[tuple[Any, int, tuple[tuple[str, Any], ...]]]
+        trails = [(it, index, ()) for it, index in reversed(self._recent)]
+        for found, index, trail in itertools.islice(trails, MOST_SEARCHED):
+            if found is thing:
+                return self._followed(index, trail)
+            trails += [(it, index, (*trail, link)) for link, it in self._parts(found)]
+        maker: Any = next(
+            it for it in type(thing).__mro__ if {"__init__", "__new__"} & vars(it).keys()
+        )
+        if maker in (object, list, dict):  # the call of such a constructor cannot be seen
+            return self.add(CALL, name, () if maker is object else (maker(thing),), {})
+        raise UnrecordableError(name)
+
+    def _parts(self, thing: Any) -> Iterator[tuple[tuple[str, Any], Any]]:
+        parts: list[tuple[tuple[str, Any], Any]] = []
+        if isinstance(thing, list | tuple):
+            base: Any = list if isinstance(thing, list) else tuple
+            items = itertools.islice(base.__iter__(thing), 30)
+            parts += [(("builtins:list.__getitem__", at), it) for at, it in enumerate(items)]
+        elif type(thing) is dict:
+            pairs = (it for it in itertools.islice(thing.items(), 30) if type(it[0]) in (str, int))
+            parts += [(("builtins:dict.__getitem__", key), it) for key, it in pairs]
+        if owner := self._api.name_of(type(thing)):
+            parts += [((f"{owner}.{key}", None), it) for key, it in _attributes(thing).items()]
+        return (it for it in parts if type(it[1]) not in _SCALARS)
+
+    def _followed(self, index: int, trail: tuple[tuple[str, Any], ...]) -> int:
+        for name, key in trail:
+            step = Step(GET, name, [[REF, index]])
+            step = step if key is None else Step(METHOD, name, [[REF, index], key])
+            index = self._append(step, set())
+        return index
+
+
+def _attributes(thing: Any) -> dict[str, Any]:
+    try:
+        found = object.__getattribute__(thing, "__dict__")
+    except AttributeError:
+        return {}
+    return {key: it for key, it in found.items() if type(key) is str and key[:1] != "_"}

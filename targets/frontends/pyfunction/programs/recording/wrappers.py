@@ -1,0 +1,195 @@
+"""Wraps a package's functions and methods, so that the calls from outside it are recorded."""
+
+from __future__ import annotations
+
+import collections
+import contextlib
+import enum
+import functools
+import inspect
+import sys
+import threading
+from collections.abc import Callable
+from typing import Any, Final
+
+from fuzzfarm.targets.frontends.pyfunction.programs.api import Api
+from fuzzfarm.targets.frontends.pyfunction.programs.operators import SPECIAL
+from fuzzfarm.targets.frontends.pyfunction.programs.program import CALL, GET, METHOD, SET
+from fuzzfarm.targets.frontends.pyfunction.programs.recording import stored
+from fuzzfarm.targets.frontends.pyfunction.programs.recording.encoding import (
+    without_secrets,
+)
+from fuzzfarm.targets.frontends.pyfunction.programs.recording.histories import Histories
+
+USUAL_CALLS, MOST_CALLS = 120, 400
+"""The number of calls of one callable from which on only samples are kept, and none at all."""
+MOST_BYTES, MOST_PROGRAM_BYTES = 12 << 20, 1 << 18
+MOST_SPARE_BYTES: Final = 4 << 20
+LOOP: Final = 40
+"""The number of calls of one callable in a test from which on they are sampled, as a loop."""
+_CONSTRUCTORS: Final = ("__init__", "__new__")
+_INTROSPECTION: Final = frozenset(("_getframe", "currentframe", "f_back"))
+_CLASS, _FUNCTION = "class", "function"
+
+
+class Recorder:
+    """The recorder of one process. `blocks` returns the number of attempts blocked so far."""
+
+    def __init__(self, write: Callable[[bytes], object], blocks: Callable[[], int]) -> None:
+        self.write, self._blocks = write, blocks
+        self.is_paused = True
+        """Whether no test is running, or the package or the recorder itself is."""
+        self._pending: list[tuple[int, str]] = []
+        self._in_test: collections.Counter[str] = collections.Counter()
+        self._kept: collections.Counter[str] = collections.Counter()
+        self._seen: set[object] = set()
+        self._bytes = 0
+        self._spare_bytes: collections.Counter[str] = collections.Counter()
+        self._thread = threading.get_ident()
+        self.api: Api | None = None
+
+    def install(self, api: Api) -> None:
+        """Replace the public functions, and the methods of all classes, with wrappers."""
+        self.api, self._histories = api, Histories(api)
+        modules = [it for name, it in list(sys.modules.items()) if api.is_own_module(name)]
+        wrappers: dict[int, Any] = {}
+        for module in modules:
+            for key, thing in list(getattr(module, "__dict__", {}).items()):
+                if isinstance(thing, type) and api.is_own(thing) and id(thing) not in wrappers:
+                    wrappers[id(thing)] = thing
+                    self._wrap_class(thing)
+                elif id(thing) in api.names and not isinstance(thing, type):
+                    if id(thing) not in wrappers:
+                        wrappers[id(thing)] = self._wrapped(thing, _FUNCTION, api.names[id(thing)])
+                        api.names[id(wrappers[id(thing)])] = api.names[id(thing)]
+                    setattr(module, key, wrappers[id(thing)])
+        sys.setrecursionlimit(2 * sys.getrecursionlimit())  # each wrapper is a frame
+
+    def end_test(self, origin: str, *, has_passed: bool) -> None:
+        """Write the calls of a test. Its errors are expected ones only if it has passed."""
+        was_paused, self.is_paused = self.is_paused, True
+        for index, error in self._pending:
+            if has_passed or not error:
+                self._keep(stored.Call(self._histories.program(index), error, origin))
+            else:
+                self._keep_spare(stored.Call(self._histories.program(index), "", origin), "failed")
+        self._pending.clear()
+        self._in_test.clear()
+        self.is_paused = was_paused
+
+    def _keep(self, call: stored.Call) -> None:
+        step, line = call.program.steps[-1], call.line()
+        if hash(line) in self._seen or len(line) > MOST_PROGRAM_BYTES:
+            return
+        types = [(slot, it[0] if type(it) is list else type(it)) for slot, it in step.slots()]
+        shape = (step.key, call.error, *types)
+        self._seen.add(hash(line))
+        self._kept[step.key] += 1
+        count = self._kept[step.key]
+        is_sample = count <= USUAL_CALLS or (count % 4 == 0 and count < 4 * MOST_CALLS)
+        if (is_sample and self._bytes < MOST_BYTES) or shape not in self._seen:
+            self._seen.add(shape)
+            self._bytes += len(line)
+            self.write(line)
+        else:
+            self._keep_spare(call, "not sampled")
+
+    def _keep_spare(self, call: stored.Call, cause: str) -> None:
+        line = call.spare_line()
+        has_room = len(line) <= MOST_PROGRAM_BYTES and self._spare_bytes[cause] < MOST_SPARE_BYTES
+        if has_room and hash(line) not in self._seen:
+            self._seen.add(hash(line))
+            self._spare_bytes[cause] += len(line)
+            self.write(line)
+
+    def _wrap_class(self, owner: type) -> None:
+        if issubclass(owner, enum.Enum | BaseException | type):
+            return
+        for name, found in list(vars(owner).items()):
+            if (name[:1] == "_" and name not in (*SPECIAL, *_CONSTRUCTORS)) or name == "__hash__":
+                continue
+            # A class with a metaclass of its own may reject the assignment.
+            with contextlib.suppress(Exception):
+                if (wrapper := self._of_member(name, found)) is not None:
+                    setattr(owner, name, wrapper)
+
+    def _of_member(self, name: str, found: Any) -> Any:
+        if type(found) is classmethod or (type(found) is staticmethod and name == "__new__"):
+            return type(found)(self._wrapped(found.__func__, _CLASS, name))
+        if type(found) is staticmethod and self.api is not None:
+            qualified = self.api.name_of(found.__func__)
+            return qualified and staticmethod(self._wrapped(found.__func__, _FUNCTION, qualified))
+        if type(found) is property and found.fget:
+            setter = found.fset and self._wrapped(found.fset, SET, name)
+            return property(self._wrapped(found.fget, GET, name), setter, found.fdel, found.__doc__)
+        return self._wrapped(found, METHOD, name) if inspect.isfunction(found) else None
+
+    def _wrapped(self, function: Any, kind: str, name: str) -> Any:
+        if _INTROSPECTION.intersection(
+            getattr(getattr(function, "__code__", None), "co_names", ())
+        ):
+            return function  # it would take the wrapper for its caller
+
+        @functools.wraps(function)
+        def wrapper(*arguments: Any, **keywords: Any) -> Any:
+            if self.is_paused or not self._is_from_outside():
+                return function(*arguments, **keywords)
+            self.is_paused, blocks = True, self._blocks()
+            key, index = self._step(function, (kind, name), arguments, keywords)
+            try:
+                result = function(*arguments, **keywords)
+            except Exception as error:
+                self._pending += [] if index < 0 else [(index, type(error).__name__)]
+                raise
+            else:
+                if index >= 0:
+                    self._pending.append((index, ""))
+                    made = arguments[0] if name == "__init__" else result
+                    is_member = kind in (METHOD, GET, SET) and name != "__init__"
+                    self._histories.returned(index, arguments[0] if is_member else None, made)
+                return result
+            finally:
+                if self._blocks() != blocks:
+                    self.write(stored.line(effect=key))
+                self.is_paused = False
+
+        for extra in ("cache_clear", "cache_info"):
+            if hasattr(function, extra):
+                setattr(wrapper, extra, getattr(function, extra))
+        return wrapper
+
+    def _is_from_outside(self) -> bool:
+        """Return whether the caller of a wrapper is a test, and not a generator of the package."""
+        frame = sys._getframe(2)
+        is_own = self.api and self.api.is_own_module(str(frame.f_globals.get("__name__")))
+        is_example = frame.f_code.co_filename == "<example>"
+        return threading.get_ident() == self._thread and (is_example or not is_own)
+
+    def _step(
+        self, function: Any, member: tuple[str, str], arguments: Any, keywords: dict[str, Any]
+    ) -> tuple[str, int]:
+        """Return the name of a call, and the index of its step or -1 if it is not recorded."""
+        kind, name = member
+        try:
+            arguments = _without_secrets(function, arguments)
+            if kind != _FUNCTION:
+                owner = arguments[0] if kind == _CLASS else type(arguments[0])
+                if not (self.api and (class_name := self.api.name_of(owner))):
+                    return "", -1
+                is_call = kind == _CLASS or name in _CONSTRUCTORS
+                name = class_name if name in _CONSTRUCTORS else f"{class_name}.{name}"
+                kind, arguments = (CALL, arguments[1:]) if is_call else (kind, arguments)
+            count = self._in_test[name] = self._in_test[name] + 1
+            if count > LOOP and count % (count // LOOP) ** 2:
+                return name, -1
+            kind = CALL if kind == _FUNCTION else kind
+            return name, self._histories.add(kind, name, arguments, without_secrets(keywords))
+        except Exception:  # recording must never change what a test sees
+            return name, -1
+
+
+def _without_secrets(function: Any, arguments: tuple[Any, ...]) -> tuple[Any, ...]:
+    code = getattr(inspect.unwrap(function), "__code__", None)
+    names = code.co_varnames[: code.co_argcount] if code else ()
+    named = without_secrets(dict(zip(names, arguments, strict=False)))
+    return (*named.values(), *arguments[len(named) :])
