@@ -14,6 +14,7 @@ from fuzzfarm.targets.toolkit.doubts import HEAD
 
 CALL, METHOD, GET, SET = "call", "method", "get", "set"
 REF, NAME, MAKE, BYTES, FILE, DICT = "ref", "name", "make", "bytes", "file", "dict"
+CALLBACK, SUBCLASS = "callback", "subclass"
 SEQUENCES: Final = ("list", "tuple", "set", "frozenset")
 FIRST_ITEM: Final = {**dict.fromkeys((*SEQUENCES, DICT), 1), MAKE: 2}
 """For each tag of a value that contains other values, the index of the first one."""
@@ -179,6 +180,11 @@ def references(step: Step) -> list[int]:
     """Return the indexes of the steps whose results a step uses, the receiver's first."""
     values = (it for _, value in step.slots() if type(value) is list for _, it in within(value))
     return [it[1] for it in values if type(it) is list and it[0] == REF]
+
+
+def uses_stand_in(program: Program) -> bool:
+    """Return whether a program has a generated callback or subclass in place of a user's code."""
+    return any(tag_of(value) in (CALLBACK, SUBCLASS) for _, value in program.values())
 
 
 def shifted(steps: Sequence[Step], offset: int) -> list[Step]:
