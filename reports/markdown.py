@@ -229,6 +229,8 @@ def _crash(
     )
     if found.doubt:
         yield f"  It is only a possible bug, because {inline(found.doubt)}.  "
+    elif found.evidence:
+        yield f"  It is a likely bug, because {inline(found.evidence)}.  "
     if found.crash in former:
         yield f"  This run reported it as {', '.join(map(code, former[found.crash]))}.  "
     if now is None:

@@ -42,7 +42,12 @@ def record(crash: Crash, group: str, state: str, home: pathlib.Path | None) -> d
 
 def _description(crash: Crash) -> dict[str, str | list[str]]:
     failure = crash.example.failure
-    general = {"title": crash.title, "doubt": crash.doubt, "where": _location(crash)}
+    general = {
+        "title": crash.title,
+        "doubt": crash.doubt,
+        "evidence": crash.grounds.evidence,
+        "where": _location(crash),
+    }
     cases = failing_cases.of_crash(crash)
     if not cases:
         return {

@@ -39,6 +39,8 @@ _EVENTS = {
 def verdict(crash: Crash) -> str:
     """Return what the crash means for the package. Only an exception or a crash proves a bug."""
     name = crash.package if crash.versions else ""
+    if crash.grounds.evidence:
+        return f"a likely bug, because {crash.grounds.evidence}"
     if crash.kind == "oracle" and crash.example.failure.evidence:
         return f"{crash.package} broke a promise that its settings list"
     if crash.kind == "oracle":

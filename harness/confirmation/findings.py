@@ -402,7 +402,7 @@ class Findings:
         self._occurrences[crash.id] = occurrence
         self._jobs.setdefault(crash.id, job)
         before = self.found.get(crash.id)
-        replaces |= before is not None and bool(before.doubt) and not crash.doubt
+        replaces |= before is not None and crash.grounds.weakness < before.weakness
         if before is not None and not replaces and not (verdict.failed and not before.failed_again):
             return None
         if not verdict.tries and crash.example.failed and crash.state != "fixed":
@@ -421,6 +421,8 @@ class Findings:
             accepted=accepted.reason if accepted else "",
             regressed=accepted is None and crash.state == "regressed",
             doubt=crash.doubt,
+            evidence=crash.grounds.evidence,
+            weakness=crash.grounds.weakness,
             # Whoever has kept its input takes a possible bug for a real one.
             is_optional=crash.is_optional and crash.id not in self.kept,
         )

@@ -22,6 +22,7 @@ from fuzzfarm.harness.failures.failure import plain, to_record
 from fuzzfarm.harness.failures.masked import Scope, exact_line, ids_of, line_of, masked, with_part
 from fuzzfarm.harness.failures.unnamed import is_unnamed
 from fuzzfarm.targets.support.secrets.masking import mask
+from fuzzfarm.targets.toolkit import doubts
 
 __all__ = ["FORMAT", "STATES", "Bisection", "Example", "Issue", "Occurrence", "Seen", "Trial"]
 
@@ -138,6 +139,11 @@ class Crash:
     def doubt(self) -> str:
         """The reason why the crash is only a possible bug, or "" for a likely one."""
         return self.example.doubt
+
+    @property
+    def grounds(self) -> doubts.Grounds:
+        """The rules that have ranked the crash, if its input is a program."""
+        return doubts.grounds_of(self.example.data, self.doubt)
 
     @property
     def is_optional(self) -> bool:
@@ -389,7 +395,7 @@ def _preference(crash: Crash) -> tuple[object, ...]:
     return (
         example.failed == 0,
         example.failed < example.tries,
-        bool(crash.doubt),
+        crash.grounds.weakness,
         example.size_bytes,
         example.original_bytes is None,
         samples.maturity(example.failure),
@@ -449,6 +455,7 @@ def to_json(crash: Crash) -> dict[str, Any]:
         "kind": crash.kind,
         "title": crash.title,
         **({"doubt": crash.doubt} if crash.doubt else {}),
+        **({"grounds": crash.grounds._asdict()} if crash.grounds.rules else {}),
         "subjects": crash.subjects,
         "checks": crash.checks,
         "state": crash.state,

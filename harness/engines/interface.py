@@ -239,3 +239,5 @@ class Engine:
     """A description of this engine's inputs if they cannot be exported as a stand-alone Python
     test, and otherwise empty.
     """
+    rank_fatal: Callable[[Selected, Failure, bytes], bytes] | None = None
+    """A function that adds a rank to an input which has ended its worker before it got one."""

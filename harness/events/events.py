@@ -152,6 +152,10 @@ class CrashFound(NamedTuple):
     """Whether it is a possible bug that fails the run only with `--fail-on possible`."""
     has_choices: bool = False
     """Whether the input is a Hypothesis test case, whose size means nothing to a user."""
+    evidence: str = ""
+    """The reason why a package run calls the bug likely."""
+    weakness: int = 0
+    """The weight of the doubts about a possible bug, by which those are ordered."""
 
     @property
     def failed_again(self) -> bool:

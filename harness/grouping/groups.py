@@ -29,6 +29,7 @@ from fuzzfarm.harness.protocol.spectra import Spectrum
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.secrets.masking import mask
+from fuzzfarm.targets.toolkit import doubts
 
 __all__ = ["SEVERITIES", "Group", "SuspiciousLine", "groups_of"]
 
@@ -62,14 +63,18 @@ def groups_of(home: Home, crashes: Sequence[Crash]) -> list[Group]:
     for crash in sorted(crashes, key=_simplicity):
         ruled = decided.get(crash.target, rulings.NONE)
         is_fixed, is_accepted = not crash.is_open, ruled.acceptance(crash) is not None
-        alone = crash.id if crash.split or ruled.keeps_apart(crash) else ""
+        apart = ""
+        if crash.split or ruled.keeps_apart(crash):
+            apart = crash.id
+        elif crash.kind == "oracle":  # a user accepts or rejects each property by itself
+            apart = doubts.property_of(crash.example.data)
         is_security = severity_of(crash) == SEVERITIES[0]
-        parts[is_fixed, is_accepted, is_security, crash.target, crash.package, alone].append(crash)
+        parts[is_fixed, is_accepted, is_security, crash.target, crash.package, apart].append(crash)
     ranked = [
         (
             (
                 key[:2],
-                bool(it.simplest.doubt),
+                it.simplest.grounds.weakness,
                 SEVERITIES.index(it.severity),
                 -len(it.members),
                 it.simplest.id,
@@ -92,13 +97,13 @@ def _decisions(crashes: Sequence[Crash]) -> dict[str, Rulings]:
     return decided
 
 
-def _simplicity(crash: Crash) -> tuple[bool, bool, bool, int, str]:
+def _simplicity(crash: Crash) -> tuple[bool, bool, int, int, str]:
     """Return a sort key that puts reliable inputs first, then ordinary and then short ones."""
     example = crash.example
     return (
         not example.failed,
         example.failed < example.tries,
-        bool(crash.doubt),
+        crash.grounds.weakness,
         len(crash.data),
         crash.id,
     )

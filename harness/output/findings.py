@@ -83,9 +83,11 @@ def crashes(
     Groups after the first are shown briefly if the lines would otherwise exceed `most_lines`.
     """
     groups, every_crash = _ranked(record, run), layout.every_crash
-    possible = (
-        [] if every_crash else [it for it in groups if record.found[it.crashes[0]].is_optional]
-    )
+    possible = []
+    if not every_crash:
+        possible = [group for group in groups if record.found[group.crashes[0]].is_optional]
+    members = (record.found[crash] for group in groups for crash in group.crashes)
+    possible_total = sum(found.is_optional for found in members)
     groups = [it for it in groups if it not in possible]
     total = sum(len(group.crashes) for group in groups)
     if every_crash:
@@ -93,7 +95,11 @@ def crashes(
     has_tests = any(description.cases for description in record.descriptions.values())
     shown = groups if every_crash else groups[: LISTED_TESTS if has_tests else LISTED]
     ending = [""] if groups else []
-    ending += packages.possible_bugs([record.found[it.crashes[0]] for it in possible])
+    ending += packages.possible_bugs(
+        [[record.found[crash] for crash in group.crashes] for group in possible],
+        possible_total,
+        layout.width,
+    )
     if len(shown) < (total if layout.is_verbose else len(groups)):
         first = record.found[groups[0].crashes[0]]
         option = triage_options(first)
@@ -125,7 +131,7 @@ def _whole(
         else brief_lines(description, state, layout.width)
     )
     yield from shown if layout.is_verbose else fitting.fitted(shown, layout.width)
-    yield from [f"  only a possible bug, because {first.doubt}"] if first.doubt else ()
+    yield from fitting.fitted(packages.rank_lines(first), layout.width)
     if others:
         yield f"  {_others(first, others, old)}"
     if others and layout.is_verbose:
@@ -157,6 +163,8 @@ def _briefly(
         yield fitting.cut(head + title, layout.width)
         if not description.cases:
             yield fitting.cut(f"  {reproducer(description)}", layout.width)
+    if first.evidence:
+        yield from (fitting.cut(line, layout.width) for line in packages.rank_lines(first))
     if description is not None and description.cases:
         yield f"  {failing_cases.one_line(description.cases[0])}"
         yield from _further_examples(record, group)
@@ -181,15 +189,20 @@ def _ranked(record: RunRecord, run: RunFinished) -> list[CrashesGrouped]:
     for group in (*record.groups, *(CrashesGrouped((crash,)) for crash in ranks)):
         if members := tuple(crash for crash in group.crashes if crash in left):
             left.difference_update(members)
-            likely_first = sorted(members, key=lambda it: bool(record.found[it].doubt))
+            likely_first = sorted(members, key=lambda crash: _standing(record.found[crash]))
             groups.append(group._replace(crashes=tuple(likely_first)))
 
-    def order(group: CrashesGrouped) -> tuple[bool, int]:
-        return bool(record.found[group.crashes[0]].doubt), min(
-            map(ranks.__getitem__, group.crashes)
+    def order(group: CrashesGrouped) -> tuple[object, ...]:
+        return *_standing(record.found[group.crashes[0]]), min(
+            ranks[name] for name in group.crashes
         )
 
     return sorted(groups, key=order)
+
+
+def _standing(found: CrashFound) -> tuple[bool, bool, int]:
+    """Return a key that sorts likely bugs first, and then the least doubtful possible ones."""
+    return found.is_optional, bool(found.doubt), found.weakness
 
 
 def _others(first: CrashFound, others: Sequence[CrashFound], old: Collection[str]) -> str:

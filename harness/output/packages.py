@@ -4,25 +4,45 @@ from __future__ import annotations
 
 import collections
 from collections.abc import Iterable, Iterator, Sequence
-from typing import Final
 
 from fuzzfarm.harness.events.events import CrashFound, JobFinished
+from fuzzfarm.harness.output import fitting
 from fuzzfarm.harness.output.wording import counted
 
-MOST_POSSIBLE, MOST_NAMES, MOST_REASONS = 5, 4, 6
-_WIDTH: Final = 76
+MOST_POSSIBLE, MOST_NAMES, MOST_REASONS = 10, 4, 6
 
 
-def possible_bugs(found: Sequence[CrashFound]) -> Iterator[str]:
-    """Yield a line for each of the first groups of possible bugs, given one crash of each."""
-    if not found:
+def rank_lines(found: CrashFound) -> Iterator[str]:
+    """Yield the reason why a crash is a likely or only a possible bug, if it has one."""
+    if found.doubt:
+        yield f"  only a possible bug, because {found.doubt}"
+    elif found.evidence:
+        yield f"  a likely bug, because {found.evidence}"
+
+
+def possible_bugs(groups: Sequence[Sequence[CrashFound]], total: int, width: int) -> Iterator[str]:
+    """Yield a line for each of the first groups of possible bugs.
+
+    `total` also counts the possible bugs that belong to the group of a likely one.
+    """
+    if not groups:
         return
-    count = f"{len(found)} possible bugs need" if found[1:] else "1 possible bug needs"
-    yield f"{count} input unlike that of the tests:"
-    for it in found[:MOST_POSSIBLE]:
-        title = it.title if len(it.title) <= _WIDTH else f"{it.title[: _WIDTH - 1]}…"
-        yield f"  {it.crash}  {title}"
-    option = found[0].replay.removeprefix(f"fuzz replay {found[0].crash}")
+    listed = sum(map(len, groups))
+    heading = counted(total, "possible bug")
+    if listed < total:
+        heading += f": {total - listed} in the groups above, and {listed}"
+    if len(groups) < total:
+        heading += f" in {counted(len(groups), 'group')}"
+    if len(groups) > 1:
+        heading += ", the most credible first"
+    yield f"{heading}:"
+    for first, *others in groups[:MOST_POSSIBLE]:
+        more = f" (and {len(others)} more)" if others else ""
+        yield fitting.cut(f"  {first.crash}  {first.title}", width - len(more)) + more
+    if hidden := groups[MOST_POSSIBLE:]:
+        yield f"  and {sum(map(len, hidden))} more in {counted(len(hidden), 'group')}"
+    first = groups[0][0]
+    option = first.replay.removeprefix(f"fuzz replay {first.crash}")
     yield f"  `triage list{option}` lists them all; --fail-on possible makes them fail the run"
     yield ""
 

@@ -116,11 +116,13 @@ def shortcomings(record: RunRecord) -> Iterator[str]:
 
 
 def _last(run: RunFinished) -> str:
-    possible = len({*run.new_crashes} & {*run.possible_crashes})
+    def only_possible(crashes: tuple[str, ...]) -> str:
+        count = len({*crashes} & {*run.possible_crashes})
+        return f" ({count} only possible)" if count else ""
+
     parts = [
-        counted(len(run.new_crashes), "new crash", "es")
-        + f" ({possible} only possible)" * bool(possible),
-        f"{len(run.known_crashes)} known",
+        counted(len(run.new_crashes), "new crash", "es") + only_possible(run.new_crashes),
+        f"{len(run.known_crashes)} known{only_possible(run.known_crashes)}",
     ]
     parts += [f"{len(run.regressed_crashes)} of them regressed"] if run.regressed_crashes else []
     parts += [f"{len(run.old_crashes)} of them old"] if run.old_crashes else []

@@ -28,7 +28,7 @@ def compared(
         before = found[name]
         event = before._replace(new=before.new or not before.regressed, is_optional=False)
         if event != before:
-            found[name] = event._replace(doubt="")
+            found[name] = event._replace(doubt="", weakness=0)
             yield findings.jobs[name], found[name]
     for name, first in twins.items():
         accepted = found[name].accepted or found[first].accepted

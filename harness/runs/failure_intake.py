@@ -57,8 +57,12 @@ class FailureIntake:
         """Queue a failure for reproduction, or postpone that."""
         if self._is_deterministic:
             self._postponed.append(occurrence)
-        else:
-            self._findings.suspect(*occurrence)
+            return
+        job, fingerprint, failure, data, recent = occurrence
+        # In `fuzz diff`, as in the gate, the base decides whether a failure counts.
+        if job.engine.rank_fatal and not job.comparison:
+            data = job.engine.rank_fatal(job.selected, failure, data)
+        self._findings.suspect(job, fingerprint, failure, data, recent)
 
     def release(self, jobs: Sequence[RunningJob]) -> Iterator[None]:
         """Queue one postponed failure at each step, in an order that does not depend on timing.

@@ -92,7 +92,9 @@ def _screened(
         if isinstance(event, events.CrashesGrouped):
             event = _public_part(event, public, near_private)
         elif isinstance(event, events.CrashFound) and event.crash not in public:
-            event = event._replace(kind=events.PRIVATE, title=TITLE, size_bytes=0)
+            event = event._replace(kind=events.PRIVATE, title=TITLE, size_bytes=0, evidence="")
+            if event.doubt:  # it may name a function or quote a number
+                event = event._replace(doubt="of a reason that is not published")
         elif isinstance(event, events.CrashTold) and event.crash not in public:
             event = None
         elif is_affected(entry.job):

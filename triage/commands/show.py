@@ -126,6 +126,7 @@ def _lines(
         "state": f"{crash.state}{tried}",
         "last replay": crash.gap.reason if crash.gap else "",
         "doubt": crash.doubt,
+        "rules": ", ".join(crash.grounds.rules),
         "accepted": f"{accepted.reason} {accepted.upstream}".strip() if accepted else "",
         "aliases": ", ".join(crash.aliases),
         "fuzzed": short_form(example.selection) if is_own else "",

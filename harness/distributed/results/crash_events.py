@@ -78,13 +78,16 @@ class CrashEvents:
             accepted=accepted.reason if accepted else "",
             regressed=accepted is None and crash.state == "regressed",
             doubt=printable(crash.doubt),
+            evidence=printable(crash.grounds.evidence),
+            weakness=crash.grounds.weakness,
             is_optional=crash.is_optional,
         )
         if before is None:
             for warning in corpus_secrets.warnings(crash, self._home.crash(crash.id)):
                 yield job, Noticed(warning)
-        elif _rank(attempts) <= _rank(_attempts(before.reproduced)) and bool(event.doubt) >= bool(
-            before.doubt
+        elif (
+            _rank(attempts) <= _rank(_attempts(before.reproduced))
+            and event.weakness >= before.weakness
         ):
             return
         self.found[crash.id] = event

@@ -11,7 +11,7 @@ from fuzzfarm.harness import signals
 from fuzzfarm.harness.changes.checkout import checkout_of
 from fuzzfarm.harness.crashes import pending, store
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.harness.engines.programs.ranking.ranks import MISTAKES
+from fuzzfarm.harness.engines.programs.rules import MISTAKES
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.output.crash_description import describe

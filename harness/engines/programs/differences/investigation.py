@@ -12,7 +12,7 @@ from fuzzfarm.harness.engines.programs.differences.comparisons import Finding, L
 from fuzzfarm.harness.engines.programs.differences.observing import ComparingSession
 from fuzzfarm.harness.engines.programs.differences.suspects import Suspects, shape_of
 from fuzzfarm.harness.engines.programs.model.knowledge import Sample
-from fuzzfarm.harness.engines.programs.ranking.ranks import MISTAKES, REJECTED, rank
+from fuzzfarm.harness.engines.programs.rules import MISTAKES, Rank, Rule, Verdict
 from fuzzfarm.harness.search.nearness import Nearness
 from fuzzfarm.targets.frontends.pyfunction.oracles.other_version import OtherVersion
 from fuzzfarm.targets.frontends.pyfunction.oracles.values import HOLE
@@ -45,7 +45,7 @@ class _Seen(NamedTuple):
     difference: Difference
     before: Outcome
     after: Outcome
-    doubt: str
+    verdict: Verdict
 
     @property
     def kind(self) -> tuple[str, str]:
@@ -192,12 +192,13 @@ class Investigation:
             return None
         if min(before.step, executed.outcome.step) < len(program.steps) - 1:
             return None
-        return _Seen(program, difference, before, executed.outcome, self._doubt(sample, before))
+        return _Seen(program, difference, before, executed.outcome, self._verdict(sample, before))
 
-    def _doubt(self, sample: Sample, before: Outcome) -> str:
+    def _verdict(self, sample: Sample, before: Outcome) -> Verdict:
         judge = self._session.judge
-        if before.status == outcomes.FAILED and judge.of_arguments(sample):
-            return REJECTED  # the base had no answer to such input either
+        if before.status == outcomes.FAILED and judge.of_arguments(sample).reasons:
+            # The base had no answer to such input either.
+            return Verdict.of(Rule.INVALID_ARGUMENT.reason())
         return judge.of_input(sample)
 
     def _first_difference(self, program: Program) -> _Seen | None:
@@ -235,7 +236,7 @@ class Investigation:
             if dumps(candidate) in self._examples:
                 return False
             again = self._differing(candidate)
-            if again is None or again.kind != seen.kind or rank(again.doubt) > rank(best.doubt):
+            if again is None or again.kind != seen.kind or again.verdict.rank > best.verdict.rank:
                 return False
             if is_novel and shape_of(again.difference) in known:
                 return False
@@ -252,7 +253,7 @@ class Investigation:
         return self._nearness.trace(dumps(seen.program)).points
 
     def _write(self, seen: _Seen, *, is_expected: bool = False) -> None:
-        if seen.doubt == REJECTED:
+        if seen.verdict.rank is Rank.REJECTED:
             self.tally.counts["invalid"] += 1
             self.suspects.distrust(seen.program.steps[-1].name)
             return
@@ -265,10 +266,10 @@ class Investigation:
         self._written.add((data, is_expected))
         self._examples.update([dumps(seen.program)] * is_expected)
         # With odd input, a rejection or a wrong type may have become another kind of error.
-        is_excused = seen.doubt and (seen.before.errors or isinstance(error, MISTAKES))
+        is_excused = seen.verdict.doubt and (seen.before.errors or isinstance(error, MISTAKES))
         if seen.difference.direction == CRASH and error and not (is_excused or is_expected):
             crash = self._report(error, data)
         text = data.decode(errors="surrogatepass")
         self._log.write(
-            Finding(text, *seen.kind, sorted(points), shape, seen.doubt, is_expected, crash)
+            Finding(text, *seen.kind, sorted(points), shape, seen.verdict.doubt, is_expected, crash)
         )

@@ -4,19 +4,23 @@ from __future__ import annotations
 
 import collections
 import dataclasses
+import itertools
 import types
 from collections.abc import Callable, Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.harness.engines.programs.model.candidates import Candidate, candidates
-from fuzzfarm.harness.engines.programs.model.causes import features_of
+from fuzzfarm.harness.engines.programs.model.causes import Feature, features_of
 from fuzzfarm.harness.engines.programs.model.knowledge import Knowledge, KnownCallable, Sample
+from fuzzfarm.harness.engines.programs.rules import Rule
 from fuzzfarm.targets.frontends.pyfunction.programs import properties
 from fuzzfarm.targets.frontends.pyfunction.programs.program import CALL, REF, Program, Property
 from fuzzfarm.targets.support.effort import clock
 
 FEWEST_RECORDED, FEWEST_GENERATED, MOST_TRIED = 3, 10, 60
 """The numbers of calls for which a property must hold, and the number on which it is tried."""
+MOST_UNFIT: Final = 12
+"""The number of calls after which a property is given up if it has held for none."""
 CANDIDATE_S: Final = 0.03
 """The effort after which no further calls are tried, if there are enough."""
 TOLERATED: Final = 0.15
@@ -34,8 +38,8 @@ class Learned:
 
     candidate: Candidate
     evidence: str
-    doubt: str
-    features: set[tuple[object, ...]]
+    doubt: Rule | None
+    features: set[Feature]
     """The callables and options of the programs for which it held."""
 
 
@@ -47,7 +51,7 @@ class Properties:
         self.learned: dict[str, Learned] = {}
         self._refuted: set[str] = set()
         self._supported: set[str] = set()
-        """The properties that have held for too few recorded calls."""
+        """The properties that have held for at least one recorded call."""
         self._about: dict[object, list[Property]] = collections.defaultdict(list)
         self.exceptions: list[Program] = []
         """The programs that have contradicted a property which otherwise holds."""
@@ -56,60 +60,62 @@ class Properties:
         """Try each proposal that is still open, on the recorded or the generated calls."""
         for candidate in [*candidates(self._knowledge)]:
             prop = candidate.prop
-            stronger = (
-                properties.OF_WRITERS[: properties.OF_WRITERS.index(prop.kind)]
-                if prop.kind in properties.OF_WRITERS
-                else ()
-            )
-            is_weaker = any(
-                (found := self.learned.get(properties.label(prop._replace(kind=it))))
-                and not found.doubt
-                for it in stronger
-            )
-            is_open = properties.label(prop) not in (*self.learned, *self._refuted)
-            if is_open and not is_weaker and self._is_wanted(prop):
+            label = properties.label(prop)
+            is_open = label not in self.learned and label not in self._refuted
+            if is_open and not self._is_implied(prop) and self._is_wanted(prop):
                 self._try(candidate, attempt, is_recorded=is_recorded)
                 yield
 
+    def _is_implied(self, prop: Property) -> bool:
+        """Return whether a stronger property of the same writer and reader holds without doubt."""
+        if prop.kind not in properties.OF_WRITERS:
+            return False
+        for kind in properties.OF_WRITERS[: properties.OF_WRITERS.index(prop.kind)]:
+            stronger = self.learned.get(properties.label(prop._replace(kind=kind)))
+            if stronger is not None and stronger.doubt is None:
+                return True
+        return False
+
     def _try(self, candidate: Candidate, attempt: Try, *, is_recorded: bool) -> None:
-        held, failed, until_s = list[Program](), list[Program](), clock.now_s() + CANDIDATE_S
-        for tries, program in enumerate(self._programs(candidate, is_recorded=is_recorded)):
-            if (holds := attempt(program)) is not None:
-                (held if holds else failed).append(program)
-            if len(failed) > 1 + len(held) // 2 or tries >= (MOST_TRIED if held else 12):
-                break
-            if clock.now_s() > until_s and (len(held) >= FEWEST_GENERATED or not held):
-                break
-        label = properties.label(candidate.prop)
-        if len(failed) > TOLERATED * (len(held) + len(failed)):
+        held, failed = _outcomes(self._programs(candidate, is_recorded=is_recorded), attempt)
+        label, total = properties.label(candidate.prop), len(held) + len(failed)
+        if len(failed) > TOLERATED * total:
             self._refuted.add(label)
-        elif is_recorded and len(held) < FEWEST_RECORDED:
-            self._supported.update([label] if held else [])
-        elif len(held) >= (FEWEST_RECORDED if is_recorded else FEWEST_GENERATED):
-            which = "calls in your tests" if is_recorded else "generated calls"
-            count = f"{len(held)} of {len(held) + len(failed)}" if failed else f"all {len(held)}"
-            doubt = "" if candidate.is_meant else "the property may hold in the tests by chance"
-            if not (is_recorded or label in self._supported or candidate.prop.kind in _DEMANDED):
-                doubt = "no test shows the property"
-            doubt = "the tests have exceptions to the property" if failed and is_recorded else doubt
-            features = {it for program in held for it in features_of(program)}
-            self.learned[label] = Learned(candidate, f"held for {count} {which}", doubt, features)
-            self._about[candidate.about].append(candidate.prop)
-            self.exceptions += failed
+            return
+        if is_recorded and held:
+            self._supported.add(label)
+        if len(held) < (FEWEST_RECORDED if is_recorded else FEWEST_GENERATED):
+            return
+        is_shown = label in self._supported or candidate.prop.kind in _DEMANDED
+        doubt = None
+        if not (candidate.is_meant and is_shown):
+            doubt = Rule.WEAK_PROPERTY
+        elif failed and is_recorded:
+            doubt = Rule.HAS_EXCEPTIONS
+        count = f"{len(held)} of {total}" if failed else f"all {total}"
+        calls = "calls in your tests" if is_recorded else "generated calls"
+        features = {feature for program in held for feature in features_of(program)}
+        self.learned[label] = Learned(candidate, f"held for {count} {calls}", doubt, features)
+        self._about[candidate.about].append(candidate.prop)
+        self.exceptions += failed
 
     def _programs(self, candidate: Candidate, *, is_recorded: bool) -> Iterator[Program]:
-        about, prop = candidate.about, candidate.prop
-        everything = [about] if isinstance(about, KnownCallable) else self._knowledge.callables()
-        makers = [it for it in everything if it is about or about in (*it.returns, it.member.owner)]
-        rows = [it.recorded if is_recorded else it.generated for it in makers]
+        about = candidate.about
+        if isinstance(about, KnownCallable):
+            makers = [about]
+        else:
+            everything = self._knowledge.callables()
+            makers = [
+                known for known in everything if about in (*known.returns, known.member.owner)
+            ]
+        rows = [known.recorded if is_recorded else known.generated for known in makers]
         # The callables take turns, so that the evidence has objects of every origin.
-        for index in range(max(map(len, rows), default=0)):
-            for sample in (row[index] for row in rows if index < len(row)):
+        for samples in itertools.zip_longest(*rows):
+            for sample in filter(None, samples):
                 for subject, is_of_result in self._subjects(sample):
                     if subject is about:
-                        yield Program(
-                            sample.program.steps, prop._replace(is_of_result=is_of_result)
-                        )
+                        prop = candidate.prop._replace(is_of_result=is_of_result)
+                        yield Program(sample.program.steps, prop)
                         break
 
     def _subjects(self, sample: Sample) -> Iterator[tuple[object, bool]]:
@@ -129,19 +135,19 @@ class Properties:
             for prop in self._about.get(subject, ())
         ]
 
-    def doubt(self, program: Program, learned: Learned) -> str:
-        """Return the reason for which a violation is only a possible bug, or ""."""
-        if learned.doubt:
-            return learned.doubt
-        new = [it for it in features_of(program) if it not in learned.features]
-        if _is_model(learned):  # an option may change the rules of a container
-            new = [it for it in new if len(it) > 1]
-        elif learned.candidate.is_protocol:
-            made = {it.key for it in program.steps if it.kind == CALL}
-            new = [it for it in new if len(it) == 1 and it[0] in made]
-        name = new and properties.short(str(new[0][0]))
-        return f"no test shows the property with this use of {name}" if new else ""
 
-
-def _is_model(learned: Learned) -> bool:
-    return learned.candidate.prop.kind in (properties.CONTENTS, properties.RESULT)
+def _outcomes(programs: Iterator[Program], attempt: Try) -> tuple[list[Program], list[Program]]:
+    """Return the programs whose property holds, and those whose property fails."""
+    held, failed, until_s = list[Program](), list[Program](), clock.now_s() + CANDIDATE_S
+    for tries, program in enumerate(programs):
+        holds = attempt(program)
+        if holds:
+            held.append(program)
+        elif holds is not None:
+            failed.append(program)
+        is_hopeless = len(failed) > 1 + len(held) // 2
+        if is_hopeless or tries >= (MOST_TRIED if held else MOST_UNFIT):
+            break
+        if clock.now_s() > until_s and (len(held) >= FEWEST_GENERATED or not held):
+            break
+    return held, failed

@@ -11,7 +11,7 @@ from typing import Final
 
 from fuzzfarm.harness.changes.focus import NEAR
 from fuzzfarm.harness.engines.programs.model.knowledge import EFFECTS, KnownCallable, Sample
-from fuzzfarm.harness.engines.programs.ranking.preconditions import Preconditions
+from fuzzfarm.harness.engines.programs.ranking.judge import Standard
 from fuzzfarm.harness.engines.programs.search import recorded_calls
 from fuzzfarm.harness.engines.programs.search.changed_calls import ChangedCalls
 from fuzzfarm.harness.engines.programs.search.changed_functions import ChangedFunctions
@@ -69,9 +69,6 @@ class CallSearch:
         self.scalars = Scalars(search.rng, self._knowledge.texts)
         self._mutations = Mutations(self._knowledge, self.scalars, search.rng)
         self._mutations.is_whole = self._is_package
-        if self._is_package:
-            mutate = self._mutations.of_values
-            session.preconditions = Preconditions(self._knowledge, mutate, session.fails)
         self._samples: dict[bytes, Sample] = {}
         self._unchecked: collections.deque[tuple[Entry, Program]] = collections.deque()
         self._unswept: collections.deque[tuple[Entry, Iterator[Program]]] = collections.deque()
@@ -97,22 +94,26 @@ class CallSearch:
         execute(data)
         sample, nothing = self._session.sample(), [Field(b"", lambda _: data, weight=1e-9)]
         if sample is None or dumps(sample.program) != data:  # a failure has been shrunk since
-            sample = (program := loads(data)) and Sample(program, [])
-        if sample is None:
-            return nothing
+            if (program := loads(data)) is None:
+                return nothing
+            sample = Sample(program, [])
         self._samples[data] = sample
         if sample.has_finished:
             self._knowledge.of(sample.program.steps[-1]).is_reached = True
             self._knowledge.notice(sample, is_generated=True)
         found = fields_of(sample, self._knowledge, self._rng)
-        return found if any(it.weight for it in found) else found + nothing
+        if any(field.weight for field in found):
+            return found
+        return found + nothing
 
     def learn(self, recording: Recording, *, runs_all: bool = False) -> None:
         """Run the recorded calls, and find the properties that they have.
 
-        With `runs_all`, no call is left out for lack of time, and those that a change breaks are
-        reported.
+        The gate sets `runs_all`: no call is left out for lack of time, and those that the change
+        breaks are reported.
         """
+        if self._is_package and (runs_all or self._nearness is not None):
+            self._session.judge.standard = Standard.CHANGE
         knowledge = self._knowledge
         knowledge.texts += recording.texts
         knowledge.documented = recording.documented
@@ -140,17 +141,17 @@ class CallSearch:
     def _in_turns(self, calls: Sequence[Call], *, is_complete: bool) -> Iterator[Call]:
         """Yield the calls under their current names, with the callables taking turns."""
         rows = collections.defaultdict(list)
-        wanted = {it.member.key for it in self._knowledge.targets}
+        wanted = {known.member.key for known in self._knowledge.targets}
         for call in calls:
             with contextlib.suppress(LookupError):  # the package has changed since
                 program = self._knowledge.canonical(call.program)
                 rows[program.steps[-1].key].append(call._replace(program=program))
         for key, row in rows.items():
             self._rng.shuffle(row)
-            row.sort(key=lambda it: (len(dumps(it.program)) // LONG_BYTES).bit_length())
+            row.sort(key=lambda call: (len(dumps(call.program)) // LONG_BYTES).bit_length())
             if not (is_complete or key in wanted):
-                del row[12:]
-        return (it for turn in itertools.zip_longest(*rows.values()) for it in turn if it)
+                del row[12:]  # such calls only make the arguments of the targets
+        return (call for turn in itertools.zip_longest(*rows.values()) for call in turn if call)
 
     def _learn_call(self, call: Call) -> None:
         search, data, step = self._search, dumps(call.program), call.program.steps[-1]
@@ -177,12 +178,15 @@ class CallSearch:
     def _try_excerpts(self, sample: Sample) -> None:
         """Keep a call with a part of its long text, whose mutations are much faster."""
         fields = fields_of(sample, self._knowledge, self._rng)
-        field = max(fields, key=lambda it: len(it.data), default=Field(b""))
-        for _ in range(EXCERPTS if len(field.data) > LONG_BYTES else 0):
+        field = max(fields, key=lambda field: len(field.data), default=Field(b""))
+        if len(field.data) <= LONG_BYTES:
+            return
+        for _ in range(EXCERPTS):
             kept, data = len(self.pool.entries), field.put(excerpt(field.data, self._rng))
             self._search.attempt(data, counts=True)
             if self._runner.has_finished:
-                self._search.adopt(data) if kept == len(self.pool.entries) else None
+                if kept == len(self.pool.entries):
+                    self._search.adopt(data)
                 return
 
     def _lessons(self, *, is_recorded: bool) -> Iterator[None]:
@@ -268,13 +272,14 @@ class CallSearch:
     def near(self, nearness: Nearness) -> list[Strategy]:
         """Prefer the callables near changed code for new calls, and return further strategies."""
         targets, focus = self._knowledge.targets, nearness.focus
-        self._close = close = [it for it in targets if nearness.is_near(it.member.function)]
+        self._close = close = [
+            known for known in targets if nearness.is_near(known.member.function)
+        ]
         turns = targets + close * (3 * len(targets) // max(len(close), 1))
         self._rng.shuffle(turns)
         self._turns, self._least_nearness = itertools.cycle(turns), NEAR / 2
         self._knowledge.tries_all_types = True
-        self._session.preconditions = None  # a change may have broken a call for most arguments
-        self.scalars.changed = [int(it) for it in focus.numbers if abs(it) < 1e300]
+        self.scalars.changed = [int(number) for number in focus.numbers if abs(number) < 1e300]
         nearness.tracer.position = lambda: len(self._runner.results)
         self._session.is_from_change = nearness.tracer.is_from_change
         changed = ChangedFunctions(
@@ -302,7 +307,7 @@ class CallSearch:
         entry = self._search.pick()
         sample = self._samples.get(entry.data)
         is_left_out = sample and any(
-            it.name in self._runner.forbidden for it in sample.program.steps
+            step.name in self._runner.forbidden for step in sample.program.steps
         )
         return entry, None if is_left_out else sample
 
@@ -336,7 +341,9 @@ class CallSearch:
     def _new_calls(self, budget_s: float) -> None:
         until_s, targets = clock.searching_s() + budget_s, self._knowledge.targets
         self._search.parent = Entry(b"", 0, 0)
-        for _ in range(64 if targets else 0):
+        if not targets:
+            return
+        for _ in range(64):
             known = next(self._turns)
             for _ in range(1 if known.returns else 4):
                 is_due = self._rng.random() * (1 + known.stalls) ** 3 < 1
@@ -357,7 +364,7 @@ class CallSearch:
                 if len(self._knowledge.targets) > 1:
                     self._unswept.append((entry, reads_after(sample, self._knowledge, self._rng)))
             self._unchecked += (
-                (entry, Program(steps, it)) for it in self._session.properties.of(sample)
+                (entry, Program(steps, prop)) for prop in self._session.properties.of(sample)
             )
 
     def _edges_of(self, sample: Sample) -> Iterator[Program]:
@@ -376,7 +383,8 @@ class CallSearch:
     def _one_of(self, found: Sequence[Property]) -> Property:
         # A copy rarely depends on the values in an object, but its text does.
         weights = [
-            1 if it.kind in (*properties.OF_OBJECTS, properties.ARGUMENTS) else 6 for it in found
+            1 if prop.kind in (*properties.OF_OBJECTS, properties.ARGUMENTS) else 6
+            for prop in found
         ]
         return self._rng.choices(found, weights)[0]
 
@@ -415,7 +423,8 @@ class CallSearch:
     def _with_property(self, entry: Entry, sample: Sample) -> None:
         rng = self._rng
         fields = fields_of(sample, self._knowledge, rng) if rng.random() < 0.5 else []
-        if weights := [it.weight for it in fields if any(it.weight for it in fields)]:
+        weights = [field.weight for field in fields]
+        if any(weights):
             (field,) = rng.choices(fields, weights)
             self._search.visit(
                 entry, field, rng.choice(self._of_text), 2, len(field.data) + ADDED_BYTES

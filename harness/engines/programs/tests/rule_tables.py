@@ -10,10 +10,16 @@ import types
 
 import pytest
 
+from fuzzfarm.harness.engines.programs.model.candidates import Candidate
+from fuzzfarm.harness.engines.programs.model.causes import features_of
+from fuzzfarm.harness.engines.programs.model.learning import Learned
+from fuzzfarm.harness.engines.programs.ranking.judge import Standard
+from fuzzfarm.harness.engines.programs.rules import Effect, Rule
 from fuzzfarm.harness.engines.programs.search.session import Session
 from fuzzfarm.harness.failures.failure import Hang
 from fuzzfarm.targets.frontends.pyfunction.calling import Prepared
 from fuzzfarm.targets.frontends.pyfunction.programs import program as programs
+from fuzzfarm.targets.frontends.pyfunction.programs import properties
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     Program,
     Property,
@@ -27,7 +33,7 @@ from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
 from fuzzfarm.targets.support.effort import clock
 from fuzzfarm.targets.toolkit import remarks
 
-LIKELY = ""
+LIKELY = None
 MODULE = "ranked"
 PRELUDE = """
 import collections.abc, datetime, enum, itertools, json, os, re, struct, sys, textwrap
@@ -58,12 +64,12 @@ _STANDARD = {name.partition(":")[2]: name for name in STANDARD}
 
 @dataclasses.dataclass(frozen=True)
 class Row:
-    """A module, the calls that its tests make, a failing call, and the doubt about that failure."""
+    """A module, the calls that its tests make, a failing call, and the rule that ranks it."""
 
     code: str
     tests: str
     failing: str = ""
-    doubt: str = LIKELY
+    rule: Rule | None = LIKELY
     earlier: str = ""
     """The calls that the search has made before the failing one."""
     other_tests: int = 0
@@ -97,6 +103,8 @@ class _Parser:
 
     def _value(self, node):
         match node:
+            case ast.Constant(value=bytes(data)):
+                return [programs.BYTES, data.decode("latin-1")]
             case ast.Name(id="nan"):
                 return float("nan")
             case ast.Name(id=name) if name in self._variables:
@@ -131,11 +139,13 @@ class _Parser:
 class Worker:
     """A session that has learned from the tests of a row. Its timer is never started."""
 
-    def __init__(self, row):
+    def __init__(self, row, standard):
         settings = FunctionSettings(module=MODULE, qualname=row.target, own=[MODULE])
         calls = Calls(settings, Prepared(settings))
-        self._runner, self._reports = calls.runner, []
+        self._runner, self.reports = calls.runner, []
         self.session = Session(calls, random.Random(1), calls.check, self._report)
+        if not row.target:
+            self.session.judge.standard = standard
         self.knowledge = self.session.knowledge
         self.knowledge.documented = set(row.manual.split())
         for sample in self._learn(row.tests):
@@ -159,7 +169,7 @@ class Worker:
         self.session.is_learning = False
 
     def _report(self, _error, data):
-        self._reports.append(loads(data).doubt)
+        self.reports.append(loads(data))
 
     def program(self, source):
         """Return the program for Python statements."""
@@ -172,11 +182,20 @@ class Worker:
         assert not isinstance(caught.value, NameError), "the row misspells a name"
         return caught.value
 
-    def reported(self, source):
-        """Return the doubts of the reports that the session makes for a program."""
-        self._reports = []
-        self.session.execute(dumps(self.program(source)))
-        return self._reports
+    def learn_properties(self):
+        """Learn the properties that hold for the calls of the tests."""
+        self.session.is_learning = True
+        list(self.session.properties.learn(self.session.holds, is_recorded=True))
+        self.session.is_learning = False
+
+    def reported(self, source, prop=None):
+        """Return the rules of each report that the session makes for a program."""
+        self.reports = []
+        self.session.execute(dumps(self.program(source)._replace(prop=prop)))
+        rules = {rule.code: rule for rule in Rule}
+        return [
+            [rules[code] for code in report.grounds.get("rules", ())] for report in self.reports
+        ]
 
 
 def _load(file, code, patch):
@@ -188,7 +207,7 @@ def _load(file, code, patch):
 
 
 @contextlib.contextmanager
-def worker_for(row, folder):
+def worker_for(row, folder, standard=Standard.CHANGE):
     """Yield a worker whose effort is only counted work, and restore the global state afterwards."""
     counts = remarks.drain()
     try:
@@ -198,14 +217,28 @@ def worker_for(row, folder):
             modules = {**row.installed, MODULE: PRELUDE + inspect.cleandoc(row.code)}
             for name, code in modules.items():
                 _load(folder / "site-packages" / f"{name}.py", code, patch)
-            yield Worker(row)
+            yield Worker(row, standard)
     finally:
         remarks.drain()
         remarks.merge(counts)
 
 
-def doubt_of(row, folder):
-    """Return the doubt about the failing call of a row, as it is written and without shrinking."""
+def verdict_of(row, folder):
+    """Return the gate's verdict on the failing call of a row, without shrinking it."""
     with worker_for(row, folder) as worker:
-        error = worker.error_of(worker.program(row.failing)._replace(prop=row.prop))
-        return worker.session.judge.doubt(worker.session.sample(), error)
+        program = worker.program(row.failing)._replace(prop=row.prop)
+        if row.prop:
+            learned = Learned(Candidate(row.prop, object), "", None, {*features_of(program)})
+            worker.session.properties.learned[properties.label(row.prop)] = learned
+        return worker.session.judged(worker.error_of(program)).verdict
+
+
+def first_rule(verdict):
+    """Return the rule that rejects a failure, or else the doubt that a report would show."""
+    reasons = verdict.having(Effect.REJECTION) or verdict.doubts
+    return reasons[0].rule if reasons else LIKELY
+
+
+def rule_of(row, folder):
+    """Return the rule that ranks the failing call of a row."""
+    return first_rule(verdict_of(row, folder))

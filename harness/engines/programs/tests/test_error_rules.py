@@ -1,22 +1,15 @@
 """The class, the message and the origin of an error decide the rank of a failure."""
 
-import re
-
 import pytest
 
-from fuzzfarm.harness.engines.programs.ranking.ranks import REJECTED
+from fuzzfarm.harness.engines.programs.rules import Rule
 from fuzzfarm.harness.engines.programs.tests.rule_tables import (
     LIKELY,
     Row,
-    doubt_of,
+    rule_of,
     table,
 )
 
-OUT_OF_RANGE = "an argument is out of range"
-ANSWER = "may be the expected answer to such an argument"
-NAMED = "names the argument, and may be the expected answer"
-FUNCTION = "it passes a function, which may not suit the other arguments"
-FIELDS = "no test passes a dictionary with such fields in node"
 CHECKS_INPUT = """
 def find(word, number):
     if not word:
@@ -32,11 +25,11 @@ ORIGINS = {
     ),
     "an error that a test expects": Row(
         "def second(word): return word[1]",
-        "second('ab'); second('')", "second('a')", REJECTED,
+        "second('ab'); second('')", "second('a')", Rule.EXPECTED_ERROR,
     ),
     "a subclass of an error that a test expects": Row(
         "def parse(word): return int(word.encode('ascii'))",
-        "parse('1'); parse('a')", "parse('é')", REJECTED,
+        "parse('1'); parse('a')", "parse('é')", Rule.EXPECTED_ERROR,
     ),
     "another error than a test expects": Row(
         "def parse(word): return int(word[1])",
@@ -44,11 +37,11 @@ ORIGINS = {
     ),
     "a group that the package raises": Row(
         "def check(word: str): raise ExceptionGroup('invalid', [ValueError(word)])",
-        "", "check('a')", REJECTED,
+        "", "check('a')", Rule.EXPECTED_ERROR,
     ),
     "a raise statement in the standard library": Row(
         "def wrap(word): return textwrap.wrap(word, len(word) - 1)",
-        "wrap('ab')", "wrap('a')", "another package rejects the input with ValueError",
+        "wrap('ab')", "wrap('a')", Rule.OTHER_PACKAGE,
     ),
     "an accident in the standard library": Row(
         "def wrap(word: str): return textwrap.wrap(...)",
@@ -56,21 +49,21 @@ ORIGINS = {
     ),
     "an exception class of another package": Row(
         "def unpack(word): return struct.unpack('h', word.encode())",
-        "unpack('ab')", "unpack('a')", "another package rejects the input with error",
+        "unpack('ab')", "unpack('a')", Rule.OTHER_PACKAGE,
     ),
     "a raise statement in an installed package": Row(
         "def load(word: str): import strict; strict.check()",
-        "", "load('a')", "another package rejects the input with TypeError",
+        "", "load('a')", Rule.OTHER_PACKAGE,
         installed={"strict": "def check(): raise TypeError"},
     ),
     "a raise statement in a package whose name begins the module's": Row(
         "def load(word: str): import rank; rank.check()",
-        "", "load('a')", "another package rejects the input with TypeError",
+        "", "load('a')", Rule.OTHER_PACKAGE,
         installed={"rank": "def check(): raise TypeError"},
     ),
     "the maximum of nothing, whose message depends on the Python version": Row(
         "def last(word): return max(word[1:])",
-        "last('ab')", "last('a')", f"ValueError {ANSWER}",
+        "last('ab')", "last('a')", Rule.USUAL_ANSWER,
     ),
     "a type checker that objects to an inner call": Row(
         "def load(word: str): import typeguard; _deep(typeguard.check)",
@@ -79,11 +72,11 @@ ORIGINS = {
     ),
     "a built-in class as a callback": Row(
         "def apply(word, convert): return convert(word[1])",
-        "apply('ab', str)", "apply('a', str)", FUNCTION,
+        "apply('ab', str)", "apply('a', str)", Rule.CALLBACK,
     ),
     "a function of the package as a callback": Row(
         "def apply(word, convert): return convert(word[1])",
-        "apply('ab', same)", "apply('a', same)", FUNCTION,
+        "apply('ab', same)", "apply('a', same)", Rule.CALLBACK,
     ),
     "a member of an enumeration is no callback": Row(
         """
@@ -97,24 +90,24 @@ ORIGINS = {
 
 @table(ORIGINS)
 def test_the_origin_of_an_error_decides_its_rank(row, tmp_path):
-    assert doubt_of(row, tmp_path) == row.doubt
+    assert rule_of(row, tmp_path) == row.rule
 
 
 CLASSES = {
     "endless recursion": Row(
         "def walk(word): return word == 'a' or walk(word)",
-        "walk('a')", "walk('b')", "it needs deep nesting, or an object that contains itself",
+        "walk('a')", "walk('b')", Rule.DEEP_NESTING,
     ),
     "an assertion in the called function": Row(
         "def check(word): assert word.islower()",
-        "check('a')", "check('A')", "an assertion checks the arguments",
+        "check('a')", "check('A')", Rule.ASSERTED,
     ),
     "an inner assertion with a message": Row(
         """
         def check(word): _check(word)
         def _check(word): assert word.islower(), 'use lower case'
         """,
-        "check('a')", "check('A')", "an assertion checks the arguments",
+        "check('a')", "check('A')", Rule.ASSERTED,
     ),
     "an inner assertion without a message": Row(
         """
@@ -125,7 +118,7 @@ CLASSES = {
     ),
     "a number that Python finds out of range": Row(
         "def first_of(month): return datetime.date(2000, month, 1)",
-        "first_of(1)", "first_of(13)", OUT_OF_RANGE,
+        "first_of(1)", "first_of(13)", Rule.OUT_OF_RANGE,
     ),
     "such a number that comes from a text": Row(
         "def first_of(month): return datetime.date(2000, int(month), 1)",
@@ -133,19 +126,19 @@ CLASSES = {
     ),
     "an index by its name": Row(
         "def pick(word, index): return word[index]",
-        "pick('abc', 2)", "pick('a', 2)", OUT_OF_RANGE,
+        "pick('abc', 2)", "pick('a', 2)", Rule.OUT_OF_RANGE,
     ),
     "an index with a short name": Row(
         "def pick(word, i): return word[i]",
-        "pick('abc', 2)", "pick('a', 2)", OUT_OF_RANGE,
+        "pick('abc', 2)", "pick('a', 2)", Rule.OUT_OF_RANGE,
     ),
     "an index whose value only an earlier call shows": Row(
         "def pick(word, column): return word[column]",
-        "pick('abc', 2); same(3)", "pick('abc', same(3))", "no test passes this int in column",
+        "pick('abc', 2); same(3)", "pick('abc', same(3))", Rule.NEW_TYPE,
     ),
     "an index by its new value": Row(
         "def pick(word, column): return word[column]",
-        "pick('abc', 2)", "pick('abc', 3)", OUT_OF_RANGE,
+        "pick('abc', 2)", "pick('abc', 3)", Rule.OUT_OF_RANGE,
     ),
     "a tested number with another name": Row(
         "def pick(word, column): return word[column]",
@@ -161,7 +154,7 @@ CLASSES = {
     ),
     "a division by the argument": Row(
         "def invert(number): return 1 / number",
-        "invert(2)", "invert(0)", "the call divides by its argument",
+        "invert(2)", "invert(0)", Rule.OUT_OF_RANGE,
     ),
     "a division beside an argument that is False": Row(
         "def invert(number, exact): return 1 / (number - 1)",
@@ -177,7 +170,7 @@ CLASSES = {
     ),
     "the class with which the call rejects other input": Row(
         CHECKS_INPUT, "find('a', 1)", "find('a', 2)",
-        "the call rejects other input with KeyError, too", earlier="find('', 1)",
+        Rule.USUAL_ANSWER, earlier="find('', 1)",
     ),
     "that class for a new text": Row(
         CHECKS_INPUT, "find('a', 1)", "find('ab', 1)", LIKELY, earlier="find('', 1)",
@@ -187,7 +180,7 @@ CLASSES = {
     ),
     "a message with the text in another case": Row(
         "def parse(word): return int(word.upper())",
-        "parse('1')", "parse('One')", f"ValueError {NAMED}",
+        "parse('1')", "parse('One')", Rule.USUAL_ANSWER,
     ),
     "a message with only a part of the text": Row(
         "def parse(word): return int(word[1:])",
@@ -195,11 +188,11 @@ CLASSES = {
     ),
     "a message that is the number": Row(
         "def spell(number): return {1: 'one'}[number]",
-        "spell(1)", "spell(2)", f"KeyError {NAMED}",
+        "spell(1)", "spell(2)", Rule.USUAL_ANSWER,
     ),
     "a missing key": Row(
         "def first(node): return _deep(node.pop, 1)",
-        "first({1: 'a'})", "first({2: 'a'})", "a dictionary lacks a key",
+        "first({1: 'a'})", "first({2: 'a'})", Rule.NEW_SHAPE,
     ),
     "a missing key very deep in the package": Row(
         "def first(node): return _deep(lambda: node[1])",
@@ -211,11 +204,11 @@ CLASSES = {
     ),
     "a record without a field that the code names": Row(
         "def title(node): return node['name']",
-        "title({'name': 'a'})", "title({'other': 'a'})", FIELDS,
+        "title({'name': 'a'})", "title({'other': 'a'})", Rule.NEW_SHAPE,
     ),
     "a record with a new value in such a field": Row(
         "def render(node): _type_bug(node['kind'] == 'list')",
-        "render({'kind': 'text'})", "render({'kind': 'list'})", FIELDS,
+        "render({'kind': 'text'})", "render({'kind': 'list'})", Rule.NEW_SHAPE,
     ),
     "a record from the tests": Row(
         "def render(node, word): _type_bug(node['kind'] == word)",
@@ -230,37 +223,37 @@ CLASSES = {
 
 @table(CLASSES)
 def test_the_class_of_an_error_decides_its_rank(row, tmp_path):
-    assert doubt_of(row, tmp_path) == row.doubt
+    assert rule_of(row, tmp_path) == row.rule
 
 
 STATEMENTS = {
-    "os.stat('')": REJECTED,
-    "import marshal; marshal.loads(b'')": REJECTED,
-    "from os import absent": REJECTED,
-    "sys.exit(number)": REJECTED,
-    "import io; file = io.StringIO(); file.close(); file.read()": REJECTED,
-    "datetime.date(2000, 2, 30 + number)": OUT_OF_RANGE,
-    "datetime.date(9999 + number, 1, 1)": OUT_OF_RANGE,
-    "datetime.time(fold=1 + number)": OUT_OF_RANGE,
-    "1 << -number": OUT_OF_RANGE,
-    "datetime.time() < datetime.time(tzinfo=datetime.UTC)": f"TypeError {ANSWER}",
-    "hash([])": f"TypeError {ANSWER}",
-    "datetime.date.max + datetime.timedelta(number)": f"OverflowError {ANSWER}",
-    "import functools; functools.reduce(max, [])": f"TypeError {ANSWER}",
-    "import random; random.choice([])": f"IndexError {ANSWER}",
-    "list(zip('a', 'ab', strict=True))": f"ValueError {ANSWER}",
-    "dict(['abc'])": f"ValueError {ANSWER}",
-    "itertools.islice('a', -number)": f"ValueError {ANSWER}",
-    "sys._getframe(100_000)": f"ValueError {ANSWER}",
-    "os.stat(chr(0))": f"ValueError {ANSWER}",
-    "collections.abc.Sized()": f"TypeError {ANSWER}",
-    "re.match('a', b'a')": f"TypeError {ANSWER}",
-    "'a'.split('')": f"ValueError {ANSWER}",
-    "'é'.encode('ascii')": f"UnicodeEncodeError {ANSWER}",
-    "compile('(', 'text', 'eval')": f"SyntaxError {ANSWER}",
-    "re.compile('(')": f"{re.error.__name__} {ANSWER}",
-    "next(iter([]))": f"StopIteration {ANSWER}",
-    "b'a'.decode('hex')": f"LookupError {ANSWER}",
+    "os.stat('')": Rule.ENVIRONMENT,
+    "import marshal; marshal.loads(b'')": Rule.ENVIRONMENT,
+    "from os import absent": Rule.ENVIRONMENT,
+    "sys.exit(number)": Rule.ENVIRONMENT,
+    "import io; file = io.StringIO(); file.close(); file.read()": Rule.ENVIRONMENT,
+    "datetime.date(2000, 2, 30 + number)": Rule.OUT_OF_RANGE,
+    "datetime.date(9999 + number, 1, 1)": Rule.OUT_OF_RANGE,
+    "datetime.time(fold=1 + number)": Rule.OUT_OF_RANGE,
+    "1 << -number": Rule.OUT_OF_RANGE,
+    "datetime.time() < datetime.time(tzinfo=datetime.UTC)": Rule.USUAL_ANSWER,
+    "hash([])": Rule.USUAL_ANSWER,
+    "datetime.date.max + datetime.timedelta(number)": Rule.USUAL_ANSWER,
+    "import functools; functools.reduce(max, [])": Rule.USUAL_ANSWER,
+    "import random; random.choice([])": Rule.USUAL_ANSWER,
+    "list(zip('a', 'ab', strict=True))": Rule.USUAL_ANSWER,
+    "dict(['abc'])": Rule.USUAL_ANSWER,
+    "itertools.islice('a', -number)": Rule.USUAL_ANSWER,
+    "sys._getframe(100_000)": Rule.USUAL_ANSWER,
+    "os.stat(chr(0))": Rule.USUAL_ANSWER,
+    "collections.abc.Sized()": Rule.USUAL_ANSWER,
+    "re.match('a', b'a')": Rule.USUAL_ANSWER,
+    "'a'.split('')": Rule.USUAL_ANSWER,
+    "'é'.encode('ascii')": Rule.USUAL_ANSWER,
+    "compile('(', 'text', 'eval')": Rule.USUAL_ANSWER,
+    "re.compile('(')": Rule.USUAL_ANSWER,
+    "next(iter([]))": Rule.USUAL_ANSWER,
+    "b'a'.decode('hex')": Rule.USUAL_ANSWER,
     "first, second = [number]": LIKELY,
     "None.strip()": LIKELY,
 }
@@ -269,4 +262,4 @@ STATEMENTS = {
 @pytest.mark.parametrize("statement", STATEMENTS)
 def test_pythons_own_complaints_about_arguments_are_no_likely_bugs(statement, tmp_path):
     row = Row(f"def run(number: int): {statement}", "", "run(1)")
-    assert doubt_of(row, tmp_path) == STATEMENTS[statement]
+    assert rule_of(row, tmp_path) == STATEMENTS[statement]

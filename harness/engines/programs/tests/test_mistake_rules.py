@@ -2,14 +2,14 @@
 
 import pytest
 
+from fuzzfarm.harness.engines.programs.rules import Rule
 from fuzzfarm.harness.engines.programs.tests.rule_tables import (
     LIKELY,
     Row,
-    doubt_of,
+    rule_of,
     table,
 )
 
-PASSED_ON = "the call passes its arguments on, and may need others"
 READER = """
 class Reader:
     def __init__(self, lazy=False): self.lazy = lazy
@@ -26,15 +26,15 @@ VERSION = "def version(*, major=None, minor=None): return major and int(minor)"
 ARGUMENTS = {
     "too few arguments for an inner call": Row(
         "def apply(items): return same(*items)",
-        "apply([1])", "apply([])", PASSED_ON,
+        "apply([1])", "apply([])", Rule.OTHER_ARGUMENTS,
     ),
     "too many arguments for an inner call": Row(
         "def apply(items): return same(*items)",
-        "apply([1])", "apply([1, 1])", PASSED_ON,
+        "apply([1])", "apply([1, 1])", Rule.OTHER_ARGUMENTS,
     ),
     "too many arguments for a built-in": Row(
         "def apply(items): return float(*items)",
-        "apply([1])", "apply([1, 1])", PASSED_ON,
+        "apply([1])", "apply([1, 1])", Rule.OTHER_ARGUMENTS,
     ),
     "a wrong call deep in the package": Row(
         "def apply(items): return _deep(same, *items)",
@@ -42,15 +42,15 @@ ARGUMENTS = {
     ),
     "a deep call with variable arguments": Row(
         "def apply(*items): return _deep(same, *items)",
-        "apply(1)", "apply(1, 1)", PASSED_ON,
+        "apply(1)", "apply(1, 1)", Rule.OTHER_ARGUMENTS,
     ),
     "a deep call from an untested function": Row(
         "def apply(items: list[int]): return _deep(same, *items)",
-        "", "apply([1, 1])", PASSED_ON,
+        "", "apply([1, 1])", Rule.OTHER_ARGUMENTS,
     ),
     "a keyword that the caller has chosen": Row(
         "def apply(word): return same(**{word: 1})",
-        "apply('number')", "apply('size')", PASSED_ON,
+        "apply('number')", "apply('size')", Rule.OTHER_ARGUMENTS,
     ),
     "a keyword that the package has chosen": Row(
         "def apply(word: str): return same(size=word)",
@@ -58,15 +58,15 @@ ARGUMENTS = {
     ),
     "a keyword that repeats an argument": Row(
         "def apply(word: str): return same(1, **{word: 1})",
-        "", "apply('number')", PASSED_ON,
+        "", "apply('number')", Rule.OTHER_ARGUMENTS,
     ),
     "a keyword that repeats an argument of a built-in": Row(
         "def apply(word: str): return 'a'.split('b', **{word: 'c'})",
-        "", "apply('sep')", PASSED_ON,
+        "", "apply('sep')", Rule.OTHER_ARGUMENTS,
     ),
     "a keyword without its usual partner": Row(
         VERSION, "version(major=1, minor=2); version()", "version(major=1)",
-        "every test passes minor together with major",
+        Rule.OTHER_ARGUMENTS,
     ),
     "a keyword that a test passes alone": Row(
         VERSION, "version(major=1, minor=2); version(major=0)", "version(major=1)", LIKELY,
@@ -84,7 +84,7 @@ ARGUMENTS = {
 
 @table(ARGUMENTS)
 def test_arguments_that_do_not_fit_together_are_a_callers_mistake(row, tmp_path):
-    assert doubt_of(row, tmp_path) == row.doubt
+    assert rule_of(row, tmp_path) == row.rule
 
 
 TYPES = {
@@ -95,21 +95,21 @@ TYPES = {
     "one of several tested types": Row(
         "def size(item, exact): return exact and len(item)",
         "size('a', True); size(1, False)", "size(1, True)",
-        "item may not take a value of type int here",
+        Rule.MIXED_TYPES,
     ),
     "text among several tested types": Row(
         "def size(item, exact): return exact and abs(item)",
         "size(1, True); size('a', False)", "size('a', True)",
-        "item may not take a value of type str here",
+        Rule.MIXED_TYPES,
     ),
     "one of two tested types in a list, which is no document": Row(
         "def dump(items): return _deep(len, items[0])",
-        "dump(['a', 1])", "dump([1])", "items may not take a value of type int here",
+        "dump(['a', 1])", "dump([1])", Rule.MIXED_TYPES,
     ),
     "one of many tested types outside a document": Row(
         "def size(item, exact=False): return exact and _deep(len, item)",
         "size(1); size('a'); size([]); size({})", "size(1, True)",
-        "item may not take a value of type int here",
+        Rule.MIXED_TYPES,
     ),
     "the only tested type": Row(
         "def size(item, exact): return exact and len(item)",
@@ -121,7 +121,7 @@ TYPES = {
     ),
     "one of several hinted types": Row(
         "def size(item: int | list): return len(item)",
-        "", "size(1)", "item may not take a value of type int here",
+        "", "size(1)", Rule.MIXED_TYPES,
     ),
     "text among several hinted types": Row(
         "def size(item: int | str): return abs(item)",
@@ -129,7 +129,7 @@ TYPES = {
     ),
     "None that is not the default": Row(
         "def size(item: str | None): return len(item)",
-        "", "size(None)", "item may not take a value of type NoneType here",
+        "", "size(None)", Rule.MIXED_TYPES,
     ),
     "None that is the default": Row(
         "def size(word: str, item: str | None = None): return len(item)",
@@ -137,7 +137,7 @@ TYPES = {
     ),
     "a tested type in a document": Row(
         "def dump(items: list): return items[1:] and len(items[1])",
-        "dump([1])", "dump([1, 1])", "items may not take a value of type int here",
+        "dump([1])", "dump([1, 1])", Rule.MIXED_TYPES,
     ),
     "a tested type in a document that fails deep in the package": Row(
         "def dump(items: list): return items[1:] and _deep(len, items[1])",
@@ -145,16 +145,16 @@ TYPES = {
     ),
     "a new type in a document that fails deep in the package": Row(
         "def dump(items: list): return _deep(len, items[0])",
-        "dump(['a'])", "dump([1])", "items may not take a value of type int here",
+        "dump(['a'])", "dump([1])", Rule.MIXED_TYPES,
     ),
     "a parameter without tests and hints": Row(
         "def parse(word): _type_bug(word == 'b')",
-        "", "parse('b')", "neither tests nor hints show which types the call takes",
+        "", "parse('b')", Rule.UNKNOWN_TYPE,
         earlier="parse('a')",
     ),
     "a sequence of another type than the tests pass": Row(
         "def grow(items): items.append(1)",
-        "grow([1])", "grow((1,))", "no test passes a tuple to grow",
+        "grow([1])", "grow((1,))", Rule.NEW_TYPE,
     ),
     "an untested type that the hint names": Row(
         "def grow(items: tuple): items.append(1)",
@@ -165,39 +165,39 @@ TYPES = {
 
 @table(TYPES)
 def test_a_type_that_the_call_may_not_take_is_a_callers_mistake(row, tmp_path):
-    assert doubt_of(row, tmp_path) == row.doubt
+    assert rule_of(row, tmp_path) == row.rule
 
 
 @pytest.mark.parametrize(
-    ("expression", "doubt"),
+    ("expression", "rule"),
     [
-        ("self.number < word", "it mixes values of different types"),
-        ("self.number - word", "it mixes values of different types"),
-        ("word + self.number", "it mixes values of different types"),
+        ("self.number < word", Rule.MIXED_TYPES),
+        ("self.number - word", Rule.MIXED_TYPES),
+        ("word + self.number", Rule.MIXED_TYPES),
         ("self.label - word", LIKELY),
         ("word.join([self.number])", LIKELY),
     ],
 )
-def test_an_operator_may_fail_for_different_types_from_two_calls(expression, doubt, tmp_path):
+def test_an_operator_may_fail_for_different_types_from_two_calls(expression, rule, tmp_path):
     code = f"""
     class Amount:
         def __init__(self, number: int, label: str): self.number, self.label = number, label
         def mix(self, word: str): return {expression}
     """
-    assert doubt_of(Row(code, "", "Amount(1, 'm').mix('a')"), tmp_path) == doubt
+    assert rule_of(Row(code, "", "Amount(1, 'm').mix('a')"), tmp_path) == rule
 
 
 STATES = {
     "a missing attribute in an untested method": Row(
         READER, "Reader()", "Reader().read()",
-        "no test makes this call, which may need an object in another state",
+        Rule.OTHER_STATE,
     ),
     "a type error in an untested method": Row(
         READER, "Reader(lazy=True)", "Reader(lazy=True).size()", LIKELY,
     ),
     "a missing attribute of the object": Row(
         READER, "reader = Reader(); reader.open(); reader.read()", "Reader().read()",
-        "the call may need an object in another state",
+        Rule.OTHER_STATE,
     ),
     "a missing attribute in an inner call": Row(
         READER, "reader = Reader(); reader.open(); reader.peek()", "Reader().peek()", LIKELY,
@@ -207,7 +207,7 @@ STATES = {
     ),
     "an option that no test combines with the call": Row(
         READER, "Reader().size()", "Reader(lazy=True).size()",
-        "no test makes this call after Reader with lazy",
+        Rule.OTHER_STATE,
     ),
     "such an option and another class of error": Row(
         READER, "Reader().second('ab')", "Reader(lazy=True).second('a')", LIKELY,
@@ -217,4 +217,4 @@ STATES = {
 
 @table(STATES)
 def test_an_object_in_the_wrong_state_is_a_callers_mistake(row, tmp_path):
-    assert doubt_of(row, tmp_path) == row.doubt
+    assert rule_of(row, tmp_path) == row.rule

@@ -43,19 +43,29 @@ def run(tmp_path_factory):
 
 
 @pytest.mark.parametrize(
-    "title",
+    ("title", "rule"),
     [
-        "parse restores a value from Price.__str__",
-        "Cart.count returns what list returns",
-        "ValueError in shop.due",
-        "IndexError in shop.load",
-        "IndexError in shop.untested",
+        ("parse restores a value from Price.__str__", "round-trip"),
+        ("Cart.count returns what list returns", "data-model"),
+        ("IndexError in shop.load", "reader-error"),
+        ("ValueError in shop.due", "no-evidence"),
+        ("IndexError in shop.untested", "no-evidence"),
     ],
 )
-def test_a_bare_run_finds_each_kind_of_bug(run, title):
+def test_a_bare_run_finds_each_kind_of_bug(run, title, rule):
     farm, done = run
-    assert done.code == 1
-    assert "doubt" not in titled(farm, title)
+    crash = titled(farm, title)
+    assert (done.code, crash["grounds"]["rules"]) == (1, [rule])
+    assert ("doubt" in crash) == (rule == "no-evidence")
+
+
+def test_possible_bugs_are_ordered_and_counted_alike_everywhere(run):
+    farm, done = run
+    possible = [crash for crash in crashes(farm).values() if "doubt" in crash]
+    assert f"({len(possible)} only possible)" in done.stdout
+    listed = done.stdout.partition(f"\n{len(possible)} possible bugs")[2]
+    for text in (listed, farm.triage("list").stdout):
+        assert text.index("in shop.untested") < text.index("in shop.share")
 
 
 def test_exotic_input_is_only_a_possible_bug_and_an_expected_error_is_none(run):
@@ -69,7 +79,8 @@ def test_exotic_input_is_only_a_possible_bug_and_an_expected_error_is_none(run):
 def test_the_summary_gives_the_evidence_and_what_was_left_out(run):
     text = run[1].stdout
     assert "calls in your tests\n" in text
-    assert "call: untested([], widest=True)" in text
+    assert "a likely bug, because IndexError escapes from load" in text
+    assert "expected: Price(cents=" in text
     assert "public callables and " in text
     assert "left out: shop.extra: cannot be imported (ModuleNotFoundError" in text
 
@@ -323,3 +334,14 @@ def unescape(text):
     first = titled(farm, "unescape undoes escape")
     (other,) = (it for title, it in crashes(farm).items() if "undoes escape, with" in title)
     assert ("doubt" in first, "doubt" in other) == (False, True)
+    titles = {crash["id"]: title.partition(", with")[0] for title, crash in crashes(farm).items()}
+    for group in json.loads(farm.triage("list", "--json").stdout)["groups"]:
+        assert len({titles[name] for name in group["crashes"]}) == 1
+
+
+def test_a_native_crash_is_a_likely_bug_and_an_exit_is_only_a_possible_one(tmp_path):
+    code = "import ctypes, os\ndef peek(): ctypes.string_at(0)\ndef leave(): os._exit(7)\n"
+    farm = farm_with(tmp_path, {"fatal.py": code})
+    done = farm.fuzz("run", "fatal", "--json", *BRIEFLY, "12")
+    ranks = {(found["evidence"], found["is_optional"]) for found in events(done, "CrashFound")}
+    assert (done.code, ranks) == (1, {("it crashes the interpreter", False), ("", True)})

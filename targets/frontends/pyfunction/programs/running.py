@@ -12,7 +12,7 @@ from typing import Any, Final, NamedTuple
 
 from fuzzfarm.targets.frontends.pyfunction import callee, rejections
 from fuzzfarm.targets.frontends.pyfunction.names import Name
-from fuzzfarm.targets.frontends.pyfunction.programs import properties
+from fuzzfarm.targets.frontends.pyfunction.programs import inspection, properties
 from fuzzfarm.targets.frontends.pyfunction.programs.operators import OPERATORS
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     CALL,
@@ -27,7 +27,7 @@ from fuzzfarm.targets.frontends.pyfunction.rejections import Rejections
 from fuzzfarm.targets.frontends.pyfunction.settings import TABLE, FunctionSettings
 from fuzzfarm.targets.frontends.pyfunction.source_code import raised
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.toolkit.oracles import Violation, shown
+from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.remarks import Rejection
 
 MOST_ITEMS: Final = 200
@@ -219,7 +219,7 @@ class Runner:
         try:
             operands = [self.builder.build(it, self.results) for it in claim.operands]
             actual, expected = properties.evaluator(claim.sides)(*operands)
-            is_equal = bool(actual == expected) or _is_alike(actual, expected)
+            is_equal = bool(actual == expected) or inspection.differ_only_by_nan(actual, expected)
         except Exception as error:
             if any(self.own_frames(error)):
                 if (rejection := self._verdict(steps[-1], error)) is None:
@@ -229,6 +229,7 @@ class Runner:
             outcome = raised(rejections.rejection_of(error, rejections.RAISED))
             raise _violation(prop, f"raises {type(error).__name__}", actual=outcome) from None
         if not is_equal:
+            actual, expected = inspection.contents(actual, expected)
             raise _violation(prop, "differs", expected=expected, actual=actual)
         return True
 
@@ -257,12 +258,6 @@ class Runner:
             if type(result) not in _PLAIN and hasattr(type(result), "__exit__"):
                 with contextlib.suppress(Exception):
                     result.__exit__(None, None, None)
-
-
-def _is_alike(actual: object, expected: object) -> bool:
-    """Return whether two unequal values differ only because NaN does not equal itself."""
-    text = shown(actual)
-    return "nan" in text.lower() and text == shown(expected)
 
 
 def _violation(prop: Property, how: str, **values: Any) -> Violation:

@@ -1,0 +1,217 @@
+"""Applies the rules to a program, by the standard of the run."""
+
+from __future__ import annotations
+
+import enum
+import re
+from collections.abc import Callable, Iterator, Sequence
+from typing import Final
+
+from fuzzfarm.harness.engines.programs.model.knowledge import (
+    Knowledge,
+    Place,
+    Sample,
+)
+from fuzzfarm.harness.engines.programs.model.learning import Properties
+from fuzzfarm.harness.engines.programs.model.sites import (
+    ITERATOR,
+    is_large,
+)
+from fuzzfarm.harness.engines.programs.ranking import (
+    call_doubts,
+    error_doubts,
+    evidence,
+    mistake_doubts,
+    program_doubts,
+    property_doubts,
+    value_doubts,
+)
+from fuzzfarm.harness.engines.programs.ranking.failed import Failed
+from fuzzfarm.harness.engines.programs.ranking.value_doubts import is_new_text
+from fuzzfarm.harness.engines.programs.rules import (
+    MISTAKES,
+    Effect,
+    Reason,
+    Rule,
+    Verdict,
+)
+from fuzzfarm.harness.failures.failure import Hang
+from fuzzfarm.targets.frontends.pyfunction import rejections
+from fuzzfarm.targets.frontends.pyfunction.programs import properties
+from fuzzfarm.targets.frontends.pyfunction.programs.program import (
+    MAKE,
+    Program,
+    tag_of,
+)
+from fuzzfarm.targets.frontends.pyfunction.programs.running import Runner
+from fuzzfarm.targets.toolkit.oracles import Violation
+
+JUNK: Final = "some other text"
+CONTROLS: Final = 3
+"""The number of the tests' inputs that are tried in place of the one on which a reader fails."""
+_LARGE_NUMBER: Final = re.compile(r"\d{5,}|\d[eE]\+?\d\d+")
+
+Attempt = Callable[[Program], BaseException | None]
+"""A function that runs a program, and returns its error unless that is a rejection."""
+
+
+class Standard(enum.Enum):
+    """The source of the knowledge that a failure is a bug."""
+
+    NAMED = enum.auto()
+    """The user has named the function or class."""
+    CHANGE = enum.auto()
+    """The base of a change shows how the package has behaved so far."""
+    PACKAGE = enum.auto()
+    """There is none, so a likely bug needs positive evidence."""
+
+
+class Judge:
+    """The rules of one worker, which compare a program with the tests."""
+
+    def __init__(
+        self, knowledge: Knowledge, learned: Properties, runner: Runner, standard: Standard
+    ) -> None:
+        self._knowledge, self._properties, self._runner = knowledge, learned, runner
+        self.standard = standard
+        self.offered: set[str] = set()
+        """The keys of the callables that are for users, whether or not they are documented."""
+
+    def of_failure(self, sample: Sample, error: BaseException) -> Verdict:
+        """Return the verdict on the runner's latest failure, with which the sample ends."""
+        program, places = sample.program, [*self._knowledge.places(sample)]
+        if isinstance(error, Hang | MemoryError | OverflowError) and is_large(program):
+            return Verdict.of(Rule.LARGE_SIZE.reason())
+        verdict = Verdict.of(*(value_doubts.of_value(place, error) for place in places))
+        if isinstance(error, Violation) and program.prop is None:
+            # An injection, or a check that the user has asked for, counts for any valid value.
+            return self._by_standard(Verdict.of(*verdict.having(Effect.REJECTION)), program, None)
+        found = evidence.of_error(program, error)
+        if not sample.has_finished:
+            depth = len({frame.f_code for frame in self._runner.own_frames(error)})
+            failed = Failed(self._knowledge.of(program.steps[-1]), error, program, places, depth)
+            verdict = verdict.plus(*self._of_call(failed))
+            found = evidence.of_call(failed, self._knowledge)
+        verdict = verdict.plus(*self._of_use(sample, places, error))
+        if program.prop is not None:
+            learned = self._properties.learned.get(properties.label(program.prop))
+            if learned is None:
+                return Verdict.of(Rule.NOT_SELECTED.reason())
+            verdict = verdict.plus(
+                property_doubts.of_restriction(program.prop, program.steps[-1], self._runner),
+                property_doubts.of_property(program, learned),
+            )
+            if not isinstance(error, Hang | MemoryError):
+                is_unreadable = self._runner.current() is not None
+                found = evidence.of_property(learned, is_unreadable=is_unreadable) or found
+        return self._by_standard(verdict, program, found)
+
+    def _by_standard(self, verdict: Verdict, program: Program, found: Reason | None) -> Verdict:
+        if self.standard is not Standard.PACKAGE:
+            return verdict
+        doubts = [*program_doubts.of_program(program)]
+        if found is None or (doubts and found.rule.effect is Effect.PROOF):
+            found = Rule.NO_EVIDENCE.reason()
+        return verdict.plus(*doubts, found)
+
+    def _of_call(self, failed: Failed) -> Iterator[Reason]:
+        yield from error_doubts.of_error(failed)
+        if isinstance(failed.error, MISTAKES):
+            yield from mistake_doubts.of_mistake(failed)
+        if error_doubts.is_shared(self._runner, failed.error):
+            yield Rule.SHARED_ERROR.reason()
+
+    def _of_use(
+        self, sample: Sample, places: Sequence[Place], error: BaseException
+    ) -> Iterator[Reason | None]:
+        """Yield the doubts about the way in which a program uses the package."""
+        program, knowledge = sample.program, self._knowledge
+        if isinstance(error, Hang | MemoryError):
+            for place in places:
+                if type(place.value) is str and (number := _LARGE_NUMBER.search(place.value)):
+                    yield value_doubts.extreme(number[0])
+        if self.standard is not Standard.NAMED:
+            yield from self._of_callables(program)
+            if not isinstance(error, NameError):
+                yield from call_doubts.of_bare_calls(sample, knowledge)
+            yield from (value_doubts.of_novelty(place, program, knowledge) for place in places)
+        if type(error).__name__ in knowledge.of(program.steps[-1]).unprepared:
+            yield Rule.UNPREPARED.reason()
+
+    def _of_callables(self, program: Program) -> Iterator[Reason | None]:
+        for step in program.steps:
+            known, is_offered = self._knowledge.of(step), step.key in self.offered
+            yield call_doubts.of_callable(known, self._knowledge, is_offered=is_offered)
+
+    def of_input(self, sample: Sample) -> Verdict:
+        """Return the reasons for which no caller may run a program, whatever its outcome."""
+        verdict = self.of_arguments(sample)
+        if self.standard is Standard.NAMED:
+            return verdict
+        return verdict.plus(*self._of_callables(sample.program))
+
+    def of_arguments(self, sample: Sample) -> Verdict:
+        """Return the reasons for which no caller may pass a program's values."""
+        places = self._knowledge.places(sample)
+        return Verdict.of(*(self._of_argument(place, sample.program) for place in places))
+
+    def _of_argument(self, place: Place, program: Program) -> Reason | None:
+        known = self._knowledge.of(program.steps[place.path[0]])
+        # If no call returns any more, the types that have returned say nothing.
+        error = TypeError() if known.returns else ValueError()
+        if value_doubts.of_type(place, error):
+            if tag_of(place.value) == MAKE and place.value[1] == ITERATOR:
+                if value_doubts.has_hint(place):
+                    return Rule.INVALID_ARGUMENT.reason()
+                return value_doubts.about(Rule.NEW_TYPE, place)
+            if place.site.kinds and not place.site.is_open:
+                return Rule.INVALID_ARGUMENT.reason()
+        return value_doubts.of_value(place, error)
+
+    def after_controls(
+        self, verdict: Verdict, sample: Sample, error: BaseException, attempt: Attempt
+    ) -> Verdict:
+        """Return the verdict on a shrunk failure, after trying its program with other texts."""
+        if sample.program.prop or isinstance(error, Hang | MemoryError | Violation):
+            return verdict
+        proofs = verdict.having(Effect.PROOF)
+        if proofs and not self._works_with_tested_input(sample, attempt):
+            others = (reason for reason in verdict.reasons if reason not in proofs)
+            found = evidence.of_error(sample.program, error) or Rule.NO_EVIDENCE.reason()
+            verdict = Verdict.of(*others, found)
+        return Verdict.of(*verdict.reasons, self._of_other_text(sample, error, attempt))
+
+    def _works_with_tested_input(self, sample: Sample, attempt: Attempt) -> bool:
+        """Return whether a reader's input is what makes the program fail."""
+        changed = evidence.changed_input([*self._knowledge.places(sample)])
+        if changed is None:
+            return False
+        if not changed.site.values:  # only a hint, or a call that has returned, shows the type
+            return True
+        controls = changed.site.values[:CONTROLS]
+        return any(not attempt(sample.program.with_value(changed.path, text)) for text in controls)
+
+    def _of_other_text(
+        self, sample: Sample, error: BaseException, attempt: Attempt
+    ) -> Reason | None:
+        """Return the doubt that follows from the way in which the call treats meaningless text.
+
+        A function that accepts any text must accept the failing one, too.
+        """
+        program = sample.program
+        for path, value, _, _ in filter(is_new_text, self._knowledge.places(sample)):
+            program = program.with_value(path, [*value[:-1], JUNK] if tag_of(value) else JUNK)
+        if program is sample.program:
+            return None
+        has_failed, rejection = attempt(program) is not None, self._runner.rejection
+        if rejection is not None and rejection.rule in (rejections.DEPENDENCY, rejections.NATIVE):
+            return Rule.UNCHECKED_INPUT.reason()
+        kind = type(error)
+        if has_failed and kind is KeyError and program.steps[-1].key not in self.offered:
+            return Rule.UNCHECKED_INPUT.reason()
+        if kind.__module__.startswith(rejections.TYPE_CHECKERS):
+            return None
+        is_usual = isinstance(error, ValueError | OverflowError) or kind.__module__ != "builtins"
+        if is_usual and (has_failed or rejection is not None):
+            return Rule.USUAL_ANSWER.reason(error=kind.__name__)
+        return None

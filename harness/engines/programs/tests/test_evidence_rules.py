@@ -1,0 +1,223 @@
+"""A package run calls a bug likely only with positive evidence, and after shrinking it."""
+
+import pytest
+
+from fuzzfarm.harness.engines.programs.ranking import program_doubts
+from fuzzfarm.harness.engines.programs.ranking.judge import Standard
+from fuzzfarm.harness.engines.programs.rules import Rule
+from fuzzfarm.harness.engines.programs.tests.rule_tables import MODULE, Row, table, worker_for
+from fuzzfarm.harness.failures.failure import Failure
+from fuzzfarm.targets.frontends.pyfunction.programs.program import Program, Property, Step, dumps
+from fuzzfarm.targets.toolkit import doubts
+
+PARSER = """
+class Parser:
+    def __init__(self, text='', strict=False): self.text, self.strict = text, strict
+    def parse(self, text): _bug(self.strict or '[' in text)
+    def read(self): _bug('[' in self.text)
+    def render(self): _bug('[' in self.text)
+"""
+CODEC = """
+def encode(text, upper=False): return text.upper() if upper else text.replace(' ', '+')
+def decode(text, upper=False): return text.replace('+', ' ').replace(';', '')
+def clean(text): return text.replace('--', '-')
+def text_to_code(text): return encode(text)
+def code_to_text(text): return decode(text)
+"""
+BAG = """
+class Bag:
+    def __init__(self, size): self.size = size
+    def __len__(self): return min(self.size, 5)
+    def __iter__(self): return iter(range(self.size))
+    def __neg__(self): pass
+    def __repr__(self): return str(_deep(_bug, self.size == 4 or self.size < 0))
+    def merge(self, other): return other is self and absent
+"""
+BAGS = "Bag(1).__repr__(); Bag(2).merge(Bag(3))"
+INVERSE = Property("inverse", f"{MODULE}:encode", [f"{MODULE}:decode", "upper=1"])
+LENGTH = Property("len", f"{MODULE}:Bag")
+
+
+def calls(function, count=3):
+    return "; ".join(f"{function}('a {number}')" for number in range(count))
+
+
+CODED = f"{calls('encode', 8)}; decode('a+b')"
+LIKELY_BUGS = {
+    "an internal error of a reader": Row(
+        "def parse(text): return text[1]", "parse('ab')", "parse('a')", Rule.READER_ERROR,
+    ),
+    "a reader with any name": Row(
+        "def initials(text): return text[1]", "initials('ab')", "initials('')", Rule.READER_ERROR,
+    ),
+    "a reader of bytes that only a hint shows": Row(
+        "def header(data: bytes): return data[1]", "", "header(b'')", Rule.READER_ERROR,
+    ),
+    "a reader of a file": Row(
+        "def load(file): return file.read()[1]",
+        "load(StringIO('ab'))", "load(StringIO('a'))", Rule.READER_ERROR,
+    ),
+    "a reader that needs a control character": Row(
+        "def parse(text): _bug(chr(1) in text)", "parse('a')", "parse('\\x01')", Rule.READER_ERROR,
+    ),
+    "a reader with an irrelevant new option": Row(
+        "def parse(text, width=1): return text[1]",
+        "parse('ab')", "parse('a', width=-7)", Rule.READER_ERROR,
+    ),
+    "a method that reads": Row(
+        PARSER, "Parser().parse('a')", "Parser().parse('[')", Rule.READER_ERROR,
+    ),
+    "a method that reads the text of its object": Row(
+        PARSER, "Parser('a').read()", "Parser('[').read()", Rule.READER_ERROR,
+    ),
+    "a named pair": Row(CODEC, CODED, "encode('a+')", Rule.ROUND_TRIP, prop=INVERSE),
+    "a wrong length": Row(BAG, BAGS, "Bag(6)", Rule.DATA_MODEL, prop=LENGTH),
+    "a wrong length after an irrelevant, untested step": Row(
+        BAG, BAGS, "Bag(6).__neg__()", Rule.DATA_MODEL, prop=LENGTH._replace(is_of_result=False),
+    ),
+    "a failing repr": Row(BAG, BAGS, "Bag(4).__repr__()", Rule.FAILING_REPR),
+    "an undefined name": Row(
+        "def half(number): return number == 3 and absent", "half(2)", "half(3)", Rule.BROKEN_CODE,
+    ),
+    "a hang": Row("def count(limit): _hang(limit == 3)", "count(2)", "count(3)", Rule.SMALL_HANG),
+    "exhausted memory with an irrelevant new option": Row(
+        "def fill(text, width=1): return text == 'b' and [1, 2] * sys.maxsize",
+        "fill('a')", "fill('b', width=-7)", Rule.SMALL_HANG,
+    ),
+}  # fmt: skip
+POSSIBLE_BUGS = {
+    "an ordinary call that reads nothing": Row(
+        "def first(items): return items[0]", "first([1])", "first([])", Rule.NO_EVIDENCE,
+    ),
+    "a reader's ValueError": Row(
+        "def parse(text): return text == '[' and int('x')",
+        "parse('a')", "parse('[')", Rule.NO_EVIDENCE,
+    ),
+    "a reader that also needs a new option": Row(
+        "def parse(text, strict=False): return strict and text[1]",
+        "parse('ab')", "parse('a', strict=True)", Rule.NO_EVIDENCE,
+    ),
+    "a reader that fails for the tested text too": Row(
+        PARSER, f"Parser(strict=True); Parser().parse('{'a' * 30}')",
+        "Parser(strict=True).parse('b')", Rule.NO_EVIDENCE,
+    ),
+    "a method that does not read": Row(
+        PARSER, "Parser('a').render()", "Parser('[').render()", Rule.NO_EVIDENCE,
+    ),
+    "a reader that is not offered": Row(
+        "__all__ = ['same']\ndef parse(text: str): return text[1]",
+        "", "parse('a')", Rule.NOT_OFFERED,
+    ),
+    "a lookup of an unknown name": Row(
+        "def rate(region): return {'north': 1}[region]",
+        "rate('north')", "rate('west')", Rule.USUAL_ANSWER,
+    ),
+    "a property of no pair": Row(
+        CODEC, calls("clean"), "clean('---')", Rule.NO_EVIDENCE,
+        prop=Property("idempotence", f"{MODULE}:clean"),
+    ),
+    "a pair that may lose information on purpose": Row(
+        CODEC, f"{calls('text_to_code')}; code_to_text('a')", "text_to_code('+')",
+        Rule.WEAK_PROPERTY,
+        prop=Property("inverse", f"{MODULE}:text_to_code", [f"{MODULE}:code_to_text"]),
+    ),
+    "a named pair with a new option": Row(
+        CODEC, CODED, "encode('a 1', upper=True)", Rule.NEW_USE, prop=INVERSE,
+    ),
+    "a named pair that a test contradicts": Row(
+        CODEC, f"{CODED}; encode('a;')", "encode('+')", Rule.HAS_EXCEPTIONS, prop=INVERSE,
+    ),
+    "a failing repr after an unusual value": Row(
+        BAG, BAGS, "Bag(-1).__repr__()", Rule.NEGATIVE_NUMBER,
+    ),
+    "an undefined name for an object in its own method": Row(
+        BAG, BAGS, "bag = Bag(1); bag.merge(bag)", Rule.OWN_ARGUMENT,
+    ),
+    "a hang on a large input": Row(
+        "def parse(text): _hang(len(text) > 1100)",
+        "parse('a')", f"parse('{'a' * 1200}')", Rule.NO_EVIDENCE,
+    ),
+}  # fmt: skip
+
+
+def report_of(row, folder, standard=Standard.PACKAGE):
+    with worker_for(row, folder, standard) as worker:
+        worker.learn_properties()
+        (rules,) = worker.reported(row.failing, row.prop)
+        return rules, worker.reports[0]
+
+
+@table(LIKELY_BUGS)
+def test_a_likely_bug_names_its_evidence(row, tmp_path):
+    rules, program = report_of(row, tmp_path)
+    assert (rules, program.doubt) == ([row.rule], "")
+    assert doubts.grounds_of(dumps(program), "").evidence
+
+
+@table(POSSIBLE_BUGS)
+def test_everything_else_is_a_possible_bug(row, tmp_path):
+    rules, program = report_of(row, tmp_path)
+    assert row.rule in rules
+    assert program.doubt
+
+
+@pytest.mark.parametrize("target", ["", "first"], ids=["change", "function"])
+def test_a_change_or_a_named_function_needs_no_further_evidence(target, tmp_path):
+    row = Row("def first(items): return items[0]", "first([1])", "first([])", target=target)
+    rules, program = report_of(row, tmp_path, Standard.CHANGE)
+    assert (rules, program.doubt) == ([], "")
+
+
+def test_a_second_cause_of_a_violation_is_a_possible_bug(tmp_path):
+    with worker_for(Row(CODEC, CODED), tmp_path, Standard.PACKAGE) as worker:
+        worker.learn_properties()
+        assert worker.reported("encode('+')", INVERSE) == [[Rule.ROUND_TRIP]]
+        assert worker.reported("encode('b+c')", INVERSE) == []
+        assert worker.reported("encode(';')", INVERSE) == [[Rule.ROUND_TRIP, Rule.OTHER_CAUSE]]
+
+
+def test_an_error_that_a_recorded_call_has_too_is_a_possible_bug(tmp_path):
+    with worker_for(Row("def first(items): return items[0]", "first([1])"), tmp_path) as worker:
+        worker.knowledge.of(worker.program("first([])").steps[0]).unprepared.add("IndexError")
+        assert worker.reported("first([])") == [[Rule.UNPREPARED]]
+
+
+def test_a_less_doubtful_example_replaces_the_reported_one(tmp_path):
+    row = Row("def run(number): _deep(_bug, number in (-50, 77))", "run(1)")
+    with worker_for(row, tmp_path, Standard.PACKAGE) as worker:
+        assert worker.reported("run(-50)") == [[Rule.NEGATIVE_NUMBER, Rule.NO_EVIDENCE]]
+        first = dumps(worker.reports[0])
+        assert worker.reported("run(77)") == [[Rule.NO_EVIDENCE]]
+        assert doubts.size(dumps(worker.reports[0])) < doubts.size(first) / 2
+        assert worker.reported("run(-50)") == []
+
+
+def test_weak_possible_bugs_are_limited_and_do_not_crowd_out_stronger_ones(tmp_path):
+    names = [f"run{index}" for index in range(20)]
+    code = "\n".join(f"def {name}(number): return number in (-50, 77) and 1 / 0" for name in names)
+    row = Row(code, "; ".join(f"{name}(1)" for name in names))
+    with worker_for(row, tmp_path, Standard.PACKAGE) as worker:
+        assert sum(len(worker.reported(f"{name}(-50)")) for name in names) == 15
+        assert sum(len(worker.reported(f"{name}(77)")) for name in names) == 20
+
+
+@pytest.mark.parametrize(
+    ("cause", "argument", "rules", "is_likely"),
+    [
+        ("SIGSEGV", 1, ("native-crash",), True),
+        ("SIGSEGV", 2**40, ("native-crash", "extreme-number"), False),
+        ("SIGKILL", 1, ("no-evidence",), False),
+    ],
+)
+def test_a_program_that_ends_its_worker_is_ranked_too(cause, argument, rules, is_likely):
+    program = Program([Step("call", "lib:peek", [argument])])
+    data = program_doubts.ranked(dumps(program), Failure("death", cause))
+    doubt = doubts.of(data)
+    assert (doubts.grounds_of(data, doubt).rules, not doubt) == (rules, is_likely)
+
+
+@pytest.mark.parametrize("grounds", [b"", b',"grounds":7', b',"grounds":{"rules":null}'])
+def test_a_stored_doubt_stays_readable_without_grounds(grounds):
+    data = b'{"program":1,"steps":[["call","a:b",[],{}]],"doubt":"no test calls b"%s}' % grounds
+    assert doubts.of(data) == "no test calls b"
+    assert doubts.grounds_of(data, doubts.of(data)) == ((), "", doubts.UNRANKED)
