@@ -14,7 +14,13 @@ from fuzzfarm.harness.engines.programs.model.causes import Feature, features_of
 from fuzzfarm.harness.engines.programs.model.knowledge import Knowledge, KnownCallable, Sample
 from fuzzfarm.harness.engines.programs.rules import Rule
 from fuzzfarm.targets.frontends.pyfunction.programs import properties
-from fuzzfarm.targets.frontends.pyfunction.programs.program import CALL, REF, Program, Property
+from fuzzfarm.targets.frontends.pyfunction.programs.program import (
+    CALL,
+    REF,
+    Program,
+    Property,
+    Step,
+)
 from fuzzfarm.targets.support.effort import clock
 
 FEWEST_RECORDED, FEWEST_GENERATED, MOST_TRIED = 3, 10, 60
@@ -41,6 +47,11 @@ class Learned:
     doubt: Rule | None
     features: set[Feature]
     """The callables and options of the programs for which it held."""
+
+    def applies_after(self, step: Step) -> bool:
+        """Return whether a program may end with a step. Shrinking may remove the right one."""
+        about = self.candidate.about
+        return not isinstance(about, KnownCallable) or about.member.key == step.key
 
 
 class Properties:

@@ -19,6 +19,7 @@ from fuzzfarm.harness.engines.programs.model.sites import (
 from fuzzfarm.harness.engines.programs.ranking.call_doubts import of_callable
 from fuzzfarm.harness.engines.programs.ranking.error_doubts import names_argument
 from fuzzfarm.harness.engines.programs.ranking.failed import Failed
+from fuzzfarm.harness.engines.programs.ranking.value_doubts import SMALL
 from fuzzfarm.harness.engines.programs.rules import (
     Reason,
     Rule,
@@ -47,6 +48,10 @@ _INTERNAL: Final = (
 """The errors that no caller expects from a reader, unlike ValueError."""
 _INPUTS: Final = (str, bytes, bytearray, memoryview, io.StringIO, io.BytesIO, File)
 _READER: Final = re.compile(r"(?i)pars|load|read|decod|from|compile|tokeni|unpack|deserial|feed")
+_NO_FORMAT: Final = re.compile(
+    r"^(to|as)|from|dumps?|loads?|(un)?parse|read|write|(en|de)code|(de)?seriali[sz]e|(un)?packb?|"
+    r"render|format|export|str(ing(ify)?)?|text|bytes"
+)
 _PRINTING: Final = ("__repr__", "__str__", "__format__")
 _ROUND_TRIPS: Final = (*properties.OF_WRITERS, properties.INVERSE, properties.REREAD)
 
@@ -58,36 +63,67 @@ def of_call(failed: Failed, knowledge: Knowledge) -> Reason | None:
         return Rule.READER_ERROR.reason(error=type(failed.error).__name__, name=name)
     if failed.step.attribute in _PRINTING and not isinstance(failed.error, Hang | MemoryError):
         return Rule.FAILING_REPR.reason()
-    return of_error(failed.program, failed.error)
+    return of_error(failed.program, failed.places, failed.error)
 
 
-def of_error(program: Program, error: BaseException) -> Reason | None:
+def of_error(program: Program, places: Sequence[Place], error: BaseException) -> Reason | None:
     """Return the evidence that the class of an error is, wherever it occurs."""
     if isinstance(error, _BROKEN):
         return Rule.BROKEN_CODE.reason(error=type(error).__name__)
-    if isinstance(error, Hang | MemoryError) and len(encoded(program.steps)) <= SMALL_BYTES:
+    if not isinstance(error, Hang | MemoryError) or any(map(_is_size, places)):
+        return None
+    if len(encoded(program.steps)) <= SMALL_BYTES:
         return Rule.SMALL_HANG.reason()
     return None
 
 
-def of_property(learned: Learned, *, is_unreadable: bool) -> Reason | None:
+def _is_size(place: Place) -> bool:
+    """Return whether a number asks for much work, such as a depth or an exponent."""
+    return place.site.is_size and type(place.value) in (int, float) and abs(place.value) > SMALL
+
+
+def of_property(
+    program: Program, places: Sequence[Place], learned: Learned, *, is_unreadable: bool
+) -> Reason | None:
     """Return the evidence that a property is promised.
 
     `is_unreadable` means that one of its own steps has raised an error.
     """
     prop = learned.candidate.prop
     if learned.candidate.is_protocol:
+        # The purpose of a container's option is often to differ from the standard one.
+        has_options = any(step.kind == CALL and step.keywords for step in program.steps)
+        if has_options and prop.kind not in properties.OF_DATA_MODEL:
+            return None
         return Rule.DATA_MODEL.reason()
     if prop.kind not in _ROUND_TRIPS or not learned.candidate.is_meant:
         return None
+    subject, *partners = map(properties.short, (prop.subject, *prop.partners))
     if prop.kind not in properties.OF_WRITERS:
-        first, second = prop.subject, prop.partners[0]
+        return Rule.ROUND_TRIP.reason(first=subject, second=partners[0])
+    writer, reader = partners[:2]
+    if reader == subject:  # a constructor that takes an object's text need not restore all of it
+        is_pair = is_unreadable and not _format_in(writer, subject)
     else:
-        first, second = prop.partners[:2]
-        # A constructor that takes an object's text need not restore the whole object.
-        if not (is_unreadable or _READER.search(properties.short(second))):
-            return None
-    return Rule.ROUND_TRIP.reason(first=properties.short(first), second=properties.short(second))
+        has_one_format = _format_in(writer, subject) == _format_in(reader, subject)
+        is_pair = has_one_format and bool(_READER.search(reader))
+    if not is_pair or _has_new_format(program, places, writer):
+        return None
+    return Rule.ROUND_TRIP.reason(first=writer, second=reader)
+
+
+def _format_in(name: str, class_name: str) -> str:
+    """Return the format that a writer or reader names, such as `json`, or "" for the usual one."""
+    attribute = name.rpartition(".")[2].lower().replace("_", "")
+    return _NO_FORMAT.sub("", attribute.replace(class_name.lower(), ""))
+
+
+def _has_new_format(program: Program, places: Sequence[Place], writer: str) -> bool:
+    """Return whether a writer gets a new argument, which may ask it to leave something out."""
+    last = len(program.steps) - 1
+    if properties.short(program.steps[last].name) != writer:
+        return False
+    return any(place.path[:-1] == (last,) and not _is_recorded(place) for place in places)
 
 
 def _is_reader_error(failed: Failed, knowledge: Knowledge) -> bool:

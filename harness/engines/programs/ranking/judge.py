@@ -86,7 +86,7 @@ class Judge:
         if isinstance(error, Violation) and program.prop is None:
             # An injection, or a check that the user has asked for, counts for any valid value.
             return self._by_standard(Verdict.of(*verdict.having(Effect.REJECTION)), program, None)
-        found = evidence.of_error(program, error)
+        found = evidence.of_error(program, places, error)
         if not sample.has_finished:
             depth = len({frame.f_code for frame in self._runner.own_frames(error)})
             failed = Failed(self._knowledge.of(program.steps[-1]), error, program, places, depth)
@@ -95,7 +95,7 @@ class Judge:
         verdict = verdict.plus(*self._of_use(sample, places, error))
         if program.prop is not None:
             learned = self._properties.learned.get(properties.label(program.prop))
-            if learned is None:
+            if learned is None or not learned.applies_after(program.steps[-1]):
                 return Verdict.of(Rule.NOT_SELECTED.reason())
             verdict = verdict.plus(
                 property_doubts.of_restriction(program.prop, program.steps[-1], self._runner),
@@ -103,7 +103,9 @@ class Judge:
             )
             if not isinstance(error, Hang | MemoryError):
                 is_unreadable = self._runner.current() is not None
-                found = evidence.of_property(learned, is_unreadable=is_unreadable) or found
+                found = found or evidence.of_property(
+                    program, places, learned, is_unreadable=is_unreadable
+                )
         return self._by_standard(verdict, program, found)
 
     def _by_standard(self, verdict: Verdict, program: Program, found: Reason | None) -> Verdict:
@@ -177,7 +179,7 @@ class Judge:
         proofs = verdict.having(Effect.PROOF)
         if proofs and not self._works_with_tested_input(sample, attempt):
             others = (reason for reason in verdict.reasons if reason not in proofs)
-            found = evidence.of_error(sample.program, error) or Rule.NO_EVIDENCE.reason()
+            found = evidence.of_error(sample.program, (), error) or Rule.NO_EVIDENCE.reason()
             verdict = Verdict.of(*others, found)
         return Verdict.of(*verdict.reasons, self._of_other_text(sample, error, attempt))
 

@@ -33,6 +33,15 @@ class Bag:
     def __repr__(self): return str(_deep(_bug, self.size == 4 or self.size < 0))
     def merge(self, other): return other is self and absent
 """
+NOTE = """
+class Note:
+    def __init__(self, size): self.size = size
+    def __eq__(self, other): return self.size == other.size
+    def to_json(self): return str(self.size % 7)
+def from_json(text): return Note(int(text))
+def from_yaml(text): return Note(int(text))
+"""
+NOTES = "Note(1).to_json(); Note(2); Note(3); from_json('1'); from_yaml('1')"
 BAGS = "Bag(1).__repr__(); Bag(2).merge(Bag(3))"
 INVERSE = Property("inverse", f"{MODULE}:encode", [f"{MODULE}:decode", "upper=1"])
 LENGTH = Property("len", f"{MODULE}:Bag")
@@ -40,6 +49,11 @@ LENGTH = Property("len", f"{MODULE}:Bag")
 
 def calls(function, count=3):
     return "; ".join(f"{function}('a {number}')" for number in range(count))
+
+
+def round_trip(reader):
+    partners = [f".{MODULE}:Note.to_json", f"{MODULE}:{reader}"]
+    return Property("round-trip", f"{MODULE}:Note", partners)
 
 
 CODED = f"{calls('encode', 8)}; decode('a+b')"
@@ -71,6 +85,9 @@ LIKELY_BUGS = {
         PARSER, "Parser('a').read()", "Parser('[').read()", Rule.READER_ERROR,
     ),
     "a named pair": Row(CODEC, CODED, "encode('a+')", Rule.ROUND_TRIP, prop=INVERSE),
+    "a writer and a reader of one format": Row(
+        NOTE, NOTES, "Note(7)", Rule.ROUND_TRIP, prop=round_trip("from_json"),
+    ),
     "a wrong length": Row(BAG, BAGS, "Bag(6)", Rule.DATA_MODEL, prop=LENGTH),
     "a wrong length after an irrelevant, untested step": Row(
         BAG, BAGS, "Bag(6).__neg__()", Rule.DATA_MODEL, prop=LENGTH._replace(is_of_result=False),
@@ -111,6 +128,13 @@ POSSIBLE_BUGS = {
     "a lookup of an unknown name": Row(
         "def rate(region): return {'north': 1}[region]",
         "rate('north')", "rate('west')", Rule.USUAL_ANSWER,
+    ),
+    "a writer and a reader of different formats": Row(
+        NOTE, NOTES, "Note(7)", Rule.NO_EVIDENCE, prop=round_trip("from_yaml"),
+    ),
+    "a hang after a number that has proved to be a size": Row(
+        "def count(depth): _hang(depth > 20)",
+        "count(2)", "count(30)", Rule.NO_EVIDENCE, earlier="count(50_000)",
     ),
     "a property of no pair": Row(
         CODEC, calls("clean"), "clean('---')", Rule.NO_EVIDENCE,
@@ -221,3 +245,14 @@ def test_a_stored_doubt_stays_readable_without_grounds(grounds):
     data = b'{"program":1,"steps":[["call","a:b",[],{}]],"doubt":"no test calls b"%s}' % grounds
     assert doubts.of(data) == "no test calls b"
     assert doubts.grounds_of(data, doubts.of(data)) == ((), "", doubts.UNRANKED)
+
+
+def test_a_property_of_a_comparison_is_not_applied_to_another_call(tmp_path):
+    row = Row(
+        NOTE + "def label(note, text): pass",
+        "Note(1).__eq__(Note(2)); " * 3 + "label(Note(1), 'a')",
+    )
+    with worker_for(row, tmp_path, Standard.PACKAGE) as worker:
+        worker.learn_properties()
+        assert "equality Note" in worker.session.properties.learned
+        assert worker.reported("label(Note(1), 'a')", Property("equality", f"{MODULE}:Note")) == []
