@@ -12,7 +12,7 @@ import shutil
 import signal
 import time
 
-from fuzzfarm.harness.failures.exit_cause import EXTERNAL, cause_of
+from fuzzfarm.harness.failures.exit_cause import EXTERNAL, REPLAY_TIMERS, cause_of, timer_problem
 from fuzzfarm.harness.failures.extension_reports import failure_in
 from fuzzfarm.harness.failures.failure import Failure, as_hang, from_record
 from fuzzfarm.harness.failures.fingerprint import fingerprint
@@ -36,6 +36,7 @@ from fuzzfarm.harness.workers.limits import SANITIZER_MIB, limit_signal
 from fuzzfarm.harness.workers.replay import NOTES, PROBE_LIMIT_S, PROGRAM, SMALLER, caveats_in
 from fuzzfarm.harness.workers.timing.import_time import SILENCE_S
 from fuzzfarm.harness.workers.timing.watchdog import SWALLOWED
+from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.support.processes import own_time, running
 from fuzzfarm.targets.support.secrets.masking import mask
@@ -307,6 +308,10 @@ class ForkReplayer(Replayer):
             case messages.Outcome(failure=dict(record), fingerprint=identity):
                 smaller = (folder / SMALLER).read_bytes() if self._is_leak else b""
                 self._outcome = Outcome(from_record(record), identity, smaller=smaller)
+            case Ended(code=code) if self._outcome is None and cause_of(code) in REPLAY_TIMERS:
+                problem = timer_problem(cause_of(code))
+                text = f"the input neither passed nor failed, because {problem}"
+                self._outcome = Outcome(refused=text, exit_code=MissingError.exit_code)
             case Ended(code=code) if self._outcome is None:
                 failure = self._death(code, folder)
                 self._outcome = Outcome(failure, fingerprint(failure, self._own))

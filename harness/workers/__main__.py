@@ -15,8 +15,19 @@ def main(arguments: list[str]) -> int:
 
     if "FUZZ_UNSANITIZED_VARIABLES" in os.environ:  # `sanitizer.ORIGINAL`, without its imports
         importlib.import_module("fuzzfarm.harness.workers.sanitizer").begin()
-    code: int = importlib.import_module(arguments[0]).main(arguments[1:])
+    try:
+        code: int = importlib.import_module(arguments[0]).main(arguments[1:])
+    finally:
+        _stop_timers()
     return code
+
+
+def _stop_timers() -> None:
+    """Stop all timers. Python removes their handlers when it exits, so a tick would be fatal."""
+    import signal
+
+    for timer in (signal.ITIMER_REAL, signal.ITIMER_VIRTUAL, signal.ITIMER_PROF):
+        signal.setitimer(timer, 0)
 
 
 if __name__ == "__main__":

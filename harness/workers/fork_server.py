@@ -214,9 +214,10 @@ def _work(job: _Job) -> NoReturn:
     try:
         signal.signal(signal.SIGTERM, lambda *_: os._exit(0))
         code = lifecycle.work(lifecycle.drive_of(job.engine), job.spec, job.channel, job.loaded)
-    except BaseException:  # a fork must never return into the server's loop
+    except BaseException:
         traceback.print_exc()
-    os._exit(code)
+    finally:  # a fork must never return into the server's loop, even if a timer raises just now
+        os._exit(code)
 
 
 def _frozen(value: Any) -> Any:

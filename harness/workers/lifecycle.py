@@ -44,6 +44,8 @@ from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.toolkit import cpu_time, remarks, vocabulary
 
 INTERNAL_ERROR = 70
+REQUESTED_EXITS = (SystemExit, KeyboardInterrupt)
+"""The exceptions that a signal handler or a thread of the code under test may cause anywhere."""
 
 
 class FuzzingLoop(Protocol):
@@ -101,7 +103,9 @@ def work(drive: Drive, spec: Spec, channel: Channel, loaded: Loaded) -> int:
     except FarmError as error:
         hint = f"; fix {loaded.inputs.mutate}" if loaded.inputs.mutate else ""
         channel.send(Refused(f"{error}{hint}", error.exit_code))
-    except Exception:  # our own bug must not look like a crash of the subject
+    except REQUESTED_EXITS:
+        raise
+    except BaseException:  # our own bug must not look like a crash of the subject
         channel.send(InternalError(traceback.format_exc()))
         return INTERNAL_ERROR
     return 0

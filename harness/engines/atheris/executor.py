@@ -65,7 +65,7 @@ class Executor:
         header = memoryview(memory)[: last_input.HEADER_BYTES].cast("Q")
         start, remember = last_input.HEADER_BYTES, self.recent.append
         run, subject = self._check(), self._context.loaded.adapter
-        failed, returned = self.failed, self._returned
+        failed, returned = self.failed, self.returned
         executions, next_milestone = 0, 1
 
         def execute(data: bytes) -> Outcome | None:
@@ -104,7 +104,8 @@ class Executor:
 
         return passing_over
 
-    def _returned(self, result: object) -> Outcome | None:
+    def returned(self, result: object) -> Outcome | None:
+        """Return the outcome that a check's return value stands for."""
         if type(result) is int:
             return Outcome.REJECTED if result == REJECTED and self._is_harness else None
         return result if isinstance(result, Outcome) else None

@@ -97,7 +97,11 @@ class AtherisWorker:
             executor.execute.__code__,
             self._on_tick,
             spec.known_hangs,
-            (Executor.failed.__code__, AtherisWorker._milestone.__code__),
+            (
+                Executor.failed.__code__,
+                Executor.returned.__code__,
+                AtherisWorker._milestone.__code__,
+            ),
         )
 
     def _subject(self) -> Subject:
@@ -137,7 +141,9 @@ class AtherisWorker:
             hint = f"; fix {self._loaded.inputs.mutate}" if self._loaded.inputs.mutate else ""
             self._channel.send(Refused(f"{error}{hint}", error.exit_code))
             os._exit(0)
-        except Exception:  # our own bug or a full disk must not look like a bug of the subject
+        except lifecycle.REQUESTED_EXITS:
+            raise
+        except BaseException:  # our own bug or a full disk must not look like a bug of the subject
             self._channel.send(InternalError(traceback.format_exc()))
             os._exit(INTERNAL_ERROR)
 

@@ -5,9 +5,10 @@ from __future__ import annotations
 import contextlib
 import resource
 import signal
+import sys
 import time
 from collections.abc import Iterator
-from types import FrameType
+from types import CodeType, FrameType
 from typing import Final
 
 from fuzzfarm.harness.engines.programs.model.sites import is_large
@@ -53,7 +54,9 @@ class Interruptions:
         self._slow: set[str] = set()
         """The callables that have been waited for."""
         self._waited_for = 0
-        self._is_running = self._is_hurried = False
+        self._caller: CodeType | None = None
+        """The function that has begun the running program."""
+        self._is_hurried = False
         self._began_s = self._ticked_s = self._patience_s = self._starved_s = 0.0
         self._of_texts, self._of_others = Account("", TEXT_CREDIT_S), Account("", CREDIT_S)
 
@@ -63,13 +66,13 @@ class Interruptions:
         signal.setitimer(signal.ITIMER_REAL, TICK_S, TICK_S)
 
     def begin(self) -> None:
-        """Note that a program begins."""
+        """Note that a program begins. Only the functions that the caller calls are interrupted."""
         self._number += 1
-        self._is_running = True
+        self._caller = sys._getframe(1).f_code
 
     def end(self) -> None:
         """Note that the program has ended."""
-        self._is_running = False
+        self._caller = None
 
     @contextlib.contextmanager
     def hurried(self, patience_s: float = SLOW_S) -> Iterator[None]:
@@ -87,7 +90,7 @@ class Interruptions:
         used_s, self._ticked_s = now_s - self._ticked_s, now_s
         has_slept = self._has_slept(used_s)
         step, program = self._runner.current(), self._runner.program
-        if not self._is_running or program is None or _is_importing(frame):
+        if program is None or not self._is_in_program(frame):
             self._seen = 0
             return
         name = step.name if step else ""
@@ -113,6 +116,19 @@ class Interruptions:
                 self._waited_for = self._number
                 self._slow.add(name)
 
+    def _is_in_program(self, frame: FrameType | None) -> bool:
+        """Return whether a frame belongs to a running program, and not to one of its imports.
+
+        Only the stack shows this, because a signal's exception may cut off the call of `end`.
+        """
+        while frame is not None:
+            if frame.f_code.co_name == "<module>" and frame.f_globals.get("__name__") != "__main__":
+                return False
+            frame = frame.f_back
+            if frame is not None and frame.f_code is self._caller:
+                return True
+        return False
+
     def _has_slept(self, used_s: float) -> bool:
         """Return whether the process has slept for most of the time since the previous tick."""
         switches, self._switches = self._switches, resource.getrusage(resource.RUSAGE_SELF).ru_nvcsw
@@ -132,9 +148,3 @@ class Interruptions:
 def _takes_object(step: Step) -> bool:
     """Return whether a call has an object as its argument, which may be endless or huge."""
     return len(references(step)) > (step.kind != CALL)
-
-
-def _is_importing(frame: FrameType | None) -> bool:
-    while frame is not None and frame.f_code.co_name != "<module>":
-        frame = frame.f_back
-    return frame is not None and frame.f_globals.get("__name__") != "__main__"
