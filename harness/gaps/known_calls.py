@@ -12,6 +12,7 @@ from fuzzfarm.harness import line_coverage
 from fuzzfarm.harness.blockers.missed import Reach
 from fuzzfarm.harness.blockers.results import Origin
 from fuzzfarm.harness.engines.programs.processes import survey
+from fuzzfarm.harness.engines.programs.recordings import of_ordinary_tests
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import recordings, single_task
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
@@ -55,7 +56,7 @@ def observe(package: Source, home: Home, *, with_laws: bool = False) -> KnownCal
         test_log, call_log, file = scratch / "tests", scratch / "calls", scratch / "recording"
         test_log.touch()
         call_log.touch()
-        recording = recordings.of_ordinary_tests(job, test_log)
+        recording = of_ordinary_tests(recordings.request_of(job), test_log)
         calls = [*recording.calls, *recording.spare, *_corpus(job, home)]
         calls.sort(key=lambda call: (call.origin == survey.CORPUS, len(call.line())))
         effects = [stored.line(effect=name) for name in recording.effects]

@@ -15,6 +15,7 @@ import sys
 from collections.abc import Callable
 from typing import Any, Final
 
+from fuzzfarm.harness.failures.exit_cause import cause_of
 from fuzzfarm.harness.protocol.spec import Spec, read
 from fuzzfarm.harness.protocol.subjects import check_and_subject
 from fuzzfarm.harness.workers import confinement, file_reads, limits
@@ -42,7 +43,9 @@ class _Task:
         self._settings, self._task = FunctionSettings.of_subject(subject), task
         folders = subject.described.folders if subject.described else ()
         sys.path[:0] = [*spec.builds, *folders]
-        sys.path += [it for it in (*spec.sys_path, task["root"]) if it and it not in sys.path]
+        sys.path += [
+            folder for folder in (*spec.sys_path, task["root"]) if folder and folder not in sys.path
+        ]
         flags = os.O_WRONLY | os.O_CREAT | os.O_APPEND
         output = os.open(pathlib.Path(spec.folder, RECORDING), flags, 0o600)
         self._recorder = Recorder(functools.partial(os.write, output), confinement.blocks)
@@ -69,7 +72,7 @@ class _Task:
 
     def examples(self, until_s: float) -> None:
         api = self._install(list(self._settings.conftests))
-        documents = [text_in(pathlib.Path(it)) for it in self._task["documents"]]
+        documents = [text_in(pathlib.Path(path)) for path in self._task["documents"]]
         examples.run(self._recorder, api, documents or [readme_of(self._subject.package)], until_s)
 
     def run(self, work: Callable[[float], None]) -> None:
@@ -79,8 +82,12 @@ class _Task:
         except FarmError:  # the workers report that the package cannot be imported
             return
         except Exception as error:  # the run goes on without the rest of the recording
-            problem = f"recording has stopped early ({type(error).__name__}: {error})"
-            self._recorder.write(stored.line(problem=problem.partition("\n")[0][:200]))
+            self.note_early_end(f"{type(error).__name__}: {error}")
+
+    def note_early_end(self, cause: str) -> None:
+        """Record why the recording is incomplete."""
+        shown = cause.partition("\n")[0][:170]
+        self._recorder.write(stored.line(problem=f"recording has stopped early ({shown})"))
 
 
 def main(arguments: list[str]) -> int:
@@ -104,7 +111,9 @@ def main(arguments: list[str]) -> int:
         children.append(pid)
     for pid in children:
         with contextlib.suppress(OSError):
-            os.waitpid(pid, 0)
+            _, status = os.waitpid(pid, 0)
+            if code := os.waitstatus_to_exitcode(status):
+                task.note_early_end(f"the process ended with {cause_of(code)}")
     return 0
 
 

@@ -6,7 +6,6 @@ import collections
 import contextlib
 import importlib
 import inspect
-import io
 import itertools
 import os
 import pathlib
@@ -17,22 +16,22 @@ from collections.abc import Callable, Generator, Iterator, Sequence
 from typing import Any, Final
 
 from fuzzfarm.targets.frontends.pyfunction import locating
-from fuzzfarm.targets.frontends.pyfunction.programs.recording import stored
+from fuzzfarm.targets.frontends.pyfunction.programs.recording import load_errors, stored
 from fuzzfarm.targets.frontends.pyfunction.programs.recording.time_limit import Overdue, limited
 from fuzzfarm.targets.frontends.pyfunction.programs.recording.wrappers import Recorder
 from fuzzfarm.targets.frontends.pyfunction.seeds.files import text_in
 from fuzzfarm.targets.frontends.pytest import detect
-from fuzzfarm.targets.support.errors import one_line
 from fuzzfarm.targets.support.processes import own_time
 
 TEST_S: Final = 2.0
 """The time after which one test is interrupted."""
 _HAS_TESTS: Final = re.compile(r"(?m)^\s*(async )?def test|^class \w+\(.*TestCase")
-_ERROR: Final = re.compile(r"(?m)^E\s+(\w*(?:Error|Exception)\b.*)")
+MOST_ERRORS: Final = 3
+"""The number of different errors of test files that get a warning each."""
 _OPTIONS: Final = (
     *("-q", "--tb=no", "--assert=plain", "--continue-on-collection-errors", "-W", "ignore"),
     *("-o", "addopts=", "-o", "filterwarnings=", "-o", "required_plugins="),
-    *(f"-pno:{it}" for it in ("cacheprovider", "pytest_cov", "xdist", "randomly", "timeout")),
+    *(f"-pno:{name}" for name in ("cacheprovider", "pytest_cov", "xdist", "randomly", "timeout")),
 )
 Observer = Callable[[str], contextlib.AbstractContextManager[None]]
 """A function that takes the ID of a test, and returns the context in which it runs."""
@@ -55,28 +54,27 @@ class Suite:
         """
         self._edited, self._observer = edited, observer
         self._recorder, self._install, self._until_s = recorder, install, until_s
-        self._failures: dict[str, str] = {}
+        self._failures: list[load_errors.LoadError] = []
         """The error of each file that cannot be imported."""
         self._late = self._ran = 0
 
     def run(self, files: Sequence[pathlib.Path], root: pathlib.Path) -> None:
         """Run the tests in the files, and write a line for those that could not run."""
-        files = [it for it in files if it.name != "conftest.py" and _HAS_TESTS.search(text_in(it))]
+        files = list(filter(_has_tests, files))
         if not files:
             return
         sys.argv = [str(files[0])]  # some test files find their data through it
-        problem = self._with_pytest(files, root)
-        if problem is not None:
-            self._install()
-            self._with_unittest(files)
+        try:
+            import pytest
+        except ImportError:
+            self._with_unittest(files, root)
+        else:
+            error = self._with_pytest(pytest, files, root)
+            if error is not None:
+                self._report_error("pytest", load_errors.described(error, root))
+                self._with_unittest(files, root)
         self._recorder.is_paused = True
-        cause = problem or next(iter(self._failures.values()), "")
-        if cause:
-            which = (
-                f"{len(self._failures)} of {len(files)} test files" if self._ran else "the tests"
-            )
-            which = which if self._failures or not self._ran else "pytest"
-            self._report(f"{which} cannot run ({cause}); install the dependencies of the tests")
+        self._report_failures(len(files))
         if self._late:
             self._report(f"{self._late:,} tests were left out for lack of time; see record-seconds")
 
@@ -101,9 +99,14 @@ class Suite:
             function = getattr(test, "_testFunc", None) or getattr(test, test._testMethodName, None)
         else:
             function = getattr(test, "function", None)
-        code = getattr(inspect.unwrap(function), "__code__", None) if function else None
-        name = f"{os.path.realpath(code.co_filename)}::{code.co_qualname}" if code else ""
-        return name in self._edited or "*" in self._edited
+        if "*" in self._edited:
+            return True
+        if not function:
+            return False
+        code = getattr(inspect.unwrap(function), "__code__", None)
+        if code is None:
+            return False
+        return f"{os.path.realpath(code.co_filename)}::{code.co_qualname}" in self._edited
 
     def _end(self, test: Any, *, has_passed: bool) -> None:
         origin = stored.EDITED if has_passed and self._is_edited(test) else stored.TESTS
@@ -112,24 +115,74 @@ class Suite:
     def _report(self, problem: str) -> None:
         self._recorder.write(stored.line(problem=problem))
 
-    def _with_pytest(self, files: Sequence[pathlib.Path], root: pathlib.Path) -> str | None:
-        """Return None if pytest has run the tests, and otherwise its error, if it is installed."""
-        try:
-            import pytest
-        except ImportError:
-            return ""
+    def _report_error(self, subject: str, error: load_errors.LoadError) -> None:
+        # A fix such as an installation changes no test file, so the next run must try again.
+        self._recorder.write(stored.line(problem=error.sentence(subject), retry=True))
+
+    def _report_failures(self, total: int) -> None:
+        """Report the most frequent errors of the test files, each with its first location."""
+        counts = collections.Counter(failure.error for failure in self._failures)
+        others = len(self._failures)
+        for error, count in counts.most_common(MOST_ERRORS):
+            first = next(failure for failure in self._failures if failure.error == error)
+            if self._ran or len(counts) > 1:
+                self._report_error(f"{count} of {total} test files", first)
+            else:
+                self._report_error("the tests", first)
+            others -= count
+        if others:
+            self._report(f"{others} of {total} test files cannot run because of other errors")
+
+    def _with_pytest(
+        self, pytest: Any, files: Sequence[pathlib.Path], root: pathlib.Path
+    ) -> BaseException | None:
+        """Run the tests, and return the error that ends pytest before the first one, if any."""
+        options = [*_OPTIONS, f"--rootdir={root}"]
         names = ("pyproject.toml", "pytest.ini", "tox.ini", "setup.cfg")
         configuration = "".join(text_in(root / name) for name in names)
-        modes = re.findall(r"--import-mode\W+(importlib|append)", configuration)[:1]
-        options = [*_OPTIONS, *(f"--import-mode={it}" for it in modes), f"--rootdir={root}"]
-        with contextlib.redirect_stderr(errors := io.StringIO()):
-            try:
-                code = pytest.main([*options, *map(str, files)], plugins=[self._plugin(pytest)])
-            except Exception as error:  # a plugin may not fit this version of pytest
-                return f"{type(error).__name__}: {one_line(error)}"[:160]
-        if self._ran or code in (0, 1, 2, 5):
+        if mode := re.search(r"--import-mode\W+(importlib|append)", configuration):
+            options.append(f"--import-mode={mode[1]}")
+        fatal: list[BaseException] = []
+        plugins = [self._plugin(pytest), self._error_plugin(pytest, root, fatal)]
+        try:
+            pytest.main([*options, *map(str, files)], plugins=plugins)
+        except BaseException as error:  # plugins and `conftest.py` are arbitrary code
+            fatal.append(error)
+        if self._ran or not fatal:
             return None
-        return _cause(errors.getvalue())
+        return fatal[0]
+
+    def _error_plugin(self, pytest: Any, root: pathlib.Path, fatal: list[BaseException]) -> object:
+        """Return a plugin that keeps the errors of test files, and those that end pytest."""
+        failures = self._failures
+
+        class Errors:
+            @pytest.hookimpl(hookwrapper=True)  # type: ignore[untyped-decorator]
+            def pytest_cmdline_parse(self) -> Generator[None, Any]:
+                outcome = yield
+                if outcome.excinfo:
+                    fatal.append(outcome.excinfo[1])
+
+            pytest_cmdline_main = pytest_cmdline_parse
+
+            def pytest_internalerror(self, excinfo: Any) -> None:
+                fatal.append(excinfo.value)
+
+            pytest_keyboard_interrupt = pytest_internalerror  # it also receives `pytest.exit`
+
+            @pytest.hookimpl(hookwrapper=True)  # type: ignore[untyped-decorator]
+            def pytest_make_collect_report(self, collector: Any) -> Generator[None, Any]:
+                outcome = yield
+                if outcome.excinfo:  # one file's SystemExit would end the whole session
+                    error = outcome.excinfo[1]
+                    outcome.force_result(pytest.CollectReport(collector.nodeid, "failed", "", []))
+                    failures.append(load_errors.described(error, root, collector.nodeid))
+
+            def pytest_exception_interact(self, node: Any, call: Any) -> None:
+                if call.when == "collect":
+                    failures.append(load_errors.described(call.excinfo.value, root, node.nodeid))
+
+        return Errors()
 
     def _plugin(self, pytest: Any) -> object:
         suite, recorder = self, self._recorder
@@ -142,10 +195,6 @@ class Suite:
                 suite._install()
                 recorder.is_paused = False  # tables of test cases often hold objects
 
-            def pytest_collectreport(self, report: Any) -> None:
-                if report.failed:
-                    suite._failures[report.nodeid] = _cause(str(report.longrepr))
-
             @pytest.hookimpl(hookwrapper=True)  # type: ignore[untyped-decorator]
             def pytest_runtest_call(self, item: Any) -> Generator[None]:
                 with suite._observed(item.nodeid):
@@ -154,7 +203,8 @@ class Suite:
             pytest_runtest_setup = pytest_runtest_call
 
             def pytest_runtest_logreport(self, report: Any) -> None:
-                self.has_passed &= not (report.failed or report.skipped)
+                if report.failed or report.skipped:
+                    self.has_passed = False
 
             @pytest.hookimpl(tryfirst=True)  # type: ignore[untyped-decorator]
             def pytest_runtestloop(self, session: Any) -> bool:
@@ -171,17 +221,26 @@ class Suite:
 
         return Plugin()
 
-    def _with_unittest(self, files: Sequence[pathlib.Path]) -> None:
+    def _load(self, file: pathlib.Path, root: pathlib.Path) -> list[unittest.TestCase]:
+        """Import a file without pytest, and return its test cases. Keep its error if it has one."""
+        name, folder = locating.module_of_file(file)
+        if str(folder) not in sys.path:
+            sys.path.insert(0, str(folder))
+        try:
+            with self._limited():
+                module = importlib.import_module(name)
+                if module.__file__ is None or file.samefile(module.__file__):
+                    return _cases_in(module)
+                self._failures.append(load_errors.duplicate(module.__file__, root, str(file)))
+        except BaseException as error:  # a test file is arbitrary code
+            self._failures.append(load_errors.described(error, root, str(file)))
+        return []
+
+    def _with_unittest(self, files: Sequence[pathlib.Path], root: pathlib.Path) -> None:
+        self._install()
+        self._failures.clear()  # every file gets another try
         self._recorder.is_paused = False
-        groups = []
-        for file in files:
-            name, folder = locating.module_of_file(file)
-            sys.path[:0] = [] if str(folder) in sys.path else [str(folder)]
-            try:
-                with self._limited():
-                    groups.append(_cases_in(importlib.import_module(name)))
-            except (Exception, SystemExit, Overdue) as error:  # a test file is arbitrary code
-                self._failures[name] = f"{type(error).__name__}: {one_line(error)}"
+        groups = [self._load(file, root) for file in files]
         for case, _ in self._in_time(groups):
             result = unittest.TestResult()
             with (
@@ -203,9 +262,10 @@ class Suite:
             # This is --hypothesis-seed. Random calls would make the gate's verdict vary.
             vars(hypothesis)["global_force_seed"] = 0
         if self._edited:  # these must not be left out, and their calls must not be sampled away
-            first = [[*filter(self._is_edited, it)] for it in groups]
-            groups = [*first, *([*itertools.filterfalse(self._is_edited, it)] for it in groups)]
-        waiting = collections.deque(collections.deque(it) for it in groups if it)
+            edited = [list(filter(self._is_edited, tests)) for tests in groups]
+            others = [list(itertools.filterfalse(self._is_edited, tests)) for tests in groups]
+            groups = edited + others
+        waiting = collections.deque(collections.deque(tests) for tests in groups if tests)
         while waiting and (now_s := own_time.now_s()) < self._until_s:
             until_s = now_s + (self._until_s - now_s) / len(waiting)
             group, is_last = waiting.popleft(), False
@@ -214,21 +274,27 @@ class Suite:
                 is_last = not group or own_time.now_s() > until_s
                 self._ran += 1
                 yield test, None if is_last else group[0]
-            waiting += [group] if group else []
+            if group:
+                waiting.append(group)
         self._late = sum(map(len, waiting))
 
 
 def _cases_in(module: Any) -> list[unittest.TestCase]:
     """Return the test cases of a module, including its functions that need no fixture."""
-    suites: list[Any] = [unittest.defaultTestLoader.loadTestsFromModule(module)]
-    for suite in suites:
-        suites += suite if isinstance(suite, unittest.TestSuite) else ()
-    functions = (it for name, it in vars(module).items() if name.startswith("test"))
-    plain = (it for it in functions if inspect.isfunction(it) and not it.__code__.co_argcount)
-    cases = [it for it in suites if isinstance(it, unittest.TestCase)]
-    return [*cases, *map(unittest.FunctionTestCase, plain)]
+    cases = []
+    waiting: collections.deque[object] = collections.deque()
+    waiting.append(unittest.defaultTestLoader.loadTestsFromModule(module))
+    while waiting:
+        test = waiting.popleft()
+        if isinstance(test, unittest.TestSuite):
+            waiting.extend(test)
+        elif isinstance(test, unittest.TestCase):
+            cases.append(test)
+    for name, value in vars(module).items():
+        if name.startswith("test") and inspect.isfunction(value) and not value.__code__.co_argcount:
+            cases.append(unittest.FunctionTestCase(value))
+    return cases
 
 
-def _cause(output: str) -> str:
-    lines = _ERROR.findall(output) or [it for it in output.splitlines() if it.strip()] or ["?"]
-    return str(lines[-1]).strip()[:160]
+def _has_tests(file: pathlib.Path) -> bool:
+    return file.name != "conftest.py" and bool(_HAS_TESTS.search(text_in(file)))
