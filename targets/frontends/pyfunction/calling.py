@@ -9,23 +9,24 @@ import pathlib
 import random
 import sys
 from collections.abc import Callable, Mapping
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from fuzzfarm.targets.frontends.pyfunction import mutating, preparation
-from fuzzfarm.targets.frontends.pyfunction.callee import Arguments
+from fuzzfarm.targets.frontends.pyfunction.callee import Arguments, Callee
 from fuzzfarm.targets.frontends.pyfunction.contents import Content
 from fuzzfarm.targets.frontends.pyfunction.function import Function
 from fuzzfarm.targets.frontends.pyfunction.layout import FIELD
 from fuzzfarm.targets.frontends.pyfunction.names import Name, resolve
 from fuzzfarm.targets.frontends.pyfunction.option_errors import blamed, blaming
 from fuzzfarm.targets.frontends.pyfunction.oracles import scaling
-from fuzzfarm.targets.frontends.pyfunction.oracles.agreement import Agreement
+from fuzzfarm.targets.frontends.pyfunction.oracles.agreement import Agreement, Ask
 from fuzzfarm.targets.frontends.pyfunction.oracles.round_trip import RoundTrip
 from fuzzfarm.targets.frontends.pyfunction.oracles.scaling import (
     COMPARED_BYTES,
     LARGE_BYTES,
 )
 from fuzzfarm.targets.frontends.pyfunction.programs.subject import Calls
+from fuzzfarm.targets.frontends.pyfunction.rejections import Rejections
 from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
 from fuzzfarm.targets.frontends.pyfunction.source_code import Code, Writer
 from fuzzfarm.targets.support.errors import FarmError
@@ -36,9 +37,6 @@ from fuzzfarm.targets.toolkit.large_growth import Large, growth_of
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
-if TYPE_CHECKING:
-    from fuzzfarm.targets.frontends.pyfunction.old_inputs.methods import Method, Methods
-
 NO_ARGUMENTS: Final = (
     "no valid arguments could be made from the type hints: fuzz a small function that builds them"
 )
@@ -48,11 +46,11 @@ class Prepared:
     """The subject of all checks: a function with its oracles, or a class with its methods."""
 
     def __init__(self, settings: FunctionSettings) -> None:
-        self._settings = settings
+        self.settings = settings
         self.name = Name(settings.module, settings.qualname)
         self.is_class = settings.methods
         """Whether the subject is meant for the check `methods`."""
-        self.intercept_step: Callable[[Method, Arguments], None] | None = None
+        self.intercept_step: Callable[[Callee, Arguments, Rejections], None] | None = None
         """A function that receives the calls of the check `methods` instead of the class."""
         self.round_trip: RoundTrip | None = None
         self.agreement: Agreement | None = None
@@ -69,35 +67,32 @@ class Prepared:
 
     def mutate(self, data: bytes, max_size: int, rng: random.Random) -> bytes:
         """Return a mutation of `data` by the grammar of `--format`, of at most `max_size` bytes."""
-        return mutating.of_format(self._settings.format, data, max_size, rng)
+        return mutating.of_format(self.settings.format, data, max_size, rng)
 
     def _prepare_oracles(self, function: Function) -> None:
-        settings = self._settings
+        settings = self.settings
         if inverse := settings.inverse:
             with blaming("inverse", inverse, self.name.qualname):
                 self.round_trip = RoundTrip(function, settings)
         if other := settings.same_as:
             with blaming("same-as", other, self.name.qualname):
-                self.agreement = Agreement(settings)
+                self.agreement = Agreement(settings, self._connect)
+
+    def _connect(self, other: Name) -> Ask:
+        # Few runs compare with another version.
+        from fuzzfarm.targets.frontends.pyfunction.oracles.remote_counterpart import Remote
+
+        return Remote(other, self.settings).answer
 
     @functools.cached_property
     def function(self) -> Function:
         """The function of the check `call`, and of the oracles."""
-        return Function(self.name, self._settings)
+        return Function(self.name, self.settings)
 
     @functools.cached_property
     def calls(self) -> Calls:
         """The callables of the checks whose inputs are programs."""
-        return Calls(self._settings, self)
-
-    @functools.cached_property
-    def methods(self) -> Methods:
-        """The class, for the old inputs of the check `methods`."""
-        from fuzzfarm.targets.frontends.pyfunction.old_inputs.methods import (
-            Methods,  # Hypothesis is slow to import
-        )
-
-        return Methods(self.name, self._settings)
+        return Calls(self.settings, self)
 
     def run(self, arguments: Arguments) -> None:
         """Call the function. Raise its error if that is a bug, or Violation if an oracle fails."""
@@ -116,7 +111,7 @@ class Prepared:
             try:
                 self.agreement.check(_copied(arguments), outcome, given)
             except FarmError as error:
-                other = self._settings.same_as
+                other = self.settings.same_as
                 raise blamed(error, "same-as", other, self.name.qualname) from None
         if self.round_trip is not None and outcome.rejection is None:
             self.round_trip.check(arguments, outcome.value)

@@ -6,7 +6,7 @@ import dataclasses
 import re
 import sys
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from fuzzfarm.targets.frontends.pyfunction.callee import Arguments, Callee
 from fuzzfarm.targets.frontends.pyfunction.calling import Prepared
@@ -22,9 +22,6 @@ from fuzzfarm.targets.frontends.pyfunction.source_code import Code, Writer
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.doubts import HEAD
 from fuzzfarm.targets.toolkit.large_growth import STEPS
-
-if TYPE_CHECKING:
-    from fuzzfarm.targets.frontends.pyfunction.old_inputs.methods import Method
 
 _OUTCOME: Final = '''\
 REJECTED = "the input was rejected"
@@ -189,8 +186,8 @@ def _of_sequence(
     run: Callable[[bytes, Any], object], data: bytes, subject: Prepared, failed: Failed
 ) -> Script:
     """Return the script for a sequence of method calls that an earlier version has stored."""
-    steps: list[tuple[Method, Arguments]] = []
-    subject.intercept_step = lambda method, arguments: steps.append((method, arguments))
+    steps: list[tuple[Callee, Arguments, Rejections]] = []
+    subject.intercept_step = lambda *step: steps.append(step)
     try:
         run(data, subject)
     finally:
@@ -198,11 +195,11 @@ def _of_sequence(
     if not steps:
         raise FarmError(f"the input encodes no calls for {subject.name}")
     writer = Writer()
-    made, *calls = (writer.step(method.callee, arguments) for method, arguments in steps)
+    made, *calls = (writer.step(callee, arguments) for callee, arguments, _ in steps)
     body = [f"obj = outcome(lambda: {made.removeprefix('obj = ')})"]
     body += ["if obj is not REJECTED:"] * bool(calls)
     body += [f"    outcome(lambda: {call})" for call in calls]
-    return _script(writer, body, _helper(writer, [it.rejections for it, _ in steps], failed))
+    return _script(writer, body, _helper(writer, [rules for _, _, rules in steps], failed))
 
 
 def _named(writer: Writer, arguments: Arguments, stem: str) -> Arguments:

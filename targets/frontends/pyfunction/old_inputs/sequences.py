@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 from collections.abc import Callable
 from typing import Any, Final
 
@@ -10,7 +11,7 @@ from hypothesis.stateful import RuleBasedStateMachine, initialize, rule
 
 from fuzzfarm.targets.frontends.pyfunction.callee import Arguments
 from fuzzfarm.targets.frontends.pyfunction.calling import Prepared
-from fuzzfarm.targets.frontends.pyfunction.old_inputs.methods import Method
+from fuzzfarm.targets.frontends.pyfunction.old_inputs.methods import Method, Methods
 from fuzzfarm.targets.frontends.pyfunction.source_code import Code, Writer
 from fuzzfarm.targets.toolkit import custom_coverage, notes, remarks
 
@@ -21,9 +22,15 @@ NO_OBJECT: Final = (
 )
 
 
+@functools.cache
+def methods_of(subject: Prepared) -> Methods:
+    """Probe a class once, and return its methods."""
+    return Methods(subject.name, subject.settings)
+
+
 def machine(subject: Prepared) -> type[RuleBasedStateMachine]:
     """Return a state machine that constructs an object, and has one rule for each method."""
-    found = subject.methods
+    found = methods_of(subject)
     members = {"construct": initialize(call=found.constructor.arguments)}
     members |= {f"call_{it.callee.attribute}": rule(call=it.arguments) for it in found.methods}
     steps = zip(members.items(), (found.constructor, *found.methods), strict=True)
@@ -102,7 +109,7 @@ def _step(name: str, method: Method, subject: Prepared) -> Callable[..., None]:
         if subject.intercept_step is None:
             self.perform(method, call)
         else:
-            subject.intercept_step(method, call)
+            subject.intercept_step(method.callee, call, method.rejections)
 
     step.__name__ = step.__qualname__ = name
     return step

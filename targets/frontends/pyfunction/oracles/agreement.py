@@ -33,6 +33,10 @@ class Answer(NamedTuple):
     """The position, the snapshot and the `repr` of each argument after the call."""
 
 
+Ask = Callable[[Sequence[Any]], Answer]
+"""A function that calls the other function with the given values."""
+
+
 class Counterpart:
     """The other function, in this process."""
 
@@ -85,15 +89,12 @@ def mutable(arguments: Arguments) -> list[tuple[int, Any]]:
 class Agreement:
     """The comparison with another function, which may belong to another version."""
 
-    def __init__(self, settings: FunctionSettings) -> None:
-        """Import the other function. Raise FarmError if that fails."""
+    def __init__(self, settings: FunctionSettings, connect: Callable[[Name], Ask]) -> None:
+        """Import the other function, or `connect` to its version. Raise FarmError if that fails."""
         self.name = names.counterpart(settings.same_as)
         self.counterpart = None if self.name.pin else Counterpart(self.name, settings)
-        self.ask: Callable[[Sequence[Any]], Answer]
         if self.counterpart is None:
-            from fuzzfarm.targets.frontends.pyfunction.oracles.remote_counterpart import Remote
-
-            self.ask = Remote(self.name, settings).answer
+            self.ask = connect(self.name)
         else:
             self.ask = self.counterpart.answer
 

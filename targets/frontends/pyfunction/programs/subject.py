@@ -5,10 +5,12 @@ from __future__ import annotations
 import inspect
 import re
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final, Protocol
 
 from fuzzfarm.targets.frontends.pyfunction import names, rejections
+from fuzzfarm.targets.frontends.pyfunction.callee import Arguments
 from fuzzfarm.targets.frontends.pyfunction.contents import Content, Form
+from fuzzfarm.targets.frontends.pyfunction.function import Function
 from fuzzfarm.targets.frontends.pyfunction.programs import properties, source
 from fuzzfarm.targets.frontends.pyfunction.programs.api import Api, Member
 from fuzzfarm.targets.frontends.pyfunction.programs.program import CALL, METHOD, Program, loads
@@ -19,19 +21,29 @@ from fuzzfarm.targets.frontends.pyfunction.source_code import Code
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import caveats, notes, remarks
 
-if TYPE_CHECKING:
-    from fuzzfarm.targets.frontends.pyfunction.calling import Prepared
-
 DAMAGED: Final = "the input is not a complete program"
 _UNFIT: Final = re.compile(r"\(\) (missing \d|takes |got (an unexpected|multiple|some posit))")
 """The messages with which Python rejects the arguments of a call before it begins."""
 _FORMS: Final[dict[type, Form]] = {str: Form.TEXT, bytes: Form.BYTES}
 
 
+class NamedCode(Protocol):
+    """The function or class that the user has named."""
+
+    name: names.Name
+
+    @property
+    def function(self) -> Function:
+        """The function to which the oracles apply."""
+
+    def run(self, arguments: Arguments) -> None:
+        """Call the function, and apply the oracles."""
+
+
 class Calls:
     """A package, a class or a function, with the callables whose failures count."""
 
-    def __init__(self, settings: FunctionSettings, prepared: Prepared) -> None:
+    def __init__(self, settings: FunctionSettings, prepared: NamedCode) -> None:
         """Import the code. Raise FarmError if that fails, or if it has nothing to call."""
         self.settings, self._prepared = settings, prepared
         self.api = Api(settings.module, settings.own, is_whole=settings.is_package)

@@ -12,6 +12,7 @@ from fuzzfarm.harness.engines.choices.feedback import Feedback
 from fuzzfarm.targets.discovery.own_code import selections_of
 from fuzzfarm.targets.frontends.pyfunction import TARGET, calling, exporting, mutating
 from fuzzfarm.targets.frontends.pyfunction.layout import FIELD
+from fuzzfarm.targets.frontends.pyfunction.old_inputs.sequences import methods_of
 from fuzzfarm.targets.frontends.pyfunction.tests import named_classes
 from fuzzfarm.targets.toolkit import notes
 
@@ -55,7 +56,8 @@ def test_a_failing_sequence_is_shown_and_exported_as_source(name, expected):
 def test_a_correct_class_passes_without_the_methods_that_cannot_be_called():
     subject, _, failures = search("Stack", 80)
     assert not failures
-    assert [it.callee.attribute for it in subject.methods.methods] == ["__getitem__", "pop", "push"]
+    methods = methods_of(subject).methods
+    assert [method.callee.attribute for method in methods] == ["__getitem__", "pop", "push"]
 
 
 @pytest.mark.parametrize(
