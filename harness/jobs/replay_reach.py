@@ -74,7 +74,7 @@ def _uncalled(job: Job, stack: Sequence[str], calls: Sequence[str], is_edited: b
 
 
 def _is_gone(name: str, folders: Sequence[str]) -> bool:
-    from fuzzfarm.targets.frontends.pyfunction import locating  # few runs need it
+    from fuzzfarm.targets.support.source import locating  # few runs need it
 
     module_name, _, function = name.partition(":")
     module = locating.find(module_name, folders)

@@ -58,7 +58,7 @@ def _of_servers(table: Mapping[str, Any]) -> Iterator[str]:
     for name, entry in _table(table.get("servers")).items():
         if "command" not in _table(entry):  # the worker of an application reports them
             continue
-        from fuzzfarm.targets.frontends.pyfunction import locating
+        from fuzzfarm.targets.support.source import locating
 
         for module in _strings(entry.get("instrument")):
             if locating.find(module, locating.search_folders()) is None:

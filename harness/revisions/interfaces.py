@@ -19,10 +19,9 @@ from fuzzfarm.harness.revisions.changed_code import ChangedCode
 from fuzzfarm.harness.revisions.versions import Pair, start
 from fuzzfarm.harness.runs.run_status import FAILED
 from fuzzfarm.targets.frontends.pyfunction.oracles.other_version import Ended
-from fuzzfarm.targets.frontends.pyfunction.programs.api import MOST_MODULES
 from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
 from fuzzfarm.targets.support.errors import MissingError
-from fuzzfarm.targets.support.inventory.package_files import Package
+from fuzzfarm.targets.support.inventory.package_files import MOST_MODULES, Package
 from fuzzfarm.targets.support.inventory.roles import Role
 
 LIMIT_S: Final = 120.0

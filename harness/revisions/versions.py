@@ -22,7 +22,6 @@ from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import checkouts, strays
 from fuzzfarm.harness.jobs.other_versions import release_python
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.targets.frontends.pyfunction import locating
 from fuzzfarm.targets.frontends.pyfunction.names import canonical
 from fuzzfarm.targets.frontends.pyfunction.oracles.other_version import OtherVersion
 from fuzzfarm.targets.frontends.pyfunction.seeds import files
@@ -31,6 +30,7 @@ from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.inventory.file_kinds import is_compiled
 from fuzzfarm.targets.support.inventory.package_files import Package
 from fuzzfarm.targets.support.inventory.roles import Role, names_tests
+from fuzzfarm.targets.support.source import locating
 from fuzzfarm.targets.support.user_code import project_root
 
 _RELEASE: Final = re.compile(r"([A-Za-z0-9][\w.-]*)==([\w.!+-]+)")

@@ -74,6 +74,8 @@ class Loaded:
     """The injection detectors. A `case` applies them itself, and otherwise `run` does."""
     values_of: Callable[[bytes], tuple[Any, ...]] | None = None
     """A function that returns the values in an input for the detectors, unless it is one value."""
+    has_words: Callable[[bytes], bool] = lambda _: True
+    """A function that returns whether an input's words are its content, and not its encoding."""
 
     @property
     def own(self) -> tuple[str, ...]:

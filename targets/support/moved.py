@@ -44,6 +44,7 @@ MOVED = {
     "project": "support.project",
     "pyfunction": "frontends.pyfunction",
     "pyfunction.cron": "scheduler.cron.grammar",
+    "pyfunction.locating": "support.source.locating",
     "pyfunction.programs.laws": "frontends.pyfunction.programs.properties",
     "pyharness": "frontends.pyharness",
     "pytest": "frontends.pytest",

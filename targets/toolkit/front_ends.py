@@ -161,6 +161,10 @@ class FrontEnd:
         """Return a stored input as one line of code, or None if it is best shown as bytes."""
         return None
 
+    def input_source(self, _data: bytes, /) -> Sequence[str]:
+        """Return the lines of code that are shown in place of an input's hex dump, if any."""
+        return ()
+
 
 @functools.cache
 def named(target: str) -> FrontEnd:

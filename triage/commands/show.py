@@ -23,8 +23,7 @@ from fuzzfarm.harness.output.group_description import described
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.targets.discovery.own_code import named_in, short_form
 from fuzzfarm.targets.discovery.registry import discover
-from fuzzfarm.targets.frontends.pyfunction.programs import source
-from fuzzfarm.targets.toolkit import doubts, front_ends
+from fuzzfarm.targets.toolkit import front_ends
 from fuzzfarm.triage import damaged_folders, finding
 from fuzzfarm.triage.crash_entry import Entry, entries
 from fuzzfarm.triage.text import direct_command, hex_dump, literal, moment, replay_command, safe
@@ -175,8 +174,8 @@ def _input_lines(crash: Crash, folder: pathlib.Path) -> Iterator[str]:
     example = crash.example
     yield ""
     yield "input, with its secrets masked" if example.has_secret else "input"
-    if example.shown.startswith(doubts.HEAD):
-        yield from (f"  {safe(text)}" for text in source.lines_of(example.shown))
+    if source := front_ends.named(crash.target).input_source(example.shown):
+        yield from (f"  {safe(text)}" for text in source)
         return
     yield from (f"  {text}" for text in hex_dump(example.shown))
     yield f"  {literal(example.shown, crash.target)}"

@@ -21,9 +21,8 @@ def load_programs(loaded: Loaded, request: LoadRequest) -> Loaded:
 
     @functools.cache
     def former() -> Loaded:
-        from fuzzfarm.harness.engines.choices.loaders import (
-            load_test,  # Hypothesis is slow to import
-        )
+        # Hypothesis is slow to import.
+        from fuzzfarm.harness.engines.choices.loaders import load_test
 
         older = dataclasses.replace(loaded, check=check.former or check, detectors=None)
         return load_test(older, request)
@@ -39,4 +38,8 @@ def load_programs(loaded: Loaded, request: LoadRequest) -> Loaded:
         else:
             former().run(data, subject)
 
-    return dataclasses.replace(loaded, run=run, values_of=texts.values_of)
+    return dataclasses.replace(loaded, run=run, values_of=texts.values_of, has_words=_has_words)
+
+
+def _has_words(data: bytes) -> bool:
+    return not data.startswith(HEAD)  # a program is JSON

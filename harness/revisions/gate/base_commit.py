@@ -23,12 +23,12 @@ from fuzzfarm.targets.discovery.ignored import is_ignored
 from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.discovery.selection import Selected, select
-from fuzzfarm.targets.frontends.pyfunction import WHOLE
 from fuzzfarm.targets.support import git, renames
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.inventory.file_kinds import Kind, kind_of
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 from fuzzfarm.targets.support.user_code import portable, project_root
+from fuzzfarm.targets.toolkit import front_ends
 
 LIMIT_S: Final = 300.0
 """The time limit for one command on the base, in wall-clock seconds."""
@@ -88,7 +88,7 @@ def dropped(change: Changes, given: Sequence[str], *, has_unusable: bool) -> lis
     now = _parts(given)
     gone = [part for part in before if part not in now and not is_ignored(part.name)]
     if now and not given:  # packages are only the default of a project without other targets
-        gone = [part for part in gone if part.check != WHOLE]
+        gone = [part for part in gone if part.check != front_ends.named(part.target).package_check]
     added = {part: item for part, item in now.items() if part not in before} if gone else {}
     renamed = {name for part, item in added.items() for name in _earlier_identities(part, item)}
     return list(dict.fromkeys(it.name for it in gone if not _lives_on(it, added, renamed)))

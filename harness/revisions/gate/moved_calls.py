@@ -1,40 +1,20 @@
-"""Rewrites a program for the base, in which its callables may have other names."""
+"""Finds the names that the callables of the working tree may have on the base."""
 
 from __future__ import annotations
 
-import itertools
 import pathlib
 from collections.abc import Iterator
-from typing import Final
 
 from fuzzfarm.harness.changes.statements import statements_of
+from fuzzfarm.harness.engines.programs import renaming
 from fuzzfarm.harness.revisions.changed_code import ChangedCode
-from fuzzfarm.targets.frontends.pyfunction import locating
 from fuzzfarm.targets.frontends.pyfunction.definitions import Sources
-from fuzzfarm.targets.frontends.pyfunction.programs.program import Step, dumps, loads
-
-MOST: Final = 12
-"""The number of rewritten programs. A wrong guess only costs a replay."""
+from fuzzfarm.targets.support.source import locating
 
 
 def variants(data: bytes, code: ChangedCode) -> list[bytes]:
     """Return the program with the names that its callables may have on the base."""
-    program = loads(data)
-    if program is None:
-        return []
-    names = [*dict.fromkeys(step.name for step in program.steps)]
-    choices = [[*earlier_names(name, code)] or [name] for name in names]
-    found: list[bytes] = []
-    for chosen in itertools.islice(itertools.product(*choices), MOST):
-        renamed = dict(zip(names, chosen, strict=True))
-        steps = [step._replace(name=renamed[step.name]) for step in program.steps]
-        found += (dumps(program._replace(steps=it)) for it in (steps, [*map(_by_position, steps)]))
-    return [variant for variant in dict.fromkeys(found) if variant != data]
-
-
-def _by_position(step: Step) -> Step:
-    """Return the call without its keywords' names, which the change may have replaced."""
-    return step._replace(arguments=[*step.arguments, *step.keywords.values()], keywords={})
+    return renaming.variants(data, lambda name: earlier_names(name, code))
 
 
 def earlier_names(name: str, code: ChangedCode) -> Iterator[str]:
@@ -51,7 +31,7 @@ def earlier_names(name: str, code: ChangedCode) -> Iterator[str]:
     if file not in code.entries or defined in _definitions(code.changes.before(file)):
         yield f"{found.module.name}:{defined}"
         return
-    removed = [it for it in _removed(code, folders) if it[1].count(".") == defined.count(".")]
+    removed = [old for old in _removed(code, folders) if old[1].count(".") == defined.count(".")]
     last = defined.rpartition(".")[2]
     removed.sort(key=lambda old: (old[1].rpartition(".")[2] != last, old[0] != found.module.name))
     yield from map(":".join, removed)

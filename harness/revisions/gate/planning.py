@@ -26,8 +26,8 @@ from fuzzfarm.targets.discovery import harness_arguments, ignored
 from fuzzfarm.targets.discovery.project_code import Part
 from fuzzfarm.targets.discovery.registry import Registry, discover
 from fuzzfarm.targets.frontends.project_parts import DISCOVERED, Parts
-from fuzzfarm.targets.frontends.pyfunction import locating
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.source import locating
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 from fuzzfarm.targets.toolkit import front_ends
 

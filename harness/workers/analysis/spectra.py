@@ -34,7 +34,7 @@ from fuzzfarm.harness.workers import confinement, limits, servers, startup
 from fuzzfarm.harness.workers.analysis.near_misses import variants_of
 from fuzzfarm.harness.workers.loading import Loaded, load_job
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.toolkit import doubts, resource
+from fuzzfarm.targets.toolkit import resource
 
 VARIANTS: Final = 40
 """The most variants that are tried for one crash."""
@@ -162,8 +162,9 @@ class _Study:
         last_input.write(self._memory, data)
         steps, error = self._tracer.run(functools.partial(_run_briefly, loaded, data))
         text = data.partition(b"\0")[2] if loaded.suite is not None else data
-        found = () if text.startswith(doubts.HEAD) else _WORD.findall(text)  # a program is JSON
-        words = (word.decode().lower() for word in found)
+        words = []
+        if loaded.has_words(text):
+            words = [word.decode().lower() for word in _WORD.findall(text)]
         # Without steps, the check has rejected the input, or sent it to another process.
         features: dict[Feature, None] = dict.fromkeys((*steps, *words) if steps else ())
         if error is None and features:

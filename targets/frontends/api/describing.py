@@ -8,10 +8,11 @@ import pathlib
 from fuzzfarm.targets.discovery import attached_servers, patterns, requirements, server_subjects
 from fuzzfarm.targets.discovery.registry import FARM
 from fuzzfarm.targets.frontends.api import SCHEMATHESIS, TARGET, documents, logins, transport
-from fuzzfarm.targets.frontends.pyfunction import locating, names
+from fuzzfarm.targets.frontends.pyfunction import names
 from fuzzfarm.targets.support import install_advice, user_code
 from fuzzfarm.targets.support.errors import FarmError, MissingExtraError
 from fuzzfarm.targets.support.inventory.project_files import Inventory
+from fuzzfarm.targets.support.source import locating
 from fuzzfarm.targets.toolkit import injection
 from fuzzfarm.targets.toolkit.kinds import Described, Inputs, Subject
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings

@@ -14,11 +14,12 @@ from fuzzfarm.targets.discovery.ignored import is_ignored
 from fuzzfarm.targets.discovery.own_code import Options
 from fuzzfarm.targets.discovery.project_code import is_project
 from fuzzfarm.targets.discovery.server_subjects import APPLICATION
-from fuzzfarm.targets.frontends.pyfunction import locating, names
+from fuzzfarm.targets.frontends.pyfunction import names
 from fuzzfarm.targets.frontends.pyfunction.definitions import MAX_STEPS, Definition, Sources
 from fuzzfarm.targets.support.inventory import roles
 from fuzzfarm.targets.support.inventory.project_files import Inventory
 from fuzzfarm.targets.support.inventory.signs import WEB_FRAMEWORKS, Signs, is_gateway
+from fuzzfarm.targets.support.source import locating
 from fuzzfarm.targets.support.source.scopes import Function
 from fuzzfarm.targets.support.user_code import project_root
 

@@ -12,9 +12,9 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction import locating
-from fuzzfarm.targets.frontends.pyfunction.locating import Module
+from fuzzfarm.targets.support.source import locating
 from fuzzfarm.targets.support.source.imports import Imported
+from fuzzfarm.targets.support.source.locating import Module
 from fuzzfarm.targets.support.source.scopes import Function, Scope, statements
 
 MAX_STEPS: Final = 8

@@ -13,7 +13,6 @@ from fuzzfarm.targets.frontends.pyfunction import (
     METHODS,
     TARGET,
     formats,
-    locating,
     names,
     preparation,
     seeds,
@@ -29,6 +28,7 @@ from fuzzfarm.targets.frontends.pyfunction.settings import (
 from fuzzfarm.targets.support import user_code
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.inventory.project_files import Inventory
+from fuzzfarm.targets.support.source import locating
 from fuzzfarm.targets.toolkit import injection
 from fuzzfarm.targets.toolkit.kinds import Described, Inputs, Subject
 from fuzzfarm.targets.toolkit.references import is_dotted

@@ -1,5 +1,7 @@
 """The `FrontEnd` of Python functions and classes."""
 
+from collections.abc import Sequence
+
 from fuzzfarm.targets.frontends.pyfunction import METHODS, WHOLE
 from fuzzfarm.targets.toolkit.doubts import HEAD
 from fuzzfarm.targets.toolkit.front_ends import FrontEnd
@@ -15,8 +17,12 @@ class Functions(FrontEnd):
 
     def show_input(self, data: bytes, /) -> str | None:
         """Return a program as one line of Python."""
+        return "; ".join(self.input_source(data)[1:]) or None
+
+    def input_source(self, data: bytes, /) -> Sequence[str]:
+        """Return a program as lines of Python, of which the first has the imports."""
         if not data.startswith(HEAD):
-            return None
+            return ()
         from fuzzfarm.targets.frontends.pyfunction.programs import source  # few commands need it
 
-        return "; ".join(source.lines_of(data)[1:]) or None
+        return source.lines_of(data)

@@ -10,12 +10,13 @@ from typing import Final
 
 from fuzzfarm.targets.discovery.own_code import Options
 from fuzzfarm.targets.discovery.registry import discover
-from fuzzfarm.targets.frontends.pyfunction import METHODS, formats, locating, names
+from fuzzfarm.targets.frontends.pyfunction import METHODS, formats, names
 from fuzzfarm.targets.frontends.pyfunction.definitions import Sources
 from fuzzfarm.targets.frontends.pyfunction.names import Name
 from fuzzfarm.targets.frontends.pyfunction.seeds import examples
 from fuzzfarm.targets.support import user_code
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.source import locating
 from fuzzfarm.targets.toolkit import injection
 from fuzzfarm.targets.toolkit.references import is_dotted
 

@@ -9,7 +9,7 @@ from typing import Final
 
 from fuzzfarm.targets.discovery.ignored import is_ignored
 from fuzzfarm.targets.discovery.own_code import Options
-from fuzzfarm.targets.frontends.pyfunction import WHOLE, locating, names
+from fuzzfarm.targets.frontends.pyfunction import WHOLE, names
 from fuzzfarm.targets.frontends.pyfunction.naming import FOLDER, PACKAGE, exception_names
 from fuzzfarm.targets.frontends.pyfunction.suggesting import packages
 from fuzzfarm.targets.support import user_code
@@ -17,6 +17,7 @@ from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.inventory.declarations import has_metadata
 from fuzzfarm.targets.support.inventory.project_files import Inventory
 from fuzzfarm.targets.support.inventory.roles import names_tests
+from fuzzfarm.targets.support.source import locating
 from fuzzfarm.targets.toolkit.references import is_dotted
 
 _RELEASE: Final = re.compile(r"(?:([\w.]+)@)?([A-Za-z0-9][\w.-]*)==([\w.!+-]+)")

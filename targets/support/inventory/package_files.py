@@ -15,6 +15,8 @@ from fuzzfarm.targets.support.inventory.file_kinds import Kind, is_compiled, kin
 from fuzzfarm.targets.support.inventory.roles import Entry, Role
 from fuzzfarm.targets.support.inventory.signs import Signs
 
+MOST_MODULES: Final = 400
+"""The number of a package's public modules that one job imports."""
 AMONG_TESTS: Final = Entry(Role.TEST, "it is in a folder of tests")
 PRIVATE: Final = Entry(Role.INTERNAL, "its name is private")
 BY_FORMAT: Final = {

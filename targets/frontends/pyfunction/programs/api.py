@@ -12,17 +12,16 @@ import pkgutil
 import sys
 import types
 from collections.abc import Iterator, Sequence
-from typing import Any, Final
+from typing import Any
 
 from fuzzfarm.targets.frontends.pyfunction.programs.operators import SPECIAL
 from fuzzfarm.targets.frontends.pyfunction.programs.program import CALL, GET, METHOD, SET
 from fuzzfarm.targets.support.errors import one_line
 from fuzzfarm.targets.support.inventory import package_files
+from fuzzfarm.targets.support.inventory.package_files import MOST_MODULES
 from fuzzfarm.targets.support.inventory.roles import Role
 from fuzzfarm.targets.support.inventory.signs import is_gateway
 from fuzzfarm.targets.toolkit.references import import_module
-
-MOST_MODULES: Final = 400
 
 
 @dataclasses.dataclass(frozen=True, slots=True, eq=False)

@@ -13,13 +13,14 @@ import types
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any, Final
 
-from fuzzfarm.targets.frontends.pyfunction import locating, names
+from fuzzfarm.targets.frontends.pyfunction import names
 from fuzzfarm.targets.frontends.pyfunction.definitions import Sources
 from fuzzfarm.targets.frontends.pyfunction.programs import properties
 from fuzzfarm.targets.frontends.pyfunction.programs.api import Api
 from fuzzfarm.targets.frontends.pyfunction.settings import TABLE, FunctionSettings
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.inventory.roles import is_foreign
+from fuzzfarm.targets.support.source import locating
 from fuzzfarm.targets.toolkit import remarks
 
 _DEFINITION: Final = re.compile(r"^([ \t]*)(?:async +)?(?:def|class) +(\w+)", re.MULTILINE)

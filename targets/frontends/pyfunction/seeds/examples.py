@@ -10,8 +10,8 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.targets.frontends.pyfunction.definitions import Sources
-from fuzzfarm.targets.frontends.pyfunction.locating import Module
 from fuzzfarm.targets.frontends.pyfunction.seeds import files
+from fuzzfarm.targets.support.source.locating import Module
 from fuzzfarm.targets.support.source.trees import parsed
 
 MOST_FILES: Final = 12

@@ -15,13 +15,13 @@ import unittest
 from collections.abc import Callable, Generator, Iterator, Sequence
 from typing import Any, Final
 
-from fuzzfarm.targets.frontends.pyfunction import locating
 from fuzzfarm.targets.frontends.pyfunction.programs.recording import load_errors, stored
 from fuzzfarm.targets.frontends.pyfunction.programs.recording.time_limit import Overdue, limited
 from fuzzfarm.targets.frontends.pyfunction.programs.recording.wrappers import Recorder
 from fuzzfarm.targets.frontends.pyfunction.seeds.files import text_in
 from fuzzfarm.targets.frontends.pytest import detect
 from fuzzfarm.targets.support.processes import own_time
+from fuzzfarm.targets.support.source import locating
 
 TEST_S: Final = 2.0
 """The time after which one test is interrupted."""
