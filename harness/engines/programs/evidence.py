@@ -68,7 +68,10 @@ class CallEvidence:
     def is_exhausted(self) -> bool:
         """Count a batch, and return whether nothing is left that the search can call."""
         before, self._total = self._total, self._called.total()
-        self._idle = self._idle + 1 if self._total == before else 0
+        if self._total == before:
+            self._idle += 1
+        else:
+            self._idle = 0
         is_all_left_out = all(member.name in self._left_out for member in self._targets)
         return is_all_left_out or self._idle >= IDLE_BATCHES
 
@@ -97,12 +100,9 @@ def _members_by_module(calls: Calls) -> dict[str, list[Member]]:
             found[name].append(member)
     for name, module in calls.api.modules:
         if not found[name]:  # it may offer only what is known under another module's name
-            things = (
-                thing
-                for key, thing in getattr(module, "__dict__", {}).items()
-                if not key.startswith("_")
-            )
-            found[name] = [member for thing in things for member in by_object.get(id(thing), ())]
+            for key, thing in getattr(module, "__dict__", {}).items():
+                if not key.startswith("_"):
+                    found[name] += by_object.get(id(thing), ())
     return {name: found[name] for name, _ in calls.api.modules}
 
 
@@ -115,4 +115,6 @@ def _by_detail(details: Mapping[str, str]) -> dict[str, list[str]]:
 
 def _listed(names: Sequence[str]) -> str:
     shown = ", ".join(names[:MOST_NAMED])
-    return f"{shown} and {len(names) - MOST_NAMED} more" if names[MOST_NAMED:] else shown
+    if len(names) > MOST_NAMED:
+        shown += f" and {len(names) - MOST_NAMED} more"
+    return shown

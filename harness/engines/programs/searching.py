@@ -40,13 +40,15 @@ class ProgramsWorker(AtherisWorker):
         judged = dataclasses.replace(loaded, run=self._execute)
         super().__init__(dataclasses.replace(context, loaded=judged, leaks=None))
         self._programs = CallSearch(self._search, session, self._calls)
-        self._public = {it.name for it in self._calls.targets}
+        self._public = {member.name for member in self._calls.targets}
         self._evidence = CallEvidence(self._calls, session, self._channel.send)
         confinement.also_on_block(session.blocked)
 
     def _new_session(self, context: WorkerContext, rng: random.Random) -> Session:
         loaded = context.loaded
-        return Session(self._calls, rng, lambda it: loaded.run(it, loaded.adapter), self._failed)
+        return Session(
+            self._calls, rng, lambda data: loaded.run(data, loaded.adapter), self._failed
+        )
 
     def _execute(self, data: bytes, _subject: object) -> Outcome | None:
         try:
@@ -69,7 +71,9 @@ class ProgramsWorker(AtherisWorker):
         subject = super()._subject()
 
         def execute(data: bytes) -> Outcome | None:
-            return subject.execute(data) if len(data) <= subject.max_size else Outcome.IGNORED
+            if len(data) > subject.max_size:
+                return Outcome.IGNORED
+            return subject.execute(data)
 
         return dataclasses.replace(subject, execute=execute, split=self._split)
 
@@ -77,8 +81,10 @@ class ProgramsWorker(AtherisWorker):
         return self._programs.split(data, execute)
 
     def _strategies(self, seeds: list[bytes]) -> list[Strategy]:
-        usual = self._programs.strategies(self._settings.setup(self._search, seeds))
-        return usual + (self._programs.near(self._nearness) if self._nearness else [])
+        strategies = self._programs.strategies(self._settings.setup(self._search, seeds))
+        if self._nearness:
+            return strategies + self._programs.near(self._nearness)
+        return strategies
 
     def _learn(self, recording: stored.Recording) -> None:
         self._programs.learn(recording, runs_all=self._spec.deterministic)
@@ -87,8 +93,10 @@ class ProgramsWorker(AtherisWorker):
         self._evidence.begin()
         self._session.interruptions.start()
         file = pathlib.Path(self._spec.recording)
-        lines = file.read_bytes().split(b"\n") if file.is_file() else ()
-        self._learn(stored.parse(lines))
+        recording = stored.Recording()
+        if file.is_file():
+            recording = stored.parse(file.read_bytes().split(b"\n"))
+        self._learn(recording)
         free = self._executor.count()
         free += super()._run_first(seeds)
         self._programs.begin()
@@ -122,13 +130,14 @@ class ProgramsWorker(AtherisWorker):
         if self._calls.is_single:
             return None
         knowledge = self._session.knowledge
-        reached = {it.member.name for it in knowledge.targets if it.is_reached}
-        broken = self._calls.api.unimportable
-        left_out = knowledge.left_out | {it: f"cannot be imported ({broken[it]})" for it in broken}
+        reached = {target.member.name for target in knowledge.targets if target.is_reached}
+        left_out = dict(knowledge.left_out)
+        for module, error in self._calls.api.unimportable.items():
+            left_out[module] = f"cannot be imported ({error})"
         return {
             "public": len(self._public),
             "unreached": sorted(self._public - reached - left_out.keys()),
-            "left_out": [{"name": it, "reason": left_out[it]} for it in sorted(left_out)],
+            "left_out": [{"name": name, "reason": left_out[name]} for name in sorted(left_out)],
             "reached": len(reached - left_out.keys()),
             "branches": branch_counts.total() if self._calls.settings.is_package else 0,
             "recorded": knowledge.recorded,

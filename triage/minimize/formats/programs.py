@@ -17,7 +17,9 @@ class Programs:
     def order(self, case: bytes) -> Any:
         """Return a sort key that prefers few steps, or None for a damaged program."""
         program = loads(case)
-        return program and (len(program.steps), len(case), case)
+        if program is None:
+            return None
+        return len(program.steps), len(case), case
 
     def passes(self) -> tuple[Pass[bytes], ...]:
         """Return the one pass, which repeats itself."""
@@ -27,10 +29,12 @@ class Programs:
 def steps_and_values(problem: Problem[bytes]) -> None:
     """Remove steps, options and items, and shorten long texts."""
     if program := loads(problem.current):
-        Shrinker(program, lambda it: problem.is_interesting(dumps(it)), _as_it_is).run()
+        Shrinker(program, lambda smaller: problem.is_interesting(dumps(smaller)), _unchanged).run()
 
 
-def _as_it_is(program: Program, path: Path) -> list[Any]:
+def _unchanged(program: Program, path: Path) -> list[Any]:
     """Keep a short number or text, which the worker has already moved towards the tests."""
     value = program.at(path)
-    return [] if type(value) is list else [value]
+    if type(value) is list:
+        return []
+    return [value]

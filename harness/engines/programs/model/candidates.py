@@ -68,36 +68,47 @@ class Candidate(NamedTuple):
 
 def candidates(knowledge: Knowledge) -> Iterator[Candidate]:
     """Yield the properties to try."""
-    known = [it for it in knowledge.callables() if it.returns]
+    returning = [known for known in knowledge.callables() if known.returns]
     for kind in [*knowledge.makers]:
-        if (
-            (name := knowledge.api.name_of(kind))
-            and not hasattr(kind, "__next__")
-            and _has_code(kind)
-        ):
+        name = knowledge.api.name_of(kind)
+        if name and not hasattr(kind, "__next__") and _has_code(kind):
             members = knowledge.of_class(kind)
             yield from _of_objects(kind, name, knowledge)
-            yield from _round_trips(kind, name, known, members)
+            yield from _round_trips(kind, name, _unary_functions(returning), members)
             yield from _of_methods(kind, members)
-    functions = [it for it in known if it.member.kind == CALL and _takes_one(it)]
+    functions = _unary_functions(returning)
     for first in functions:
         yield from _inverses(first, functions)
-    for it in known:
-        if it.recorded and any(
-            {list, dict, set} & site.kinds.keys() for site in it.signature.named.values()
-        ):
-            yield Candidate(
-                Property(properties.ARGUMENTS, it.member.name),
-                it,
-                len(it.recorded) >= MANY and not _CHANGER.search(_attribute(it)),
-            )
-        first_site = it.signature.positional[:1]
-        takes = [*first_site[0].kinds, *first_site[0].probed] if first_site else [it.member.owner]
-        is_closed = all(kind in takes and kind not in (int, bool, float) for kind in it.returns)
-        is_call = it.member.kind in (CALL, METHOD) and not isinstance(it.member.function, type)
-        is_meant = bool(_NORMALIZER.search(_attribute(it)))
-        if is_closed and is_call and (is_meant or len(it.recorded) >= MANY):
-            yield Candidate(Property(properties.IDEMPOTENCE, it.member.name), it, is_meant)
+    for known in returning:
+        yield from _unchanged_arguments(known)
+        yield from _idempotence(known)
+
+
+def _unary_functions(callables: Sequence[KnownCallable]) -> list[KnownCallable]:
+    """Return the functions and constructors that can be called with one argument."""
+    return [known for known in callables if known.member.kind == CALL and _takes_one(known)]
+
+
+def _unchanged_arguments(known: KnownCallable) -> Iterator[Candidate]:
+    sites = known.signature.named.values()
+    if known.recorded and any({list, dict, set} & site.kinds.keys() for site in sites):
+        is_meant = len(known.recorded) >= MANY and not _CHANGER.search(_attribute(known))
+        yield Candidate(Property(properties.ARGUMENTS, known.member.name), known, is_meant)
+
+
+def _idempotence(known: KnownCallable) -> Iterator[Candidate]:
+    member = known.member
+    if member.kind not in (CALL, METHOD) or isinstance(member.function, type):
+        return
+    accepted = [member.owner]
+    if known.signature.positional:
+        first = known.signature.positional[0]
+        accepted = [*first.kinds, *first.probed]
+    if any(kind not in accepted or kind in (int, bool, float) for kind in known.returns):
+        return
+    is_meant = bool(_NORMALIZER.search(_attribute(known)))
+    if is_meant or len(known.recorded) >= MANY:
+        yield Candidate(Property(properties.IDEMPOTENCE, member.name), known, is_meant)
 
 
 def _has_code(kind: type) -> bool:
@@ -123,87 +134,112 @@ def _of_objects(kind: type, name: str, knowledge: Knowledge) -> Iterator[Candida
     def has(method: str) -> bool:
         return getattr(kind, method, None) not in (None, getattr(object, method, None))
 
-    found = ["copy", "deepcopy", "pickle"] if has("__eq__") else []
-    found += ["copied-text", "pickled-text"] if has("__str__") and not found else []
-    found += ["copy-method"] if has("__eq__") and has("copy") else []
-    found += ["hash"] if has("__eq__") and has("__hash__") else []
+    found = []
+    if has("__eq__"):
+        found += ["copy", "deepcopy", "pickle"]
+        if has("copy"):
+            found.append("copy-method")
+        if has("__hash__"):
+            found.append("hash")
+    elif has("__str__"):
+        found += ["copied-text", "pickled-text"]
     if has("__iter__"):
         found += [prop for prop, method in _NEEDS.items() if has(method)]
-        is_indexed = has("__getitem__") and has("__len__") and model_of(kind) is not dict
-        found += ["indexes"] if is_indexed else []
-    yield from (Candidate(Property(it, name), kind, is_protocol=True) for it in found)
+        if has("__getitem__") and has("__len__") and model_of(kind) is not dict:
+            found.append("indexes")
+    for prop in found:
+        yield Candidate(Property(prop, name), kind, is_protocol=True)
     for member in knowledge.of_class(kind):
         if _attribute(member) == "__eq__":
-            pairs = (properties.EQUALITY, properties.EQUAL_HASHES)[: 1 + has("__hash__")]
-            yield from (Candidate(Property(it, name), member, is_protocol=True) for it in pairs)
+            yield Candidate(Property(properties.EQUALITY, name), member, is_protocol=True)
+            if has("__hash__"):
+                yield Candidate(Property(properties.EQUAL_HASHES, name), member, is_protocol=True)
         elif _attribute(member) == "__lt__" and all(map(has, ("__eq__", "__le__", "__gt__"))):
             yield Candidate(Property(properties.ORDER, name), member, is_protocol=True)
 
 
 def _round_trips(
-    kind: type, name: str, known: Sequence[KnownCallable], members: Sequence[KnownCallable]
+    kind: type, name: str, functions: Sequence[KnownCallable], members: Sequence[KnownCallable]
 ) -> Iterator[Candidate]:
-    makers = [it for it in known if it.member.kind == CALL and kind in it.returns]
-    readers = [it for it in makers if _takes_one(it)]
-    functions = (
-        it for it in known if it.member.kind == CALL and _takes_one(it) and _takes(it, kind)
-    )
-    has_equality = any("__eq__" in vars(it) for it in kind.__mro__[:-1])
-    for writer in (*members, *functions):
+    """Yield the properties of each pair that may write an object of a class and read it back."""
+    readers = [function for function in functions if kind in function.returns]
+    writers = [*members, *(function for function in functions if _takes(function, kind))]
+    has_equality = any("__eq__" in vars(base) for base in kind.__mro__[:-1])
+    for writer in writers:
         attribute, member = _attribute(writer), writer.member
-        written = [it for it in writer.returns if it in _DATA] or [str] * (attribute == "__str__")
-        is_meant = bool(_WRITER.search(attribute))
-        if (
-            member.kind == SET
-            or attribute == "__iter__"
-            or not (is_meant or (has_equality and member.kind != CALL))
-        ):
+        if member.kind == SET or attribute == "__iter__":
             continue
-        mark = "" if member.kind == CALL else "."
-        partner = f"{mark}{member.name}{'?' * (member.kind == GET)}"
-        for reader in (it for it in readers if any(_takes(it, data) for data in written)):
-            kinds = properties.OF_WRITERS[not has_equality : None if is_meant else 1]
-            is_constructor = isinstance(reader.member.function, type)
-            is_reader = (
-                not _RENDERER.search(attribute)
-                if is_constructor
-                else _READER.search(_attribute(reader))
-            )
-            if not is_reader:
-                kinds = kinds[:has_equality]
-            needs_arguments = member.kind == METHOD and writer.signature.required
-            pair, about = (partner, reader.member.name), writer if needs_arguments else kind
-            yield from (Candidate(Property(it, name, pair), about, is_meant) for it in kinds)
+        is_meant = bool(_WRITER.search(attribute))
+        if not is_meant and (member.kind == CALL or not has_equality):
+            continue
+        written = [result for result in writer.returns if result in _DATA]
+        if not written and attribute == "__str__":
+            written = [str]
+        needs_arguments = member.kind == METHOD and writer.signature.required
+        about = writer if needs_arguments else kind
+        for reader in readers:
+            if not any(_takes(reader, data) for data in written):
+                continue
+            found = []
+            if has_equality:
+                found.append(properties.ROUND_TRIP)
+            if is_meant and _is_reader_for(reader, writer):
+                found += [properties.REWRITE, properties.READABLE]
+            pair = (_partner_name(writer), reader.member.name)
+            for prop in found:
+                yield Candidate(Property(prop, name, pair), about, is_meant)
             if shared := _shared(writer, reader):
-                yield from (
-                    Candidate(Property(it, name, (*pair, *shared)), writer, is_meant)
-                    for it in kinds
-                )
+                for prop in found:
+                    yield Candidate(Property(prop, name, (*pair, *shared)), writer, is_meant)
+
+
+def _is_reader_for(reader: KnownCallable, writer: KnownCallable) -> bool:
+    """Return whether their names suggest that one callable reads what the other writes."""
+    if isinstance(reader.member.function, type):
+        return not _RENDERER.search(_attribute(writer))
+    return bool(_READER.search(_attribute(reader)))
+
+
+def _partner_name(known: KnownCallable) -> str:
+    """Return a callable's name with the marks for its kind that `Property.partners` uses."""
+    member = known.member
+    if member.kind == CALL:
+        return member.name
+    if member.kind == GET:
+        return f".{member.name}?"
+    return f".{member.name}"
 
 
 def _shared(first: KnownCallable, second: KnownCallable) -> tuple[str, ...]:
     """Return the options that two callables have in common, as `properties` expects them."""
     named = second.signature.named.keys() - {second.signature.positional[0].name}
     sites = first.signature.positional
-    return tuple(
-        f"{name}={sites.index(site) + first.offset if site in sites else -1}"
-        for name, site in first.signature.named.items()
-        if name in named and (first.offset or not site.is_main)
-    )
+    options = []
+    for name, site in first.signature.named.items():
+        if name in named and (first.offset or not site.is_main):
+            index = -1  # a keyword-only parameter has no position
+            if site in sites:
+                index = sites.index(site) + first.offset
+            options.append(f"{name}={index}")
+    return tuple(options)
 
 
 def _of_methods(kind: type, members: Sequence[KnownCallable]) -> Iterator[Candidate]:
     model = model_of(kind)
     is_indexed = model is not dict and all(
-        hasattr(kind, it) for it in ("__getitem__", "__len__", "__iter__")
+        hasattr(kind, method) for method in ("__getitem__", "__len__", "__iter__")
     )
-    for known in (it for it in members if it.member.kind == METHOD):
+    for known in members:
+        if known.member.kind != METHOD:
+            continue
         attribute, name = _attribute(known), known.member.name
         if attribute in (*_SYMMETRIC, "__add__", "__mul__"):
             is_meant = attribute in _SYMMETRIC and model is not dict
             yield Candidate(Property(properties.COMMUTATIVITY, name), known, is_meant)
             yield Candidate(Property(properties.ASSOCIATIVITY, name), known, is_meant)
-        like = list if is_indexed and attribute in ("__getitem__", "index", "count") else model
+        like = model
+        if is_indexed and attribute in ("__getitem__", "index", "count"):
+            like = list
         for prop, table in ((properties.RESULT, _QUERIES), (properties.CONTENTS, _CHANGES)):
             if like is not None and attribute in table[like].split():
                 partner = f"builtins:{like.__name__}"
@@ -212,17 +248,19 @@ def _of_methods(kind: type, members: Sequence[KnownCallable]) -> Iterator[Candid
 
 def _inverses(first: KnownCallable, functions: Sequence[KnownCallable]) -> Iterator[Candidate]:
     """Yield the pairs of a function that writes and the function whose name is its opposite."""
-    place, _, name = first.member.name.replace(":", ".").rpartition(".")
+    scope, _, name = first.member.name.replace(":", ".").rpartition(".")
     opposites = {name.replace(one, other) for one, other in _OPPOSITES if one in name} - {name}
-    opposites |= {it.removesuffix("s") for it in opposites}
-    turned = re.fullmatch(r"([^\W_]\w*?)(_to_|2)(\w+)", name)
-    opposites |= {f"{turned[3]}{turned[2]}{turned[1]}"} if turned else set()
+    opposites |= {opposite.removesuffix("s") for opposite in opposites}
+    conversion = re.fullmatch(r"([^\W_]\w*?)(_to_|2)(\w+)", name)
+    if conversion:
+        source, separator, result = conversion.groups()
+        opposites.add(f"{result}{separator}{source}")
     for second in functions:
-        there, _, opposite = second.member.name.replace(":", ".").rpartition(".")
-        if there == place and opposite in opposites and second is not first:
+        second_scope, _, opposite = second.member.name.replace(":", ".").rpartition(".")
+        if second_scope == scope and opposite in opposites and second is not first:
             for kind, one, other in (
                 (properties.INVERSE, first, second),
                 (properties.REREAD, second, first),
             ):
                 prop = Property(kind, one.member.name, (other.member.name, *_shared(one, other)))
-                yield Candidate(prop, one, is_meant=turned is None)
+                yield Candidate(prop, one, is_meant=conversion is None)

@@ -5,7 +5,6 @@ from __future__ import annotations
 import builtins
 import inspect
 import re
-import typing
 from typing import Any, Final
 
 from fuzzfarm.harness.engines.programs.model.sites import EMPTY, Site
@@ -37,15 +36,12 @@ class Signature:
             declared, self.is_hidden = [], True
         if skip and declared and declared[0].kind is not declared[0].VAR_POSITIONAL:
             del declared[0]
-        namespace = namespace_of(function) if declared else {}
-        things = (
-            function,
-            getattr(function, "__init__", None) if isinstance(function, type) else "",
-        )
-        text = "\n".join(inspect.getdoc(it) or "" for it in things if it)
-        for index, it in enumerate(declared):
-            if it.kind is not it.VAR_KEYWORD:
-                self._add(it, _site(it, namespace, text, is_main=index == 0))
+        if not declared:
+            return
+        namespace, text = namespace_of(function), _documentation(function)
+        for index, parameter in enumerate(declared):
+            if parameter.kind is not parameter.VAR_KEYWORD:
+                self._add(parameter, _site(parameter, namespace, text, is_main=index == 0))
 
     def _add(self, declared: inspect.Parameter, site: Site) -> None:
         if declared.kind is declared.VAR_POSITIONAL:
@@ -64,18 +60,28 @@ class Signature:
             if slot not in self.named:
                 self.named[slot] = Site(slot, default=None)
             return self.named[slot]
-        while self.rest is None and len(self.positional) <= slot:
+        if self.rest is not None and slot >= len(self.positional):
+            return self.rest
+        while len(self.positional) <= slot:
             index = len(self.positional)
             self.positional.append(Site(f"argument {index + 1}", is_main=index == 0))
-        return (
-            self.positional[slot] if self.rest is None or slot < len(self.positional) else self.rest
-        )
+        return self.positional[slot]
 
     def options(self, given: int) -> list[Site]:
         """Return the optional parameters that may be added to `given` positional arguments."""
         taken = self.positional[:given]
-        free = (it for it in self.named.values() if it.default is not EMPTY and it not in taken)
-        return [it for it in free if not is_hazardous(Parameter(it.name))]
+        free = (
+            site for site in self.named.values() if site.default is not EMPTY and site not in taken
+        )
+        return [site for site in free if not is_hazardous(Parameter(site.name))]
+
+
+def _documentation(function: Any) -> str:
+    """Return the docstring of a function, or those of a class and of its `__init__`."""
+    documented = [function]
+    if isinstance(function, type):
+        documented.append(getattr(function, "__init__", None))
+    return "\n".join(inspect.getdoc(thing) or "" for thing in documented if thing)
 
 
 def _site(
@@ -84,15 +90,26 @@ def _site(
     name = re.escape(declared.name)
     # Sphinx, Google and NumPy all begin a parameter's paragraph with its name.
     start = rf"(?m)^( *)(?:[:@](?:param|type|arg) ([\w\[\], ]+ )?{name}:|{name}( *\(.*?\))? *[:-] )"
-    found = [*re.finditer(rf"{start}(.*)((?:\n\1 +.*)*)", text)]
-    hint = (
-        EMPTY if declared.annotation is EMPTY else hints.evaluated(declared.annotation, namespace)
-    )
+    paragraphs = [*re.finditer(rf"{start}(.*)((?:\n\1 +.*)*)", text)]
+    hint = declared.annotation
+    if hint is not EMPTY:
+        hint = hints.evaluated(hint, namespace)
     if hint is EMPTY and declared.kind is not declared.VAR_POSITIONAL:
-        typed = (it[2] or it[3] or (it[4] if re.search("type | : ", it[0]) else "") for it in found)
-        kinds = tuple(getattr(builtins, it) for it in _TYPES.findall(" ".join(typed))[:1])
-        hint = typing.Union[kinds] if kinds else EMPTY  # noqa: UP007 - it takes a tuple
+        hint = _documented_type(paragraphs)
     site = Site(declared.name, hint, declared.default, is_main)
     if declared.default is not EMPTY and not is_main:
-        site.words = [*dict.fromkeys(word for it in found for _, word in _QUOTED.findall(it[0]))]
+        quoted = (word for paragraph in paragraphs for _, word in _QUOTED.findall(paragraph[0]))
+        site.words = [*dict.fromkeys(quoted)]
     return site
+
+
+def _documented_type(paragraphs: list[re.Match[str]]) -> Any:
+    """Return the first built-in type that a parameter's paragraphs declare, or `EMPTY`."""
+    for paragraph in paragraphs:
+        before_name, in_parentheses, after_name = paragraph.group(2, 3, 4)
+        declaration = before_name or in_parentheses or ""
+        if not declaration and re.search("type | : ", paragraph[0]):
+            declaration = after_name  # as in `:type size: int` and `size : int`
+        if found := _TYPES.search(declaration):
+            return getattr(builtins, found[1])
+    return EMPTY

@@ -41,8 +41,9 @@ class _Task:
     def __init__(self, spec: Spec, task: dict[str, Any]) -> None:
         self._subject = subject = check_and_subject(spec)[1]
         self._settings, self._task = FunctionSettings.of_subject(subject), task
-        folders = subject.described.folders if subject.described else ()
-        sys.path[:0] = [*spec.builds, *folders]
+        if subject.described:
+            sys.path[:0] = subject.described.folders
+        sys.path[:0] = spec.builds
         sys.path += [
             folder for folder in (*spec.sys_path, task["root"]) if folder and folder not in sys.path
         ]

@@ -43,11 +43,15 @@ def import_failures(modules: Mapping[str, bool]) -> dict[str, tuple[Any, ...]]:
             else:
                 importlib.import_module(name)
         except BaseException as error:  # an import may also exit, or skip a test
-            missing = (error.name or "") if isinstance(error, ImportError) else ""
+            missing = ""
+            if isinstance(error, ImportError) and error.name:
+                missing = error.name
+            is_itself = f"{name}.".startswith(f"{missing}.")
+            is_own = missing.partition(".")[0] in own
             failure = ImportFailure(
                 f"{type(error).__name__}: {one_line(error)}",
-                isinstance(error, ModuleNotFoundError) and f"{name}.".startswith(f"{missing}."),
-                isinstance(error, SyntaxError | NameError) or missing.partition(".")[0] in own,
+                is_absent=is_itself and isinstance(error, ModuleNotFoundError),
+                is_mistake=is_own or isinstance(error, SyntaxError | NameError),
             )
             failures[name] = tuple(failure)
     return failures
@@ -105,7 +109,9 @@ def _rejected(name: str, keywords: Sequence[str]) -> Iterator[str]:
     thing = pkgutil.resolve_name(name)
     # A decorator may still take a keyword that its function has renamed.
     parameters = _parameters(thing, follows_wrappers=False)
-    if parameters is None or any(it.kind is inspect.Parameter.VAR_KEYWORD for it in parameters):
+    if parameters is None:
+        return
+    if any(parameter.kind is parameter.VAR_KEYWORD for parameter in parameters):
         return
     taken = {parameter.name for parameter in parameters if parameter.kind in _BY_NAME}
     yield from (keyword for keyword in keywords if keyword not in taken)

@@ -48,10 +48,10 @@ def main(arguments: list[str]) -> int:
         session = _session(spec, loaded, recording)
         tracer = CallerTracer(log, loaded.adapter.calls.settings.own)
         late = _replay(session, recording.calls, tracer)
-        answers.write(
-            folder,
-            {"late": late, PROPERTIES: _properties(session) if PROPERTIES in arguments else []},
-        )
+        learned = []
+        if PROPERTIES in arguments:
+            learned = _properties(session)
+        answers.write(folder, {"late": late, PROPERTIES: learned})
     except FarmError as error:
         answers.write(folder, error)
     os._exit(0)  # Python would wait for the threads that calls have started

@@ -37,29 +37,36 @@ class _Put:
 
     @functools.cached_property
     def _around(self) -> tuple[bytes, bytes, bytes]:
-        marked = [*self._value[:-1], _MARK] if tag_of(self._value) else _MARK
+        """The stored program before the position, the mark, and the program after it."""
+        marked: Value = _MARK
+        if tag_of(self._value):
+            marked = [*self._value[:-1], _MARK]
         return dumps(self._program.with_value(self._path, marked)).partition(encoded(_MARK))
 
     def __call__(self, content: bytes) -> bytes:
         before, _, after = self._around
         if type(self._value) is int:
-            return before + (content if _NUMBER.fullmatch(content) else b"0") + after
-        text = text_of(content) if type(self._value) is str else content.decode("latin-1")
-        return before + encoded(text) + after
+            if not _NUMBER.fullmatch(content):
+                content = b"0"
+            return before + content + after
+        if type(self._value) is str:
+            return before + encoded(text_of(content)) + after
+        return before + encoded(content.decode("latin-1")) + after
 
 
 def fields_of(sample: Sample, knowledge: Knowledge, rng: random.Random) -> list[Field]:
     """Return the fields of a program. Options have none, and numbers have no weight."""
     program, found = sample.program, []
     for place in knowledge.places(sample):
-        value = place.value
-        is_wrapped = tag_of(value) == MAKE and value[1].startswith(_WITH_CONTENT)
-        for path, leaf in [*within(value, place.path)][-1:] if is_wrapped else [place[:2]]:
-            if (content := _content(leaf)) is not None and not place.site.is_option:
-                weight = _weight(place, len(content), len(program.steps))
-                found.append(Field(content, _Put(program, path, leaf), place.site, weight))
+        path, value = place.path, place.value
+        if tag_of(value) == MAKE and value[1].startswith(_WITH_CONTENT):
+            path, value = list(within(value, path))[-1]  # such as the text in a StringIO
+        content = _content(value)
+        if content is not None and not place.site.is_option:
+            weight = _weight(place, len(content), len(program.steps))
+            found.append(Field(content, _Put(program, path, value), place.site, weight))
     if len(found) > MOST_FIELDS:
-        found.sort(key=lambda it: -it.weight * rng.random())
+        found.sort(key=lambda field: -field.weight * rng.random())
     return found[:MOST_FIELDS]
 
 
@@ -69,19 +76,25 @@ def excerpt(data: bytes, rng: random.Random) -> bytes:
     parts = data.split(separator)
     if len(parts) < 4 or b"\0" in data:
         return data[: rng.choice((128, 256, 512, 1000))]
-    at = rng.randrange(len(parts))
-    return separator.join((*parts[: rng.choice((0, 1, 1, 3))], *parts[at : at + 3], b""))[:1500]
+    start = rng.randrange(len(parts))
+    beginning = parts[: rng.choice((0, 1, 1, 3))]
+    return separator.join((*beginning, *parts[start : start + 3], b""))[:1500]
 
 
 def _content(value: Value) -> bytes | None:
     if type(value) in (str, int):
         return bytes_of(str(value))
-    is_binary = tag_of(value) in (BYTES, FILE) and value[-1] is not None
-    return value[-1].encode("latin-1") if is_binary else None
+    if tag_of(value) in (BYTES, FILE) and value[-1] is not None:
+        return bytes(value[-1], "latin-1")
+    return None
 
 
 def _weight(place: Place, size: int, steps: int) -> float:
     if type(place.value) is int:
         return 0.0
     weight: float = min(size + 1, 200) ** 0.5
-    return weight * (3 if place.site.is_main else 1) * (2 if place.path[0] == steps - 1 else 1)
+    if place.site.is_main:
+        weight *= 3
+    if place.path[0] == steps - 1:
+        weight *= 2
+    return weight

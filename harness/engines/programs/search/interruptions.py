@@ -104,17 +104,22 @@ class Interruptions:
             return
         if self._is_hurried or step is None or is_large(program) or _takes_object(step):
             raise Interrupted(is_idle=False)
-        values = (it for _, value in step.slots() for _, it in within(value))
-        has_text = any(type(it) is str or tag_of(it) in (BYTES, FILE) for it in values)
-        account = self._of_texts if has_text else self._of_others
+        self._spend_patience(step, used_s, running_s)
+
+    def _spend_patience(self, step: Step, used_s: float, running_s: float) -> None:
+        """Charge a tick of a possible hang. Raise Interrupted if no effort is left for waiting."""
+        account = self._of_texts if _takes_text(step) else self._of_others
         account.spent_s += used_s
-        if self._waited_for != self._number:
-            # A callable that has been waited for once may need the whole share.
-            if account.left_s(HANG_SHARE) < account.credit_s * (name in self._slow):
-                raise Interrupted(is_idle=False)
-            if running_s > SUSPECT_S:
-                self._waited_for = self._number
-                self._slow.add(name)
+        if self._waited_for == self._number:
+            return
+        needed_s = 0.0
+        if step.name in self._slow:  # it has been waited for once, and may need the whole share
+            needed_s = account.credit_s
+        if account.left_s(HANG_SHARE) < needed_s:
+            raise Interrupted(is_idle=False)
+        if running_s > SUSPECT_S:
+            self._waited_for = self._number
+            self._slow.add(step.name)
 
     def _is_in_program(self, frame: FrameType | None) -> bool:
         """Return whether a frame belongs to a running program, and not to one of its imports.
@@ -140,11 +145,19 @@ class Interruptions:
 
     def _is_idle(self, name: str) -> bool:
         now_s = time.monotonic()
-        recent = [it for it in self._asleep.get(name, ()) if now_s - it < IDLE_WITHIN_S]
+        recent = [tick_s for tick_s in self._asleep.get(name, ()) if now_s - tick_s < IDLE_WITHIN_S]
         self._asleep[name] = [*recent, now_s]
         return len(recent) >= IDLE_TICKS
 
 
 def _takes_object(step: Step) -> bool:
     """Return whether a call has an object as its argument, which may be endless or huge."""
-    return len(references(step)) > (step.kind != CALL)
+    if step.kind == CALL:
+        return bool(references(step))
+    return len(references(step)) > 1  # one of them is the method's own object
+
+
+def _takes_text(step: Step) -> bool:
+    """Return whether a call's arguments contain a text, bytes or a file."""
+    parts = (part for _, value in step.slots() for _, part in within(value))
+    return any(type(part) is str or tag_of(part) in (BYTES, FILE) for part in parts)

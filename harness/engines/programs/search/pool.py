@@ -19,6 +19,8 @@ CHANGED_SHARE: Final = 0.75
 """The share of the callables that run changed code, if the search steers towards a change."""
 PATIENCE_S: Final = 0.05
 """The effort without a new branch after which the share of a callable begins to fall."""
+LEAST_FRESHNESS: Final = 0.12
+"""The floor that keeps the share of a callable without new branches from falling to zero."""
 
 
 @dataclasses.dataclass(slots=True, eq=False)
@@ -39,7 +41,8 @@ class _Group:
         # A parser rewards much more time than a getter, even when it has slowed down.
         size: float = (self.branches.bit_count() + 4) ** 0.7
         quiet_s = self.spent_s - self.found_at_s
-        return size * self.nearness * (0.12 + 1 / (1 + quiet_s / (PATIENCE_S + self.found_at_s)))
+        freshness = 1 / (1 + quiet_s / (PATIENCE_S + self.found_at_s))
+        return size * self.nearness * (LEAST_FRESHNESS + freshness)
 
 
 class CallPool(Pool):
@@ -81,22 +84,28 @@ class CallPool(Pool):
         """Note that an entry runs changed functions, with `is_direct` in its last step."""
         group = self._group_of[entry]
         group.nearness = max(group.nearness, entry.nearness)
-        for callers in (self._callers.setdefault(it, {}) for it in functions):
+        for function in functions:
+            callers = self._callers.setdefault(function, {})
             order = (not is_direct, entry.branches.bit_count() or math.inf)
             callers[group] = min(order, callers.get(group, order))
 
     def count(self, name: str) -> int:
         """Return the number of programs that end with a callable."""
-        return len(self._groups[name].pool.entries) if name in self._groups else 0
+        if name not in self._groups:
+            return 0
+        return len(self._groups[name].pool.entries)
 
     def charge(self) -> None:
         """Charge the effort since the latest pick to its callable."""
         now_s = clock.searching_s()
         if (group := self._current) is not None:
-            group.spent_s += now_s - self._since_s
-            group.due += (now_s - self._since_s) / group.share
-            if self._callers:
-                self._changed_s += (now_s - self._since_s) * (self._is_changed - CHANGED_SHARE)
+            used_s = now_s - self._since_s
+            group.spent_s += used_s
+            group.due += used_s / group.share
+            if self._is_changed:
+                self._changed_s += used_s * (1 - CHANGED_SHARE)
+            elif self._callers:
+                self._changed_s -= used_s * CHANGED_SHARE
         self._current, self._since_s = None, now_s
 
     def pick(self) -> Entry:
@@ -109,9 +118,11 @@ class CallPool(Pool):
                 *heapq.nsmallest(2, callers, callers.__getitem__),
                 self._rng.choice([*callers]),
             ]
-            self._current = min(contenders, key=lambda it: it.spent_s / it.share)
+            self._current = min(
+                contenders, key=lambda contender: contender.spent_s / contender.share
+            )
             return self._current.pool.pick()
         contenders = self._rng.choices(self._all, k=CONTENDERS + min(len(self._all) // 4, 20))
-        group = self._current = min(contenders, key=lambda it: it.due)
+        group = self._current = min(contenders, key=lambda contender: contender.due)
         self._now = group.due
         return group.pool.pick()

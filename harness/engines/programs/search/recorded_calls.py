@@ -21,7 +21,9 @@ def check(calls: Iterable[Call], search: Search, session: Session, nearness: Nea
     """Run the calls in a session that `is_learning`. Only the base shows which failures are new."""
 
     def failure(call: Call) -> BaseException | None:
-        return None if type(session.error).__name__ == call.error else session.error
+        if type(session.error).__name__ == call.error:  # the test expects this error
+            return None
+        return session.error
 
     for call in calls:
         if session.knowledge.of(call.program.steps[-1]).stalls >= MOST_STALLS:
@@ -31,6 +33,7 @@ def check(calls: Iterable[Call], search: Search, session: Session, nearness: Nea
             search.subject.execute(data)
             if (error := failure(call)) is None:
                 continue
+            # Tracing runs the call again, which replaces the session's error.
             is_related = session.is_from_change(error) or nearness.trace(data).points
             if is_related and (error := failure(call)) is not None:
                 session.report_recorded(error)

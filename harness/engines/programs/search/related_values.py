@@ -44,8 +44,11 @@ class RelatedValues:
         rng, signature, given = self._rng, known.signature, {}
         for site in signature.required:
             names = [site.name, *(f"{name}()" for name in used)]
-            fitting = self._fitting(site, names) if rng.random() < 0.8 else []
-            fitting = fitting or self._fitting(site, [""])
+            fitting = []
+            if rng.random() < 0.8:
+                fitting = self._fitting(site, names)
+            if not fitting:
+                fitting = self._fitting(site, [""])
             if fitting and rng.random() < 0.8:
                 slot: int | str = site.name
                 if site in signature.positional:

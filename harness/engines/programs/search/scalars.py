@@ -34,16 +34,16 @@ class Scalars:
 
     def integer(self, old: int = 0) -> int:
         """Return a number near the old one or near a boundary. Large ones are slow, and rare."""
-        rng, way = self._rng, self._rng.random()
-        if self.changed and way < 0.12:
+        rng, draw = self._rng, self._rng.random()
+        if self.changed and draw < 0.12:
             return rng.choice(self.changed) + rng.choice((0, 0, -1, 1))
-        if way < 0.3:
+        if draw < 0.3:
             return rng.choice((0, 0, 1, 1, 2, 3, -1, -2))
-        if way < 0.6:
+        if draw < 0.6:
             return rng.choice((old + 1, old - 1, -old, old * 2, old // 2, old + rng.randint(-9, 9)))
-        if way < 0.78:
+        if draw < 0.78:
             return rng.randint(-4, 1 << rng.randint(2, 7))
-        if way < 0.87 and self.numbers:
+        if draw < 0.87 and self.numbers:
             return rng.choice(self.numbers) + rng.randint(-1, 1)
         base, most = rng.choice(((2, 16), (10, 4), (2, 12), (10, 3), (2, 70), (10, 40)))
         edge: int = base ** rng.randint(1, most) + rng.choice((-1, -1, 0, 1))
@@ -51,44 +51,56 @@ class Scalars:
 
     def real(self, old: float = 1.0) -> float:
         """Return a floating-point number."""
-        rng, way = self._rng, self._rng.random()
-        if way < 0.04:
+        rng, draw = self._rng, self._rng.random()
+        if draw < 0.04:
             return rng.choice((math.nan, math.inf, -math.inf))
-        if way < 0.3 or not math.isfinite(old):
+        if draw < 0.3 or not math.isfinite(old):
             return rng.choice(_FLOATS)
-        if way < 0.6:
+        if draw < 0.6:
             return rng.choice((-old, old / 10, old * 10, old + 0.5, old / 3, float(round(old))))
         return self.integer() + rng.choice((0.0, 0.0, 0.5, 0.25, -0.0001, 0.1))
 
     def text(self) -> str:
         """Return a short text, a word of the package or an example from its documents."""
-        rng, way = self._rng, self._rng.random()
-        if way < 0.2 and self._texts:
+        rng, draw = self._rng, self._rng.random()
+        if draw < 0.2 and self._texts:
             return rng.choice(self._texts)
-        if way < 0.4 and (words := vocabulary.words()):
+        if draw < 0.4 and (words := vocabulary.words()):
             return text_of(rng.choice(words))
-        if way < 0.65:
-            return rng.choice(_CHARACTERS) if way < 0.55 else rng.choice(SAMPLES).decode()
+        if draw < 0.55:
+            return rng.choice(_CHARACTERS)
+        if draw < 0.65:
+            return rng.choice(SAMPLES).decode()
         return rng.choice(_TEXTS)
 
     def other_text(self, old: str) -> str:
         """Return a text with one small change."""
-        rng, way = self._rng, self._rng.random()
+        rng, draw = self._rng, self._rng.random()
         at = rng.choice((0, len(old), rng.randint(0, len(old)), rng.randint(0, len(old))))
-        if way < 0.2:
+        if draw < 0.2:
             return self.text()
-        if way < 0.4:
-            return old[:at] if way < 0.33 else old[at:]
-        if way < 0.5:
+        if draw < 0.33:
+            return old[:at]
+        if draw < 0.4:
+            return old[at:]
+        if draw < 0.5:
             return rng.choice((old.upper(), old.lower(), old * 2, old[::-1], old[:1]))
-        new = rng.choice(_CHARACTERS) if way < 0.85 else self.text()
-        return old[:at] + new + old[at + (way < 0.6) :]
+        if draw < 0.6:
+            return old[:at] + rng.choice(_CHARACTERS) + old[at + 1 :]
+        if draw < 0.85:
+            return old[:at] + rng.choice(_CHARACTERS) + old[at:]
+        return old[:at] + self.text() + old[at:]
 
     def standard(self, name: str) -> Value | None:
         """Return an object of the class `MODULE:NAME` of the standard library, if that is known."""
-        parts = self._makers().get(name)
-        maker = "ipaddress:ip_network" if "Network" in name else "ipaddress:ip_address"
-        return parts and [MAKE, maker if name.startswith("ipaddress:") else name, *parts()]
+        arguments = self._makers().get(name)
+        if arguments is None:
+            return None
+        if not name.startswith("ipaddress:"):
+            return [MAKE, name, *arguments()]
+        if name.endswith("Network"):
+            return [MAKE, "ipaddress:ip_network", *arguments()]
+        return [MAKE, "ipaddress:ip_address", *arguments()]
 
     def _makers(self) -> dict[str, Callable[[], Sequence[Any]]]:
         rng, number = self._rng, self.integer
@@ -107,13 +119,9 @@ class Scalars:
             "datetime:date": self._day,
             "datetime:datetime": lambda: [*self._day(), *self._time()],
             "datetime:time": self._time,
-            "datetime:timedelta": lambda: [
-                number() % 4000 - 400 if rng.random() < 0.6 else 0,
-                number() % 86400,
-                rng.choice((0, 0, 1, 500_000, 999_999)),
-            ],
+            "datetime:timedelta": self._duration,
             "datetime:timezone": lambda: [self._offset()],
-            "decimal:Decimal": lambda: [repr(self.real() if rng.random() < 0.7 else number())],
+            "decimal:Decimal": self._decimal,
             "fractions:Fraction": lambda: [number(), abs(number()) or 1],
             "ipaddress:IPv4Address": lambda: [
                 rng.choice(("0.0.0.0", "10.0.0.1", "255.255.255.255"))
@@ -129,6 +137,18 @@ class Scalars:
             "zoneinfo:ZoneInfo": lambda: [rng.choice(_ZONES)],
         }
 
+    def _duration(self) -> list[int]:
+        days = 0
+        if self._rng.random() < 0.6:
+            days = self.integer() % 4000 - 400
+        seconds = self.integer() % 86400
+        return [days, seconds, self._rng.choice((0, 0, 1, 500_000, 999_999))]
+
+    def _decimal(self) -> list[str]:
+        if self._rng.random() < 0.7:
+            return [repr(self.real())]
+        return [repr(self.integer())]
+
     def _bound(self) -> int | None:
         return self._rng.choice((None, 0, self._rng.randint(-4, 12), self._rng.randint(0, 8)))
 
@@ -142,9 +162,9 @@ class Scalars:
     def _time(self) -> list[Any]:
         rng = self._rng
         parts = [rng.choice((0, most, rng.randint(0, most))) for most in (23, 59, 59, 999_999)]
-        return (
-            [*parts, [MAKE, "datetime:timezone", self._offset()]] if rng.random() < 0.25 else parts
-        )
+        if rng.random() < 0.25:
+            return [*parts, [MAKE, "datetime:timezone", self._offset()]]
+        return parts
 
     def _offset(self) -> Value:
         minutes = self._rng.choice((0, 0, 60, -300, 330, -30, -210, 840))

@@ -97,10 +97,12 @@ class Api:
         if id(thing) in self.names:
             return
         self.names[id(thing)] = name
-        is_class = isinstance(thing, type)
-        if not (is_class and (issubclass(thing, enum.Enum) or inspect.isabstract(thing))):
+        if not isinstance(thing, type):
             self.members[name] = Member(CALL, name, thing, None, is_exported)
-        for kind, attribute, function in self._of_class(thing) if is_class else ():
+            return
+        if not issubclass(thing, enum.Enum) and not inspect.isabstract(thing):
+            self.members[name] = Member(CALL, name, thing, None, is_exported)
+        for kind, attribute, function in self._of_class(thing):
             member = Member(kind, f"{name}.{attribute}", function, thing, is_exported)
             self.members[member.key] = member
 
@@ -110,7 +112,8 @@ class Api:
             return
         package = package_files.Package(root, pathlib.Path(folders[0]))
         for parent, module in self.modules:
-            for name in (f"{parent}.{child}" for child in _children(module)):
+            for child in _children(module):
+                name = f"{parent}.{child}"
                 entry = package.entry_of_module(name)
                 if entry.role is not Role.PUBLIC:
                     if entry != package_files.AMONG_TESTS:
@@ -148,7 +151,7 @@ class Api:
 
     def _of_class(self, owner: type) -> Iterator[tuple[str, str, Any]]:
         for attribute in dir(owner):
-            definer = next((it for it in owner.__mro__ if attribute in vars(it)), None)
+            definer = next((base for base in owner.__mro__ if attribute in vars(base)), None)
             if not self.is_own(definer) or (attribute[:1] == "_" and attribute not in SPECIAL):
                 continue
             found = vars(definer)[attribute]
@@ -156,7 +159,8 @@ class Api:
                 yield CALL, attribute, getattr(owner, attribute)
             elif isinstance(found, property):
                 yield GET, attribute, found.fget
-                yield from [(SET, attribute, found.fset)] if found.fset else ()
+                if found.fset:
+                    yield SET, attribute, found.fset
             elif isinstance(found, functools.cached_property):
                 yield GET, attribute, found.func
             elif inspect.isroutine(found) and callable(found) and not _is_application(found):
@@ -166,15 +170,21 @@ class Api:
 def _listed(module: types.ModuleType) -> list[str]:
     """Return the names in `__all__`, unless it only lists submodules or constants."""
     listed = getattr(module, "__all__", None)
-    names = [it for it in listed if type(it) is str] if isinstance(listed, list | tuple) else []
-    return names if any(callable(getattr(module, name, None)) for name in names) else []
+    if not isinstance(listed, list | tuple):
+        return []
+    names = [name for name in listed if type(name) is str]
+    if any(callable(getattr(module, name, None)) for name in names):
+        return names
+    return []
 
 
 def _children(package: types.ModuleType) -> list[str]:
     """Return the public names of a package's modules, also in folders without `__init__.py`."""
     folders = [*getattr(package, "__path__", ())]
     names = {found.name for found in pkgutil.iter_modules(folders)}
-    names.update(file.parent.name for it in folders for file in pathlib.Path(it).glob("*/*.py"))
+    names.update(
+        file.parent.name for folder in folders for file in pathlib.Path(folder).glob("*/*.py")
+    )
     return sorted(name for name in names if name.isidentifier() and not name.startswith("_"))
 
 
@@ -183,7 +193,9 @@ def _is_application(function: object) -> bool:
     if not isinstance(function, types.FunctionType):
         return False
     names = function.__code__.co_varnames[: function.__code__.co_argcount]
-    return is_gateway(names[1:] if names[:1] == ("self",) else names)
+    if names[:1] == ("self",):
+        names = names[1:]
+    return is_gateway(names)
 
 
 def _is_callable(thing: object) -> bool:

@@ -113,14 +113,14 @@ def label(prop: Property) -> str:
 
 def family(prop: Property) -> tuple[str, ...]:
     """Return a key that is equal for the properties which one bug usually breaks together."""
+    if prop.kind in ITERATING:
+        return prop.subject, "len"
     if prop.kind in OF_OBJECTS:
-        return prop.subject, ITERATING[0] if prop.kind in ITERATING else "copy"
+        return prop.subject, "copy"
+    if prop.kind == READABLE:
+        return prop.subject, READABLE, str(len(prop.partners))
     if prop.kind in OF_WRITERS:
-        return (
-            prop.subject,
-            READABLE if prop.kind == READABLE else ROUND_TRIP,
-            str(len(prop.partners)),
-        )
+        return prop.subject, ROUND_TRIP, str(len(prop.partners))
     return prop.kind, prop.subject
 
 
@@ -155,15 +155,25 @@ def claim_of(steps: Sequence[Step], prop: Property) -> Claim:
 
 def _applied(name: str, value: Value, keywords: Sequence[tuple[str, Value]] = ()) -> Step:
     """Return the step that passes a value to a partner. A name with `.` in front is a member."""
-    kind = CALL if not name.startswith(".") else GET if name.endswith("?") else METHOD
+    if not name.startswith("."):
+        kind = CALL
+    elif name.endswith("?"):
+        kind = GET
+    else:
+        kind = METHOD
     return Step(kind, name.strip(".?"), [value], dict(keywords))
 
 
 def _passed_on(step: Step, shared: Sequence[str]) -> list[tuple[str, Value]]:
     """Return the options of a step that its partner takes, too. Each is given as `NAME=INDEX`."""
     slots = dict(step.slots())
-    pairs = [(name, int(index)) for name, _, index in (it.partition("=") for it in shared)]
-    return [(name, slots[slot]) for name, index in pairs for slot in (name, index) if slot in slots]
+    options = []
+    for option in shared:
+        name, _, index = option.partition("=")
+        for slot in (name, int(index)):
+            if slot in slots:
+                options.append((name, slots[slot]))
+    return options
 
 
 def _of_writer(steps: Sequence[Step], prop: Property, index: int) -> Claim:
@@ -200,17 +210,22 @@ def _inverse(steps: Sequence[Step], prop: Property) -> Claim:
 def _idempotence(steps: Sequence[Step], _property: Property) -> Claim:
     last, end = steps[-1], len(steps)
     # A method without arguments is applied to its result, and another one to its first argument.
-    slot = int(last.kind == METHOD and len(last.arguments) > 1)
-    _ = last.arguments[slot]
+    slot = 0
+    if last.kind == METHOD and len(last.arguments) > 1:
+        slot = 1
+    if not last.arguments:
+        raise IndexError("the call has no argument that its result could replace")
     return Claim([*steps, last.with_slot(slot, [REF, end - 1])], end, [[REF, end], [REF, end - 1]])
 
 
 def _arguments(steps: Sequence[Step], _property: Property) -> Claim:
     """Return the claim that a call does not change the first container that it takes."""
     *earlier, last = steps
-    containers = [it for it in last.slots() if tag_of(it[1]) in ("list", "set", DICT)]
+    containers = [
+        (slot, value) for slot, value in last.slots() if tag_of(value) in ("list", "set", DICT)
+    ]
     slot, value = containers[0]
-    if any(tag_of(it) in (REF, MAKE, FILE) for _, it in within(value)):
+    if any(tag_of(part) in (REF, MAKE, FILE) for _, part in within(value)):
         raise LookupError("such items need not equal their copies")
     end = len(earlier)
     made = Step(CALL, f"builtins:{value[0]}", [value])
@@ -242,9 +257,12 @@ def _model(steps: Sequence[Step], prop: Property) -> Claim:
     if prop.kind == CONTENTS:
         sides = (f"{plain}({{0}})", "{1}")
         return Claim(all_steps, end + 2, [last.arguments[0], [REF, end]], sides)
-    is_slice = any(type(it) is list and it[:2] == [MAKE, "builtins:slice"] for it in last.arguments)
-    is_container = is_slice or last.attribute in _MAKING_CONTAINERS
-    sides = (f"{plain}({{0}})" if is_container else "{0}", "{1}")
+    is_slice = any(
+        type(value) is list and value[:2] == [MAKE, "builtins:slice"] for value in last.arguments
+    )
+    sides = ("{0}", "{1}")
+    if is_slice or last.attribute in _MAKING_CONTAINERS:
+        sides = (f"{plain}({{0}})", "{1}")
     return Claim(all_steps, end + 2, [[REF, end + 2], [REF, end + 1]], sides)
 
 

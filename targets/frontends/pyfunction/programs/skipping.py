@@ -101,7 +101,9 @@ class Skipped:
                 return [*self._names_of(":".join(module.rsplit(".", 1)))]
             if module in sys.modules:
                 name = f"{module}:{'.'.join(rest)}"
-                return None if self._object(name) is None else [*self._names_of(name)]
+                if self._object(name) is None:
+                    return None
+                return [*self._names_of(name)]
             if found := locating.find(module, sys.path):
                 return _defined_in(found, rest)
         return None
@@ -160,7 +162,9 @@ class Skipped:
     def _inherited_names(self, name: str) -> Iterator[str]:
         """Yield the names that a method has in the class which defines it."""
         path, _, attribute = name.rpartition(".")
-        owner = self._object(path) if ":" in path else None
+        if ":" not in path:
+            return
+        owner = self._object(path)
         for base in getattr(owner, "__mro__", ()):
             if attribute in vars(base):
                 same = [key for key, value in vars(base).items() if value is vars(base)[attribute]]
@@ -216,7 +220,9 @@ def _defined_in(module: locating.Module, parts: list[str]) -> list[str] | None:
     if found is not None:
         return [".".join((found.module.name, getattr(found.node, "name", parts[0]), *parts[1:]))]
     known = sources.names(module)
-    return [] if known is None or parts[0] in known else None
+    if known is None or parts[0] in known:
+        return []
+    return None
 
 
 def _python_files(folders: Iterable[str]) -> Iterator[pathlib.Path]:
@@ -231,6 +237,8 @@ def _definitions(module: str, text: str) -> Iterator[str]:
     yield module
     outer = module
     for indent, name in _DEFINITION.findall(text):
-        if not indent:
+        if indent:
+            yield f"{outer}.{name}"
+        else:
             outer = f"{module}.{name}"
-        yield f"{outer}.{name}" if indent else outer
+            yield outer

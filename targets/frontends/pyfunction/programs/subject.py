@@ -69,46 +69,60 @@ class Calls:
                 )
             return [*api.members.values()]
         owner, thing = names.resolve(self._prepared.name)
-        is_member = isinstance(owner, type) and not isinstance(thing, type)
-        path, _, attribute = settings.qualname.rpartition(".")
-        top = owner if is_member else thing
-        api.add(f"{settings.module}:{path if is_member else settings.qualname}", top)
-        name = api.names[id(top)]
+        if isinstance(owner, type) and not isinstance(thing, type):
+            return self._method_targets(owner, thing)
+        name = self._add(settings.qualname, thing, is_class=isinstance(thing, type))
         if settings.methods:
-            if not isinstance(thing, type):
-                raise FarmError(f"{name} is not a class: fuzz it with `fuzz run {name}`")
-            return [it for it in api.members.values() if top in (it.owner, it.function)]
-        if not is_member:
-            return [api.members.get(name) or Member(CALL, name, thing)]
-        is_bound = inspect.ismethod(thing) or isinstance(
+            members = api.members.values()
+            return [member for member in members if thing in (member.owner, member.function)]
+        return [api.members.get(name) or Member(CALL, name, thing)]
+
+    def _method_targets(self, owner: type, method: Any) -> list[Member]:
+        """Return a method, followed by its class's constructor if it needs an instance."""
+        path, _, attribute = self.settings.qualname.rpartition(".")
+        class_name = self._add(path, owner, is_class=False)
+        members, name = self.api.members, f"{class_name}.{attribute}"
+        if inspect.ismethod(method) or isinstance(
             inspect.getattr_static(owner, attribute), staticmethod
-        )
-        key = f"{name}.{attribute}"
-        member = api.members.setdefault(
-            key, Member(CALL if is_bound else METHOD, key, thing, owner)
-        )
-        return [member, *([api.members[name]] if name in api.members and not is_bound else [])]
+        ):
+            return [members.setdefault(name, Member(CALL, name, method, owner))]
+        targets = [members.setdefault(name, Member(METHOD, name, method, owner))]
+        if class_name in members:
+            targets.append(members[class_name])
+        return targets
+
+    def _add(self, qualname: str, thing: Any, *, is_class: bool) -> str:
+        """Add a function or class to the API, and return its name there.
+
+        `is_class` is whether the user has named a class, as the check `methods` requires.
+        """
+        self.api.add(f"{self.settings.module}:{qualname}", thing)
+        name = self.api.names[id(thing)]
+        if self.settings.methods and not is_class:
+            raise FarmError(f"{name} is not a class: fuzz it with `fuzz run {name}`")
+        return name
 
     def _flattened(self) -> Any:
         def stand_in() -> None: ...
 
         plan, kind = self._prepared.function.plan, inspect.Parameter.POSITIONAL_ONLY
         declared = [
-            inspect.Parameter(f"{it.name}{at}", kind, annotation=it.hint)
-            for at, it in enumerate(plan.parameters)
+            inspect.Parameter(f"{parameter.name}{index}", kind, annotation=parameter.hint)
+            for index, parameter in enumerate(plan.parameters)
         ]
         vars(stand_in)["__signature__"] = inspect.Signature(declared)
         return stand_in
 
     def _with_oracle(self, arguments: Sequence[Any]) -> None:
         parameters = self._prepared.function.plan.parameters
-        if len(arguments) == len(parameters):
-            values = (
-                Content(_FORMS[type(it)], it) if type(it) in _FORMS else it for it in arguments
-            )
-            self._prepared.run(dict(zip(parameters, values, strict=True)))
-        else:
+        if len(arguments) != len(parameters):
             caveats.not_run("the function has other parameters now: restore them")
+            return
+        values = dict(zip(parameters, arguments, strict=True))
+        for parameter, value in values.items():
+            if type(value) in _FORMS:
+                values[parameter] = Content(_FORMS[type(value)], value)
+        self._prepared.run(values)
 
     def check(self, data: bytes) -> None:
         """Run a stored program. Raise the error of a bug, or a Violation."""

@@ -25,9 +25,9 @@ def run(recorder: Recorder, api: Api, documents: Sequence[str], until_s: float) 
     """Run each statement by itself. Their results are not compared, as many are only sketches."""
     name, package = api.modules[0]
     top = name.partition(".")[0]
-    public = {key: it for key, it in vars(package).items() if key[:1] != "_"}
+    public = {key: value for key, value in vars(package).items() if key[:1] != "_"}
     recorder.write(stored.line(documented=_documented(api, "\n".join(documents))))
-    texts = [*_docstrings(api), *((it, public) for it in documents)]
+    texts = [*_docstrings(api), *((document, public) for document in documents)]
     for text, names in texts:
         namespace = {top: sys.modules[top], **names, "__name__": "example"}
         for source, expects_error in _statements(text):
@@ -42,21 +42,17 @@ def run(recorder: Recorder, api: Api, documents: Sequence[str], until_s: float) 
 
 def _documented(api: Api, text: str) -> list[str]:
     """Return the public names that the documents contain, and the modules that they list whole."""
-    words, names = (
-        set(re.findall(r"\w+", text)),
-        (it for name in api.members for it in name.partition(":")[2].split(".")),
-    )
+    words = set(re.findall(r"\w+", text))
+    names = {part for member in api.members for part in member.partition(":")[2].split(".")}
     modules = re.findall(r"(?:automodule::|:::)\s+([\w.]+)", text)
-    return sorted({*modules, *(it for it in names if it in words)})
+    return sorted({*modules, *(names & words)})
 
 
 def _docstrings(api: Api) -> Iterator[tuple[str, dict[str, Any]]]:
     seen = set()
-    things: list[Any] = [
-        *(it for _, it in api.modules),
-        *(member.function for member in api.members.values()),
-    ]
-    things += [vars(it).get("__init__") for it in things if isinstance(it, type)]
+    things: list[Any] = [module for _, module in api.modules]
+    things += [member.function for member in api.members.values()]
+    things += [vars(thing).get("__init__") for thing in things if isinstance(thing, type)]
     for thing in things:
         text = getattr(thing, "__doc__", None)
         module = getattr(thing, "__module__", None) or getattr(thing, "__name__", "")
@@ -68,10 +64,12 @@ def _docstrings(api: Api) -> Iterator[tuple[str, dict[str, Any]]]:
 
 def _statements(text: str) -> Iterator[tuple[str, bool]]:
     """Yield the statements in a text, each with whether the text shows that it raises an error."""
-    for part in text.split("\n\n") if ">>>" in text else ():
+    for paragraph in text.split("\n\n"):
+        if ">>>" not in paragraph:
+            continue
         with contextlib.suppress(ValueError):  # its indentation is inconsistent
-            examples = doctest.DocTestParser().get_examples(part.replace("```", ""))
-            yield from ((it.source, it.exc_msg is not None) for it in examples)
+            for example in doctest.DocTestParser().get_examples(paragraph.replace("```", "")):
+                yield example.source, example.exc_msg is not None
     for block in code_blocks(text):
         with contextlib.suppress(SyntaxError, ValueError, RecursionError):
-            yield from ((f"{ast.unparse(it)}\n\n", False) for it in ast.parse(block).body)
+            yield from ((f"{ast.unparse(node)}\n\n", False) for node in ast.parse(block).body)

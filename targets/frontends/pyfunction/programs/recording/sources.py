@@ -27,9 +27,12 @@ def of(subject: Subject, version: str | None) -> tuple[str, dict[str, Any]] | No
     if top in sys.stdlib_module_names or not settings.record_seconds or not subject.described:
         return None
     location = files.locate(top, subject.described.folders)
-    found = files.of_packages([location] if location else [])
-    checkout = location and files.checkout_of(location)
-    with_examples = [it for it in found.code if ">>>" in files.text_in(it)]
+    if location is None:
+        found, root = files.of_packages([]), ""
+    else:
+        found = files.of_packages([location])
+        root = str(files.checkout_of(location) or location.parent)
+    with_examples = [file for file in found.code if ">>>" in files.text_in(file)]
     paths = [*map(str, (*found.tests, *found.data, *found.documents, *with_examples))]
     paths += map(str, sorted(pathlib.Path(__file__).parent.glob("*.py")))
     key = (stored.FORMAT, settings.own, version, settings.record_seconds, seeds.state_of(paths))
@@ -37,7 +40,7 @@ def of(subject: Subject, version: str | None) -> tuple[str, dict[str, Any]] | No
         "seconds": settings.record_seconds,
         "tests": [*map(str, found.tests)],
         "documents": [*map(str, found.documents)],
-        "root": str(checkout or (location.parent if location else "")),
+        "root": root,
     }
     return hashlib.sha256(ascii(key).encode()).hexdigest()[:16], task
 
@@ -53,4 +56,6 @@ def in_project(package: str) -> dict[str, Any]:
         and suggests_tests(file.relative_to(root))
         and imports.search(files.text_in(file))
     ]
-    return {"tests": tests, "root": str(root)} if tests else {}
+    if not tests:
+        return {}
+    return {"tests": tests, "root": str(root)}
