@@ -8,11 +8,14 @@ from collections.abc import Iterator, Sequence
 from fuzzfarm.harness.confirmation.findings import Findings
 from fuzzfarm.harness.confirmation.reproduction import Suspect, Verdict
 from fuzzfarm.harness.confirmation.resource_growth import Growth
-from fuzzfarm.harness.events.events import CrashFound
+from fuzzfarm.harness.events.events import CrashFound, Noticed
+from fuzzfarm.harness.failures.exit_cause import WORKER_TIMERS, timer_problem
 from fuzzfarm.harness.failures.failure import Failure, from_record
+from fuzzfarm.harness.failures.fingerprint import fingerprint as fingerprint_of
 from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.output.crash_description import preview
 from fuzzfarm.harness.protocol import messages
-from fuzzfarm.harness.runs.running_job import RunningJob
+from fuzzfarm.harness.runs.running_job import Death, RunningJob
 from fuzzfarm.harness.runs.unjudged_inputs import UnjudgedInputs
 from fuzzfarm.harness.workers.failure_recorder import RECENT
 
@@ -52,6 +55,23 @@ class FailureIntake:
                 yield from self._findings.take(verdict, is_final=message.is_final)
             case messages.Growing():
                 self.growth.receive(job, message)
+
+    def add_death(self, running: RunningJob, death: Death, data: bytes) -> Noticed | None:
+        """Queue the input that has ended a worker. Return a notice for the first end by a timer."""
+        job = running.job
+        if death.cause not in WORKER_TIMERS:
+            fingerprint = fingerprint_of(death.failure, job.selected.subject.instrument)
+            self.add((job, fingerprint, death.failure, data, None))
+            self._findings.count(job, {fingerprint: 1})
+            running.totals.failures[fingerprint] += 1
+            return None
+        self._findings.resume(job, data, None)  # it is a crash only if it fails in a replay
+        problem = timer_problem(death.cause)
+        running.totals.untested[problem] += 1
+        if running.totals.untested[problem] > 1:
+            return None
+        shown = preview(data, job.selected.found.name)
+        return Noticed(f"the execution of {shown} has no verdict, because {problem}")
 
     def add(self, occurrence: Occurrence) -> None:
         """Queue a failure for reproduction, or postpone that."""

@@ -36,13 +36,10 @@ from fuzzfarm.harness.events.events import (
     WorkerDied,
 )
 from fuzzfarm.harness.exit_status import InternalError
-from fuzzfarm.harness.failures.exit_cause import WORKER_TIMERS, timer_problem
-from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.harness.home import Home, home_option
 from fuzzfarm.harness.jobs import confinement
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.output import blocked
-from fuzzfarm.harness.output.crash_description import preview
 from fuzzfarm.harness.output.omissions import Omissions
 from fuzzfarm.harness.planning.options import Options, Stop
 from fuzzfarm.harness.protocol import messages
@@ -334,27 +331,12 @@ class Supervisor:
     def _handle_worker_crash(self, running: RunningJob, death: Death) -> Iterator[Envelope]:
         sha256 = None
         if death.data is not None:
-            if death.cause in WORKER_TIMERS:
-                yield from self._handle_timer(running, death.cause, death.data)
-            else:
-                identity = fingerprint(death.failure, running.job.selected.subject.instrument)
-                self._intake.add((running.job, identity, death.failure, death.data, None))
-                self._findings.count(running.job, {identity: 1})
-                running.totals.failures[identity] += 1
+            if notice := self._intake.add_death(running, death, death.data):
+                yield self._envelope(notice, running.job)
             sha256 = running.avoid(death.data)
             if not self._options.deterministic:
                 self._fallback.judge(running, {sha256: SPENT})
         yield self._envelope(WorkerDied(death.pid, death.cause, sha256), running.job)
-
-    def _handle_timer(self, running: RunningJob, cause: str, data: bytes) -> Iterator[Envelope]:
-        """Count an input as untested. It becomes a crash only if it fails in a replay."""
-        job, problem = running.job, timer_problem(cause)
-        self._findings.resume(job, data, None)
-        running.totals.untested[problem] += 1
-        if running.totals.untested[problem] == 1:
-            shown = preview(data, job.selected.found.name)
-            text = f"the execution of {shown} has no verdict, because {problem}"
-            yield self._envelope(Noticed(text), job)
 
     def _judge(self) -> Iterator[Envelope]:
         for job, found in self._findings.judge(self._trials.poll()):

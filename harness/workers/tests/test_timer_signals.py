@@ -25,6 +25,7 @@ def make():
             signal.raise_signal(number)
     return subject
 """
+ALWAYS = "def read(data, subject): subject(b'SIGVTALRM')"
 ESCAPES = """
 from fuzzfarm.harness.engines.atheris.worker import AtherisWorker
 from fuzzfarm.harness.failures.failure import Hang
@@ -67,6 +68,13 @@ def test_a_timer_without_its_handler_gives_no_verdict(tmp_path):
     replayed = farm.fuzz("replay", "input", "timed")
     assert replayed.code == 3
     assert "neither passed nor failed, because SIGVTALRM" in replayed.stdout + replayed.stderr
+
+
+@pytest.mark.integration
+def test_a_job_is_not_tested_if_a_timer_ends_most_executions(tmp_path):
+    farm = farm_with(tmp_path, Example(RESETS, read=ALWAYS))
+    done = farm.fuzz("run", "timed", "--jobs", "1", "--executions", "1")
+    assert (done.code, farm.crashes) == (3, {})
 
 
 @pytest.mark.integration
