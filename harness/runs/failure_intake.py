@@ -18,9 +18,15 @@ from fuzzfarm.harness.protocol import messages
 from fuzzfarm.harness.runs.running_job import Death, RunningJob
 from fuzzfarm.harness.runs.unjudged_inputs import UnjudgedInputs
 from fuzzfarm.harness.workers.failure_recorder import RECENT
+from fuzzfarm.targets.support.errors import MissingError
 
 Occurrence = tuple[Job, str, Failure, bytes, pathlib.Path | None]
 """The arguments of `Findings.suspect`."""
+MOST_TIMER_DEATHS = 10
+"""The number of workers that one timer may end before their job is given up.
+
+Each costs a restart, and a worker that always dies early never reports what it has not tested.
+"""
 
 
 class FailureIntake:
@@ -68,7 +74,12 @@ class FailureIntake:
         self._findings.resume(job, data, None)  # it is a crash only if it fails in a replay
         problem = timer_problem(death.cause)
         running.totals.untested[problem] += 1
-        if running.totals.untested[problem] > 1:
+        count = running.totals.untested[problem]
+        if count >= MOST_TIMER_DEATHS:
+            running.discard()
+            text = f"{count} executions gave no verdict, because {problem}"
+            running.refused = (text, MissingError.exit_code)
+        if count > 1:
             return None
         shown = preview(data, job.selected.found.name)
         return Noticed(f"the execution of {shown} has no verdict, because {problem}")

@@ -17,7 +17,7 @@ import signal
 
 def make():
     def subject(data):
-        if data.startswith(b"SIG"):
+        if data in (b"SIGVTALRM", b"SIGPROF", b"SIGALRM"):
             number = signal.Signals[data.decode()]
             signal.signal(number, signal.SIG_DFL)
             while number == signal.SIGVTALRM:
@@ -71,10 +71,11 @@ def test_a_timer_without_its_handler_gives_no_verdict(tmp_path):
 
 
 @pytest.mark.integration
-def test_a_job_is_not_tested_if_a_timer_ends_most_executions(tmp_path):
+def test_a_job_is_not_tested_if_a_timer_keeps_ending_its_workers(tmp_path):
     farm = farm_with(tmp_path, Example(RESETS, read=ALWAYS))
-    done = farm.fuzz("run", "timed", "--jobs", "1", "--executions", "1")
+    done = farm.fuzz("run", "timed", "--jobs", "1", "--executions", "500")
     assert (done.code, farm.crashes) == (3, {})
+    assert "10 executions gave no verdict" in done.stdout + done.stderr
 
 
 @pytest.mark.integration
