@@ -11,7 +11,8 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from fuzzfarm.harness.commands import help_texts
-from fuzzfarm.harness.crashes.crash import Crash, to_json
+from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.crashes.crash_json import to_json
 from fuzzfarm.harness.crashes.store import Problem, crashes
 from fuzzfarm.harness.events.events import CrashesGrouped
 from fuzzfarm.harness.grouping.groups import groups_of

@@ -372,11 +372,9 @@ class Findings:
             return None
         if known.settled and not verdict.failed:
             return None  # a smaller input of a known crash, which did not reproduce
-        job = suspect.job
+        job, failure = suspect.job, _with_cause(verdict)
         occurrence = dataclasses.replace(
-            replay_cases.occurrence(
-                job, _with_cause(verdict), suspect.data, self._run, time.time()
-            ),
+            replay_cases.occurrence(job, failure, suspect.data, self._run, time.time()),
             failed=verdict.failed,
             tries=verdict.tries,
             taken_ids=self._earlier.kept.get(job.selected.name, ()),

@@ -18,7 +18,7 @@ from fuzzfarm.harness.crashes.lifecycle import SETTLED, STATES, Trial, state
 from fuzzfarm.harness.crashes.occurrence import Occurrence
 from fuzzfarm.harness.crashes.samples import Sample
 from fuzzfarm.harness.failures import fingerprint
-from fuzzfarm.harness.failures.failure import plain, to_record
+from fuzzfarm.harness.failures.failure import to_record
 from fuzzfarm.harness.failures.masked import Scope, exact_line, ids_of, line_of, masked, with_part
 from fuzzfarm.harness.failures.unnamed import is_unnamed
 from fuzzfarm.targets.support.secrets.masking import mask
@@ -437,57 +437,3 @@ def example_record(example: Example) -> dict[str, Any]:
         "original_bytes": example.original_bytes,
         "source": example.source,
     }
-
-
-def to_json(crash: Crash) -> dict[str, Any]:
-    """Convert a crash to plain values for JSON, with the input's SHA-256 and without the traceback
-    text.
-    """
-    return {
-        "format": FORMAT,
-        "id": crash.id,
-        "crash": crash.id,
-        "aliases": crash.aliases,
-        "target": crash.target,
-        "package": crash.package,
-        "fingerprint": crash.fingerprint,
-        "fingerprint_version": crash.fingerprint_version,
-        "kind": crash.kind,
-        "title": crash.title,
-        **({"doubt": crash.doubt} if crash.doubt else {}),
-        **({"grounds": crash.grounds._asdict()} if crash.grounds.rules else {}),
-        "subjects": crash.subjects,
-        "checks": crash.checks,
-        "state": crash.state,
-        **({"unverified": crash.gap.reason} if crash.gap else {}),
-        **({"last_gap": plain(crash.last_gap)} if crash.last_gap else {}),
-        "reproduced": crash.reproduced,
-        "replay": crash.replay,
-        "size_bytes": len(crash.data),
-        "count": crash.count,
-        "first_s": crash.first_s,
-        "last_s": crash.last_s,
-        "runs": _records(crash.runs),
-        **_trial_records(crash.trials),
-        "issues": _records(crash.issues),
-        "bisections": _records(crash.bisections),
-        "example": example_record(crash.example),
-        **({"samples": list(map(samples.to_record, crash.samples))} if crash.samples else {}),
-    }
-
-
-def _trial_records(trials: Mapping[str, Trial]) -> dict[str, Any]:
-    """Return `trials` and the tables next to it. Older versions reject new fields in a trial."""
-    records = _records(trials)
-    provenance = {key: plain(record.pop("provenance")) for key, record in records.items()}
-    conditions = {}
-    for key, record in records.items():
-        packages, needs = record.pop("packages"), record.pop("needs")
-        if packages or needs is not None:
-            conditions[key] = {"packages": packages and plain(packages), "needs": needs}
-    tables = {"trials": records, "provenance": provenance}
-    return tables | {"conditions": conditions} if conditions else tables
-
-
-def _records(facts: Mapping[str, Any]) -> dict[str, dict[str, Any]]:
-    return {key: plain(fact) for key, fact in facts.items()}

@@ -30,9 +30,9 @@ from fuzzfarm.harness.crashes.crash import (
     Trial,
     named,
     own_ids,
-    to_json,
     without_secrets,
 )
+from fuzzfarm.harness.crashes.crash_json import to_json
 from fuzzfarm.harness.crashes.facts import Gap
 from fuzzfarm.harness.crashes.files import Files, InMemory, OnDisk
 from fuzzfarm.harness.crashes.old_evidence import with_evidence

@@ -21,9 +21,9 @@ from fuzzfarm.harness.crashes.crash import (
     Trial,
     merge,
     of,
-    to_json,
     tried,
 )
+from fuzzfarm.harness.crashes.crash_json import to_json
 from fuzzfarm.harness.crashes.folder import (
     Problem,
     failed_on,

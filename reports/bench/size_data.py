@@ -7,7 +7,8 @@ import pathlib
 import random
 from typing import Final
 
-from fuzzfarm.harness.crashes.crash import Occurrence, of, to_json
+from fuzzfarm.harness.crashes.crash import Occurrence, of
+from fuzzfarm.harness.crashes.crash_json import to_json
 from fuzzfarm.harness.events import event_log, events
 from fuzzfarm.harness.failures.failure import Failure, Frame
 from fuzzfarm.harness.grouping import traces

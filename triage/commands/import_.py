@@ -15,7 +15,8 @@ from typing import Any
 import click
 
 from fuzzfarm.harness.commands.sandbox_option import consent, no_sandbox
-from fuzzfarm.harness.crashes.crash import Crash, to_json
+from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.crashes.crash_json import to_json
 from fuzzfarm.harness.crashes.folder import read
 from fuzzfarm.harness.home import Home, default_root, open_home
 from fuzzfarm.targets.discovery.registry import discover

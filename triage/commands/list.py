@@ -10,7 +10,8 @@ from collections.abc import Iterator, Sequence
 
 import click
 
-from fuzzfarm.harness.crashes.crash import STATES, Crash, to_json
+from fuzzfarm.harness.crashes.crash import STATES, Crash
+from fuzzfarm.harness.crashes.crash_json import to_json
 from fuzzfarm.harness.grouping.groups import Group, groups_of
 from fuzzfarm.harness.home import default_root, find_home, home_option
 from fuzzfarm.harness.output import failing_cases

@@ -13,7 +13,8 @@ import click
 
 from fuzzfarm.harness import completion
 from fuzzfarm.harness.crashes import samples
-from fuzzfarm.harness.crashes.crash import AS, Crash, to_json
+from fuzzfarm.harness.crashes.crash import AS, Crash
+from fuzzfarm.harness.crashes.crash_json import to_json
 from fuzzfarm.harness.crashes.store import load
 from fuzzfarm.harness.grouping.groups import Group, groups_of
 from fuzzfarm.harness.home import Home, default_root, find_home

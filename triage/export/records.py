@@ -7,7 +7,8 @@ import json
 from collections.abc import Iterable
 from typing import Any, Final
 
-from fuzzfarm.harness.crashes.crash import Crash, to_json
+from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.crashes.crash_json import to_json
 from fuzzfarm.targets.support.escaping import for_json
 from fuzzfarm.targets.support.secrets.publishing import published
 

@@ -15,7 +15,8 @@ from pathlib import Path
 
 import pytest
 
-from fuzzfarm.harness.crashes.crash import Crash, to_json
+from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.crashes.crash_json import to_json
 from fuzzfarm.harness.crashes.store import crashes, load
 from fuzzfarm.harness.home import Home, open_home
 from fuzzfarm.triage.cli import triage

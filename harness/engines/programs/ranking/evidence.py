@@ -14,6 +14,7 @@ from fuzzfarm.harness.engines.programs.model.knowledge import (
 )
 from fuzzfarm.harness.engines.programs.model.learning import Learned
 from fuzzfarm.harness.engines.programs.model.sites import (
+    EMPTY,
     File,
 )
 from fuzzfarm.harness.engines.programs.ranking.call_doubts import of_callable
@@ -70,16 +71,20 @@ def of_error(program: Program, places: Sequence[Place], error: BaseException) ->
     """Return the evidence that the class of an error is, wherever it occurs."""
     if isinstance(error, _BROKEN):
         return Rule.BROKEN_CODE.reason(error=type(error).__name__)
-    if not isinstance(error, Hang | MemoryError) or any(map(_is_size, places)):
+    if not isinstance(error, Hang | MemoryError) or any(map(_asks_for_work, places)):
         return None
     if len(encoded(program.steps)) <= SMALL_BYTES:
         return Rule.SMALL_HANG.reason()
     return None
 
 
-def _is_size(place: Place) -> bool:
-    """Return whether a number asks for much work, such as a depth or an exponent."""
-    return place.site.is_size and type(place.value) in (int, float) and abs(place.value) > SMALL
+def _asks_for_work(place: Place) -> bool:
+    """Return whether a number is a size, such as a depth, or an option that may lift a limit."""
+    _, value, _, site = place
+    if type(value) not in (int, float) or value == site.default:
+        return False
+    is_option = site.default is not EMPTY and not site.is_main
+    return is_option or (site.is_size and abs(value) > SMALL)
 
 
 def of_property(

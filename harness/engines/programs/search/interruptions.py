@@ -102,7 +102,7 @@ class Interruptions:
             return
         if self._is_hurried and running_s < self._patience_s:
             return
-        if self._is_hurried or step is None or is_large(program) or _takes_object(step):
+        if self._is_hurried or step is None or is_large(program) or takes_object(step):
             raise Interrupted(is_idle=False)
         self._spend_patience(step, used_s, running_s)
 
@@ -150,7 +150,7 @@ class Interruptions:
         return len(recent) >= IDLE_TICKS
 
 
-def _takes_object(step: Step) -> bool:
+def takes_object(step: Step) -> bool:
     """Return whether a call has an object as its argument, which may be endless or huge."""
     if step.kind == CALL:
         return bool(references(step))

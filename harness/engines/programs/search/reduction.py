@@ -17,7 +17,11 @@ from fuzzfarm.harness.engines.programs.rules import (
     Rank,
     Verdict,
 )
-from fuzzfarm.harness.engines.programs.search.interruptions import Interrupted, Interruptions
+from fuzzfarm.harness.engines.programs.search.interruptions import (
+    Interrupted,
+    Interruptions,
+    takes_object,
+)
 from fuzzfarm.harness.failures.failure import Hang
 from fuzzfarm.targets.frontends.pyfunction import rejections
 from fuzzfarm.targets.frontends.pyfunction.programs import properties
@@ -133,11 +137,10 @@ class Reducer:
 
         Its values keep their size, because a smaller one may only be slow.
         """
-        new_values, slow, until_s = (
-            self._new_values(failure.program),
-            0,
-            clock.now_s() + SHRINK_S[Rank.LIKELY],
-        )
+        if takes_object(failure.program.steps[-1]):
+            return failure  # such a call reaches a limit only if it cannot be interrupted
+        new_values, slow = self._new_values(failure.program), 0
+        until_s = clock.now_s() + SHRINK_S[Rank.LIKELY]
 
         def accepts(candidate: Program) -> bool:
             nonlocal slow

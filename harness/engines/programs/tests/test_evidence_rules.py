@@ -136,6 +136,10 @@ POSSIBLE_BUGS = {
         "def count(depth): _hang(depth > 20)",
         "count(2)", "count(30)", Rule.NO_EVIDENCE, earlier="count(50_000)",
     ),
+    "a hang without the usual limit": Row(
+        "def expand(text, limit=9): _hang(text == 'b' and not limit)",
+        "expand('a', limit=0)", "expand('b', limit=0)", Rule.NO_EVIDENCE,
+    ),
     "a property of no pair": Row(
         CODEC, calls("clean"), "clean('---')", Rule.NO_EVIDENCE,
         prop=Property("idempotence", f"{MODULE}:clean"),

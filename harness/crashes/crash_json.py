@@ -1,0 +1,67 @@
+"""Writes a crash as the record of `crash.json` and of `triage --json`."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from fuzzfarm.harness.crashes import samples
+from fuzzfarm.harness.crashes.facts import Bisection, Example, Issue, Seen
+from fuzzfarm.harness.crashes.lifecycle import STATES, Trial
+from fuzzfarm.harness.crashes.occurrence import Occurrence
+from fuzzfarm.harness.failures.failure import plain
+
+__all__ = ["FORMAT", "STATES", "Bisection", "Example", "Issue", "Occurrence", "Seen", "Trial"]
+from fuzzfarm.harness.crashes.crash import FORMAT, Crash, example_record
+
+
+def to_json(crash: Crash) -> dict[str, Any]:
+    """Convert a crash to plain values, with the input's SHA-256 and without the traceback."""
+    return {
+        "format": FORMAT,
+        "id": crash.id,
+        "crash": crash.id,
+        "aliases": crash.aliases,
+        "target": crash.target,
+        "package": crash.package,
+        "fingerprint": crash.fingerprint,
+        "fingerprint_version": crash.fingerprint_version,
+        "kind": crash.kind,
+        "title": crash.title,
+        **({"doubt": crash.doubt} if crash.doubt else {}),
+        **({"grounds": crash.grounds._asdict()} if crash.grounds.rules else {}),
+        "subjects": crash.subjects,
+        "checks": crash.checks,
+        "state": crash.state,
+        **({"unverified": crash.gap.reason} if crash.gap else {}),
+        **({"last_gap": plain(crash.last_gap)} if crash.last_gap else {}),
+        "reproduced": crash.reproduced,
+        "replay": crash.replay,
+        "size_bytes": len(crash.data),
+        "count": crash.count,
+        "first_s": crash.first_s,
+        "last_s": crash.last_s,
+        "runs": _records(crash.runs),
+        **_trial_records(crash.trials),
+        "issues": _records(crash.issues),
+        "bisections": _records(crash.bisections),
+        "example": example_record(crash.example),
+        **({"samples": list(map(samples.to_record, crash.samples))} if crash.samples else {}),
+    }
+
+
+def _trial_records(trials: Mapping[str, Trial]) -> dict[str, Any]:
+    """Return `trials` and the tables next to it. Older versions reject new fields in a trial."""
+    records = _records(trials)
+    provenance = {key: plain(record.pop("provenance")) for key, record in records.items()}
+    conditions = {}
+    for key, record in records.items():
+        packages, needs = record.pop("packages"), record.pop("needs")
+        if packages or needs is not None:
+            conditions[key] = {"packages": packages and plain(packages), "needs": needs}
+    tables = {"trials": records, "provenance": provenance}
+    return tables | {"conditions": conditions} if conditions else tables
+
+
+def _records(facts: Mapping[str, Any]) -> dict[str, dict[str, Any]]:
+    return {key: plain(fact) for key, fact in facts.items()}
