@@ -146,7 +146,7 @@ class Investigation:
         self._is_looking, self._in_hand = True, before - self.suspects.unexamined()
         self.record_suspects()
         try:
-            with self._session.interruptions.hurried():
+            with self._session.unrationed(), self._session.interruptions.hurried():
                 self._look_at(suspect)
         finally:
             self._is_looking, self._in_hand = False, 0

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import collections
+import contextlib
 import random
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Final
 
 from fuzzfarm.harness.engines.programs.differences.batches import Executed
@@ -66,6 +67,16 @@ class ComparingSession(Session):
                 self._runner.forbidden.add(name)
             elif name not in self.knowledge.left_out:
                 self._runner.forbidden.discard(name)
+
+    @contextlib.contextmanager
+    def unrationed(self) -> Iterator[None]:
+        """Resume the paused callables in a block. The change may be what has made them slow."""
+        paused = (self._costly.keys() & self._runner.forbidden) - self.knowledge.left_out.keys()
+        self._runner.forbidden -= paused
+        try:
+            yield
+        finally:
+            self._runner.forbidden |= paused
 
     def _is_wanted(self, prop: object) -> bool:
         del prop
