@@ -40,6 +40,8 @@ class Writer:
         self.imports: list[str] = []
         self.setup: list[str] = []
         """The simple statements that must run before the expressions."""
+        self.reserved: set[str] = set()
+        """The names that the code defines itself, which no import may take."""
         self._aliases: dict[tuple[str, str], str] = {}
 
     def line(self, expression: str) -> str:
@@ -54,11 +56,18 @@ class Writer:
         if not is_dotted(module):
             return f"{self.name('importlib', 'import_module')}({module!r}).{qualname}"
         if (module, first) not in self._aliases:
-            is_taken = first in self._aliases.values()
-            alias = f"{module.replace('.', '_')}_{first}" if is_taken else first
+            alias, statement = first, f"from {module} import {first}"
+            if first in self._aliases.values() or first in self.reserved:
+                alias = f"{module.replace('.', '_')}_{first}"
+                statement += f" as {alias}"
             self._aliases[module, first] = alias
-            self.imports.append(f"from {module} import {first}" + f" as {alias}" * is_taken)
+            self.imports.append(statement)
         return self._aliases[module, first] + dot + rest
+
+    def import_module(self, module: str) -> None:
+        """Import a whole module, unless that has been done."""
+        if f"import {module}" not in self.imports:
+            self.imports.append(f"import {module}")
 
     def call(self, callee: Callee, arguments: Arguments) -> str:
         """Return an expression that calls the function and completes its result."""
@@ -111,7 +120,7 @@ class Writer:
         if kind in (list, tuple, set, frozenset):
             items = ", ".join(map(self.value, value))
             if kind is tuple:
-                return f"({items}{',' * (len(value) == 1)})"
+                return f"({items},)" if len(value) == 1 else f"({items})"
             return f"[{items}]" if kind is list else f"{kind.__name__}([{items}])"
         return self._instance(value)
 
@@ -121,11 +130,9 @@ class Writer:
             return self.name(value.__module__, value.__qualname__)
         if isinstance(value, enum.Enum):
             maker = self.name(kind.__module__, kind.__qualname__)
-            return (
-                f"{maker}.{value.name}"
-                if str(value.name).isidentifier()
-                else f"{maker}({value.value!r})"
-            )
+            if str(value.name).isidentifier():
+                return f"{maker}.{value.name}"
+            return f"{maker}({value.value!r})"
         fields = getattr(kind, "_fields", None)
         if dataclasses.is_dataclass(kind):
             fields = [field.name for field in dataclasses.fields(kind) if field.init]
@@ -134,7 +141,7 @@ class Writer:
             return f"{self.name(kind.__module__, kind.__qualname__)}({given})"
         module, text = kind.__module__.partition(".")[0], repr(value)
         if module == "datetime" and "zoneinfo" not in text:
-            self.imports += {"import datetime"}.difference(self.imports)
+            self.import_module("datetime")
             return text
         if module in _READABLE and not text.startswith("<"):
             self.name(module, kind.__name__)

@@ -44,7 +44,8 @@ class ComparingSession(Session):
     def _observed(self, data: bytes) -> None:
         began_s, self.latest, self.raised = time.thread_time(), None, None
         try:
-            self._plain(data)
+            with self._observer.watching():
+                self._plain(data)
         except BaseException as error:
             self.raised = error
             raise

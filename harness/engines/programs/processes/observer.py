@@ -87,8 +87,10 @@ def entered(side: Side) -> Spec:
         spec = dataclasses.replace(spec, sandbox=rules.to_json())
     described = check_and_subject(spec)[1].described
     folders = described.folders if described else ()
-    first, last = (side.first, (*side.last, *folders)) if side.replaces else (folders, ())
-    sys.path[:] = [*first, *sys.path, *last, *spec.sys_path]
+    if side.replaces:
+        sys.path[:] = [*side.first, *sys.path, *side.last, *folders, *spec.sys_path]
+    else:
+        sys.path[:] = [*folders, *sys.path, *spec.sys_path]
     sys.argv[:] = ["python"]
     return spec
 
@@ -138,7 +140,9 @@ class _Version:
                 # The first call may also have imported a module or filled a table.
                 again = self._outcome(program, limit_s)
                 is_stateful = (again.status, again.step) != (found.status, found.step)
-                found = found if is_stateful else found.shared_with(again)
+                if not is_stateful:
+                    found = found.shared_with(again)
+                found = found._replace(lazy=dict(self._runner.lazy))
             outcomes.append(tuple(found))
         return outcomes
 
@@ -146,7 +150,8 @@ class _Version:
         error, blocks, began_s = None, confinement.blocks(), time.thread_time()
         with contextlib.suppress(_Overdue), _limited(limit_s):
             try:
-                self._runner.run(Program(program.steps))
+                with self._observer.watching():
+                    self._runner.run(Program(program.steps))
             except BaseException as raised:  # any error is an outcome
                 error = raised
             cpu_s = limit_s if isinstance(error, _Overdue) else time.thread_time() - began_s

@@ -35,6 +35,8 @@ OBJECT_PARTS: Final = 20
 """The number of parts for which an object counts in an exact snapshot, as it takes longer."""
 MOST_PRINTED: Final = 4
 """The number of objects in a result whose `str` and `repr` are compared."""
+MOST_CLASSES: Final = 2048
+"""The size of the caches for classes. Each run of a program may define new subclasses."""
 _ADDRESS: Final = re.compile(r" at 0x[0-9a-fA-F]+")
 _CONTAINERS: Final = (dict, list, tuple, set, frozenset)
 _Look = tuple[str, Callable[[Any], Any]]
@@ -131,11 +133,14 @@ class _ExactCopier(_Copier):
         is_own = f"{kind.__module__}.".startswith(self._own)
         self._left -= OBJECT_PARTS
         contents, texts = _looks(kind, is_own, is_printed)
-        names = sorted(_attributes(value)) if is_own else ()
-        attributes: list[_Look] = [(f"{HOLE}.{it}", operator.attrgetter(it)) for it in names]
+        attributes: list[_Look] = []
+        if is_own:
+            names = sorted(_attributes(value))
+            attributes = [(f"{HOLE}.{name}", operator.attrgetter(name)) for name in names]
         for view, look in (*contents, *attributes, *texts):
+            copy = self._container if view == HOLE else self.copy
             try:
-                views[view] = (self._container if view == HOLE else self.copy)(look(value), depth)
+                views[view] = copy(look(value), depth)
             except Exception:  # programs of their own compare the calls that look at an object
                 continue
         return VIEWS, views
@@ -151,23 +156,38 @@ class _ExactCopier(_Copier):
         return (TUPLE, items) if isinstance(value, tuple) else items
 
 
-@functools.cache
+@functools.lru_cache(MOST_CLASSES)
 def _looks(kind: Any, is_own: bool, is_printed: bool) -> tuple[list[_Look], list[_Look]]:
     """Return the ways to look at the items of an instance, and those to print it."""
-    contents: list[_Look] = []
-    if issubclass(kind, _CONTAINERS):
-        contents = [(HOLE, lambda it: it)]
-    elif issubclass(kind, io.StringIO | io.BytesIO):
-        contents = [(f"{HOLE}.getvalue()", kind.getvalue)]
-    elif issubclass(kind, Mapping | Set | Sequence) or (is_own and hasattr(kind, "__next__")):
-        maker = dict if issubclass(kind, Mapping) else set if issubclass(kind, Set) else list
-        contents = [(f"{maker.__name__}({HOLE})", lambda it: _first_items(it, maker))]
+    contents = _looks_at_items(kind, is_own)
+    texts: list[_Look] = []
     if issubclass(kind, type) or ("__call__" in dir(kind) and not is_own):
-        return contents, []
-    has_str = is_own and is_printed and _defines(kind, "__str__")
-    has_repr = (is_printed if is_own else not contents) and _defines(kind, "__repr__")
-    name: list[_Look] = [] if kind.__name__[:1] == "_" else [(CLASS, lambda it: type(it).__name__)]
-    return contents, [*[(STR, str)] * has_str, *[(REPR, repr)] * has_repr, *name]
+        return contents, texts
+    if is_own and is_printed and _defines(kind, "__str__"):
+        texts.append((STR, str))
+    needs_repr = is_printed if is_own else not contents
+    if needs_repr and _defines(kind, "__repr__"):
+        texts.append((REPR, repr))
+    if not kind.__name__.startswith("_"):
+        texts.append((CLASS, lambda value: type(value).__name__))
+    return contents, texts
+
+
+def _looks_at_items(kind: Any, is_own: bool) -> list[_Look]:
+    if issubclass(kind, _CONTAINERS):
+        return [(HOLE, lambda value: value)]
+    if issubclass(kind, io.StringIO | io.BytesIO):
+        return [(f"{HOLE}.getvalue()", kind.getvalue)]
+    maker: type
+    if issubclass(kind, Mapping):
+        maker = dict
+    elif issubclass(kind, Set):
+        maker = set
+    elif issubclass(kind, Sequence) or (is_own and hasattr(kind, "__next__")):
+        maker = list
+    else:
+        return []
+    return [(f"{maker.__name__}({HOLE})", lambda value: _first_items(value, maker))]
 
 
 def _first_items(value: Any, maker: Any) -> Any:
@@ -189,7 +209,13 @@ def _attributes(value: Any) -> list[str]:
     return [name for name in names if not name.startswith("_")]
 
 
-@functools.cache
+@functools.lru_cache(MOST_CLASSES)
 def _slots(kind: type) -> list[str]:
-    declared = (vars(base).get("__slots__", ()) for base in kind.__mro__)
-    return [name for it in declared for name in ((it,) if isinstance(it, str) else it)]
+    names = []
+    for base in kind.__mro__:
+        declared = vars(base).get("__slots__", ())
+        if isinstance(declared, str):
+            names.append(declared)
+        else:
+            names += declared
+    return names

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import copy
 import operator
+import pickle
 from collections.abc import Callable
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 _BINARY: Final = {
     "add": "+", "sub": "-", "mul": "*", "truediv": "/", "floordiv": "//", "mod": "%", "and": "&",
@@ -34,6 +36,28 @@ SPECIAL: Final = frozenset(
     (*OPERATORS, *(f"__{it}{name}__" for it in "ir" for name in _BINARY), "__call__", "__enter__")
 )
 """All special methods that count as a part of a class's public interface."""
+
+
+def _unpickled(thing: object) -> object:
+    # This is one operation, so that a program cannot supply the bytes.
+    return pickle.loads(pickle.dumps(thing))
+
+
+class Copier(NamedTuple):
+    """A way to copy an object."""
+
+    function: Callable[[Any], Any]
+    module: str
+    source: str
+    title: str
+
+
+COPIERS: Final = {
+    "__copy__": Copier(copy.copy, "copy", "copy.copy({0})", "copying"),
+    "__deepcopy__": Copier(copy.deepcopy, "copy", "copy.deepcopy({0})", "deep-copying"),
+    "__reduce__": Copier(_unpickled, "pickle", "pickle.loads(pickle.dumps({0}))", "pickling"),
+}
+"""The ways, by the attribute in the name of a step."""
 
 
 def arity(attribute: str) -> int:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import contextlib
+import inspect
 import os
 import re
 import sys
@@ -11,6 +13,9 @@ from typing import Any, Final, NamedTuple
 
 from fuzzfarm.targets.frontends.pyfunction.oracles import values
 from fuzzfarm.targets.frontends.pyfunction.oracles.snapshots import exact_snapshot
+from fuzzfarm.targets.frontends.pyfunction.programs import callbacks, emitted_warnings, user_code
+from fuzzfarm.targets.frontends.pyfunction.programs.emitted_warnings import Emitted
+from fuzzfarm.targets.frontends.pyfunction.programs.program import APPLY, COPY, Step
 from fuzzfarm.targets.frontends.pyfunction.programs.running import Runner
 from fuzzfarm.targets.frontends.pyfunction.programs.values import scratch_folder
 
@@ -18,11 +23,13 @@ RETURNED, REJECTED, FAILED, STOPPED, UNFIT = "returned", "rejected", "failed", "
 """The ways in which a program ends. The last means that a version lacks what the program uses."""
 CRASH, HANG, SLOWER, REJECTS, RESULT = "crash", "hang", "slower", "rejects", "result"
 STATE, ACCEPTS, EXCEPTION, FIXED = "state", "accepts", "exception", "fixed"
-DIRECTIONS: Final = (CRASH, HANG, SLOWER, REJECTS, RESULT, STATE, ACCEPTS, EXCEPTION, FIXED)
+WARNS: Final = "warns"
+DIRECTIONS: Final = (CRASH, HANG, SLOWER, REJECTS, RESULT, STATE, WARNS, ACCEPTS, EXCEPTION, FIXED)
 """The kinds of difference, the most urgent ones first."""
 REWORDED: Final = "reworded"
 SLOW_S, SLOW_FACTOR = 0.02, 10
 """The CPU time and the factor from which on a call is much slower."""
+_NAME, _DOC = f"getattr({values.HOLE}, '__name__', None)", f"{values.HOLE}.__doc__"
 _IMMUTABLE: Final = frozenset((type(None), bool, int, float, str, bytes))
 _SIGNATURE: Final = re.compile(r"\(\) (got|missing|takes) |takes no arguments")
 _VARIABLE: Final = re.compile(r"""b?(['"`]).*\1|[(\[{<].*[)\]}>]|\d+""")
@@ -40,8 +47,13 @@ class Outcome(NamedTuple):
     message: str = ""
     result: Any = None
     arguments: Sequence[tuple[int | str, Any]] = ()
-    """The state of each argument after the call, unless it is immutable."""
+    """The state of each argument after the call, unless it is immutable, and of callbacks."""
     cpu_s: float = 0.0
+    warnings: Emitted = {}
+    metadata: dict[str, Any] = {}
+    """Snapshots of the name, docstring and signature of a callable result, by their expressions."""
+    lazy: dict[str, str] = {}
+    """The same as `Program.lazy`, for a program that is being confirmed."""
 
     @property
     def raised(self) -> str:
@@ -79,7 +91,9 @@ class Observer:
 
     def __init__(self, runner: Runner, own: Sequence[str], sources: Sequence[str] = ()) -> None:
         """The modules `own` must have been imported. `sources` are the other version's folders."""
-        self._runner, self._own = runner, tuple(f"{name}." for name in own)
+        self._runner = runner
+        self._own = tuple(f"{name}." for name in (*own, user_code.MODULE))
+        self._warnings: Emitted = {}
         module = sys.modules.get(own[0].partition(".")[0])
         file = next(iter(getattr(module, "__path__", ())), getattr(module, "__file__", None))
         folders = {
@@ -92,29 +106,49 @@ class Observer:
         paths = [it for it in folders.items() if it[0].count("/") > 1]
         self._paths = sorted(paths, key=lambda it: -len(it[0]))
 
+    def watching(self) -> contextlib.AbstractContextManager[None]:
+        """Return the context in which a program must run for its outcome to have its warnings."""
+        self._warnings = {}
+        return emitted_warnings.collected(self._warnings, lambda: len(self._runner.results))
+
     def outcome(self, error: BaseException | None, cpu_s: float) -> Outcome:
         """Return the outcome of the latest program, which has raised `error` or nothing."""
         runner, cause = self._runner, error or self._runner.error
         index = min(len(runner.results), len(runner.steps) - 1)
         if not isinstance(error, Exception | SystemExit | None):
             return Outcome(STOPPED, index, cpu_s=cpu_s)
-        if cause is None and not runner.has_finished:
-            return Outcome(UNFIT, index)
-        step = runner.steps[index]
-        given = [(slot, it) for slot, it in runner.given if type(it) not in _IMMUTABLE]
         if cause is None:
-            # A hash is a matter of the implementation.
-            result = ... if step.attribute == "__hash__" else self._copy(runner.results[-1])
-            state = [(slot, self._copy(it)) for slot, it in given]
-            return Outcome(RETURNED, index, (), "", result, state, cpu_s)
-        names = [it.__name__ for it in type(cause).__mro__]
+            return self._returned(index, cpu_s) if runner.has_finished else Outcome(UNFIT, index)
         message = self._copy(_message_of(cause))
-        if isinstance(cause, TypeError) and _SIGNATURE.search(message):
-            is_passed_on = any(f"argument {it!r}" in message for it in step.keywords)
-            if is_passed_on or not any(runner.own_frames(cause)):
-                return Outcome(UNFIT, index)
-        names += ["RecursionError"] * isinstance(cause.__context__, RecursionError)
+        if self._has_other_parameters(runner.steps[index], cause, message):
+            return Outcome(UNFIT, index)
+        names = [kind.__name__ for kind in type(cause).__mro__]
+        if isinstance(cause.__context__, RecursionError):
+            names.append("RecursionError")
         return Outcome(FAILED if error else REJECTED, index, names, message, cpu_s=cpu_s)
+
+    def _returned(self, index: int, cpu_s: float) -> Outcome:
+        runner, metadata = self._runner, {}
+        result = runner.results[-1]
+        watched = [(slot, thing) for slot, thing in runner.given if type(thing) not in _IMMUTABLE]
+        calls = []
+        if runner.builder.user_code is not None:
+            # These come first, because looking at the result may call a callback again.
+            calls = [(slot, self._copy(noted)) for slot, noted in runner.builder.user_code.calls()]
+            metadata = {view: self._copy(part) for view, part in _metadata(result).items()}
+        # A hash is a matter of the implementation.
+        snapshot = ... if runner.steps[index].attribute == "__hash__" else self._copy(result)
+        state = [*((slot, self._copy(thing)) for slot, thing in watched), *calls]
+        return Outcome(RETURNED, index, (), "", snapshot, state, cpu_s, self._warnings, metadata)
+
+    def _has_other_parameters(self, step: Step, error: BaseException, message: str) -> bool:
+        """Return whether an error means that this version declares the callable differently."""
+        if step.kind in (APPLY, COPY):  # no comparison of the public interfaces covers these
+            return False
+        if not (isinstance(error, TypeError) and _SIGNATURE.search(message)):
+            return False
+        is_passed_on = any(f"argument {name!r}" in message for name in step.keywords)
+        return is_passed_on or not any(self._runner.own_frames(error))
 
     def _copy(self, value: Any) -> Any:
         try:
@@ -130,6 +164,19 @@ def _message_of(error: BaseException) -> str:
         return ""
 
 
+def _metadata(result: Any) -> dict[str, Any]:
+    found: dict[str, Any] = {}
+    if callable(result):
+        with contextlib.suppress(Exception):  # a callable need not have a signature
+            found[_NAME] = getattr(result, "__name__", None)
+            found[_DOC] = result.__doc__
+            found[f"inspect.iscoroutinefunction({values.HOLE})"] = inspect.iscoroutinefunction(
+                result
+            )
+            found[f"str(inspect.signature({values.HOLE}))"] = str(inspect.signature(result))
+    return found
+
+
 def compared(before: Outcome, after: Outcome, varying: Container[str] = ()) -> Difference | None:
     """Return the difference between the outcomes of one program on the base and now, if any.
 
@@ -141,15 +188,37 @@ def compared(before: Outcome, after: Outcome, varying: Container[str] = ()) -> D
     if after.status == STOPPED:
         return Difference(HANG, "") if is_slow else None
     # The step at which one version has stopped has returned in the other.
-    if before.step != after.step:
-        is_sooner = after.step < before.step
-        before, after = (Outcome(RETURNED), after) if is_sooner else (before, Outcome(RETURNED))
-    found = (
-        _of_values(before, after, varying) if before.status == after.status == RETURNED else None
-    )
-    found = found or _of_errors(before, after)
-    is_listed = found is not None and found.direction != REWORDED
-    return Difference(SLOWER, "") if is_slow and not is_listed else found
+    if after.step < before.step:
+        before = Outcome(RETURNED)
+    elif before.step < after.step:
+        after = Outcome(RETURNED)
+    if before.status == after.status == RETURNED:
+        found = _of_values(before, after, varying)
+        if found is None or found.is_cosmetic:
+            found = _of_metadata(before, after) or _of_warnings(before, after) or found
+    else:
+        found = _of_errors(before, after)
+    if is_slow and (found is None or found.direction == REWORDED):
+        return Difference(SLOWER, "")
+    return found
+
+
+def _of_metadata(before: Outcome, after: Outcome) -> Difference | None:
+    """Compare a decorated function. The name of a wrapper that shows its own is no interface."""
+    old, new = before.metadata, after.metadata
+    if str(old.get(_NAME)) not in callbacks.SOURCES and old.get(_DOC) != callbacks.DOCSTRING:
+        return None
+    mismatch = next(values.mismatches((values.VIEWS, old), (values.VIEWS, new)), None)
+    if mismatch is None:
+        return None
+    return Difference(RESULT, mismatch.path, None, mismatch)
+
+
+def _of_warnings(before: Outcome, after: Outcome) -> Difference | None:
+    for category in after.warnings:
+        if category not in before.warnings:
+            return Difference(WARNS, category)
+    return None
 
 
 def _hit_limit(outcome: Outcome) -> bool:
@@ -157,18 +226,20 @@ def _hit_limit(outcome: Outcome) -> bool:
 
 
 def _of_errors(before: Outcome, after: Outcome) -> Difference | None:
-    if before.errors and after.errors:
-        if before.errors[0] == after.errors[0] or before.status == after.status == FAILED:
-            return Difference(REWORDED, "") if before.raised != after.raised else None
-        direction = {FAILED: CRASH}.get(after.status) or {FAILED: FIXED}.get(before.status)
-        return Difference(
-            direction or EXCEPTION, f"{after.errors[0]} instead of {before.errors[0]}"
-        )
-    if after.errors:
+    if not before.errors:
         return Difference(CRASH if after.status == FAILED else REJECTS, _template(after))
-    if before.errors:
+    if not after.errors:
         return Difference(FIXED if before.status == FAILED else ACCEPTS, _template(before))
-    return None
+    if before.raised == after.raised:
+        return None
+    if before.errors[0] == after.errors[0] or before.status == after.status == FAILED:
+        return Difference(REWORDED, "")
+    message = f"{after.errors[0]} instead of {before.errors[0]}"
+    if after.status == FAILED:
+        return Difference(CRASH, message)
+    if before.status == FAILED:
+        return Difference(FIXED, message)
+    return Difference(EXCEPTION, message)
 
 
 def _template(outcome: Outcome) -> str:

@@ -7,16 +7,25 @@ Programs are never changed in place, because mutants share their steps and value
 from __future__ import annotations
 
 import json
+import keyword
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
+from fuzzfarm.targets.frontends.pyfunction.programs import callbacks
+from fuzzfarm.targets.frontends.pyfunction.programs.operators import COPIERS, SPECIAL
 from fuzzfarm.targets.toolkit.doubts import HEAD
 
 CALL, METHOD, GET, SET = "call", "method", "get", "set"
+INHERITED: Final = "inherited"
+"""The kind of step that calls a constructor or a class method on a subclass, its first argument."""
+APPLY: Final = "apply"
+"""The kind of step that calls an earlier result. Its name is that of the earlier step, and `()`."""
+COPY: Final = "copy"
+"""The kind of step that copies an earlier result. Its name ends with a key of `COPIERS`."""
 REF, NAME, MAKE, BYTES, FILE, DICT = "ref", "name", "make", "bytes", "file", "dict"
 CALLBACK, SUBCLASS = "callback", "subclass"
 SEQUENCES: Final = ("list", "tuple", "set", "frozenset")
-FIRST_ITEM: Final = {**dict.fromkeys((*SEQUENCES, DICT), 1), MAKE: 2}
+FIRST_ITEM: Final = {**dict.fromkeys((*SEQUENCES, DICT), 1), MAKE: 2, CALLBACK: 2, SUBCLASS: 3}
 """For each tag of a value that contains other values, the index of the first one."""
 _FORMS: Final[dict[str, tuple[list[type], ...]]] = {
     REF: ([int],),
@@ -24,6 +33,7 @@ _FORMS: Final[dict[str, tuple[list[type], ...]]] = {
     BYTES: ([str],),
     FILE: ([str, str], [str, type(None)]),
 }
+_OVERRIDABLE: Final = SPECIAL | {"__init__", "__exit__", "__missing__"}
 
 Value = Any
 """None, a boolean, a number or a string, or a list that begins with a tag; see `values`."""
@@ -49,6 +59,11 @@ class Step(NamedTuple):
     def key(self) -> str:
         """The name, with `=` for an assignment, which is another operation than reading."""
         return f"{self.name}=" if self.kind == SET else self.name
+
+    @property
+    def is_of_class(self) -> bool:
+        """Whether the name is that of a member of a class."""
+        return "." in self.name.partition(":")[2]
 
     def slots(self) -> Iterator[tuple[int | str, Value]]:
         """Yield each argument with its index or keyword."""
@@ -127,8 +142,11 @@ class Program(NamedTuple):
 
     def inserted(self, index: int, steps: Sequence[Step]) -> Program:
         """Return the program with steps at an index. They refer to results by the new indexes."""
-        count = len(steps)
-        later = (it.renumbered(lambda n: n + count * (n >= index)) for it in self.steps[index:])
+
+        def moved(old: int) -> int:
+            return old + len(steps) if old >= index else old
+
+        later = (step.renumbered(moved) for step in self.steps[index:])
         return Program([*self.steps[:index], *steps, *later], self.prop)
 
     def only(self, indexes: Sequence[int]) -> Program:
@@ -145,12 +163,13 @@ class Program(NamedTuple):
             for index in range(max(indexes), -1, -1):
                 step = self.steps[index]
                 used = references(step)
-                if index in needed or (
-                    step.kind in (METHOD, SET) and used[:1] and used[0] in needed
-                ):
+                # A copy may share its parts with the original.
+                may_change = step.kind in (METHOD, SET, APPLY, COPY)
+                if index in needed or (may_change and used and used[0] in needed):
                     needed.update((index, *used))
         for index in range(max(indexes), -1, -1):
-            needed.update(references(self.steps[index]) if index in needed else ())
+            if index in needed:
+                needed.update(references(self.steps[index]))
         return sorted(needed)
 
 
@@ -189,7 +208,26 @@ def uses_stand_in(program: Program) -> bool:
 
 def shifted(steps: Sequence[Step], offset: int) -> list[Step]:
     """Return the steps of a program for use after `offset` other steps."""
-    return [it.renumbered(offset.__add__) for it in steps] if offset else list(steps)
+    if not offset:
+        return list(steps)
+    return [step.renumbered(offset.__add__) for step in steps]
+
+
+def subclass_of(base: str, members: Mapping[str, Value]) -> Value:
+    """Return the value for a subclass of `MODULE:QUALNAME` with some methods and attributes."""
+    return [SUBCLASS, base, " ".join(members), *members.values()]
+
+
+def members_of(subclass: Value) -> dict[str, Value]:
+    """Return the methods and attributes in the value for a subclass."""
+    return dict(zip(subclass[2].split(), subclass[3:], strict=True))
+
+
+def is_overridable(name: str) -> bool:
+    """Return whether a subclass may define a name. It has no say in how it is pickled."""
+    if name.startswith("__"):
+        return name in _OVERRIDABLE
+    return name.isidentifier() and not keyword.iskeyword(name)
 
 
 _encode: Final = json.JSONEncoder(ensure_ascii=False, separators=(",", ":")).encode
@@ -220,17 +258,39 @@ def _is_step(step: Step) -> bool:
     kinds = (type(step.name), type(step.arguments), type(step.keywords))
     if kinds != (str, list, dict) or not (step.kind == CALL or step.arguments):
         return False
-    given = (*step.arguments, *step.keywords.values())
-    return all(_is_value(it) for it in given if type(it) in (list, dict))
+    if not _are_values((*step.arguments, *step.keywords.values())):
+        return False
+    if step.kind == INHERITED:
+        return tag_of(step.arguments[0]) == SUBCLASS
+    if step.kind == APPLY:
+        return tag_of(step.arguments[0]) == REF
+    if step.kind == COPY:
+        return step.attribute in COPIERS and len(step.arguments) == 1 and not step.keywords
+    return True
+
+
+def _are_values(values: Sequence[Value]) -> bool:
+    return all(_is_value(value) for value in values if type(value) in (list, dict))
 
 
 def _is_value(value: Value) -> bool:
     if type(value) is not list or not value:
         return False
-    if (first := FIRST_ITEM.get(value[0])) is not None:
-        inner = (it for it in value[first:] if type(it) in (list, dict))
-        return all(type(it) is str for it in value[:first]) and all(map(_is_value, inner))
-    return [*map(type, value[1:])] in _FORMS.get(value[0], ())
+    tag = value[0]
+    first = FIRST_ITEM.get(tag)
+    if first is None:
+        return [*map(type, value[1:])] in _FORMS.get(tag, ())
+    if [*map(type, value[:first])] != [str] * first or not _are_values(value[first:]):
+        return False
+    if tag == CALLBACK:
+        if value[1] == callbacks.CONSTANT:
+            return len(value) == 3
+        return value[1] in callbacks.SOURCES and len(value) == 2
+    if tag == SUBCLASS:
+        names, qualname = value[2].split(), value[1].partition(":")[2]
+        is_class = all(part.isidentifier() for part in qualname.split("."))
+        return is_class and len(names) == len(value[first:]) and all(map(is_overridable, names))
+    return True
 
 
 def loads(data: bytes) -> Program | None:

@@ -7,22 +7,26 @@ import functools
 import inspect
 import itertools
 import operator
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import AsyncIterator, Callable, Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
 from fuzzfarm.targets.frontends.pyfunction import callee, rejections
 from fuzzfarm.targets.frontends.pyfunction.names import Name
-from fuzzfarm.targets.frontends.pyfunction.programs import inspection, properties
-from fuzzfarm.targets.frontends.pyfunction.programs.operators import OPERATORS
+from fuzzfarm.targets.frontends.pyfunction.programs import inspection, properties, user_code
+from fuzzfarm.targets.frontends.pyfunction.programs.operators import COPIERS, OPERATORS
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
+    APPLY,
     CALL,
+    COPY,
     GET,
+    INHERITED,
     METHOD,
     Program,
     Property,
     Step,
+    uses_stand_in,
 )
-from fuzzfarm.targets.frontends.pyfunction.programs.values import Builder
+from fuzzfarm.targets.frontends.pyfunction.programs.values import Builder, SubclassError
 from fuzzfarm.targets.frontends.pyfunction.rejections import Rejections
 from fuzzfarm.targets.frontends.pyfunction.settings import TABLE, FunctionSettings
 from fuzzfarm.targets.frontends.pyfunction.source_code import raised
@@ -46,6 +50,13 @@ class Member(NamedTuple):
     name: Name
     function: Any
     owner: Any
+
+
+def _laziness(result: object) -> str:
+    """Return the way in which a result is completed, given that it is lazy."""
+    if inspect.isawaitable(result):
+        return callee.AWAITED
+    return callee.STREAMED if isinstance(result, AsyncIterator) else callee.ITERATED
 
 
 class Runner:
@@ -92,10 +103,14 @@ class Runner:
         self.program, self.steps, self.results = program, program.steps, []
         self.rejection, self.error, self.missing = None, None, ""
         self.has_finished = self.has_obligation = False
+        self.builder.user_code = None
         try:
             prop = program.prop if self.checks_properties else None
             if prop is None or properties.label(prop) in self._settings.false_properties:
                 self.has_finished = self._perform(program.steps)
+            elif uses_stand_in(program):
+                # An arbitrary callback or override neither supports nor breaks a property.
+                self._perform(program.steps)
             else:
                 self.has_finished = self._check(program.steps, prop)
         finally:
@@ -112,10 +127,14 @@ class Runner:
                 keywords = {key: build(it, results) for key, it in step.keywords.items()}
                 self.given = [*enumerate(arguments), *keywords.items()]
                 function = self._function(step, arguments)
+            except SubclassError as error:
+                self.error = error.__cause__ or error
+                self.rejection = rejections.rejection_of(self.error, rejections.RAISED)
+                return False
             except Exception as error:  # a mutant need not be valid
                 self.missing = str(error) if type(error) is LookupError else ""
                 return False
-            if step.name in self._oracles:
+            if step.name in self._oracles and step.kind != INHERITED:
                 self._oracles[step.name](arguments)
                 results.append(None)
             else:
@@ -131,14 +150,41 @@ class Runner:
         attribute = step.attribute
         if arguments[0] is None:
             raise ValueError("an earlier step has returned no object")
-        if step.kind != METHOD:
-            arguments.insert(1, attribute)
-            return getattr if step.kind == GET else setattr
-        if attribute in OPERATORS and hasattr(type(arguments[0]), attribute):
-            return OPERATORS[attribute][0]
-        return getattr(arguments.pop(0), attribute)
+        if step.kind == METHOD:
+            if attribute in OPERATORS and hasattr(type(arguments[0]), attribute):
+                return OPERATORS[attribute][0]
+            return getattr(arguments.pop(0), attribute)
+        if step.kind == COPY:
+            return COPIERS[attribute].function
+        if step.kind == APPLY:
+            if not self.may_apply(arguments[0]):
+                raise ValueError("an earlier step has returned no function of the package")
+            return arguments.pop(0)
+        if step.kind == INHERITED:
+            subclass = arguments.pop(0)
+            return getattr(subclass, attribute) if step.is_of_class else subclass
+        arguments.insert(1, attribute)
+        return getattr if step.kind == GET else setattr
+
+    def may_apply(self, result: Any) -> bool:
+        """Return whether a result may be called. A look-up can return any function at all."""
+        while isinstance(result, functools.partial):
+            result = result.func
+        if not callable(result):
+            return False
+        if inspect.isroutine(result) or isinstance(result, type):
+            module, qualname = result.__module__, getattr(result, "__qualname__", "")
+        else:
+            kind = user_code.lasting_type(result)
+            module, qualname = kind.__module__, f"{kind.__qualname__}.__call__"
+        if module == user_code.MODULE:
+            return True
+        is_forbidden = any(name.endswith(f":{qualname}") for name in self.forbidden)
+        return f"{module}.".startswith(self._prefixes) and not is_forbidden
 
     def _call(self, step: Step, function: Any, arguments: list[Any], keywords: Any) -> None:
+        if self.builder.user_code is not None:
+            self.lazy.pop(step.name, None)  # it may have been lazy only with another callback
         try:
             result = function(*arguments, **keywords)
             if type(result) not in _PLAIN and not isinstance(function, type):
@@ -152,10 +198,14 @@ class Runner:
             self.results.append(result)
 
     def _completed(self, step: Step, result: Any) -> Any:
-        is_own = f"{type(result).__module__}.".startswith(self._prefixes)
+        is_own = f"{user_code.lasting_type(result).__module__}.".startswith(self._prefixes)
         if is_own and step.attribute != "__iter__" and not inspect.isawaitable(result):
             return result  # a stream or a parser has methods for further steps
-        laziness, result = callee.completed(result, MOST_ITEMS)
+        try:
+            laziness, result = callee.completed(result, MOST_ITEMS)
+        except Exception:
+            self.lazy[step.name] = _laziness(result)
+            raise
         if laziness:
             self.lazy[step.name] = laziness
         return result
@@ -163,6 +213,8 @@ class Runner:
     def _verdict(self, step: Step, error: BaseException) -> Rejection | None:
         if isinstance(error, FarmError):
             return None
+        if self.builder.user_code is not None and user_code.has_raised(error, self._prefixes):
+            return rejections.rejection_of(error, rejections.DEPENDENCY)
         if not any(self.own_frames(error)) and not isinstance(error, SystemError):
             return rejections.rejection_of(error, rejections.NATIVE)
         if (
@@ -184,6 +236,7 @@ class Runner:
         )
 
     def _rules(self, name: str) -> Rejections:
+        name = name.rstrip("()")  # a decorator documents the errors of its result
         module, _, qualname = name.partition(":")
         function = owner = None
         with contextlib.suppress(LookupError):  # an attribute may exist only in instances

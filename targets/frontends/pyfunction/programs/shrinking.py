@@ -3,21 +3,23 @@
 from __future__ import annotations
 
 import contextlib
+import itertools
 import math
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Final
 
+from fuzzfarm.targets.frontends.pyfunction.programs import simpler_programs
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     BYTES,
     CALL,
     DICT,
     FILE,
+    FIRST_ITEM,
     MAKE,
     REF,
     SEQUENCES,
     Path,
     Program,
-    Step,
     Value,
     dumps,
     encoded,
@@ -49,6 +51,7 @@ class Shrinker:
         for _ in range(ROUNDS):
             before = self.best
             self._steps()
+            self._subclasses()
             self._options()
             self._values()
             if self.best is before:
@@ -59,22 +62,28 @@ class Shrinker:
         if (data := dumps(program)) in self._tried:
             return False
         self._tried.add(data)
-        is_accepted = self._accepts(program)
-        self.best = program if is_accepted else self.best
-        return is_accepted
+        if not self._accepts(program):
+            return False
+        self.best = program
+        return True
 
     def _steps(self) -> None:
         for index in reversed(range(len(self.best.steps))):
             steps = self.best.steps
             if index >= len(steps) or len(steps) == 1:
                 continue
-            others = [it for it in range(len(steps)) if it != index]
             # The users of a result may do as well with the object that it came from.
             for source in (index, *references(steps[index])[:1]):
-                moved = [_redirected(it, index, source) for it in steps]
                 with contextlib.suppress(KeyError):
-                    if self._try(Program(moved).only(others)):
+                    if self._try(simpler_programs.without_step(self.best, index, source)):
                         break
+
+    def _subclasses(self) -> None:
+        plain = simpler_programs.without_subclasses(self.best)
+        if plain is not self.best:
+            self._try(plain)
+        while any(map(self._try, simpler_programs.with_fewer_members(self.best))):
+            pass
 
     def _options(self) -> None:
         for index in range(len(self.best.steps)):
@@ -84,52 +93,45 @@ class Shrinker:
                     self._try(self.best.with_step(index, step.without_slot(slot)))
 
     def _values(self) -> None:
-        waiting: list[Path] = [
-            (at, slot) for at, it in enumerate(self.best.steps) for slot, _ in it.slots()
-        ]
+        waiting = [path for path, _ in self.best.values() if len(path) == 2]
         for path in waiting:
             if tag_of(self.best.at(path)) == REF or self._is_usual(path):
                 continue
             self._reduce(path)
             value = self.best.at(path)
-            first = (
-                2 if tag_of(value) == MAKE else 1 if tag_of(value) in (*SEQUENCES, DICT) else None
-            )
-            waiting += [(*path, at) for at in range(first, len(value))] if first else []
+            if first := FIRST_ITEM.get(tag_of(value)):
+                waiting += [(*path, index) for index in range(first, len(value))]
 
     def _put(self, path: Path, value: Value) -> bool:
         return self._try(self.best.with_value(path, value))
 
     def _is_usual(self, path: Path) -> bool:
         """Return whether a value is a short one of the tests, after trying to make it one."""
-        value = encoded(self.best.at(path))
-        usual = sorted(
-            ((encoded(it), it) for it in self._usual(self.best, path)), key=lambda it: len(it[0])
-        )
-        short = [it for it in usual if len(it[0]) <= READABLE]
-        if any(text == value for text, _ in short):
+        usual = sorted(self._usual(self.best, path), key=lambda value: len(encoded(value)))
+        short = [value for value in usual if len(encoded(value)) <= READABLE]
+        if encoded(self.best.at(path)) in map(encoded, short):
             return True
-        telling = sorted(short, key=lambda it: not it[1] or len(it[0]) < 3)
-        return any(self._put(path, it) for _, it in telling[:2])
+        # An empty or tiny value would look like the cause of the failure.
+        short.sort(key=lambda value: not value or len(encoded(value)) < 3)
+        return any(self._put(path, value) for value in short[:2])
 
     def _reduce(self, path: Path) -> None:
         value = self.best.at(path)
         tag = tag_of(value)
-        if path[2:][-1:] == (2,) and self.best.at(path[:-1])[:2] in _WITH_YEAR:
-            _ = value == USUAL_YEAR or self._put(path, USUAL_YEAR)
+        if len(path) > 2 and path[-1] == 2 and self.best.at(path[:-1])[:2] in _WITH_YEAR:
+            if value != USUAL_YEAR:
+                self._put(path, USUAL_YEAR)
         elif type(value) in (int, float):
-            while any(self._put(path, it) for it in _simpler(self.best.at(path))):
+            while any(self._put(path, number) for number in _simpler(self.best.at(path))):
                 pass
         elif type(value) is str:
-            self._text(value, lambda it: self._put(path, it))
+            self._text(value, lambda text: self._put(path, text))
         elif tag in (BYTES, FILE) and value[-1]:
-            self._text(value[-1], lambda it: self._put(path, [*value[:-1], it]))
+            self._text(value[-1], lambda text: self._put(path, [*value[:-1], text]))
         elif tag in (*SEQUENCES, DICT):
-            width = 1 + (tag == DICT)
+            width = 2 if tag == DICT else 1
             items = [value[at : at + width] for at in range(1, len(value), width)]
-            _without_parts(
-                items, lambda kept: self._put(path, [tag, *(it for item in kept for it in item)])
-            )
+            _without_parts(items, lambda kept: self._put(path, [tag, *itertools.chain(*kept)]))
 
     def _text(self, text: str, put: Callable[[str], bool]) -> None:
         lines = _without_parts(text.splitlines(keepends=True), lambda it: put("".join(it)))
@@ -139,10 +141,6 @@ class Shrinker:
             text = next((it for it in plain if put(it)), text)
 
 
-def _redirected(step: Step, old: int, new: int) -> Step:
-    return step.renumbered(lambda index: new if index == old else index)
-
-
 def _without_parts(items: list[Any], accepts: Callable[[list[Any]], bool]) -> list[Any]:
     """Return the items that remain after deleting runs of them, the long ones first."""
     size = len(items)
@@ -150,7 +148,8 @@ def _without_parts(items: list[Any], accepts: Callable[[list[Any]], bool]) -> li
         at = len(items) - size
         while at > -size and items:
             kept = items[: max(at, 0)] + items[at + size :]
-            items = kept if len(kept) < len(items) and accepts(kept) else items
+            if len(kept) < len(items) and accepts(kept):
+                items = kept
             at -= size if size > 3 else 1
         size = size // 2 if size > 4 else size - 1
     return items

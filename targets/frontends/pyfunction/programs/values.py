@@ -8,7 +8,9 @@ A value is None, a boolean, a number, a string, or one of these lists:
 - `["file", NAME, TEXT]`, the path of a scratch file, which does not exist if the text is null;
 - `["ref", INDEX]`, the result of an earlier step;
 - `["name", "MODULE:QUALNAME"]`, a class, function or constant;
-- `["make", "MODULE:QUALNAME", ARGUMENT, ...]`, an object of the standard library.
+- `["make", "MODULE:QUALNAME", ARGUMENT, ...]`, an object of the standard library;
+- `["callback", NAME]` or `["callback", "constant", VALUE]`, a function from `callbacks`;
+- `["subclass", "MODULE:QUALNAME", "NAME ...", VALUE, ...]`, a class with one value for each name.
 """
 
 from __future__ import annotations
@@ -21,15 +23,21 @@ import tempfile
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
+from fuzzfarm.targets.frontends.pyfunction.programs import callbacks
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     BYTES,
+    CALLBACK,
     DICT,
     FILE,
     MAKE,
     NAME,
     REF,
+    SUBCLASS,
     Value,
+    encoded,
+    members_of,
 )
+from fuzzfarm.targets.frontends.pyfunction.programs.user_code import UserCode
 
 _STANDARD: Final = {
     "builtins": "bool bytearray bytes complex dict float frozenset int iter len list memoryview "
@@ -51,6 +59,10 @@ STANDARD: Final = frozenset(f"{key}:{it}" for key in _STANDARD for it in _STANDA
 _CONTAINERS: Final[dict[str, Any]] = {it.__name__: it for it in (list, tuple, set, frozenset)}
 
 
+class SubclassError(Exception):
+    """A class has raised an error, the cause of this one, while its subclass was defined."""
+
+
 class Builder:
     """A maker of arguments for programs that call the modules `own`."""
 
@@ -60,6 +72,8 @@ class Builder:
         """For some names of functions and classes, another one to try if they do not exist."""
         self.resolve = functools.cache(self._resolve)
         """Return the object with a name. Raise LookupError if it is absent or not allowed."""
+        self.user_code: UserCode | None = None
+        """The callbacks and subclasses of the current run, if it has any."""
 
     def _resolve(self, name: str) -> Any:
         module, _, qualname = name.partition(":")
@@ -90,12 +104,36 @@ class Builder:
             return self.resolve(value[1])
         if tag == FILE:
             return _scratch_file(*value[1:])
-        items = [it if type(it) is not list else self.build(it, results) for it in value[1:]]
+        if tag in (CALLBACK, SUBCLASS):
+            return self._stand_in(value, results)
+        items = [self.build(item, results) if type(item) is list else item for item in value[1:]]
         if tag == MAKE:
             return self.resolve(items[0])(*items[1:])
         if tag == DICT:
             return dict(zip(items[::2], items[1::2], strict=True))
         return _CONTAINERS[tag](items)
+
+    def _stand_in(self, value: Value, results: Sequence[Any]) -> Any:
+        if self.user_code is None:
+            self.user_code = UserCode()
+        code = self.user_code
+        if value[0] == CALLBACK:
+            if value[1] != callbacks.CONSTANT:
+                return code.callback(value[1])
+            make = functools.partial(self.build, value[2], results)
+            make()  # an invalid value must end the program before the call
+            return code.constant(make)
+        key = encoded(value)
+        if key not in code.subclasses:
+            base = self.resolve(value[1])
+            members = {
+                name: self.build(member, results) for name, member in members_of(value).items()
+            }
+            try:
+                code.subclasses[key] = code.subclass(base, value[1], members)
+            except Exception as error:  # a metaclass or `__init_subclass__` may raise anything
+                raise SubclassError from error
+        return code.subclasses[key]
 
 
 def of_bytes(data: bytes) -> Value:

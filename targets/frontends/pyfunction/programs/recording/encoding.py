@@ -39,13 +39,18 @@ PLACEHOLDER: Final = "placeholder-0123"
 
 
 class UnrecordableError(Exception):
-    """A value cannot be made again, such as a mock or a function of the test."""
+    """A value cannot be made again, such as a mock."""
 
 
 def _moment(value: dt.datetime | dt.time) -> list[Any]:
-    day = [value.year, value.month, value.day] if isinstance(value, dt.datetime) else []
-    parts = [*day, value.hour, value.minute, value.second, value.microsecond, value.tzinfo]
-    return parts if value.tzinfo else parts[: -1 if value.microsecond else -2]
+    parts: list[Any] = [value.hour, value.minute, value.second]
+    if isinstance(value, dt.datetime):
+        parts = [value.year, value.month, value.day, *parts]
+    if value.microsecond or value.tzinfo:
+        parts.append(value.microsecond)
+    if value.tzinfo:
+        parts.append(value.tzinfo)
+    return parts
 
 
 _PARTS: Final[dict[str, Callable[[Any], list[Any]]]] = {
@@ -98,7 +103,9 @@ def encode(thing: Any, of_package: Callable[[Any], Value | None], depth: int = 0
         return [DICT, *(inner(it) for pair in without_secrets(thing).items() for it in pair)]
     if name.removeprefix("builtins:") in SEQUENCES and len(thing) <= MOST_ITEMS:
         items = [inner(it) for it in thing]
-        return [kind.__name__, *(items if kind in (list, tuple) else sorted(items, key=repr))]
+        if kind in (set, frozenset):
+            items.sort(key=repr)
+        return [kind.__name__, *items]
     if name in _PARTS:
         return [MAKE, name, *map(inner, _PARTS[name](thing))]
     return _other(thing, inner)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import collections
 import dataclasses
 import enum
+import inspect
 import itertools
 from collections.abc import Iterator
 from typing import Any, Final
@@ -13,15 +14,18 @@ from fuzzfarm.targets.frontends.pyfunction.programs.api import Api
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     CALL,
     GET,
+    INHERITED,
     METHOD,
     NAME,
     REF,
     SET,
+    SUBCLASS,
     Program,
     Step,
     Value,
     references,
 )
+from fuzzfarm.targets.frontends.pyfunction.programs.recording import substitutes
 from fuzzfarm.targets.frontends.pyfunction.programs.recording.encoding import (
     UnrecordableError,
     encode,
@@ -52,6 +56,7 @@ class Histories:
         self._origins: dict[int, _Origin] = {}
         self._recent: collections.deque[tuple[Any, int]] = collections.deque(maxlen=12)
         self._used: set[int] = set()
+        self._subclasses: dict[type, Value | None] = {}
         self._constants = {
             id(thing): f"{home}:{name}"
             for home, module in api.modules[::-1]
@@ -65,7 +70,7 @@ class Histories:
         try:
             values = [encode(it, self._value) for it in arguments]
             named = {key: encode(it, self._value) for key, it in keywords.items()}
-            if kind != CALL and values[0][0] not in (REF, NAME):
+            if kind != CALL and values[0][0] not in (REF, NAME, SUBCLASS):
                 raise UnrecordableError(name)
             return self._append(Step(kind, name, values, named), self._used)
         finally:
@@ -97,22 +102,26 @@ class Histories:
         return index
 
     def _remember(self, thing: Any, index: int) -> None:
-        if self._api.is_own(type(thing)) and not isinstance(thing, enum.Enum):
+        is_own = any(map(self._api.is_own, type(thing).__mro__))
+        is_closure = inspect.isfunction(thing) and not self._api.name_of(thing)
+        if (is_own or is_closure) and not isinstance(thing, enum.Enum):
             if len(self._origins) > MOST_OBJECTS:
                 self._origins = dict(list(self._origins.items())[MOST_OBJECTS // 2 :])
             history = set(self._needs[index])
             self._origins[id(thing)] = _Origin(thing, index, history, _attributes(thing))
 
     def _value(self, thing: Any) -> Value | None:
-        """Return the value for a class, function, constant or object of the package."""
+        """Return the value for a part or an object of the package, or for code of the tests."""
         kind = type(thing)
         if id(thing) not in self._origins:
             if name := self._api.name_of(thing) or self._constants.get(id(thing)):
                 return [NAME, name]
-            if not (name := self._api.name_of(kind)):
-                return None
+            if isinstance(thing, type):
+                return self._subclass(thing)
+            if not (name := substitutes.base_name(kind, self._api)):
+                return substitutes.callback_for(thing) if substitutes.is_function(thing) else None
             if isinstance(thing, enum.Enum) and thing.name in kind.__members__:
-                return [NAME, f"{name}.{thing.name}"]
+                return [NAME, f"{name}.{thing.name}"] if self._api.is_own(kind) else None
             self._remember(thing, self._derived(thing, name))
         origin = self._origins.get(id(thing))
         if origin is None:
@@ -121,9 +130,19 @@ class Histories:
         self._used |= origin.history
         return [REF, origin.index]
 
+    def _subclass(self, kind: type) -> Value | None:
+        if kind not in self._subclasses:
+            self._subclasses[kind] = None  # a member may refer to its own class
+            self._subclasses[kind] = substitutes.subclass_for(
+                kind, self._api, lambda member: encode(member, self._value)
+            )
+        return self._subclasses[kind]
+
     def _add_assignments(self, origin: _Origin) -> None:
         before, origin.attributes = origin.attributes, _attributes(origin.thing)
-        owner = self._api.name_of(type(origin.thing))
+        owner = substitutes.base_name(type(origin.thing), self._api)
+        if owner is None:
+            return
         for name, value in origin.attributes.items():
             if value is not before.get(name) and len(origin.history) < MOST_STEPS:
                 try:
@@ -135,17 +154,22 @@ class Histories:
     def _derived(self, thing: Any, name: str) -> int:
         """Add the steps that lead to an object which no recorded call has returned."""
         trails: list[tuple[Any, int, tuple[tuple[str, Any], ...]]]
-        trails = [(it, index, ()) for it, index in reversed(self._recent)]
+        trails = [(result, index, ()) for result, index in reversed(self._recent)]
         for found, index, trail in itertools.islice(trails, MOST_SEARCHED):
             if found is thing:
                 return self._followed(index, trail)
-            trails += [(it, index, (*trail, link)) for link, it in self._parts(found)]
-        maker: Any = next(
-            it for it in type(thing).__mro__ if {"__init__", "__new__"} & vars(it).keys()
-        )
-        if maker in (object, list, dict):  # the call of such a constructor cannot be seen
-            return self.add(CALL, name, () if maker is object else (maker(thing),), {})
-        raise UnrecordableError(name)
+            trails += [(part, index, (*trail, link)) for link, part in self._parts(found)]
+        kind = type(thing)
+        bases = itertools.dropwhile(lambda base: not self._api.name_of(base), kind.__mro__)
+        maker: Any = next(base for base in bases if {"__init__", "__new__"} & vars(base).keys())
+        if maker not in (object, list, dict):  # only the calls of these constructors cannot be seen
+            raise UnrecordableError(name)
+        arguments = []
+        if maker is not object:
+            arguments.append(maker(thing))
+        if self._api.name_of(kind):
+            return self.add(CALL, name, arguments, {})
+        return self.add(INHERITED, name, [kind, *arguments], {})
 
     def _parts(self, thing: Any) -> Iterator[tuple[tuple[str, Any], Any]]:
         parts: list[tuple[tuple[str, Any], Any]] = []
@@ -162,8 +186,10 @@ class Histories:
 
     def _followed(self, index: int, trail: tuple[tuple[str, Any], ...]) -> int:
         for name, key in trail:
-            step = Step(GET, name, [[REF, index]])
-            step = step if key is None else Step(METHOD, name, [[REF, index], key])
+            if key is None:
+                step = Step(GET, name, [[REF, index]])
+            else:
+                step = Step(METHOD, name, [[REF, index], key])
             index = self._append(step, set())
         return index
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import json
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from typing import Final, NamedTuple
 
 from fuzzfarm.targets.frontends.pyfunction.programs.program import Program, Step, encoded
@@ -15,6 +15,15 @@ TESTS, EXAMPLES, EDITED = "tests", "examples", "edited tests"
 """The origins of calls. The last is for passing tests that a change has added or edited."""
 
 
+class Check(NamedTuple):
+    """The interest of an edited test in one of its calls."""
+
+    test: str
+    """A key for the test, which is the same in each run."""
+    aspects: Sequence[str]
+    """The things that it checks; see `assertions`."""
+
+
 class Call(NamedTuple):
     """A recorded call, as the last step of a program that also makes its arguments."""
 
@@ -22,10 +31,15 @@ class Call(NamedTuple):
     error: str
     """The class of the error that the test expected, or "" if the call returned."""
     origin: str
+    check: Check | None = None
 
     def line(self) -> bytes:
         """Return the line of the file."""
-        return line(steps=self.program.steps, error=self.error, origin=self.origin)
+        if self.check is None:
+            return line(steps=self.program.steps, error=self.error, origin=self.origin)
+        return line(
+            steps=self.program.steps, error=self.error, check=self.check, origin=self.origin
+        )
 
     def spare_line(self) -> bytes:
         """Return the line for one of `Recording.spare`."""
@@ -77,5 +91,8 @@ def parse(lines: Iterable[bytes]) -> Recording:
                 found.spare.append(Call(Program(steps), record["error"], record["origin"]))
             else:
                 steps = [Step(*it) for it in record["steps"]]
-                found.calls.append(Call(Program(steps), record["error"], record["origin"]))
+                call = Call(Program(steps), record["error"], record["origin"])
+                if "check" in record:
+                    call = call._replace(check=Check(*record["check"]))
+                found.calls.append(call)
     return found

@@ -14,8 +14,15 @@ from typing import Any, Final
 
 from fuzzfarm.targets.frontends.pyfunction.programs.api import Api
 from fuzzfarm.targets.frontends.pyfunction.programs.operators import SPECIAL
-from fuzzfarm.targets.frontends.pyfunction.programs.program import CALL, GET, METHOD, SET
-from fuzzfarm.targets.frontends.pyfunction.programs.recording import stored
+from fuzzfarm.targets.frontends.pyfunction.programs.program import (
+    CALL,
+    GET,
+    INHERITED,
+    METHOD,
+    SET,
+    uses_stand_in,
+)
+from fuzzfarm.targets.frontends.pyfunction.programs.recording import assertions, stored, substitutes
 from fuzzfarm.targets.frontends.pyfunction.programs.recording.encoding import (
     without_secrets,
 )
@@ -39,7 +46,8 @@ class Recorder:
         self.write, self._blocks = write, blocks
         self.is_paused = True
         """Whether no test is running, or the package or the recorder itself is."""
-        self._pending: list[tuple[int, str]] = []
+        self._pending: list[tuple[int, str, assertions.Caller]] = []
+        """The calls of the current test: the index of each step, its error and its caller."""
         self._in_test: collections.Counter[str] = collections.Counter()
         self._kept: collections.Counter[str] = collections.Counter()
         self._seen: set[object] = set()
@@ -68,11 +76,19 @@ class Recorder:
     def end_test(self, origin: str, *, has_passed: bool) -> None:
         """Write the calls of a test. Its errors are expected ones only if it has passed."""
         was_paused, self.is_paused = self.is_paused, True
-        for index, error in self._pending:
-            if has_passed or not error:
-                self._keep(stored.Call(self._histories.program(index), error, origin))
+        for index, error, caller in self._pending:
+            program = self._histories.program(index)
+            if uses_stand_in(program):
+                # The test has run other code, so it expects neither this result nor any error.
+                if not error:
+                    plain_origin = stored.TESTS if origin == stored.EDITED else origin
+                    self._keep(stored.Call(program, "", plain_origin))
+            elif origin == stored.EDITED:
+                self._keep(stored.Call(program, error, origin, assertions.check_of(caller)))
+            elif has_passed or not error:
+                self._keep(stored.Call(program, error, origin))
             else:
-                self._keep_spare(stored.Call(self._histories.program(index), "", origin), "failed")
+                self._keep_spare(stored.Call(program, "", origin), "failed")
         self._pending.clear()
         self._in_test.clear()
         self.is_paused = was_paused
@@ -139,11 +155,12 @@ class Recorder:
             try:
                 result = function(*arguments, **keywords)
             except Exception as error:
-                self._pending += [] if index < 0 else [(index, type(error).__name__)]
+                if index >= 0:
+                    self._add_pending(index, type(error).__name__)
                 raise
             else:
                 if index >= 0:
-                    self._pending.append((index, ""))
+                    self._add_pending(index, "")
                     made = arguments[0] if name == "__init__" else result
                     is_member = kind in (METHOD, GET, SET) and name != "__init__"
                     self._histories.returned(index, arguments[0] if is_member else None, made)
@@ -157,6 +174,9 @@ class Recorder:
             if hasattr(function, extra):
                 setattr(wrapper, extra, getattr(function, extra))
         return wrapper
+
+    def _add_pending(self, index: int, error: str) -> None:
+        self._pending.append((index, error, assertions.caller_of(sys._getframe(2))))
 
     def _is_from_outside(self) -> bool:
         """Return whether the caller of a wrapper is a test, and not a generator of the package."""
@@ -172,17 +192,21 @@ class Recorder:
         kind, name = member
         try:
             arguments = _without_secrets(function, arguments)
-            if kind != _FUNCTION:
+            if kind == _FUNCTION:
+                kind = CALL
+            else:
                 owner = arguments[0] if kind == _CLASS else type(arguments[0])
-                if not (self.api and (class_name := self.api.name_of(owner))):
+                if not (self.api and (class_name := substitutes.base_name(owner, self.api))):
                     return "", -1
-                is_call = kind == _CLASS or name in _CONSTRUCTORS
+                if kind == _CLASS or name in _CONSTRUCTORS:
+                    if self.api.name_of(owner):
+                        kind, arguments = CALL, arguments[1:]
+                    else:
+                        kind, arguments = INHERITED, (owner, *arguments[1:])
                 name = class_name if name in _CONSTRUCTORS else f"{class_name}.{name}"
-                kind, arguments = (CALL, arguments[1:]) if is_call else (kind, arguments)
             count = self._in_test[name] = self._in_test[name] + 1
             if count > LOOP and count % (count // LOOP) ** 2:
                 return name, -1
-            kind = CALL if kind == _FUNCTION else kind
             return name, self._histories.add(kind, name, arguments, without_secrets(keywords))
         except Exception:  # recording must never change what a test sees
             return name, -1
@@ -190,6 +214,8 @@ class Recorder:
 
 def _without_secrets(function: Any, arguments: tuple[Any, ...]) -> tuple[Any, ...]:
     code = getattr(inspect.unwrap(function), "__code__", None)
-    names = code.co_varnames[: code.co_argcount] if code else ()
+    if code is None:
+        return arguments
+    names = code.co_varnames[: code.co_argcount]
     named = without_secrets(dict(zip(names, arguments, strict=False)))
     return (*named.values(), *arguments[len(named) :])
