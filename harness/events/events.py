@@ -385,6 +385,8 @@ class DifferenceFound(NamedTuple):
     """Whether it may be a security bug, so that it must not be published."""
     found_s: float = 0.0
     """The wall-clock seconds from the start of the command to its first program."""
+    intended_part: str = ""
+    """For a new difference, the ID of an intended one in the same changed code, or ""."""
 
 
 class DiffFinished(NamedTuple):

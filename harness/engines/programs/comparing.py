@@ -67,10 +67,10 @@ class ComparingWorker(ProgramsWorker):
             self._base.answer()
         except FarmError as error:
             raise MissingError(f"the base cannot run: {error}") from None
-        members = self._calls.api.members.values()
-        for member in (it for it in members if it.owner is None):
-            home = (getattr(member.function, it, "") for it in ("__module__", "__qualname__"))
-            if (alias := "{}:{}".format(*home)) != member.name:
+        for member in self._calls.api.members.values():
+            module = getattr(member.function, "__module__", "")
+            alias = f"{module}:{getattr(member.function, '__qualname__', '')}"
+            if member.owner is None and alias != member.name:
                 self._investigation.tally.aliases[member.name] = alias
 
     def _new_crash(self, error: BaseException, data: bytes) -> str:
@@ -86,17 +86,20 @@ class ComparingWorker(ProgramsWorker):
         ]
 
     def _learn(self, recording: stored.Recording) -> None:
-        edited, expected = [], self._investigation.expected
-        for call in (it for it in recording.calls if it.origin == stored.EDITED):
-            with contextlib.suppress(LookupError):  # the package has changed since
-                edited.append(dumps(self._session.knowledge.canonical(call.program)))
-        expected.update(edited)
+        investigation = self._investigation
+        for call in recording.calls:
+            if call.origin == stored.EDITED:
+                with contextlib.suppress(LookupError):  # the package has changed since
+                    data = dumps(self._session.knowledge.canonical(call.program))
+                    investigation.edited_calls.setdefault(data, []).append(call)
+        investigation.expected.update(investigation.edited_calls)
         super()._learn(recording)
         until_s = clock.now_s() + EXPECTED_S
-        for data in (it for it in edited if it in expected and clock.now_s() < until_s):
-            with self._session.interruptions.hurried():
-                self._search.measure(data)
-        self._investigation.batches.exchange()
+        for data in investigation.edited_calls:
+            if data in investigation.expected and clock.now_s() < until_s:
+                with self._session.interruptions.hurried():
+                    self._search.measure(data)
+        investigation.batches.exchange()
 
     def _reach_limit(self) -> None:
         """Continue until the end of the batch, because the base has yet to run its programs."""

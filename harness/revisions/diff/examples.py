@@ -26,28 +26,50 @@ _IMPORTS: Final = ("import ", "from ")
 
 def example_of(program: Program, found: Confirmed) -> Example:
     """Return the example for a program. Its last line is the expression or call that differs."""
-    (direction, _, slot, mismatch), before, after = found
+    (direction, message, slot, mismatch), before, after = found
     writer = Writer()
+    program = program._replace(lazy={**before.lazy, **after.lazy})
     *earlier, last = source.with_value(program, slot, writer)
     tests: list[tuple[str, ...]]
     if mismatch is not None:
-        if all(values.is_literal(it) and len(values.written(it)) < SHORT for it in found.wholes):
+        if all(map(_is_short, found.wholes)):
             mismatch = values.Mismatch(HOLE, *found.wholes)
-        last = mismatch.path.replace(HOLE, last if mismatch.path == HOLE else _atom(last))
-        _, old, new = mismatch
+        path, old, new = mismatch
+        if path in before.metadata and "inspect." in path:
+            writer.import_module("inspect")
+        if path != HOLE:
+            last = path.replace(HOLE, _atom(last))
         shown = _excerpts(values.written(old), values.written(new))
-        tests = [(_assertion(last, *it),) for it in ((old, new), (new, old))]
+        tests = [(_assertion(last, old, new),), (_assertion(last, new, old),)]
     elif direction in (outcomes.HANG, outcomes.SLOWER):
         shown = [_duration(before), _duration(after)]
+        # The geometric mean leaves the same margin to both versions.
         limit_s = min((max(before.cpu_s, 1e-3) * after.cpu_s) ** 0.5, HANG_S)
         timed = ("started = time.process_time()", *_expecting(last, before, checks=False))
         tests = [(*timed, f"assert time.process_time() - started < {limit_s:.2g}"), ()]
+    elif direction == outcomes.WARNS:
+        _, text = after.warnings[message]
+        shown = [f"no {message}", _excerpt(f"warns {message}: {text}", 0)]
+        tests = [_warning_test(last, message, operator) for operator in ("not in", "in")]
     else:
-        shown = [_described(it) for it in (before, after)]
-        tests = [_expecting(last, it) for it in (before, after)]
+        shown = [_described(before), _described(after)]
+        tests = [_expecting(last, before), _expecting(last, after)]
     code = (*writer.imports, *writer.setup, *earlier, last)
     return Example(
         code=code, before=shown[0], after=shown[1], test_before=tests[0], test_after=tests[1]
+    )
+
+
+def _is_short(snapshot: Any) -> bool:
+    return values.is_literal(snapshot) and len(values.written(snapshot)) < SHORT
+
+
+def _warning_test(call: str, category: str, operator: str) -> tuple[str, ...]:
+    return (
+        "with warnings.catch_warnings(record=True) as caught:",
+        "    warnings.simplefilter('always')",
+        f"    {call}",
+        f"assert {category!r} {operator} [warning.category.__name__ for warning in caught]",
     )
 
 
@@ -55,18 +77,27 @@ def pytest_file(found: Sequence[DifferenceFound]) -> str:
     """Return a pytest file. It expects the base's behaviour, unless a difference is wanted."""
     imports, tests = set[str](), []
     for group in found:
-        is_wanted = group.status != "new"
         for number, example in enumerate(group.examples, 1):
-            end = example["test_after" if is_wanted else "test_before"] or example["code"][-1:]
-            body = [it for it in example["code"][:-1] if not it.startswith(_IMPORTS)] + [*end]
-            imports |= {it for it in example["code"] if it.startswith(_IMPORTS)}
-            imports |= {
-                f"import {top}" for top in ("pytest", "time") if f" {top}." in " ".join(end)
-            }
+            *earlier, last = example["code"]
+            end = example["test_before" if group.status == "new" else "test_after"] or [last]
+            imports.update(line for line in earlier if line.startswith(_IMPORTS))
+            for module in ("pytest", "time", "warnings"):
+                if f" {module}." in " ".join(end):
+                    imports.add(f"import {module}")
+            body = source.inside_function([line for line in earlier if line not in imports])
             name = f"test_{group.difference.replace('-', '_')}_{number}"
-            tests.append("\n    ".join((f"def {name}():", *body)))
-    ordered = sorted(imports, key=lambda it: (it.startswith("from"), it))
+            tests.append("\n    ".join((f"def {name}():", *_joined(body, end))))
+    ordered = sorted(imports, key=lambda line: (line.startswith("from"), line))
     return "\n\n\n".join(("\n".join(ordered), *tests)) + "\n"
+
+
+def _joined(body: list[str], end: Sequence[str]) -> list[str]:
+    """Return a test's lines. A class for its last call may itself be what raises or warns."""
+    start = max((at for at, line in enumerate(body) if not line.startswith(" ")), default=0)
+    if not (body and body[start].startswith("class ") and end[0].startswith("with ")):
+        return [*body, *end]
+    call = max(at for at, line in enumerate(end) if line.startswith(" "))
+    return [*body[:start], *end[:call], *(f"    {line}" for line in body[start:]), *end[call:]]
 
 
 def _atom(expression: str) -> str:
@@ -77,12 +108,19 @@ def _atom(expression: str) -> str:
 
 def _excerpts(old: str, new: str) -> list[str]:
     """Return two texts, cut to the part around their first difference if they are long."""
-    start = max(values.common_length(old, new) - CONTEXT, 0)
-    start = start if max(len(old), len(new)) > WIDTH else 0
-    return [
-        "…" * bool(start) + it[start : start + WIDTH] + "…" * (len(it) > start + WIDTH)
-        for it in (old, new)
-    ]
+    start = 0
+    if max(len(old), len(new)) > WIDTH:
+        start = max(values.common_length(old, new) - CONTEXT, 0)
+    return [_excerpt(old, start), _excerpt(new, start)]
+
+
+def _excerpt(text: str, start: int) -> str:
+    part = text[start : start + WIDTH]
+    if start:
+        part = f"…{part}"
+    if len(text) > start + WIDTH:
+        part += "…"
+    return part
 
 
 def _duration(outcome: Outcome) -> str:
@@ -97,7 +135,7 @@ def _described(outcome: Outcome) -> str:
     if outcome.result is ... and not outcome.errors:
         return "returns"
     text = f"raises {outcome.raised}" if outcome.errors else values.written(outcome.result)
-    return _excerpts(text, "")[0]
+    return _excerpt(text, 0)
 
 
 def _expecting(call: str, outcome: Outcome, *, checks: bool = True) -> tuple[str, ...]:
@@ -120,8 +158,9 @@ def _assertion(expression: str, node: Any, other: Any) -> str:
     if "<" not in text and "..." not in text:  # such as NaN, or 1.0 in place of 1
         return f"assert repr({expression}) == {text!r}"
     if (size := values.length(node)) is not None and values.length(other) is not None:
-        keys = values.keys(node) if size == values.length(other) else ()
-        if missing := [it for it in keys if it not in values.keys(other) and "<" not in it]:
+        missing = [key for key in values.keys(node) if key not in values.keys(other)]
+        missing = [key for key in missing if "<" not in key]
+        if missing and size == values.length(other):
             return f"assert {missing[0]} in {_atom(expression)}"
         return f"assert len({expression}) == {size}"
     if name := values.class_name(node):

@@ -16,7 +16,7 @@ from fuzzfarm.targets.frontends.pyfunction.programs.program import Program, load
 COSMETIC: Final = "repr or class name"
 """The message of the differences in values that show nowhere else."""
 UNTESTED: Final = "unlike the tests"
-"""The message of the differences in values that are not like the intended ones."""
+"""The end of the message for the rest of a group of which edited tests expect some programs."""
 _WORD: Final = re.compile(r"\w+")
 _SPECIAL: Final = re.compile(r"[^\w\s]")
 
@@ -31,19 +31,21 @@ class Group(NamedTuple):
     """The programs, with the ordinary and the small ones first."""
     shared: Sequence[Hunk]
     """The hunks that all of them execute."""
+    is_like_intended: bool = False
+    """Whether all programs differ in the same way as others that an edited test expects."""
     repeats: int = 0
     """The number of earlier groups with this direction that end with the same callable."""
 
     @property
     def is_intended(self) -> bool:
-        """Whether an edited test makes one of the calls, and passes."""
-        return any(it.is_expected for it in self.members)
+        """Whether edited tests expect the differences of all its programs."""
+        return all(member.expected_by for member in self.members)
 
     @property
     def order(self) -> tuple[object, ...]:
         """A key that sorts first what a maintainer should read first."""
         first = self.members[0]
-        is_minor = bool(first.doubt), self.message.startswith(COSMETIC)
+        is_minor = bool(first.doubt), self.message.startswith(COSMETIC), self.is_like_intended
         rank = DIRECTIONS.index(self.direction)
         steps = len(program_of(first).steps)
         return self.is_intended, not first.crash, *is_minor, self.repeats, rank, steps
@@ -55,7 +57,7 @@ def program_of(finding: Finding) -> Program:
 
 
 def groups_of(
-    findings: Sequence[Finding], agreeing: Mapping[int, int], change: Change, *, is_release: bool
+    findings: Sequence[Finding], agreeing: Mapping[int, int], change: Change
 ) -> list[Group]:
     """Return the groups in their order. `agreeing` counts the equal outcomes for each point."""
     hunks_at = collections.defaultdict(list)
@@ -64,44 +66,60 @@ def groups_of(
         for point in hunk.points:
             hunks_at[indexes[point]].append(hunk)
     # A removed function or an import touches every line that has its name.
-    telling = {at for at, hunks in hunks_at.items() if any(it.is_code for it in hunks)}
-    findings = [
-        it._replace(points=[*filter(telling.__contains__, it.points)] or it.points)
-        for it in findings
-    ]
+    of_code = {at for at, hunks in hunks_at.items() if any(hunk.is_code for hunk in hunks)}
     own = {indexes[point] for hunk in change.hunks for point in hunk.own}
+    expected = {(found.program, found.direction) for found in findings if found.expected_by}
     kinds = collections.defaultdict(list)
-    for finding in sorted(findings, key=lambda it: (not it.crash, bool(it.doubt), _size(it))):
-        kinds[finding.direction, _message_of(finding)].append(finding)
-    groups = []
+    for finding in sorted(findings, key=_simplicity):
+        if finding.expected_by or (finding.program, finding.direction) not in expected:
+            points = [at for at in finding.points if at in of_code] or finding.points
+            kinds[finding.direction, _message_of(finding)].append(finding._replace(points=points))
+    groups: list[Group] = []
     for kind, alike in kinds.items():
         causes: dict[object, list[Finding]] = collections.defaultdict(list)
         for index, members in _by_point(alike, agreeing, own):
             point = change.focus.points[index]
-            causes[max(hunks_at[index], key=lambda it: (point in it.own, it.is_code))] += members
-        for finding in (it for it in alike if not it.points):
-            causes[program_of(finding).steps[-1].name].append(finding)
+            nearest = max(hunks_at[index], key=lambda hunk: (point in hunk.own, hunk.is_code))
+            causes[nearest] += members
+        for finding in alike:
+            if not finding.points:
+                causes[program_of(finding).steps[-1].name].append(finding)
         for cause, members in causes.items():
-            executed = ({hunk for at in it.points for hunk in hunks_at[at]} for it in members)
-            shared = sorted(set.intersection(*executed), key=lambda it: it.digest)
+            executed = ({hunk for at in one.points for hunk in hunks_at[at]} for one in members)
+            shared = sorted(set.intersection(*executed), key=lambda hunk: hunk.digest)
             blamed = cause if isinstance(cause, Hunk) else None
-            groups.append(Group(*kind, blamed, sorted(members, key=alike.index), shared))
-    return _ranked([it for one in groups for it in (_by_edit(one) if is_release else [one])])
+            groups += by_intent(Group(*kind, blamed, sorted(members, key=alike.index), shared))
+    return _ranked(groups)
 
 
-def _by_edit(group: Group) -> Iterator[Group]:
-    """Yield the part of a group that is edited like the results of its tests, and then the rest.
+def by_intent(group: Group) -> list[Group]:
+    """Split a group into the programs that edited tests expect and the rest, if it has both.
 
-    A release does not show which tests were edited, so a passing test proves less.
+    The rest begins with the programs that are least like the tested change.
     """
-    known = {edit for it in group.members if it.is_expected for edit in it.shape.split(" ")}
-    others = [it for it in group.members if known and not known.issuperset(it.shape.split(" "))]
-    yield group._replace(members=[it for it in group.members if it not in others])
-    yield from (
-        [group._replace(members=others, message=f"{group.message} {UNTESTED}".strip())]
-        if others
-        else ()
+    intended = [member for member in group.members if member.expected_by]
+    others = [member for member in group.members if not member.expected_by]
+    if not (intended and others):
+        return [group]
+    edits = {edit for member in intended for edit in member.shape.split(" ")}
+    points = {point for member in intended for point in member.points}
+
+    def likeness(member: Finding) -> tuple[bool, bool]:
+        return edits.issuperset(member.shape.split(" ")), points.issuperset(member.points)
+
+    others.sort(key=lambda member: (not member.crash, bool(member.doubt), likeness(member)))
+    rest = group._replace(
+        members=others,
+        message=f"{group.message} {UNTESTED}".strip(),
+        is_like_intended=all(likeness(others[0])),
     )
+    return [group._replace(members=intended), rest]
+
+
+def _simplicity(finding: Finding) -> tuple[bool, bool, int, str]:
+    """Return a key that sorts stored crashes first, and then ordinary and small programs."""
+    size = len(finding.program.encode(errors="surrogatepass"))
+    return not finding.crash, bool(finding.doubt), size, finding.program
 
 
 def _ranked(groups: Sequence[Group]) -> list[Group]:
@@ -113,10 +131,6 @@ def _ranked(groups: Sequence[Group]) -> list[Group]:
         ranked.append(group._replace(repeats=counts[key]))
         counts[key] += 1
     return sorted(ranked, key=lambda it: it.order)
-
-
-def _size(finding: Finding) -> tuple[int, str]:
-    return len(finding.program.encode(errors="surrogatepass")), finding.program
 
 
 def _message_of(finding: Finding) -> str:
@@ -136,9 +150,11 @@ def _by_point(
     left = [it for it in findings if it.points]
     while left:
         counts = collections.Counter(at for it in left for at in it.points)
-        _, best = max(
-            ((1 + (at in own)) * n * n / (n + agreeing.get(at, 0)), at) for at, n in counts.items()
-        )
+        scores = []
+        for at, count in counts.items():
+            weight = 2 if at in own else 1
+            scores.append((weight * count * count / (count + agreeing.get(at, 0)), at))
+        _, best = max(scores)
         yield best, [it for it in left if best in it.points]
         left = [it for it in left if best not in it.points]
 
@@ -151,7 +167,8 @@ def unlike(members: Sequence[Finding], count: int) -> list[Finding]:
 
     def merit(finding: Finding) -> float:
         new = {kind for kind, _ in features[finding.program] - seen}
-        return sum(new) / (1 + bool(finding.doubt)) / (100 + len(finding.program))
+        penalty = 2 if finding.doubt else 1
+        return sum(new) / penalty / (100 + len(finding.program))
 
     while left and len(chosen) < count and merit(best := max(left, key=merit)):
         chosen.append(best)

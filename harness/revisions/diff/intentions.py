@@ -2,15 +2,28 @@
 
 from __future__ import annotations
 
+import contextlib
+import dataclasses
 import hashlib
 import json
+import os
 import pathlib
+import signal
+from collections.abc import Sequence
 from typing import Any, Final
 
 from fuzzfarm.harness.changes.hunks import change_of
+from fuzzfarm.harness.engines.programs.differences.comparisons import Side
+from fuzzfarm.harness.engines.programs.processes import tests_on_base
 from fuzzfarm.harness.events.events import DifferenceFound
 from fuzzfarm.harness.home import write_atomic
-from fuzzfarm.harness.revisions.versions import Pair
+from fuzzfarm.harness.jobs import confinement
+from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.jobs.recordings import GRACE_S
+from fuzzfarm.harness.protocol.spec import read
+from fuzzfarm.harness.revisions.versions import Pair, start
+from fuzzfarm.targets.frontends.pyfunction.oracles.other_version import Ended
+from fuzzfarm.targets.frontends.pyfunction.programs.recording import sources
 from fuzzfarm.targets.frontends.pyfunction.seeds import files
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.user_code import project_root
@@ -30,6 +43,35 @@ def edited_tests(pair: Pair) -> list[str]:
     edited = {file: changes.before(file) for file in changes.files if file in of_tests}
     near = change_of(edited, (it.resolve() for it in found.tests)).focus.near
     return sorted(f"{file}::{scope}" for file, scope, _ in near)
+
+
+def passing_on_base(job: Job, base: Side, edited: Sequence[str]) -> set[str]:
+    """Return the keys of the edited tests that pass on the base too, and so expect no change."""
+    found = sources.of(job.selected.subject, job.subject_version)
+    if found is None:
+        return set()
+    task, folder = found[1], pathlib.Path(job.comparison)
+    tests = task["tests"]
+    if "*" not in edited:
+        edited_files = {test.rpartition("::")[0] for test in edited}
+        tests = [file for file in tests if os.path.realpath(file) in edited_files]
+    spec, spec_file = read(pathlib.Path(base.spec)), folder / "tests-spec.json"
+    dataclasses.replace(spec, sandbox=confinement.isolated(spec.sandbox)).write(spec_file)
+    # The tests read their data files from the working tree.
+    side = base._replace(spec=str(spec_file), start="", last=[*base.last, task["root"]])
+    version = start(side, folder / "log.txt", program=tests_on_base.__name__)
+    try:
+        version.answer()
+        version.ask((tests, task["root"], [*edited], task["seconds"]), task["seconds"] + GRACE_S)
+        answer = version.answer()
+    except FarmError:  # tests that cannot run do not pass
+        return set()
+    finally:
+        with contextlib.suppress(OSError):  # this also ends the servers that tests have left
+            os.killpg(version.pid, signal.SIGKILL)
+        version.close()
+        confinement.remove_folders(version.pid)
+    return set() if isinstance(answer, Ended) else set(answer)
 
 
 def accepted() -> list[dict[str, Any]]:

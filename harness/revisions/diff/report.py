@@ -86,15 +86,27 @@ def lines(
 def _group(group: DifferenceFound) -> Iterator[str]:
     mark = f" ({_MARKS[group.status]})" if group.status in _MARKS else ""
     yield f"{group.difference}  {group.title}{mark}"
-    yield from [f"  changed: {group.location}"] if group.location else ()
-    yield from [f"  unusual input: {group.doubt}"] if group.doubt else ()
-    yield from [f"  stored as {group.crash}"] if group.crash else ()
+    if group.location:
+        yield f"  changed: {group.location}"
+    if group.intended_part:
+        yield (
+            f"  this code also has an intended change ({group.intended_part}), "
+            "but no edited test expects these results"
+        )
+    if group.doubt:
+        yield f"  unusual input: {group.doubt}"
+    if group.crash:
+        yield f"  stored as {group.crash}"
     imported: set[str] = set()
     for example in group.examples:
         yield ""
-        for line in (it for it in example["code"] if it not in imported):
-            imported.update([line] if line.startswith(("from ", "import ")) else ())
-            yield f"    {line[:LONGEST_LINE]}{'…' * (len(line) > LONGEST_LINE)}"
+        for line in example["code"]:
+            if line in imported:
+                continue
+            if line.startswith(("from ", "import ")):
+                imported.add(line)
+            ellipsis = "…" if len(line) > LONGEST_LINE else ""
+            yield f"    {line[:LONGEST_LINE]}{ellipsis}"
         yield f"    # before: {example['before']}"
         yield f"    # after:  {example['after']}"
     yield ""
@@ -102,10 +114,10 @@ def _group(group: DifferenceFound) -> Iterator[str]:
 
 def _extent(extent: DiffFinished, most: int | None) -> Iterator[str]:
     def some(names: Sequence[str]) -> str:
-        shown = [it.partition(":")[2] for it in names[:most]]
-        return ", ".join(shown) + f" and {len(names) - len(shown)} more" * (
-            names[len(shown) :] != ()
-        )
+        text = ", ".join(name.partition(":")[2] for name in names[:most])
+        if most and len(names) > most:
+            text += f" and {len(names) - most} more"
+        return text
 
     yield f"compared {counted(extent.compared, 'program')} with {extent.base}"
     if extent.callables:
@@ -117,7 +129,9 @@ def _extent(extent: DiffFinished, most: int | None) -> Iterator[str]:
         (extent.unconfirmed, "possible difference", "that there was no time to examine"),
         (extent.uncompared, "program", "that the base did not answer"),
     )
-    yield from (f"  not listed: {counted(n, noun)} {why}" for n, noun, why in left_out if n)
+    for count, noun, reason in left_out:
+        if count:
+            yield f"  not listed: {counted(count, noun)} {reason}"
     if extent.unreached:
         yield "  no input was seen to execute these changes:"
         yield from (f"    {it}" for it in extent.unreached[: most and 2 * most])

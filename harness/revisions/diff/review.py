@@ -37,6 +37,8 @@ from fuzzfarm.harness.revisions.diff.removals import difference_of
 from fuzzfarm.harness.revisions.versions import Base
 from fuzzfarm.harness.runs.run_status import FAILED
 from fuzzfarm.targets.frontends.pyfunction.programs import outcomes
+from fuzzfarm.targets.frontends.pyfunction.programs.operators import COPIERS
+from fuzzfarm.targets.frontends.pyfunction.programs.program import COPY, Step
 from fuzzfarm.targets.support.errors import FarmError
 
 EXAMPLES, CANDIDATES = 3, 5
@@ -52,6 +54,7 @@ _TITLES: Final = {
     outcomes.REJECTS: "{} rejects input that it accepted",
     outcomes.RESULT: "{} returns another result",
     outcomes.STATE: "{} leaves an object in another state",
+    outcomes.WARNS: "{} emits a new warning",
     outcomes.ACCEPTS: "{} accepts input that it rejected",
     outcomes.EXCEPTION: "{} raises another exception",
     outcomes.FIXED: "{} no longer crashes",
@@ -64,6 +67,7 @@ class Compared(NamedTuple):
     job: Job
     base: Side
     new: Side
+    edited_tests: Sequence[str]
 
 
 @dataclasses.dataclass(frozen=True)
@@ -123,11 +127,18 @@ class Review:
         unique: dict[str, DifferenceFound] = {}
         for event in sorted(ordered, key=lambda event: event.status != "new"):
             unique.setdefault(event.difference, event)
-        yield from ((None, event) for event in unique.values())
+        intended = {event.hunks[0]: event for event in ordered if event.status == "intended"}
+        for event in unique.values():
+            if event.status == "new" and event.hunks[0] in intended:
+                yield None, event._replace(intended_part=intended[event.hunks[0]].difference)
+            else:
+                yield None, event
         yield None, self._extent(total)
         new = [event for event in unique.values() if event.status == "new"]
         failing = {CRASHES: [event for event in new if event.is_crash], DIFFERENCES: new}
-        yield None, end._replace(exit_code=FAILED) if failing.get(self.fail_on) else end
+        if failing.get(self.fail_on):
+            end = end._replace(exit_code=FAILED)
+        yield None, end
 
     def _of_deaths(self, crashes: Sequence[str]) -> Iterator[Finding]:
         """Yield the programs that have ended a worker, which could not compare them."""
@@ -135,14 +146,14 @@ class Review:
             direction = outcomes.HANG if crash.kind == "hang" else outcomes.CRASH
             text = crash.data.decode(errors="surrogatepass")
             finding = Finding(text, direction, crash.example.failure.type, (), crash=crash.id)
-            yield from [finding] if program_of(finding).steps else ()
+            if program_of(finding).steps:
+                yield finding
 
     def _confirmed(
         self, compared: Compared, findings: Sequence[Finding], tally: Tally
     ) -> Iterator[tuple[Any, DifferenceFound]]:
         """Yield each group that has an example which repeats, after a key for its position."""
-        is_release = self.base.changes is None
-        found = groups.groups_of(findings, tally.agreeing, self.change, is_release=is_release)
+        found = groups.groups_of(_with_evidence(findings, compared), tally.agreeing, self.change)
         slow, chosen = 0, []
         for group in found[:MOST_GROUPS]:
             if group.direction not in (outcomes.HANG, outcomes.SLOWER):
@@ -153,8 +164,9 @@ class Review:
         sides, log = (compared.base, compared.new), pathlib.Path(compared.job.comparison, "log.txt")
         repeated = confirmation.confirmed([it for _, it in chosen], sides, tally.aliases, log)
         for (group, _), shown in zip(chosen, repeated, strict=True):
-            tally.counts["unstable"] += not shown
-            if shown:
+            if not shown:
+                tally.counts["unstable"] += 1
+            else:
                 event = self._event(compared.job, group, shown)
                 yield (event.status != "new", not event.is_crash, group.order), event
 
@@ -165,14 +177,19 @@ class Review:
         direction, name = confirmed.difference.direction, program_of(first).steps[-1].name
         cause = group.cause.digest if group.cause else name
         kind = direction, group.message
-        status = "accepted" if intentions.is_accepted(self.accepted, kind, cause) else "new"
+        # A group that was accepted as a whole stays so when a test comes to expect a part of it.
+        whole = direction, group.message.removesuffix(groups.UNTESTED).strip()
+        if any(intentions.is_accepted(self.accepted, each, cause) for each in (kind, whole)):
+            status = "accepted"
+        else:
+            status = "intended" if group.is_intended else "new"
         crash, is_private = self._stored(job, first.crash)
         return DifferenceFound(
             difference=intentions.id_of(kind, cause),
             direction=direction,
             message=group.message,
-            title=_TITLES[direction].format(name.partition(":")[2]),
-            status="intended" if group.is_intended and status == "new" else status,
+            title=_TITLES[direction].format(_subject_of(program_of(first).steps[-1])),
+            status=status,
             location=location_of(group.cause) if group.cause else "",
             hunks=tuple(dict.fromkeys((cause, *(it.digest for it in group.shared)))),
             examples=tuple(example_of(program_of(it), found) for it, found in shown),
@@ -186,7 +203,8 @@ class Review:
     def _stored(self, job: Job, name: str) -> tuple[str, bool]:
         """Return the ID of a stored crash, given it or a fingerprint, and whether it is private."""
         target = job.selected.found.name
-        name = name if name.startswith("crash-") else crash_id(target, job.package, name)
+        if not name.startswith("crash-"):
+            name = crash_id(target, job.package, name)
         if not self.home.crash(name).is_dir():
             return "", False
         example = store.load(self.home, name).example
@@ -207,3 +225,24 @@ class Review:
             tuple(sorted(name for name, keyword in self.lost if not keyword)),
             **{name: counts[name] for name in _COUNTS},
         )
+
+
+def _with_evidence(findings: Sequence[Finding], compared: Compared) -> Sequence[Finding]:
+    """Return the findings, each with only those of its tests that do not pass on the base."""
+    if not any(finding.expected_by for finding in findings):
+        return findings
+    passing = intentions.passing_on_base(compared.job, compared.base, compared.edited_tests)
+    return [
+        finding._replace(expected_by=sorted(set(finding.expected_by) - passing))
+        for finding in findings
+    ]
+
+
+def _subject_of(step: Step) -> str:
+    """Return the words for a step in a title."""
+    name = step.name.partition(":")[2]
+    if step.kind == COPY:
+        return f"{COPIERS[step.attribute].title} {name.rpartition('.')[0]}"
+    if "()" in name:
+        return f"a function from {name.partition('()')[0]}"
+    return name

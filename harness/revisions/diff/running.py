@@ -67,9 +67,12 @@ class Diff:
         with temporary_folder("fuzzfarm-diff-") as scratch:
             code.change.focus.write(scratch / "focus.json")
             jobs, lost = [], self._lost_packages()
-            for number, pair in enumerate(it for it in pairs if _is_touched(it, code, choices)):
+            touched = [pair for pair in pairs if _is_touched(pair, code, choices)]
+            for number, pair in enumerate(touched):
                 (folder := scratch / str(number)).mkdir()
-                base = self._runnable(pair, folder) if pair.locations else None
+                base = None
+                if pair.locations:
+                    base = self._runnable(pair, folder)
                 imports.check(pair, code, folder, base)
                 if base is not None and pair.packages[0].name not in imports.broken:
                     lost += lost_names(pair, base, folder)
@@ -149,10 +152,11 @@ class Diff:
     def _prepared(self, pair: Pair, base: Side, folder: pathlib.Path) -> Compared:
         """Return the job with its recording and its base."""
         (folder / comparisons.BASE).write_text(json.dumps(base), encoding="utf-8")
-        (job,) = recordings.applied([pair.job], self.warn, intentions.edited_tests(pair))
+        edited = intentions.edited_tests(pair)
+        (job,) = recordings.applied([pair.job], self.warn, edited)
         focus = folder.with_name("focus.json")
         job = dataclasses.replace(job, focus=str(focus), comparison=str(folder))
-        return Compared(job, base, pair.new_side(folder))
+        return Compared(job, base, pair.new_side(folder), edited)
 
     def _runnable(self, pair: Pair, folder: pathlib.Path) -> Side:
         """Return the base's side. It gets its own dependencies if it does not run with ours."""

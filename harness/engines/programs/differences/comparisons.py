@@ -57,8 +57,8 @@ class Finding(NamedTuple):
     shape: str = ""
     """The edit between the two outcomes, by which unlike examples are chosen."""
     doubt: str = ""
-    is_expected: bool = False
-    """Whether an edited test makes this call, and passes."""
+    expected_by: Sequence[str] = ()
+    """The keys of the edited tests that make this call, check what differs, and pass."""
     crash: str = ""
     """The fingerprint under which a new crash was reported."""
     time_s: float = 0.0
@@ -93,9 +93,11 @@ class Log:
 
     def write(self, record: Finding | Tally) -> None:
         """Append a finding, or the totals so far."""
-        fields = (
-            record._replace(time_s=time.time()) if isinstance(record, Finding) else _fields(record)
-        )
+        fields: object
+        if isinstance(record, Finding):
+            fields = record._replace(time_s=time.time())
+        else:
+            fields = _fields(record)
         os.write(self._fd, f"{json.dumps(fields, default=sorted)}\n".encode())
 
 

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import collections
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import Final, NamedTuple
 
 from fuzzfarm.harness.changes.focus import Trace
 from fuzzfarm.harness.engines.programs.differences.batches import Batches, Executed
 from fuzzfarm.harness.engines.programs.differences.comparisons import Finding, Log, Tally
+from fuzzfarm.harness.engines.programs.differences.expectations import tests_expecting
 from fuzzfarm.harness.engines.programs.differences.observing import ComparingSession
 from fuzzfarm.harness.engines.programs.differences.suspects import Suspects, shape_of
 from fuzzfarm.harness.engines.programs.model.knowledge import Sample
@@ -16,16 +17,23 @@ from fuzzfarm.harness.engines.programs.rules import MISTAKES, Rank, Rule, Verdic
 from fuzzfarm.harness.search.nearness import Nearness
 from fuzzfarm.targets.frontends.pyfunction.oracles.other_version import OtherVersion
 from fuzzfarm.targets.frontends.pyfunction.oracles.values import HOLE
-from fuzzfarm.targets.frontends.pyfunction.programs import outcomes
+from fuzzfarm.targets.frontends.pyfunction.programs import outcomes, simpler_programs
 from fuzzfarm.targets.frontends.pyfunction.programs.outcomes import (
     CRASH,
     HANG,
     REWORDED,
     SLOWER,
+    WARNS,
     Difference,
     Outcome,
 )
-from fuzzfarm.targets.frontends.pyfunction.programs.program import Program, dumps, loads
+from fuzzfarm.targets.frontends.pyfunction.programs.program import (
+    Program,
+    dumps,
+    loads,
+    uses_stand_in,
+)
+from fuzzfarm.targets.frontends.pyfunction.programs.recording.stored import Call
 from fuzzfarm.targets.frontends.pyfunction.programs.shrinking import Shrinker
 from fuzzfarm.targets.support.effort import clock
 
@@ -71,7 +79,9 @@ class Investigation:
         """The callables whose results vary, with the parts that have been seen to."""
         self._examples: set[bytes] = set()
         """The calls of edited tests that differ. No other example may shrink to one of them."""
-        self._written: set[tuple[bytes, bool]] = set()
+        self._written: set[tuple[object, ...]] = set()
+        self.edited_calls: dict[bytes, list[Call]] = {}
+        """The calls of the edited tests that pass, by their programs."""
         self.expected: set[bytes] = set()
         """The calls of edited tests that have not been compared yet."""
         self._is_looking = False
@@ -83,33 +93,42 @@ class Investigation:
         nearness.listeners.append(lambda _entry, trace: self._add_trace(trace))
 
     def _queue(self, executed: Executed) -> None:
-        if not self._is_looking:
-            is_expected = bool(self.expected) and executed.data in self.expected
-            self.expected.discard(executed.data) if is_expected else None
-            self.batches.add(executed._replace(is_expected=True) if is_expected else executed)
+        if self._is_looking:
+            return
+        if executed.data in self.expected:
+            self.expected.remove(executed.data)
+            executed = executed._replace(is_expected=True)
+        self.batches.add(executed)
 
     def _add_trace(self, trace: Trace) -> None:
         """Attach the changed lines to the program that has just run."""
-        if (latest := self._session.latest) is not None:
-            self.batches.add_points(latest, trace.points)
-            steps = (loads(latest.data) or Program([])).steps if trace.points else ()
-            self.tally.callables.update(steps[it].name for it in trace.positions if it < len(steps))
+        latest = self._session.latest
+        if latest is None:
+            return
+        self.batches.add_points(latest, trace.points)
+        if trace.points and (program := loads(latest.data)):
+            for index, step in enumerate(program.steps):
+                if index in trace.positions:
+                    self.tally.callables.add(step.name.partition("()")[0])
 
     def trace(self, data: bytes) -> None:
         """Compare a program, and note the changed lines that it runs."""
         self._add_trace(self._nearness.trace(data))
 
     def _receive(self, executed: Executed, before: Outcome) -> None:
+        if before.status == outcomes.UNFIT:
+            return
         tally, points = self.tally, executed.points or ()
-        difference = outcomes.compared(
-            before, executed.outcome, self._varying.get(executed.name, ())
-        )
-        tally.counts["compared"] += before.status not in (outcomes.UNFIT, outcomes.STOPPED)
-        if points and before.status != outcomes.UNFIT:
-            tally.reached.update(points)
-        if difference is None or difference.direction == REWORDED:
-            tally.counts["reworded"] += difference is not None
-            tally.agreeing.update(points if before.status != outcomes.UNFIT else ())
+        if before.status != outcomes.STOPPED:
+            tally.counts["compared"] += 1
+        tally.reached.update(points)
+        varying = self._varying.get(executed.name, ())
+        difference = outcomes.compared(before, executed.outcome, varying)
+        if difference is None:
+            tally.agreeing.update(points)
+        elif difference.direction == REWORDED:
+            tally.agreeing.update(points)
+            tally.counts["reworded"] += 1
         else:
             self.suspects.add(executed, difference)
 
@@ -122,9 +141,10 @@ class Investigation:
     def finish(self) -> None:
         """Compare the programs that still wait, and look at the differences of a new kind."""
         self.batches.flush()
-        for _ in range(0 if self.is_hurried else LAST_LOOKS):
-            if self.suspects.has_novel():
-                self._examine(self.suspects.take)
+        if not self.is_hurried:
+            for _ in range(LAST_LOOKS):
+                if self.suspects.has_novel():
+                    self._examine(self.suspects.take)
         self.is_hurried = True
         for _ in range(BRIEF_LOOKS):
             if self.suspects.unexamined():
@@ -155,26 +175,45 @@ class Investigation:
     def _look_at(self, suspect: Executed) -> None:
         program = loads(suspect.data) or Program([])
         if suspect.name in self._session.knowledge.left_out:  # it has begun to wait
-            steps = Program(program.steps[: suspect.outcome.step + 1])
-            self._log.write(Finding(dumps(steps).decode(errors="surrogatepass"), HANG, "", ()))
+            self._write_unrepeated(program, suspect.outcome.step, HANG, "")
             return
         if (seen := self._first_difference(program)) is None:
+            # A package may warn only once in each process.
+            for category, (index, _) in suspect.outcome.warnings.items():
+                self._write_unrepeated(program, index, WARNS, category)
             self.suspects.distrust(suspect.name)
             return
+        calls = self.edited_calls.get(dumps(seen.program)) or self.edited_calls.get(suspect.data)
+        seen = self._plainest(seen)
         is_slow = seen.difference.direction in (HANG, SLOWER)
         if not (is_slow or self._repeats(seen)):
-            parts, mismatch = (
-                self._varying.setdefault(seen.program.steps[-1].name, set()),
-                seen.difference.mismatch,
-            )
-            parts.update([mismatch.path] if mismatch and mismatch.path != HOLE else ())
-            self.tally.counts["unstable"] += 1
+            self._note_unstable(seen)
             self.suspects.distrust(suspect.name)
-            return
-        if is_slow or suspect.is_expected:  # a smaller input may be too fast to be confirmed
-            self._write(seen, is_expected=suspect.is_expected)
-        if seen.difference.direction != SLOWER and not suspect.is_expected:
-            self._write(self._shrunk(seen, SLOW_TRIES if is_slow else SHRINK_TRIES))
+        elif tests := tests_expecting(calls or (), seen.difference) or self._tests_of(seen):
+            self._write(seen, tests)
+        else:
+            if is_slow:  # a smaller input may be too fast to be confirmed
+                self._write(seen)
+            if seen.difference.direction != SLOWER:
+                self._write(self._shrunk(seen, SLOW_TRIES if is_slow else SHRINK_TRIES))
+
+    def _tests_of(self, seen: _Seen) -> list[str]:
+        """Return the keys of the edited tests that expect a difference."""
+        return tests_expecting(self.edited_calls.get(dumps(seen.program), ()), seen.difference)
+
+    def _write_unrepeated(self, program: Program, last: int, direction: str, message: str) -> None:
+        """Write the steps up to `last` as a finding that only a new process can repeat."""
+        data = dumps(Program(program.steps[: last + 1]))
+        tests = tests_expecting(self.edited_calls.get(data, ()), Difference(direction, message))
+        text = data.decode(errors="surrogatepass")
+        self._log.write(Finding(text, direction, message, (), expected_by=tests))
+
+    def _note_unstable(self, seen: _Seen) -> None:
+        self.tally.counts["unstable"] += 1
+        parts = self._varying.setdefault(seen.program.steps[-1].name, set())
+        mismatch = seen.difference.mismatch
+        if mismatch is not None and mismatch.path != HOLE:
+            parts.add(mismatch.path)
 
     def _differing(self, program: Program) -> _Seen | None:
         """Run a program on both versions, and return its difference if its last step has one."""
@@ -192,6 +231,10 @@ class Investigation:
             return None
         if min(before.step, executed.outcome.step) < len(program.steps) - 1:
             return None
+        if difference.direction == WARNS:
+            index, _ = executed.outcome.warnings[difference.message]
+            if index < len(program.steps) - 1:
+                return None
         return _Seen(program, difference, before, executed.outcome, self._verdict(sample, before))
 
     def _verdict(self, sample: Sample, before: Outcome) -> Verdict:
@@ -206,16 +249,41 @@ class Investigation:
         for end in range(1, len(program.steps) + 1):
             if seen := self._differing(Program(program.steps[:end])):
                 if not seen.difference.is_cosmetic:
-                    return self._alone(seen)
+                    return seen
                 cosmetic = cosmetic or seen
         return cosmetic
 
     def _alone(self, seen: _Seen) -> _Seen:
         """Return the difference with only the steps that make the objects of its last one."""
         plain = self._session.plain()
-        plain = plain.only(plain.needed_for(len(plain.steps) - 1))
-        again = self._differing(plain) if plain.steps != seen.program.steps else None
+        return self._instead(seen, plain.only(plain.needed_for(len(plain.steps) - 1)))
+
+    def _plainest(self, seen: _Seen) -> _Seen:
+        """Return the difference without the steps, copies and subclasses that it does not need."""
+        if not seen.difference.is_cosmetic:
+            seen = self._alone(seen)
+        seen = self._instead(seen, simpler_programs.without_copies(seen.program))
+        return self._instead(seen, simpler_programs.without_subclasses(seen.program))
+
+    def _instead(self, seen: _Seen, simpler: Program) -> _Seen:
+        """Return the difference of a simpler program if it is of the same kind, or else `seen`."""
+        if simpler.steps == seen.program.steps:
+            return seen
+        again = self._differing(simpler)
         return again if again and again.kind == seen.kind else seen
+
+    def _is_artefact(self, seen: _Seen) -> bool:
+        """Return whether a difference needs a stand-in that no user of the base would write."""
+        if not uses_stand_in(seen.program):
+            return False
+        if seen.before.status == outcomes.FAILED or "TypeError" in seen.before.errors:
+            return True
+        # A refactoring may begin to use a public method, which an arbitrary override then spoils.
+        for fewer in simpler_programs.with_fewer_members(seen.program):
+            before = self.batches.outcome(Executed(dumps(fewer), "", seen.after))
+            if _ignores_member(seen.before, before) and self._differing(fewer) is None:
+                return True
+        return False
 
     def _repeats(self, seen: _Seen) -> bool:
         agains = (self._differing(seen.program) for _ in range(REPEATS))
@@ -238,6 +306,8 @@ class Investigation:
             again = self._differing(candidate)
             if again is None or again.kind != seen.kind or again.verdict.rank > best.verdict.rank:
                 return False
+            if self._tests_of(again):
+                return False
             if is_novel and shape_of(again.difference) in known:
                 return False
             if telling is not None and telling not in self._points(again):
@@ -252,8 +322,8 @@ class Investigation:
     def _points(self, seen: _Seen) -> frozenset[int]:
         return self._nearness.trace(dumps(seen.program)).points
 
-    def _write(self, seen: _Seen, *, is_expected: bool = False) -> None:
-        if seen.verdict.rank is Rank.REJECTED:
+    def _write(self, seen: _Seen, expected_by: Sequence[str] = ()) -> None:
+        if seen.verdict.rank is Rank.REJECTED or self._is_artefact(seen):
             self.tally.counts["invalid"] += 1
             self.suspects.distrust(seen.program.steps[-1].name)
             return
@@ -261,15 +331,25 @@ class Investigation:
         data, error, crash = self._session.stored(seen.program), self._session.raised, ""
         self._shapes[seen.kind].add(shape)
         self.tally.reached.update(points)
-        if (data, is_expected) in self._written:
+        if (data, *expected_by) in self._written:
             return
-        self._written.add((data, is_expected))
-        self._examples.update([dumps(seen.program)] * is_expected)
+        self._written.add((data, *expected_by))
+        if expected_by:
+            self._examples.add(dumps(seen.program))
         # With odd input, a rejection or a wrong type may have become another kind of error.
         is_excused = seen.verdict.doubt and (seen.before.errors or isinstance(error, MISTAKES))
-        if seen.difference.direction == CRASH and error and not (is_excused or is_expected):
+        if seen.difference.direction == CRASH and error and not (is_excused or expected_by):
             crash = self._report(error, data)
         text = data.decode(errors="surrogatepass")
         self._log.write(
-            Finding(text, *seen.kind, sorted(points), shape, seen.verdict.doubt, is_expected, crash)
+            Finding(text, *seen.kind, sorted(points), shape, seen.verdict.doubt, expected_by, crash)
         )
+
+
+def _ignores_member(with_member: Outcome, without: Outcome) -> bool:
+    """Return whether two outcomes of the base show no effect of a subclass's member."""
+    shared = dict(without.arguments)
+    was_called = any(state for slot, state in with_member.arguments if slot not in shared)
+    states = [(slot, state) for slot, state in with_member.arguments if slot in shared]
+    is_same = (with_member.errors, with_member.result) == (without.errors, without.result)
+    return is_same and dict(states) == shared and not was_called

@@ -16,21 +16,28 @@ import types
 from collections.abc import Iterator, Sequence
 from typing import Any, Final, NamedTuple
 
+from fuzzfarm.harness.engines.programs.model import extension_points
 from fuzzfarm.harness.engines.programs.model.signatures import Signature
 from fuzzfarm.harness.engines.programs.model.sites import File, Site, is_container, is_wrapper
 from fuzzfarm.targets.frontends.pyfunction.programs.api import Member
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
+    APPLY,
     BYTES,
     CALL,
+    CALLBACK,
+    COPY,
     FILE,
     GET,
+    INHERITED,
     MAKE,
     NAME,
     REF,
+    SUBCLASS,
     Path,
     Program,
     Step,
     Value,
+    uses_stand_in,
 )
 from fuzzfarm.targets.frontends.pyfunction.programs.subject import Calls
 from fuzzfarm.targets.support.inventory.roles import names_program
@@ -40,6 +47,7 @@ EFFECTS: Final = "attempted to reach a server, a process or a file outside the s
 WAITS, GLOBAL, SKIPPED = "waits or sleeps", "changes global state", "skipped by the settings"
 COMMAND: Final = "belongs to a command-line interface"
 MOST_SAMPLES, MOST_MAKERS, LONGEST_MAKER = 60, 120, 14
+MOST_STAND_IN_MAKERS, MOST_RECORDED_ITEMS = 12, 40
 _WAITING: Final = re.compile(r"(^|_)(wait|sleep|serve|listen|acquire|forever|mainloop)(_|$)")
 # Methods called on a shared object would change the results of all later programs.
 _SHARED: Final = re.compile(r"(get_)?((default|global|shared)_)?(instance|singleton)$")
@@ -47,9 +55,11 @@ _SETTING: Final = re.compile(
     r"(set|(de)?activate|(un|de)?register|(un)?install|enable|disable|configure|reset|clear|"
     r"(monkey_?|un)?patch|init|setup|use|add|remove|seed)(_|$)"
 )
-_CONTAINERS: Final[dict[str, type]] = {
+_TYPE_OF_TAG: Final[dict[str, type]] = {
     BYTES: bytes,
     FILE: File,
+    CALLBACK: types.FunctionType,
+    SUBCLASS: type,
     **{it.__name__: it for it in (list, tuple, set, frozenset, dict)},
 }
 _MADE: Final[dict[str, type]] = {
@@ -120,6 +130,10 @@ class Knowledge:
         self.api, self._calls, self._rng = calls.api, calls, rng
         self._resolve = calls.runner.builder.resolve
         self._callables: dict[str, KnownCallable] = {}
+        self._indirect: dict[str, KnownCallable] = {}
+        """The records for the steps that call no member itself, such as those that copy."""
+        self.decorators: set[str] = set()
+        """The names of the steps whose result takes a function."""
         self._signatures: dict[int, tuple[Any, Signature]] = {}
         self._of_class: dict[type, list[KnownCallable]] = {}
         self.makers: dict[type, list[tuple[Sample, int]]] = {}
@@ -135,6 +149,8 @@ class Knowledge:
         """The words and the modules that the README and the manual name."""
         self.tries_all_types = False
         """Whether a parameter that takes anything also gets bytes, tuples and sets."""
+        self.extends_classes = False
+        """Whether generated subclasses are also used where the package's own classes would do."""
         self.left_out: dict[str, str] = {}
         """The reason for each callable that is not called, by name."""
         if not calls.is_single:
@@ -158,30 +174,57 @@ class Knowledge:
 
     def leave_out(self, name: str, reason: str) -> None:
         """Never call a callable again."""
-        function = getattr(self.api.members.get(name), "function", None)
-        heirs = [it.name for it in self.api.members.values() if it.function is function]
-        for each in (name, *(heirs if reason in (EFFECTS, WAITS) else ())):
+        names = [name]
+        if reason in (EFFECTS, WAITS):  # the classes that inherit a method would do the same
+            function = getattr(self.api.members.get(name), "function", None)
+            names += [heir.name for heir in self.api.members.values() if heir.function is function]
+        for each in names:
             self.left_out.setdefault(each, reason)
             self._calls.runner.forbidden.add(each)
 
     def of_member(self, member: Member) -> KnownCallable:
         """Return the record of a callable."""
         if member.key not in self._callables:
-            function = member.function
-            shared = getattr(function, "__func__", function)
-            if id(shared) not in self._signatures or function is None:
-                declared = (lambda: None) if member.kind == GET else function
-                self._signatures[id(shared)] = shared, Signature(declared, int(member.kind != CALL))
-            self._callables[member.key] = KnownCallable(member, self._signatures[id(shared)][1])
+            self._callables[member.key] = KnownCallable(member, self._signature(member))
             self._screen(member)
         return self._callables[member.key]
+
+    def _signature(self, member: Member) -> Signature:
+        function = member.function
+        shared = getattr(function, "__func__", function)
+        if id(shared) not in self._signatures or function is None:
+            declared = _without_parameters if member.kind == GET else function
+            self._signatures[id(shared)] = shared, _signature_of(declared, int(member.kind != CALL))
+        return self._signatures[id(shared)][1]
 
     def of(self, step: Step) -> KnownCallable:
         """Return the record of a step's callable."""
         key = step.key
-        return self._callables.get(key) or self.of_member(
-            self.api.members.get(key) or Member(step.kind, step.name, None)
-        )
+        if step.kind in (INHERITED, APPLY, COPY):
+            if key not in self._indirect:
+                self._indirect[key] = self._of_indirect(step)
+            return self._indirect[key]
+        if key in self._callables:
+            return self._callables[key]
+        return self.of_member(self.api.members.get(key) or Member(step.kind, step.name, None))
+
+    def _of_indirect(self, step: Step) -> KnownCallable:
+        if step.kind != INHERITED:
+            declared = _with_any_arguments if step.kind == APPLY else _without_parameters
+            return KnownCallable(Member(step.kind, step.name, None), Signature(declared, 0))
+        member = self.api.members.get(step.name)
+        if member is None:  # the constructor of an abstract class is no member
+            member = Member(CALL, step.name, self.resolve(step.name))
+        self._screen(member)
+        inherited = dataclasses.replace(member, kind=INHERITED, owner=None)
+        return KnownCallable(inherited, self._signature(member))
+
+    def resolve(self, name: str) -> Any:
+        """Return the function or class with a name, or None if a program cannot use it."""
+        try:
+            return self._resolve(name)
+        except LookupError:
+            return None
 
     def of_class(self, kind: type) -> list[KnownCallable]:
         """Return the methods and properties of a class of the package, or none for another type."""
@@ -198,7 +241,7 @@ class Knowledge:
         for step in program.steps:
             module, _, qualname = step.name.partition(":")
             first, dot, rest = qualname.partition(".")
-            if step.key in self._callables or module == "builtins":
+            if step.key in self._callables or module == "builtins" or step.kind == APPLY:
                 steps.append(step)
                 continue
             thing = self._resolve(f"{module}:{first}")
@@ -208,18 +251,16 @@ class Knowledge:
 
     def with_base_classes(self, program: Program) -> Iterator[Program]:
         """Yield the program with a public base class in place of a class that it constructs."""
-        for step in program.steps if program.prop is None else ():
+        if program.prop is not None:
+            return
+        for step in program.steps:
             kind = self.of(step).member.function
-            for base in kind.__mro__[:0:-1] if isinstance(kind, type) else ():
-                if (name := self.api.names.get(id(base))) and self.of(
-                    step._replace(name=name)
-                ).recorded:
-                    renamed = (
-                        re.sub(rf"^{re.escape(step.name)}(?=\.|$)", name, it.name)
-                        for it in program.steps
-                    )
-                    steps = zip(program.steps, renamed, strict=True)
-                    yield Program([it._replace(name=new) for it, new in steps])
+            if step.kind != CALL or not isinstance(kind, type):
+                continue
+            for base in reversed(kind.__mro__[1:]):
+                name = self.api.names.get(id(base))
+                if name and self.of(step._replace(name=name)).recorded:
+                    yield _with_class(program, step.name, name)
 
     def kind_of(self, value: Value, kinds: Sequence[type]) -> type:
         """Return the type of a value, given those of the earlier results."""
@@ -228,7 +269,7 @@ class Knowledge:
         if value[0] == REF:
             return kinds[value[1]] if value[1] < len(kinds) else object
         if value[0] not in (NAME, MAKE):
-            return _CONTAINERS[value[0]]
+            return _TYPE_OF_TAG[value[0]]
         try:
             thing = self._resolve(value[1])
         except LookupError:
@@ -241,16 +282,19 @@ class Knowledge:
         """Yield the values in the steps from `first` on, without receivers and parts of objects."""
         for index, step in enumerate(sample.program.steps[first:], first):
             known = self.of(step)
-            given = (it for it in step.slots() if it[0] != 0 or not known.offset)
-            found: list[tuple[Path, Value, Site]]
-            found = [((index, slot), value, known.site(slot)) for slot, value in given]
+            found: list[tuple[Path, Value, Site]] = [
+                ((index, slot), value, known.site(slot))
+                for slot, value in step.slots()
+                if slot != 0 or not known.offset
+            ]
             for path, value, site in found:
                 yield Place(path, value, self.kind_of(value, sample.kinds), site)
-                base, items = (
-                    ((*path, len(value) - 1), value[-1]) if is_wrapper(value) else (path, value)
-                )
-                for at in range(1, len(items)) if is_container(items) else ():
-                    found.append(((*base, at), items[at], site.inner(items, at)))
+                base, items = path, value
+                if is_wrapper(value):
+                    base, items = (*path, len(value) - 1), value[-1]
+                if is_container(items):
+                    for at in range(1, len(items)):
+                        found.append(((*base, at), items[at], site.inner(items, at)))
 
     def record(self, sample: Sample, *, is_slow: bool) -> None:
         """Learn from a call that has returned both in a test and here."""
@@ -259,7 +303,8 @@ class Knowledge:
         for slot, value in step.slots():
             if slot != 0 or not known.offset:
                 site = known.site(slot)
-                self.by_name[site.name] += [] if site.kinds else [site]
+                if not site.kinds:
+                    self.by_name[site.name].append(site)
                 self._record_value(site, value, sample.kinds)
         self.recorded += 1
         known.signature.is_tested = True
@@ -269,27 +314,55 @@ class Knowledge:
 
     def _record_value(self, site: Site, value: Value, kinds: Sequence[type]) -> None:
         site.record(self.kind_of(value, kinds), value)
-        value = value[-1] if is_wrapper(value) else value
-        for index, inner in site.inner_sites(value[:41] if is_container(value) else None):
-            self._record_value(inner, value[index], kinds)
+        if is_wrapper(value):
+            value = value[-1]
+        if is_container(value):
+            for index, inner in site.inner_sites(value[: 1 + MOST_RECORDED_ITEMS]):
+                self._record_value(inner, value[index], kinds)
 
     def notice(self, sample: Sample, *, is_generated: bool = False) -> None:
         """Learn which types a program that has returned takes and makes."""
         steps, last = sample.program.steps, len(sample.program.steps) - 1
-        known = self.of(steps[last])
-        known.returns[sample.kinds[last]] += 1
+        step, result = steps[last], sample.kinds[last]
+        known = self.of(step)
+        known.returns[result] += 1
         for path, _, kind, site in self.places(sample, last):
-            site.probed += [] if kind in site.probed else [kind]
-            if len(path) == 2 and (not is_generated or site.takes(kind, None)):
+            if kind not in site.probed:
+                site.probed.append(kind)
+            is_shown = len(path) == 2 and (not is_generated or site.takes(kind, None))
+            if is_shown and step.kind not in (INHERITED, APPLY):
                 self.takers[kind].setdefault(known, path[1])
         if is_generated:
             self._keep(known.generated, sample, MOST_SAMPLES // 2)
-        receiver = steps[last].arguments[0] if known.offset else [None]
-        for index in (last, *(receiver[1:] if receiver[0] == REF else ())):
-            if last < LONGEST_MAKER and self.api.is_own(kind := sample.kinds[index]):
-                is_changed = index == last or sample.kinds[last] in (types.NoneType, kind)
-                if is_changed:
-                    self._keep(self.makers.setdefault(kind, []), (sample, index), MOST_MAKERS)
+        if result is types.FunctionType:
+            self._notice_function(sample.program)
+        if last < LONGEST_MAKER:
+            self._add_maker(sample, last)
+            if known.offset and step.arguments[0][0] == REF:
+                receiver = step.arguments[0][1]
+                if result in (types.NoneType, sample.kinds[receiver]):  # the call has changed it
+                    self._add_maker(sample, receiver)
+
+    def _add_maker(self, sample: Sample, index: int) -> None:
+        kind = sample.kinds[index]
+        if not self.api.is_own(kind):
+            return
+        makers = self.makers.setdefault(kind, [])
+        # A failure counts for less with a stand-in, so such objects must not displace the others.
+        if len(makers) < MOST_STAND_IN_MAKERS or not uses_stand_in(sample.program):
+            self._keep(makers, (sample, index), MOST_MAKERS)
+
+    def _notice_function(self, program: Program) -> None:
+        """Learn the parameters of the function that a program has just returned."""
+        runner, maker = self._calls.runner, program.steps[-1].name
+        name = f"{maker}()"
+        if runner.program is not program or maker in self.decorators or uses_stand_in(program):
+            return
+        signature = _signature_of(runner.results[len(program.steps) - 1], 0)
+        if signature.positional and extension_points.takes_callback(signature.positional[0]):
+            self.decorators.add(maker)
+        elif name not in self._indirect:
+            self._indirect[name] = KnownCallable(Member(APPLY, name, None), signature)
 
     def _keep(self, kept: list[Any], item: object, most: int) -> None:
         if len(kept) < most:
@@ -300,6 +373,27 @@ class Knowledge:
     def callables(self) -> list[KnownCallable]:
         """Return the callables of the package that have been looked at."""
         return [it for it in self._callables.values() if it.member.function is not None]
+
+
+def _without_parameters() -> None: ...
+
+
+def _with_any_arguments(*arguments: Any) -> None: ...
+
+
+def _signature_of(function: Any, skip: int) -> Signature:
+    signature = Signature(function, skip)
+    parameters = {*signature.positional, *signature.named.values()}
+    if signature.rest is not None:
+        parameters.add(signature.rest)
+    extension_points.mark_callbacks(function, parameters)
+    return signature
+
+
+def _with_class(program: Program, old: str, new: str) -> Program:
+    """Return the program with another class in the names of its steps."""
+    pattern = re.compile(rf"^{re.escape(old)}(?=\.|$)")
+    return Program([step._replace(name=pattern.sub(new, step.name)) for step in program.steps])
 
 
 def _changes_globals(member: Member) -> bool:

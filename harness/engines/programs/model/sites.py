@@ -13,17 +13,19 @@ import os
 import re
 import types
 import typing
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Any, Final
 
 from fuzzfarm.targets.frontends.pyfunction import hints
 from fuzzfarm.targets.frontends.pyfunction.contents import Form
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     BYTES,
+    CALLBACK,
     DICT,
     MAKE,
     REF,
     SEQUENCES,
+    SUBCLASS,
     Program,
     Value,
     tag_of,
@@ -85,6 +87,8 @@ class Site:
     has_prose: bool = False
     """Whether a recorded text was more than one word."""
     takes_file: bool = False
+    is_called: bool = False
+    """Whether it has no hint, but its name, its default or the code suggests a function."""
     is_size: bool = False
     """Whether a large number here has exhausted the time or the memory."""
     members: list[Any] = dataclasses.field(default_factory=list)
@@ -92,7 +96,8 @@ class Site:
     _children: dict[object, Site] = dataclasses.field(default_factory=dict)
 
     def __post_init__(self) -> None:
-        self.members = [] if self.hint is EMPTY else hints.members(self.hint)
+        if self.hint is not EMPTY:
+            self.members = hints.members(self.hint)
         is_path = any(it in hints.forms(self.hint) for it in (Form.PATH, Form.FILE_NAME))
         self.takes_file = is_path or bool(self.parent is None and _PATH.fullmatch(self.name))
 
@@ -102,13 +107,19 @@ class Site:
         return self.parent.root if self.parent else self
 
     @property
+    def has_type_hint(self) -> bool:
+        """Whether the hint says more than `Any` or None."""
+        return any(member not in (Any, types.NoneType) for member in self.members)
+
+    @property
     def is_open(self) -> bool:
         """Whether values of any type seem welcome, as in a JSON document."""
         if Any in self.members:
             return len(self.kinds) != 1 or self.kinds.total() < 2 * USUAL
         if not self.kinds and not self.members:
             return self.parent is not None and self.parent.is_open and self.name != KEY
-        return len({_family(it) for it in self.kinds} & _DATA) >= 3 + (self.parent is None)
+        families = {_family(kind) for kind in self.kinds} & _DATA
+        return len(families) >= (4 if self.parent is None else 3)
 
     @property
     def is_unknown(self) -> bool:
@@ -129,24 +140,29 @@ class Site:
 
     def limited(self, value: Value) -> Value:
         """Return a value, or a smaller one if it is a number that would be slow here."""
-        is_slow = self.is_size and type(value) in (int, float) and not abs(value) < LARGE
-        return (value % 1000 if type(value) is int else 999.5) if is_slow else value
+        if not (self.is_size and is_large_number(value)):
+            return value
+        return value % 1000 if type(value) is int else 999.5
 
     def knows(self, value: Value) -> bool:
         """Return whether the tests, the documentation or the signature contain a value."""
         listed = (*self.values, *self.words, self.default, *hints.choices(self.hint))
-        return any(type(it) is type(value) and it == value for it in listed)
+        return _is_among(value, listed)
 
     def takes(self, kind: type, value: Value) -> bool:
         """Return whether the tests, the hint or the default show that a type belongs here."""
-        shown = (*self.kinds, *(() if self.default is EMPTY else (type(self.default),)))
-        if any(
-            issubclass(kind, it) and it is not object for it in shown if (kind, it) != (bool, int)
-        ):
+        if self.is_called and tag_of(value) in (CALLBACK, SUBCLASS):
             return True
+        shown = [*self.kinds]
+        if self.default is not EMPTY:
+            shown.append(type(self.default))
+        for base in shown:
+            if issubclass(kind, base) and base is not object and (kind, base) != (bool, int):
+                return True
         if (kind is int and float in shown) or (kind is File and (self.takes_file or str in shown)):
             return True
-        return any(_allows(it, kind, value) for it in self.members) and _is_within(self.hint, value)
+        is_allowed = any(_allows(member, kind, value) for member in self.members)
+        return is_allowed and _is_within(self.hint, value)
 
     def child(self, role: object) -> Site:
         """Return the site of the items, keys or values, or that of a pair of a role and a key."""
@@ -168,8 +184,11 @@ class Site:
 
     def inner_sites(self, container: Value) -> Iterator[tuple[int, Site]]:
         """Yield the index and every site of each element of a container's value."""
-        for index in range(1, len(container)) if is_container(container) else ():
-            yield from ((index, self.child(role)) for role in _roles(container, index))
+        if not is_container(container):
+            return
+        for index in range(1, len(container)):
+            for role in _roles(container, index):
+                yield index, self.child(role)
 
     def record(self, kind: type, value: Value) -> None:
         """Learn from a value that a test has passed."""
@@ -186,15 +205,27 @@ class Site:
             self.has_odd |= bool(ODD.search(value))
             self.has_prose |= not _WORD.fullmatch(value)
         is_wanted = len(self.values) < MOST_VALUES or self.kinds[kind] == 1
-        if is_wanted and not any(type(it) is type(value) and it == value for it in self.values):
-            self.values += [] if any(tag_of(it) == REF for _, it in within(value)) else [value]
+        if is_wanted and not _is_among(value, self.values) and not has_references(value):
+            self.values.append(value)
 
 
 _DATA: Final = frozenset((str, float, list, dict, types.NoneType))
 
 
 def _family(kind: type) -> type:
-    return float if kind in (int, bool) else list if kind is tuple else kind
+    if kind in (int, bool):
+        return float
+    return list if kind is tuple else kind
+
+
+def _is_among(value: Value, others: Iterable[Any]) -> bool:
+    """Return whether a value is among others, where 1, 1.0 and True all differ."""
+    return any(type(other) is type(value) and other == value for other in others)
+
+
+def has_references(value: Value) -> bool:
+    """Return whether a value needs the results of earlier steps."""
+    return any(tag_of(part) == REF for _, part in within(value))
 
 
 def is_container(value: Value) -> bool:
@@ -209,9 +240,15 @@ def is_wrapper(value: Value) -> bool:
 
 def length(value: Value) -> int | None:
     """Return the length of a text, of bytes or of a container, and None for any other value."""
-    if type(value) is str or tag_of(value) == BYTES:
-        return len(value if type(value) is str else value[1])
-    return (len(value) - 1) // (1 + (value[0] == DICT)) if is_container(value) else None
+    if type(value) is str:
+        return len(value)
+    if tag_of(value) == BYTES:
+        return len(value[1])
+    if tag_of(value) == DICT:
+        return (len(value) - 1) // 2
+    if is_container(value):
+        return len(value) - 1
+    return None
 
 
 def _roles(container: Value, index: int) -> tuple[object, ...]:
@@ -237,13 +274,18 @@ def _inner(hint: Any, role: object) -> list[Any]:
     base, given = typing.get_origin(hint) or hint, typing.get_args(hint)
     name, key = role if isinstance(role, tuple) else (role, None)
     if hasattr(hint, "__required_keys__"):
-        fields = fields_of(hint)
-        return [str] if name == KEY else [fields[key]] if key in fields else []
+        if name == KEY:
+            return [str]
+        return [inner for field, inner in fields_of(hint).items() if field == key]
+    if hint is Any and name != KEY:
+        return [Any]
     if hint is Any or not isinstance(base, type) or issubclass(base, str | bytes):
-        return [Any] if hint is Any and name != KEY else []
+        return []
     if issubclass(base, collections.abc.Mapping):
-        given = given if len(given) == 2 else (str, Any)
-        return [] if name == ITEM else [given[name == VALUE]]
+        if name == ITEM:
+            return []
+        of_keys, of_values = given if len(given) == 2 else (str, Any)
+        return [of_values if name == VALUE else of_keys]
     if name != ITEM or not issubclass(base, collections.abc.Iterable):
         return []
     if base is tuple and given and given[-1] is not ...:
@@ -264,6 +306,10 @@ def _allows(hint: Any, kind: type, value: Value) -> bool:
         return tag_of(value) == DICT and all(it in value[1::2] for it in hint.__required_keys__)
     if base is tuple and given and given[-1] is not ... and length(value) not in (None, len(given)):
         return False
+    if getattr(base, "_is_protocol", False):  # `issubclass` rejects most protocols
+        is_callback = tag_of(value) == CALLBACK and "__call__" in vars(base)
+        if is_callback or base in kind.__mro__:
+            return True
     if issubclass(kind, io.IOBase):
         return (Form.TEXT_FILE if kind is io.StringIO else Form.BINARY_FILE) in hints.forms(hint)
     if (kind, base) in ((int, float), (int, complex), (float, complex), (File, str)):

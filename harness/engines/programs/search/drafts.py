@@ -5,6 +5,7 @@ from __future__ import annotations
 import abc
 import collections.abc
 import enum
+import inspect
 import itertools
 import random
 import re
@@ -13,21 +14,32 @@ import typing
 from collections.abc import Sequence
 from typing import Any, Final
 
-from fuzzfarm.harness.engines.programs.model import sites
+from fuzzfarm.harness.engines.programs.model import extension_points, sites
 from fuzzfarm.harness.engines.programs.model.knowledge import Knowledge, KnownCallable, Sample
 from fuzzfarm.harness.engines.programs.model.sites import ITEM, KEY, VALUE, File, Site
 from fuzzfarm.harness.engines.programs.search.scalars import Scalars
+from fuzzfarm.harness.engines.programs.search.stand_in_values import (
+    StandInValues,
+    arguments_for,
+    required_members,
+)
 from fuzzfarm.targets.frontends.pyfunction import hints
 from fuzzfarm.targets.frontends.pyfunction.contents import Form, bytes_of
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
+    APPLY,
+    CALLBACK,
     DICT,
     FILE,
+    INHERITED,
     MAKE,
     NAME,
     REF,
     Step,
     Value,
+    references,
     shifted,
+    subclass_of,
+    tag_of,
     within,
 )
 from fuzzfarm.targets.frontends.pyfunction.programs.values import STANDARD, of_bytes
@@ -39,7 +51,7 @@ _NUMBER_NAME: Final = re.compile(
     r"[ijnk]|(\w+_)?(index|idx|pos|position|count|size|maxsize|len|length|offset|start|stop|"
     r"end|num|number|amount|capacity|limit|width|depth)"
 )
-_FUNCTIONS: Final = ("str", "repr", "len", "abs", "bool", "int", "list", "str.lower")
+_CLASSES: Final = ("str", "bool", "int", "list")
 _WRAPPED: Final = {
     Form.BYTEARRAY: "builtins:bytearray",
     Form.MEMORYVIEW: "builtins:memoryview",
@@ -68,14 +80,19 @@ class Draft:
         """The steps of the program that is being changed, whose values new calls may repeat."""
         self._depth = 0
 
+    @property
+    def stand_ins(self) -> StandInValues:
+        """The generator of callbacks and subclasses for this draft."""
+        return StandInValues(self._knowledge, self._rng, self.value)
+
     def call(self, known: KnownCallable, given: dict[int | str, Value] | None = None) -> Value:
         """Add a call, and return the reference to its result. Raise NoValueError if that fails."""
         member, signature, rng, given = known.member, known.signature, self._rng, given or {}
         if len(self.steps) > MOST_STEPS or member.name in self._knowledge.left_out:
             raise NoValueError(member.name)
-        arguments = (
-            [given[0] if 0 in given else self.instance(member.owner)] if known.offset else []
-        )
+        arguments = []
+        if known.offset:
+            arguments.append(given[0] if 0 in given else self.instance(member.owner))
         count = sum(it in signature.required for it in signature.positional)
         count = max((count, *(it + 1 - known.offset for it in given if isinstance(it, int))))
         if signature.is_hidden or signature.rest or (signature.positional and not count):
@@ -88,25 +105,73 @@ class Draft:
         while options and rng.random() < 0.3:
             wanted.append(rng.choice(options))
         keywords = {it.name: self.value(it) for it in wanted} | keywords
-        self.steps.append(Step(member.kind, member.name, arguments, keywords))
         made = member.function if isinstance(member.function, type) else object
-        self.kinds.append(next(iter(known.returns), made))
+        step = Step(member.kind, member.name, arguments, keywords)
+        return self.add(step, next(iter(known.returns), made))
+
+    def add(self, step: Step, kind: type) -> Value:
+        """Add a step with the likely type of its result, and return the reference to that."""
+        self.steps.append(step)
+        self.kinds.append(kind)
         return [REF, len(self.steps) - 1]
+
+    def is_function(self, index: int) -> bool:
+        """Return whether the result of a step is meant to be called, as a decorated function is."""
+        kind = self.kinds[index]
+        if kind is types.FunctionType or kind.__module__ == "functools":
+            return True
+        return _is_a(kind, collections.abc.Callable) and bool(self._callback_behind(index))
+
+    def apply(self, index: int) -> None:
+        """Add calls of the result of a step. A decorator first gets a function."""
+        rng, name = self._rng, f"{self.steps[index].name}()"
+        if len(self.steps) > MOST_STEPS or name.endswith("()" * MOST_DEPTH):
+            raise NoValueError(name)
+        step, callback = Step(APPLY, name, [[REF, index]]), self._callback_behind(index)
+        known = self._knowledge.of(step)
+        if self.steps[index].name in self._knowledge.decorators:
+            is_decorator = not callback or rng.random() < 0.5  # its options may be functions
+        else:
+            is_decorator = known.signature.rest is not None and rng.random() < 0.15
+        if is_decorator:
+            self.add(step.with_slot(1, self.stand_ins.callback("function")), types.FunctionType)
+            if rng.random() < 0.8:
+                self.apply(len(self.steps) - 1)
+        elif callback and (known.signature.rest is not None or rng.random() < 0.5):
+            for _ in range(rng.choice((1, 1, 2, 3, 4))):  # a wrapper may count or remember calls
+                arguments, keywords = arguments_for(callback, rng)
+                self.add(Step(APPLY, name, [[REF, index], *arguments], keywords), object)
+            if rng.random() < 0.3:
+                calls = [earlier for earlier in self.steps if earlier.name == name]
+                self.add(rng.choice(calls), object)
+        else:
+            self.call(known, {0: [REF, index]})
+
+    def _callback_behind(self, index: int) -> str:
+        """Return the name of a callback that a step has received, also as an earlier result."""
+        step = self.steps[index]
+        for _, value in step.slots():
+            if tag_of(value) == CALLBACK:
+                return str(value[1])
+        used = references(step)
+        return self._callback_behind(used[-1]) if used else ""
 
     def instance(self, kind: Any) -> Value:
         """Return an object of a class of the package, which may be one that the draft has."""
         rng, knowledge = self._rng, self._knowledge
-        present = [index for index, it in enumerate(self.kinds) if it is kind]
+        present = [index for index, other in enumerate(self.kinds) if other is kind]
         if present and rng.random() < 0.4:
             return [REF, rng.choice(present)]
-        is_made = (name := knowledge.api.name_of(kind)) is not None
-        knowledge.api.add(name, kind) if name else None
-        constructor = knowledge.api.members.get(name or "") if is_made else None
-        kinds = (
-            [kind]
-            if kind in knowledge.makers
-            else [it for it in knowledge.makers if _is_a(it, kind)]
-        )
+        constructor = None
+        if name := knowledge.api.name_of(kind):
+            knowledge.api.add(name, kind)
+            constructor = knowledge.api.members.get(name)
+            if self._wants_subclass(kind):
+                inherited = knowledge.of(Step(INHERITED, name))
+                return self.call(inherited, {0: self.stand_ins.subclass(kind, name)})
+        kinds = [kind]
+        if kind not in knowledge.makers or required_members(kind):
+            kinds = [made for made in knowledge.makers if _is_a(made, kind)]
         if kinds and (constructor is None or rng.random() < 0.85):
             sample, index = rng.choice(knowledge.makers[rng.choice(kinds)])
             offset = len(self.steps)
@@ -118,6 +183,27 @@ class Draft:
         if constructor is None or self._depth > MOST_DEPTH:
             raise NoValueError(name)
         return self.call(knowledge.of_member(constructor))
+
+    def _wants_subclass(self, kind: Any) -> bool:
+        """Decide whether an object of an abstract class comes from a generated subclass."""
+        if not required_members(kind) or self._depth > MOST_DEPTH:
+            return False
+        is_abstract = inspect.isabstract(kind) or vars(kind).get("_is_protocol")
+        if is_abstract and not _subclasses(kind, self._knowledge):
+            return self._rng.random() < 0.7
+        return self._knowledge.extends_classes and self._rng.random() < 0.3
+
+    def _class(self, hint: Any) -> Value:
+        """Return a value for a hint such as `type[Base]`."""
+        base = hints.members(next(iter(typing.get_args(hint)), Any))[0]
+        name = self._knowledge.api.name_of(base)
+        if name and extension_points.is_extensible(base):
+            return self.stand_ins.subclass(base, name)
+        if _is_a(base, BaseException):
+            return [NAME, self._rng.choice(("builtins:ValueError", "builtins:KeyError"))]
+        if self._rng.random() < 0.5:
+            return subclass_of("builtins:object", {})
+        return [NAME, f"builtins:{self._rng.choice(_CLASSES)}"]
 
     def value(self, site: Site) -> Value:
         """Return a value for a site: one that a test passes, or one that fits what is known."""
@@ -131,6 +217,10 @@ class Draft:
         rng, way = self._rng, self._rng.random()
         if self._depth > 2 * MOST_DEPTH:
             raise NoValueError(site.name)
+        if site.is_called and rng.random() < (0.3 if site.kinds else 0.85):
+            return self.stand_ins.callback(site.name)
+        if site.name in ("cls", "klass") and site.is_unknown and rng.random() < 0.7:
+            return self._class(type)
         if self.others and rng.random() < 0.3 and (present := self._present(site)):
             return rng.choice(present)
         if (listed := site.values + site.words) and (way < 0.45 or (site.is_option and way < 0.9)):
@@ -146,46 +236,54 @@ class Draft:
         if typed := [it for it in site.members if it is not Any]:
             return self._of_hint(rng.choice(typed), site)
         if site.is_open:
-            if self._knowledge.tries_all_types and rng.random() < 0.3:
-                return self._of_hint(
-                    rng.choice((bytes, tuple, set)[: 1 if self._depth > 3 else 3]), site
-                )
-            return self._of_hint(rng.choice(_DATA[: -2 if self._depth > 3 else None]), site)
+            return self._of_hint(self._any_type(), site)
         if site.kinds:
             return self._of_hint(rng.choice([*site.kinds]), site)
         return self._guess(site)
 
     def _present(self, site: Site) -> list[Value]:
         """Return texts and numbers from the program, such as a key that an object has received."""
-        values = (
-            it for _, value in self._rng.choice(self.others).slots() for _, it in within(value)
-        )
-        found = [it for it in itertools.islice(values, 30) if type(it) in (str, int)]
-        is_free = site.is_open or site.is_unknown
-        return [] if site.is_option else [it for it in found if is_free or site.takes(type(it), it)]
+        step = self._rng.choice(self.others)
+        if site.is_option:
+            return []
+        parts = (part for _, value in step.slots() for _, part in within(value))
+        found = [part for part in itertools.islice(parts, 30) if type(part) in (str, int)]
+        if site.is_open or site.is_unknown:
+            return found
+        return [value for value in found if site.takes(type(value), value)]
+
+    def _any_type(self) -> type:
+        """Return a type for a site that takes anything. Deep values have no further containers."""
+        if self._knowledge.tries_all_types and self._rng.random() < 0.3:
+            kinds: Sequence[type] = (bytes, tuple, set)
+        else:
+            kinds = _DATA
+        if self._depth > 3:
+            kinds = [kind for kind in kinds if kind not in (tuple, set, list, dict)]
+        return self._rng.choice(kinds)
 
     def _guess(self, site: Site) -> Value:
         """Return a value for a site of which neither the tests nor a hint say anything."""
         rng, default = self._rng, site.default
-        others = self._knowledge.by_name.get(site.name) if site.parent is None else None
+        others = self._knowledge.by_name.get(site.name)
         if type(default) is bool:
             return not default
-        if others and rng.random() < 0.6:
+        if others and site.parent is None and rng.random() < 0.6:
             return self.value(rng.choice(others))
-        if type(default) in (int, float, str, bytes, tuple, list, dict) or isinstance(
-            default, enum.Enum
-        ):
+        is_data = type(default) in (int, float, str, bytes, tuple, list, dict)
+        if is_data or isinstance(default, enum.Enum):
             return self._of_hint(type(default), site)
         if _NUMBER_NAME.fullmatch(site.name) and rng.random() < 0.8:
             return self._scalars.integer()
         if site.probed and rng.random() < 0.8:
             return self._of_hint(rng.choice(site.probed), site)
         if site.parent is not None:
-            return self._of_hint(
-                rng.choice((int, str, str) if site.name == KEY else (int, int, str)), site
-            )
+            kinds = (int, str, str) if site.name == KEY else (int, int, str)
+            return self._of_hint(rng.choice(kinds), site)
         own = [it for it in self.kinds if it in self._knowledge.makers] or [*self._knowledge.makers]
-        return self._of_hint(rng.choice(own if own and rng.random() < 0.25 else _GUESSES), site)
+        if own and rng.random() < 0.25:
+            return self._of_hint(rng.choice(own), site)
+        return self._of_hint(rng.choice(_GUESSES), site)
 
     def _of_hint(self, hint: Any, site: Site) -> Value:
         rng, scalars = self._rng, self._scalars
@@ -198,6 +296,9 @@ class Draft:
             return self._content(rng.choice(hints.forms(hint) or (Form.FILE_NAME,)), site)
         if not isinstance(base, type):
             raise NoValueError(site.name)
+        if extension_points.is_callback_hint(hint):
+            declared = filter(extension_points.is_callback_hint, site.members)
+            return self.stand_ins.callback(site.root.name, next(declared, hint))
         if (container := self._container(hint, base, site)) is not None:
             return container
         if standard := scalars.standard(f"{base.__module__}:{base.__name__}"):
@@ -207,10 +308,10 @@ class Draft:
             plain = [it for it in ("a", 1, 1.5) if site.takes(type(it), it)]
             if plain and not (isinstance(base, abc.ABCMeta) and base in self._knowledge.makers):
                 return self._of_hint(type(rng.choice(plain)), site)
-        if base in (collections.abc.Callable, type, types.BuiltinFunctionType):
-            return [NAME, f"builtins:{rng.choice(_FUNCTIONS)}"]
         if not self._knowledge.api.is_own(base) and site.values:
             return rng.choice(site.values)
+        if base is type:
+            return self._class(hint)
         return self.instance(base)
 
     def _constant(self, thing: Any) -> Value:
@@ -222,10 +323,10 @@ class Draft:
 
     def _content(self, form: Form, site: Site) -> Value:
         known = [it for it in site.values if type(it) is str]
-        is_known = known and self._rng.random() < 0.6
-        text = (
-            self._scalars.other_text(self._rng.choice(known)) if is_known else self._scalars.text()
-        )
+        if known and self._rng.random() < 0.6:
+            text = self._scalars.other_text(self._rng.choice(known))
+        else:
+            text = self._scalars.text()
         if form.is_text:
             return text if form is Form.TEXT else [MAKE, "io:StringIO", text]
         data = of_bytes(bytes_of(text))
@@ -238,19 +339,11 @@ class Draft:
     def _container(self, hint: Any, base: type, site: Site) -> Value | None:
         rng, given, name = self._rng, typing.get_args(hint), f"{base.__module__}:{base.__name__}"
         if hasattr(hint, "__required_keys__"):
-            keys = [
-                it
-                for it in sites.fields_of(hint)
-                if it in hint.__required_keys__ or rng.random() < 0.5
-            ]
-            return [
-                DICT,
-                *(it for key in keys for it in (key, self.value(site.child((VALUE, key))))),
-            ]
+            return self._typed_dict(hint, site)
         if base.__module__ not in ("builtins", "collections", "collections.abc") or base is range:
             return None
         if base is tuple and given and given[-1] is not ...:
-            return ["tuple", *(self.value(site.child((ITEM, it))) for it in range(len(given)))]
+            return ["tuple", *(self.value(site.child((ITEM, at))) for at in range(len(given)))]
         count = 0 if self._depth > MOST_DEPTH else rng.choice((0, 1, 1, 2, 2, 3, 5))
         if issubclass(base, collections.abc.Mapping):
             made = [DICT]
@@ -258,19 +351,25 @@ class Draft:
                 made.append(self.value(site.child(KEY)))
                 made.append(self.value(site.inner(made, len(made))))
         elif issubclass(base, collections.abc.Iterable):
-            tag = next(
-                (it.__name__ for it in (list, tuple, set, frozenset) if issubclass(it, base)),
-                "list",
-            )
-            made = [tag, *(self.value(site.child(ITEM)) for _ in range(count))]
+            fitting = (kind for kind in (list, tuple, set, frozenset) if issubclass(kind, base))
+            made = [next(fitting, list).__name__]
+            made += [self.value(site.child(ITEM)) for _ in range(count)]
         else:
             return None
         if issubclass(base, collections.abc.Iterator):
             return [MAKE, "builtins:iter", made]
-        is_wrapped = base.__module__ == "collections" and name in STANDARD
-        return (
-            [MAKE, name, *[None] * (base is collections.defaultdict), made] if is_wrapped else made
-        )
+        if base is collections.defaultdict:
+            return [MAKE, name, None, made]
+        if base.__module__ == "collections" and name in STANDARD:
+            return [MAKE, name, made]
+        return made
+
+    def _typed_dict(self, hint: Any, site: Site) -> Value:
+        required, made = hint.__required_keys__, [DICT]
+        keys = [key for key in sites.fields_of(hint) if key in required or self._rng.random() < 0.5]
+        for key in keys:
+            made += [key, self.value(site.child((VALUE, key)))]
+        return made
 
 
 def _is_a(kind: type, base: Any) -> bool:
@@ -281,5 +380,7 @@ def _is_a(kind: type, base: Any) -> bool:
 
 
 def _subclasses(kind: Any, knowledge: Knowledge) -> Sequence[type]:
-    found: Sequence[type] = type.__subclasses__(kind) if isinstance(kind, type) else ()
-    return [it for it in found if knowledge.api.name_of(it)]
+    if not isinstance(kind, type):
+        return []
+    found: list[type] = type.__subclasses__(kind)
+    return [subclass for subclass in found if knowledge.api.name_of(subclass)]

@@ -12,6 +12,7 @@ from fuzzfarm.harness.engines.programs.model.sites import (
     ITEM,
     KEY,
     Site,
+    has_references,
     is_container,
     is_wrapper,
 )
@@ -19,11 +20,13 @@ from fuzzfarm.harness.engines.programs.search.drafts import MOST_STEPS, Draft, N
 from fuzzfarm.harness.engines.programs.search.scalars import Scalars
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     BYTES,
+    CALLBACK,
     DICT,
     FILE,
     GET,
     MAKE,
     REF,
+    SUBCLASS,
     Path,
     Program,
     Value,
@@ -48,19 +51,24 @@ class Mutations:
         self.is_whole = False
         """Whether any callable may be added, and not only the targets."""
 
-    def _draft(self, sample: Sample | None = None, end: int = 0) -> Draft:
-        start = sample and Sample(Program(sample.program.steps[:end]), sample.kinds)
+    def draft(self, sample: Sample | None = None, end: int = 0) -> Draft:
+        """Return a draft that is empty, or that has the steps of a sample before `end`."""
+        if sample is None:
+            return Draft(self._knowledge, self._scalars, self._rng)
+        start = Sample(Program(sample.program.steps[:end]), sample.kinds)
         draft = Draft(self._knowledge, self._scalars, self._rng, start)
-        draft.others = sample.program.steps if sample else ()
+        draft.others = sample.program.steps
         return draft
 
     def new_call(
         self, known: KnownCallable, given: dict[int | str, Value] | None = None
     ) -> Program | None:
         """Return a program that ends with a call, or None if its arguments cannot be made."""
-        draft = self._draft()
+        draft = self.draft()
         try:
-            draft.call(known, given)
+            _, index = draft.call(known, given)
+            if draft.is_function(index) and self._rng.random() < 0.8:
+                draft.apply(index)
         except NoValueError:
             return None
         return Program(draft.steps)
@@ -76,9 +84,21 @@ class Mutations:
         """Return the program with a call added, removed or repeated."""
         for _ in range(self._rng.choice((1, 1, 2, 3))):
             with contextlib.suppress(NoValueError):
-                way = self._rng.random()
-                sample = self._with_call(sample) if way < 0.8 else self._rearranged(sample)
+                if self._rng.random() < 0.8:
+                    sample = self.with_application(sample) or self._with_call(sample)
+                else:
+                    sample = self._rearranged(sample)
         return sample.program
+
+    def with_application(self, sample: Sample) -> Sample | None:
+        """Return the program with calls of one of its results, usually, if that is a function."""
+        end = min(len(sample.program.steps), len(sample.kinds))
+        draft = self.draft(sample, end)
+        functions = [index for index in range(end) if draft.is_function(index)]
+        if not functions or self._rng.random() < 0.2:
+            return None
+        draft.apply(self._rng.choice((functions[-1], *functions)))
+        return Sample(Program(draft.steps), draft.kinds)
 
     def of_property(self, sample: Sample) -> Program:
         """Return a mutant that ends with the same callable, and has the same property."""
@@ -91,10 +111,10 @@ class Mutations:
         """Return the program with other calls before its last one."""
         for _ in range(self._rng.choice((1, 1, 2, 3))):
             with contextlib.suppress(NoValueError):
-                is_added = self._rng.random() < 0.75
-                sample = (
-                    self._with_call(sample, is_last=False) if is_added else self._rearranged(sample)
-                )
+                if self._rng.random() < 0.75:
+                    sample = self._with_call(sample, is_last=False)
+                else:
+                    sample = self._rearranged(sample)
         return self.of_values(sample) if self._rng.random() < 0.4 else sample.program
 
     def _with_argument(self, sample: Sample) -> Sample:
@@ -107,7 +127,7 @@ class Mutations:
             options = known.signature.options(len(step.arguments) - known.offset)
             if slots or options:
                 break
-        draft, way = self._draft(sample, index), rng.random()
+        draft, way = self.draft(sample, index), rng.random()
         if known.offset and known.member.owner and (way < 0.06 or not (slots or options)):
             return _joined(sample, index, draft, (index, 0), draft.instance(known.member.owner))
         if options and (way < 0.25 or not slots):
@@ -119,68 +139,86 @@ class Mutations:
         site = known.site(slot)
         if way < 0.32 and (site.default is not EMPTY or site is known.signature.rest):
             return sample._replace(program=sample.program.with_step(index, step.without_slot(slot)))
-        path: Path = (index, slot)
-        value = sample.program.at(path)
+        path, site = self._part_of(sample.program, (index, slot), site)
+        value = self._changed(sample.program.at(path), site, draft, sample)
+        return _joined(sample, index, draft, path, site.limited(value))
+
+    def _part_of(self, program: Program, path: Path, site: Site) -> tuple[Path, Site]:
+        """Return the position and the site of an argument, or of a random value inside it."""
+        rng, value = self._rng, program.at(path)
         while tag_of(value) and rng.random() < 0.7:
             if is_wrapper(value):
                 path, value = (*path, len(value) - 1), value[-1]
-            first = 1 if is_container(value) else 2 if value[0] == MAKE else len(value)
-            if first >= len(value):
+            if is_container(value) and len(value) > 1:
+                at = rng.randrange(1, len(value))
+                site = site.inner(value, at)
+            elif value[0] == MAKE and len(value) > 2:
+                at = rng.randrange(2, len(value))
+                site = _SIZE if value[1] in _SIZED else _PART
+            else:
                 break
-            at = rng.randrange(first, len(value))
-            site = site.inner(value, at) if first == 1 else _SIZE if value[1] in _SIZED else _PART
             path, value = (*path, at), value[at]
-        return _joined(
-            sample, index, draft, path, site.limited(self._changed(value, site, draft, sample))
-        )
+        return path, site
 
     def _changed(self, value: Value, site: Site, draft: Draft, sample: Sample) -> Value:
         rng, scalars, kind, tag = self._rng, self._scalars, type(value), tag_of(value)
         way, is_part = rng.random(), site in (_PART, _SIZE)
+        if tag == CALLBACK and not site.has_type_hint:
+            return draft.stand_ins.callback(site.root.name)
         if not is_part and (way < 0.2 or (site.is_option and kind is str and way < 0.95)):
             return draft.value(site)
         if not is_part and way < 0.33 and (alike := self._alike(value, site, sample)):
             return rng.choice(alike)
-        if kind in (bool, int, float):
-            return (
-                not value
-                if kind is bool
-                else scalars.real(value)
-                if kind is float
-                else scalars.integer(value)
-            )
-        if kind is str:
-            return scalars.other_text(value)
-        if tag in (BYTES, FILE):
-            return [
-                *value[:-1],
-                scalars.other_text(value[-1] or "").encode("latin-1", "ignore").decode("latin-1"),
-            ]
+        if kind in (bool, int, float, str) or tag in (BYTES, FILE):
+            return self._scalar(value)
         if is_container(value) and len(value) < MOST_ITEMS:
             return self._container(value, site, draft)
-        other = scalars.standard(value[1]) if tag == MAKE else None
-        return other or (value if is_part else draft.value(site))
+        if tag == MAKE and (other := scalars.standard(value[1])):
+            return other
+        return value if is_part else draft.value(site)
+
+    def _scalar(self, value: Value) -> Value:
+        """Return another boolean, number or text, or other bytes or contents of a file."""
+        if type(value) is bool:
+            return not value
+        if type(value) is int:
+            return self._scalars.integer(value)
+        if type(value) is float:
+            return self._scalars.real(value)
+        if type(value) is str:
+            return self._scalars.other_text(value)
+        text = self._scalars.other_text(value[-1] or "")
+        return [*value[:-1], text.encode("latin-1", "ignore").decode("latin-1")]
 
     def _alike(self, value: Value, site: Site, sample: Sample) -> list[Value]:
         """Return other values of the program, because arguments often have to match."""
         step = self._rng.choice(sample.program.steps)
-        inside = (it for _, given in step.slots() for _, it in within(given))
-        plain = [it for it in inside if not any(tag_of(part) == REF for _, part in within(it))]
-        same = [it for it in plain if (type(it), tag_of(it)) == (type(value), tag_of(value))]
-        return plain if site.is_open else same
+        parts = (part for _, given in step.slots() for _, part in within(given))
+        plain = [part for part in parts if not has_references(part)]
+        # A stand-in suits only the parameter for which it was made.
+        plain = [part for part in plain if tag_of(part) not in (CALLBACK, SUBCLASS)]
+        if site.is_open:
+            return plain
+        return [
+            part for part in plain if (type(part), tag_of(part)) == (type(value), tag_of(value))
+        ]
 
     def _container(self, value: Value, site: Site, draft: Draft) -> Value:
-        rng, (tag, *flat), width = self._rng, value, 1 + (value[0] == DICT)
+        rng, (tag, *flat) = self._rng, value
+        width = 2 if tag == DICT else 1
         items = [flat[at : at + width] for at in range(0, len(flat), width)]
         at, way = rng.randrange(len(items) or 1), rng.random()
         if way < 0.3 or not items:
             new = [draft.value(site.child(KEY if tag == DICT else ITEM))]
-            new += [draft.value(site.inner([DICT, *new], 2))] if tag == DICT else []
+            if tag == DICT:
+                new.append(draft.value(site.inner([DICT, *new], 2)))
             items.insert(rng.choice((at, len(items))), new)
         elif way < 0.42:
             items = []
+        elif way < 0.5:
+            items = [items[at]]
         elif way < 0.62:
-            items = [items[at]] if way < 0.5 else [*items[:at], *items[at + 1 :]]
+            del items[at]
         elif way < 0.74:
             items.insert(rng.randint(0, len(items)), items[at])
         elif way < 0.82:
@@ -201,10 +239,13 @@ class Mutations:
         """Add a call that takes one of the results, at the end or before a later step."""
         rng, knowledge, steps = self._rng, self._knowledge, sample.program.steps
         end = min(len(steps), len(sample.kinds))
-        own = [at for at in range(end - (not is_last)) if knowledge.of_class(sample.kinds[at])]
+        usable = end if is_last else end - 1
+        own = [at for at in range(usable) if knowledge.of_class(sample.kinds[at])]
         if not (end and (is_last or own)) or len(steps) > MOST_STEPS:
             return sample
-        index = rng.choice(own) if own and (not is_last or rng.random() < 0.85) else end - 1
+        index = end - 1
+        if own and (not is_last or rng.random() < 0.85):
+            index = rng.choice(own)
         kind = sample.kinds[index]
         methods, takers = knowledge.of_class(kind), knowledge.takers.get(kind, {})
         is_inside = index + 1 < end and (not is_last or rng.random() < 0.45)
@@ -219,7 +260,7 @@ class Mutations:
             return sample
         if not (self.is_whole or known in self._targets or at < len(steps)):
             return sample
-        draft = self._draft(sample, at)
+        draft = self.draft(sample, at)
         draft.call(known, {slot: [REF, index]})
         if at == end:
             return _trimmed(Sample(Program(draft.steps), draft.kinds))
@@ -250,12 +291,8 @@ def _joined(sample: Sample, index: int, draft: Draft, path: Path, value: Value) 
     """Return a program with a new value, and with the steps that the draft has added for it."""
     program, added = sample.program, draft.steps[index:]
     if not added:
-        changed = program.with_value(path, value)
-        return (
-            _trimmed(Sample(changed, sample.kinds))
-            if tag_of(value) == REF
-            else Sample(changed, sample.kinds)
-        )
+        changed = Sample(program.with_value(path, value), sample.kinds)
+        return _trimmed(changed) if tag_of(value) == REF else changed
     program = program.inserted(index, added).with_value((index + len(added), *path[1:]), value)
     return _trimmed(Sample(program, [*draft.kinds, *sample.kinds[index:]]))
 

@@ -38,6 +38,7 @@ from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     dumps,
 )
 from fuzzfarm.targets.frontends.pyfunction.programs.subject import Calls
+from fuzzfarm.targets.frontends.pyfunction.programs.user_code import lasting_type
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import remarks
 from fuzzfarm.targets.toolkit.doubts import HEAD
@@ -96,7 +97,7 @@ class Session:
         program, results = self._runner.program, self._runner.results
         if program is None:
             return None
-        return Sample(program, [type(result) for result in results[: len(program.steps)]])
+        return Sample(program, [lasting_type(result) for result in results[: len(program.steps)]])
 
     def blocked(self) -> None:
         """Leave out the callable that is running, because the sandbox has blocked it."""

@@ -17,6 +17,7 @@ from fuzzfarm.harness.engines.programs.search.changed_calls import ChangedCalls
 from fuzzfarm.harness.engines.programs.search.changed_functions import ChangedFunctions
 from fuzzfarm.harness.engines.programs.search.edges import Specials, edges_of, reads_after
 from fuzzfarm.harness.engines.programs.search.fields import excerpt, fields_of
+from fuzzfarm.harness.engines.programs.search.further_uses import FurtherUses
 from fuzzfarm.harness.engines.programs.search.mutations import Mutations
 from fuzzfarm.harness.engines.programs.search.pool import CallPool
 from fuzzfarm.harness.engines.programs.search.scalars import Scalars
@@ -34,7 +35,13 @@ from fuzzfarm.harness.search.tokens import Recombiner
 from fuzzfarm.harness.search.words import Words
 from fuzzfarm.targets.frontends.pyfunction.contents import bytes_of
 from fuzzfarm.targets.frontends.pyfunction.programs import properties, texts
-from fuzzfarm.targets.frontends.pyfunction.programs.program import Program, Property, dumps, loads
+from fuzzfarm.targets.frontends.pyfunction.programs.program import (
+    Program,
+    Property,
+    dumps,
+    loads,
+    uses_stand_in,
+)
 from fuzzfarm.targets.frontends.pyfunction.programs.recording.stored import Call, Recording
 from fuzzfarm.targets.frontends.pyfunction.programs.subject import Calls
 from fuzzfarm.targets.support.effort import clock
@@ -163,6 +170,8 @@ class CallSearch:
         if sample is None or len(sample.kinds) < len(call.program.steps) - 1:
             return
         if (error := self._session.error) is not None:  # it needs more of its test's set-up
+            if uses_stand_in(call.program):
+                return
             errors = known.unprepared if self._session.is_from_change(error) else known.expected
             errors.add(type(error).__name__)
         elif sample.has_finished and outcome is None and not call.error:
@@ -278,7 +287,7 @@ class CallSearch:
         turns = targets + close * (3 * len(targets) // max(len(close), 1))
         self._rng.shuffle(turns)
         self._turns, self._least_nearness = itertools.cycle(turns), NEAR / 2
-        self._knowledge.tries_all_types = True
+        self._knowledge.tries_all_types = self._knowledge.extends_classes = True
         self.scalars.changed = [int(number) for number in focus.numbers if abs(number) < 1e300]
         nearness.tracer.position = lambda: len(self._runner.results)
         self._session.is_from_change = nearness.tracer.is_from_change
@@ -290,7 +299,9 @@ class CallSearch:
                 known.member.key for known in changed.shares[file, scope].direct
             )
         self._nearness, self._on_recorded = nearness, changed.related.add
+        uses = FurtherUses(self._search, nearness, self._knowledge, self._mutations, self._samples)
         return [
+            Strategy("further uses", uses.step, 2, 0.12, uses.is_ready),
             *ChangedCalls(self._search, self.pool, nearness).strategies(),
             Strategy("changed functions", changed.step, 3, 0.3, lambda: changed.shares),
         ]

@@ -8,7 +8,7 @@ import os
 import re
 import sys
 import tempfile
-from collections.abc import Container, Sequence
+from collections.abc import Container, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
 from fuzzfarm.targets.frontends.pyfunction.oracles import values
@@ -49,10 +49,11 @@ class Outcome(NamedTuple):
     arguments: Sequence[tuple[int | str, Any]] = ()
     """The state of each argument after the call, unless it is immutable, and of callbacks."""
     cpu_s: float = 0.0
-    warnings: Emitted = {}
-    metadata: dict[str, Any] = {}
+    warnings: Mapping[str, tuple[int, str]] = {}
+    """The warnings of a program that has returned; see `Emitted`."""
+    metadata: Mapping[str, Any] = {}
     """Snapshots of the name, docstring and signature of a callable result, by their expressions."""
-    lazy: dict[str, str] = {}
+    lazy: Mapping[str, str] = {}
     """The same as `Program.lazy`, for a program that is being confirmed."""
 
     @property

@@ -93,7 +93,7 @@ class Shrinker:
                     self._try(self.best.with_step(index, step.without_slot(slot)))
 
     def _values(self) -> None:
-        waiting = [path for path, _ in self.best.values() if len(path) == 2]
+        waiting: list[Path] = [path for path, _ in self.best.values() if len(path) == 2]
         for path in waiting:
             if tag_of(self.best.at(path)) == REF or self._is_usual(path):
                 continue

@@ -91,7 +91,7 @@ def with_value(program: Program, slot: int | str | None, writer: Writer) -> list
     """
     steps = program.steps
     arguments: dict[int | str | None, Value] = dict(steps[-1].slots())
-    value = arguments.get(slot)
+    value: Value = arguments.get(slot)
     if slot is not None and tag_of(value) in (MAKE, DICT, *SEQUENCES):  # it needs a variable
         if tag_of(value) == MAKE:
             maker = Step(CALL, value[1], value[2:])

@@ -1,0 +1,55 @@
+"""Runs the tests that a change has edited on the base, and answers with those that pass there.
+
+The only argument is a `Side` as JSON. A request has the test files, their root folder, the edited
+tests in the form for `Suite`, and the time limit in seconds.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import pathlib
+
+from fuzzfarm.harness.engines.programs.differences.comparisons import Side
+from fuzzfarm.harness.engines.programs.processes import observer
+from fuzzfarm.harness.engines.programs.processes.call_recorder import MEMORY_MIB
+from fuzzfarm.harness.protocol.subjects import check_and_subject
+from fuzzfarm.harness.workers import confinement, limits
+from fuzzfarm.targets.frontends.pyfunction import preparation
+from fuzzfarm.targets.frontends.pyfunction.oracles import other_version
+from fuzzfarm.targets.frontends.pyfunction.programs.api import Api
+from fuzzfarm.targets.frontends.pyfunction.programs.recording import stored, suites
+from fuzzfarm.targets.frontends.pyfunction.programs.recording.wrappers import Recorder
+from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
+from fuzzfarm.targets.support.processes import own_time
+
+
+def _passing(api: Api, files: list[str], root: str, edited: list[str], limit_s: float) -> list[str]:
+    lines: list[bytes] = []
+    recorder = Recorder(lines.append, confinement.blocks)
+    recorder.install(api)
+    if "*" not in edited:  # the other tests in these files would only take time
+        names = {test.rpartition("::")[2].rpartition(".")[2] for test in edited}
+        os.environ["PYTEST_ADDOPTS"] = f"-k '{' or '.join(filter(str.isidentifier, names))}'"
+    suite = suites.Suite(recorder, lambda: None, own_time.now_s() + limit_s, edited)
+    suite.run([*map(pathlib.Path, files)], pathlib.Path(root))
+    return [call.check.test for call in stored.parse(lines).calls if call.check]
+
+
+def main(arguments: list[str]) -> int:
+    """Serve the side in the only argument."""
+    limits.die_with_parent()
+    limits.no_core_file()
+    spec = observer.entered(Side(*json.loads(arguments[0])))
+    settings = FunctionSettings.of_subject(check_and_subject(spec)[1])
+
+    def answer(request: tuple[list[str], str, list[str], float]) -> list[str]:
+        limits.die_with_parent()
+        confinement.begin_executing(spec, pathlib.Path(spec.folder))
+        limits.limit_unwatched_memory(MEMORY_MIB)
+        preparation.set_up(settings.project, settings.django, [])
+        # The base is imported first, because pytest puts the working tree on the search path.
+        return _passing(Api(settings.own[0], settings.own, is_whole=True), *request)
+
+    other_version.serve(lambda: confinement.begin_loading(spec), answer)
+    os._exit(0)  # the package's threads must not delay the exit
