@@ -63,7 +63,9 @@ def confirmed(
     FarmError if a version cannot run.
     """
     kept: list[list[tuple[Finding, Confirmed]]] = [[] for _ in groups]
-    for number, seed in enumerate(HASH_SEEDS + MORE_SEEDS if groups else ""):
+    if not groups:
+        return kept
+    for number, seed in enumerate(HASH_SEEDS + MORE_SEEDS):
         if number and not any(_is_due(it, number) for some in kept for _, it in some):
             break
         with contextlib.ExitStack() as stack:
@@ -121,9 +123,10 @@ def _compared(
     if isinstance(answers[0], Ended):
         return None
     before = Outcome(*answers[0][0])
-    after = (
-        _of_end(answers[1], before) if isinstance(answers[1], Ended) else Outcome(*answers[1][0])
-    )
+    if isinstance(answers[1], Ended):
+        after = _of_end(answers[1], before)
+    else:
+        after = Outcome(*answers[1][0])
     difference = outcomes.compared(before, after)
     if difference is None or _slow_as_one(difference.direction) != _slow_as_one(finding.direction):
         return None

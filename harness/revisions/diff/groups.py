@@ -45,7 +45,8 @@ class Group(NamedTuple):
     def order(self) -> tuple[object, ...]:
         """A key that sorts first what a maintainer should read first."""
         first = self.members[0]
-        is_minor = bool(first.doubt), self.message.startswith(COSMETIC), self.is_like_intended
+        is_unusual = all(member.doubt for member in self.members)
+        is_minor = is_unusual, self.message.startswith(COSMETIC), self.is_like_intended
         rank = DIRECTIONS.index(self.direction)
         steps = len(program_of(first).steps)
         return self.is_intended, not first.crash, *is_minor, self.repeats, rank, steps
@@ -107,7 +108,7 @@ def by_intent(group: Group) -> list[Group]:
     def likeness(member: Finding) -> tuple[bool, bool]:
         return edits.issuperset(member.shape.split(" ")), points.issuperset(member.points)
 
-    others.sort(key=lambda member: (not member.crash, bool(member.doubt), likeness(member)))
+    others.sort(key=lambda member: (not member.crash, likeness(member)))
     rest = group._replace(
         members=others,
         message=f"{group.message} {UNTESTED}".strip(),

@@ -6,12 +6,13 @@ import dataclasses
 import os
 import time
 from collections.abc import Collection, Mapping, Sequence
+from typing import Final
 
 from fuzzfarm.harness import signals
 from fuzzfarm.harness.changes.checkout import checkout_of
 from fuzzfarm.harness.crashes import pending, store
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.harness.engines.programs.rules import MISTAKES
+from fuzzfarm.harness.engines.programs.rules import MISTAKES, Rule
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.output.crash_description import describe
@@ -22,6 +23,15 @@ from fuzzfarm.harness.revisions.gate.base_replay import Answer, OnBase
 from fuzzfarm.harness.revisions.gate.working_tree import frames_of
 from fuzzfarm.targets.support import git
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit.doubts import grounds_of
+
+_OF_USE: Final = {
+    Rule.CALLBACK.code,
+    Rule.OTHER_ARGUMENTS.code,
+    Rule.OTHER_STATE.code,
+    Rule.UNPREPARED.code,
+}
+"""The doubts about a callback or a subclass that are settled if it works on the base."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -52,7 +62,7 @@ class Base:
             elif self._is_brought(crash, answer.outcome):
                 new.append(crash.crash)
                 reasons[crash.crash] = answer.reason
-            elif crash.is_possible:
+            elif crash.is_possible and not self._is_type_error(crash):
                 doubts.append((crash.job, self._doubt(crash, answer)))
         return Comparison(old, new, [*_notices(crashes, reasons), *doubts])
 
@@ -67,15 +77,21 @@ class Base:
         """Return whether the base's answer can change the verdict on a crash."""
         if not crash.is_possible:
             return crash.is_known or crash.job.name not in self.strict
-        failure = store.load(self.home, crash.crash).example.failure
+        stored = store.load(self.home, crash.crash)
+        failure, rules = stored.example.failure, grounds_of(stored.data, "").rules
         # As in `fuzz diff`, an argument of the wrong type may fail in a new way.
-        if failure.type in (error.__name__ for error in MISTAKES):
+        has_usual_values = Rule.CALLBACK.code in rules and _OF_USE.issuperset(rules)
+        if self._is_type_error(crash) and not has_usual_values:
             return False
         near = {(file, scope.rpartition(".")[2]) for file, scope, _ in self.code.change.focus.near}
         return any(
             (os.path.realpath(frame.file), frame.function.rpartition(".")[2]) in near
             for frame in frames_of(failure)
         )
+
+    def _is_type_error(self, crash: Failing) -> bool:
+        failure = store.load(self.home, crash.crash).example.failure
+        return failure.type in (error.__name__ for error in MISTAKES)
 
     def _is_brought(self, crash: Failing, outcome: OnBase) -> bool:
         if crash.is_possible:  # only the base can show that its unusual input is valid

@@ -65,7 +65,13 @@ class Batches:
             self._slow[executed.name] += 1
             if math.isqrt(count := self._slow[executed.name]) ** 2 != count:
                 return
-        (self._waiting.appendleft if executed.is_expected else self._waiting.append)(executed)
+        self._enqueue(executed, is_urgent=executed.is_expected)
+
+    def _enqueue(self, executed: Executed, *, is_urgent: bool) -> None:
+        if is_urgent:
+            self._waiting.appendleft(executed)
+        else:
+            self._waiting.append(executed)
 
     def add_points(self, executed: Executed, points: frozenset[int]) -> None:
         """Attach changed lines to the latest program, which then goes first if it has any."""
@@ -73,8 +79,7 @@ class Batches:
             self._waiting.pop()
         elif not points:
             return
-        traced = executed._replace(points=points)
-        (self._waiting.appendleft if points else self._waiting.append)(traced)
+        self._enqueue(executed._replace(points=points), is_urgent=bool(points))
 
     def exchange(self) -> None:
         """Take the answer to the previous batch and send the next, unless that means to idle."""

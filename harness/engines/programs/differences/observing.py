@@ -34,6 +34,7 @@ class ComparingSession(Session):
     def __init__(self, calls: Calls, rng: random.Random, run: Callable[[bytes], object]) -> None:
         super().__init__(calls, rng, self._observed, lambda *_: Verdict.REJECTED)
         self._plain, calls.runner.checks_properties = run, False
+        self.knowledge.overrides_methods = True
         self._observer = Observer(calls.runner, calls.settings.own)
         self._costly: dict[str, float] = collections.defaultdict(float)
         self.latest: Executed | None = None

@@ -9,14 +9,17 @@ import re
 from typing import Any, Final
 
 from fuzzfarm.harness.engines.programs.differences.batches import Executed
-from fuzzfarm.targets.frontends.pyfunction.oracles.values import common_length
+from fuzzfarm.targets.frontends.pyfunction.oracles.values import SHOWN, common_length
 from fuzzfarm.targets.frontends.pyfunction.programs.outcomes import DIRECTIONS, Difference
 
 MOST_WAITING: Final = 1500
 MOST_TRIES: Final = 60
 """The number of looks at one kind of difference of one callable, unless it runs other lines."""
+MOST_EXPECTED: Final = 6
+"""The number of alike calls of edited tests that are looked at first. Some may be unchecked."""
 NOVEL: Final = 6
 """The rank below which a program is looked at soon."""
+_TRUTH: Final = {"False": "0", "True": "1"}
 _WORD: Final = re.compile(r"[^\W_]+")
 
 
@@ -60,15 +63,15 @@ class Suspects:
         self._points[kind].update(executed.points or ())
         if executed.is_expected:
             self._tries[*key, "expected"] += 1
-            is_elsewhere = self._tries[*key, "expected"] <= 2
+            is_elsewhere = self._tries[*key, "expected"] <= MOST_EXPECTED
         if is_elsewhere:
             self._urgent.append(executed)
         elif self._tries[key[:3]] < MOST_TRIES and executed.data not in self._taken:
             if len(self._waiting) >= MOST_WAITING and key not in self._waiting:
                 for worst in sorted(self._waiting, key=self._rank)[MOST_WAITING // 2 :]:
                     del self._waiting[worst]
-            rival = self._waiting.setdefault(key, executed)
-            self._waiting[key] = min(rival, executed, key=lambda it: (len(it.data), it.data))
+            earlier = self._waiting.setdefault(key, executed)
+            self._waiting[key] = min(earlier, executed, key=lambda it: (len(it.data), it.data))
             self._best = min(self._best, self._rank(key))
 
     def take(self) -> Executed:
@@ -99,20 +102,35 @@ def shape_of(difference: Difference) -> str:
     """Return the edit between two values, without their letters and digits."""
     if difference.mismatch is None:
         return ""
-    _, one, other = difference.mismatch
-    if type(one) is type(other) is int:
-        return "more" if other > one else "less"
-    if type(one) is type(other) is list:
-        return "longer" if len(other) > len(one) else "shorter"
-    if not (type(one) is type(other) and isinstance(one, str | bytes)):
-        return " ".join(it[0] if type(it) is tuple else type(it).__name__ for it in (one, other))
-    old, new = (it.decode("latin-1") if isinstance(it, bytes) else it for it in (one, other))
+    _, old, new = difference.mismatch
+    if type(old) is type(new):
+        if type(old) is list:
+            return "longer" if len(new) > len(old) else "shorter"
+        if type(old) is str:
+            return _of_texts(old, new)
+        if type(old) is bytes:
+            return _of_texts(old.decode("latin-1"), new.decode("latin-1"))
+        if type(old) is int:
+            return _of_numbers(old, new)
+        if type(old) is tuple and old[0] == new[0] == SHOWN:  # floats or booleans
+            return _of_numbers(*(float(_TRUTH.get(text, text)) for text in (old[1], new[1])))
+    return " ".join(node[0] if type(node) is tuple else type(node).__name__ for node in (old, new))
+
+
+def _of_numbers(old: float, new: float) -> str:
+    shape = "more" if new > old else "less"
+    if (old > 0, old < 0) != (new > 0, new < 0):
+        return f"{shape} sign"
+    return shape
+
+
+def _of_texts(old: str, new: str) -> str:
     start = common_length(old, new)
     end = common_length(old[start:][::-1], new[start:][::-1])
+    # Matching takes quadratic time, so only the beginning of a long edit counts.
     old, new = old[start : len(old) - end][:60], new[start : len(new) - end][:60]
-    edits = (
-        _WORD.sub("a", f"{old[a:b]}>{new[c:d]}")[:12]
-        for tag, a, b, c, d in difflib.SequenceMatcher(None, old, new).get_opcodes()
-        if tag != "equal"
-    )
-    return " ".join(sorted(set(edits))[:3])
+    edits, matcher = set(), difflib.SequenceMatcher(None, old, new)
+    for tag, old_start, old_end, new_start, new_end in matcher.get_opcodes():
+        if tag != "equal":
+            edits.add(_WORD.sub("a", f"{old[old_start:old_end]}>{new[new_start:new_end]}")[:12])
+    return " ".join(sorted(edits)[:3])

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import collections.abc
 import enum
+import functools
 import inspect
 import linecache
 import re
@@ -39,6 +40,8 @@ def mark_callbacks(function: Any, parameters: Iterable[Site]) -> None:
 
 def _source_of(function: Any) -> tuple[str, list[str]]:
     """Return the body of a function or constructor without docstrings, and its file's lines."""
+    if isinstance(function, functools.partial):
+        function = function.func
     if isinstance(function, type):
         function = inspect.getattr_static(function, "__init__")
     code = getattr(inspect.unwrap(function), "__code__", None)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import collections
 import dataclasses
 import dis
+import functools
 import inspect
 import ipaddress
 import itertools
@@ -13,7 +14,7 @@ import random
 import re
 import sys
 import types
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Final, NamedTuple
 
 from fuzzfarm.harness.engines.programs.model import extension_points
@@ -151,6 +152,8 @@ class Knowledge:
         """Whether a parameter that takes anything also gets bytes, tuples and sets."""
         self.extends_classes = False
         """Whether generated subclasses are also used where the package's own classes would do."""
+        self.overrides_methods = False
+        """Whether subclasses also replace methods that work. Only a comparison can judge those."""
         self.left_out: dict[str, str] = {}
         """The reason for each callable that is not called, by name."""
         if not calls.is_single:
@@ -210,7 +213,7 @@ class Knowledge:
 
     def _of_indirect(self, step: Step) -> KnownCallable:
         if step.kind != INHERITED:
-            declared = _with_any_arguments if step.kind == APPLY else _without_parameters
+            declared = _like_a_callback if step.kind == APPLY else _without_parameters
             return KnownCallable(Member(step.kind, step.name, None), Signature(declared, 0))
         member = self.api.members.get(step.name)
         if member is None:  # the constructor of an abstract class is no member
@@ -334,7 +337,7 @@ class Knowledge:
                 self.takers[kind].setdefault(known, path[1])
         if is_generated:
             self._keep(known.generated, sample, MOST_SAMPLES // 2)
-        if result is types.FunctionType:
+        if result in (types.FunctionType, functools.partial):
             self._notice_function(sample.program)
         if last < LONGEST_MAKER:
             self._add_maker(sample, last)
@@ -378,7 +381,17 @@ class Knowledge:
 def _without_parameters() -> None: ...
 
 
-def _with_any_arguments(*arguments: Any) -> None: ...
+_Small = int | float | bool | str | list[int] | None
+
+
+def _like_a_callback(
+    *arguments: _Small | Callable[..., Any],
+    a: _Small = 0,
+    b: _Small = 0,
+    value: _Small = 0,
+    flag: _Small = 0,
+) -> None:
+    """Declare the parameters for a returned function that may pass its arguments to a callback."""
 
 
 def _signature_of(function: Any, skip: int) -> Signature:

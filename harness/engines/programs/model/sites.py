@@ -125,7 +125,9 @@ class Site:
     def is_unknown(self) -> bool:
         """Whether nothing shows which types belong here."""
         has_default = self.default is not EMPTY and self.default is not None
-        return not (self.members or has_default or set(self.kinds) - {types.NoneType})
+        return not (
+            self.members or has_default or self.is_called or set(self.kinds) - {types.NoneType}
+        )
 
     @property
     def is_option(self) -> bool:
@@ -151,7 +153,7 @@ class Site:
 
     def takes(self, kind: type, value: Value) -> bool:
         """Return whether the tests, the hint or the default show that a type belongs here."""
-        if self.is_called and tag_of(value) in (CALLBACK, SUBCLASS):
+        if tag_of(value) in (CALLBACK, SUBCLASS) and not self.has_type_hint:
             return True
         shown = [*self.kinds]
         if self.default is not EMPTY:

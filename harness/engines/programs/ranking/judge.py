@@ -39,9 +39,11 @@ from fuzzfarm.harness.failures.failure import Hang
 from fuzzfarm.targets.frontends.pyfunction import rejections
 from fuzzfarm.targets.frontends.pyfunction.programs import properties
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
+    COPY,
     MAKE,
     Program,
     tag_of,
+    uses_stand_in,
 )
 from fuzzfarm.targets.frontends.pyfunction.programs.running import Runner
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -132,6 +134,11 @@ class Judge:
             for place in places:
                 if type(place.value) is str and (number := _LARGE_NUMBER.search(place.value)):
                     yield value_doubts.extreme(number[0])
+        for step in program.steps:
+            if step.kind == COPY:  # only the base can show that the object supports this
+                yield Rule.UNTESTED_OPERATION.reason(name=properties.short(step.name))
+        if uses_stand_in(program):
+            yield self._of_stand_in(error)
         if self.standard is not Standard.NAMED:
             yield from self._of_callables(program)
             if not isinstance(error, NameError):
@@ -140,8 +147,16 @@ class Judge:
         if type(error).__name__ in knowledge.of(program.steps[-1]).unprepared:
             yield Rule.UNPREPARED.reason()
 
+    def _of_stand_in(self, error: BaseException) -> Reason:
+        """Return the doubt about a stand-in, whose results may have the wrong type or shape."""
+        if self.standard is not Standard.CHANGE and isinstance(error, (*MISTAKES, ValueError)):
+            return Rule.INVALID_ARGUMENT.reason()
+        return Rule.CALLBACK.reason()
+
     def _of_callables(self, program: Program) -> Iterator[Reason | None]:
         for step in program.steps:
+            if step.kind == COPY:
+                continue
             known, is_offered = self._knowledge.of(step), step.key in self.offered
             yield call_doubts.of_callable(known, self._knowledge, is_offered=is_offered)
 

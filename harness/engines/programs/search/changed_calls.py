@@ -110,7 +110,8 @@ class ChangedCalls:
             self._search.parent, variants = waiting = self._unswept.popleft()
             # Short inputs are fast, and get further before the next one has its turn.
             some = [*itertools.islice(variants, 1 + TURN_BYTES // len(waiting[0].data))]
-            self._unswept += [waiting] * bool(some)
+            if some:
+                self._unswept.append(waiting)
             for data in some:
                 self._search.attempt(data)
 

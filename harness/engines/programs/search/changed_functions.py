@@ -15,7 +15,13 @@ from fuzzfarm.harness.engines.programs.search.related_values import RelatedValue
 from fuzzfarm.harness.search.loop import EXECUTION_S, Search
 from fuzzfarm.harness.search.nearness import Nearness, code_of
 from fuzzfarm.harness.search.pool import Entry
-from fuzzfarm.targets.frontends.pyfunction.programs.program import Program, dumps
+from fuzzfarm.targets.frontends.pyfunction.programs.program import (
+    CALLBACK,
+    SUBCLASS,
+    Program,
+    dumps,
+    tag_of,
+)
 from fuzzfarm.targets.support.effort import clock
 
 TURN: Final = 4
@@ -73,7 +79,10 @@ class ChangedFunctions:
             self.related.add(sample)
         for function in trace.entered:
             share = self.shares[function]
-            (share.entries if function in trace.functions else share.entering).append(entry)
+            if function in trace.functions:
+                share.entries.append(entry)
+            else:
+                share.entering.append(entry)
         if trace.distance < FAR:
             self._near.append(entry)
 
@@ -89,7 +98,9 @@ class ChangedFunctions:
 
     def _try(self, share: _Share) -> None:
         rng, search = self._rng, self._search
-        parents = share.entries or share.entering or ([] if share.direct else self._near)
+        parents = share.entries or share.entering
+        if not (parents or share.direct):
+            parents = self._near
         search.parent, sample = Entry(b"", 0, 0), None
         if parents and rng.random() < (0.5 if share.direct or parents is self._near else 0.85):
             # The mutations of a short program are more likely to concern the function.
@@ -97,11 +108,11 @@ class ChangedFunctions:
             sample = self._samples.get(search.parent.data)
         if sample is not None:
             sample = sample._replace(program=Program(sample.program.steps))
-            data = self._with_edge(sample) if rng.random() < 0.25 else None
+            data = self._with_edge(sample, chance=0.25)
             mutate = self._mutations.of_values if rng.random() < 0.8 else self._mutations.of_steps
             search.attempt(data or dumps(mutate(sample)))
         elif (program := self._new_call(share)) is not None:
-            data = self._with_edge(Sample(program, [])) if rng.random() < 0.4 else None
+            data = self._with_edge(Sample(program, []), chance=0.4)
             search.attempt(data or dumps(program))
 
     def _new_call(self, share: _Share) -> Program | None:
@@ -112,15 +123,24 @@ class ChangedFunctions:
         if rng.random() * (1 + known.stalls) ** 3 >= 1:
             return None
         code = code_of(known.member.function)
-        given = self.related.arguments(known, code.co_names if code else ())
+        related = self.related.arguments(known, getattr(code, "co_names", ()))
+        # A stand-in suits only the parameter for which it was made.
+        given = {
+            slot: value
+            for slot, value in related.items()
+            if tag_of(value) not in (CALLBACK, SUBCLASS)
+        }
         return self._mutations.new_call(known, given)
 
-    def _with_edge(self, sample: Sample) -> bytes | None:
-        """Return the program with a text that is likely to be valid, but has an extreme meaning.
+    def _with_edge(self, sample: Sample, *, chance: float) -> bytes | None:
+        """Sometimes return the program with a text that may be valid, but has an extreme meaning.
 
         A function often fails on the result of parsing such a text, which takes no new branch.
         """
-        rng, fields = self._rng, fields_of(sample, self._knowledge, self._rng)
+        rng = self._rng
+        if rng.random() >= chance:
+            return None
+        fields = fields_of(sample, self._knowledge, rng)
         if not fields:
             return None
         field = rng.choice(fields)

@@ -134,7 +134,9 @@ class Draft:
         else:
             is_decorator = known.signature.rest is not None and rng.random() < 0.15
         if is_decorator:
-            self.add(step.with_slot(1, self.stand_ins.callback("function")), types.FunctionType)
+            self.add(
+                step.with_slot(1, self.stand_ins.callback(Site("function"))), types.FunctionType
+            )
             if rng.random() < 0.8:
                 self.apply(len(self.steps) - 1)
         elif callback and (known.signature.rest is not None or rng.random() < 0.5):
@@ -218,7 +220,7 @@ class Draft:
         if self._depth > 2 * MOST_DEPTH:
             raise NoValueError(site.name)
         if site.is_called and rng.random() < (0.3 if site.kinds else 0.85):
-            return self.stand_ins.callback(site.name)
+            return self.stand_ins.callback(site)
         if site.name in ("cls", "klass") and site.is_unknown and rng.random() < 0.7:
             return self._class(type)
         if self.others and rng.random() < 0.3 and (present := self._present(site)):
@@ -297,8 +299,7 @@ class Draft:
         if not isinstance(base, type):
             raise NoValueError(site.name)
         if extension_points.is_callback_hint(hint):
-            declared = filter(extension_points.is_callback_hint, site.members)
-            return self.stand_ins.callback(site.root.name, next(declared, hint))
+            return self.stand_ins.callback(site)
         if (container := self._container(hint, base, site)) is not None:
             return container
         if standard := scalars.standard(f"{base.__module__}:{base.__name__}"):

@@ -50,7 +50,9 @@ def edges_of(sample: Sample, knowledge: Knowledge) -> Iterator[Program]:
         yield program.inserted(last, [program.steps[index]])
     known = knowledge.of(step)
     for site in known.signature.options(len(step.arguments) - known.offset)[:MOST_OPTIONS]:
-        for value in _settings(site) if site.name not in step.keywords else ():
+        if site.name in step.keywords:
+            continue
+        for value in _settings(site):
             yield program.with_step(last, step.with_slot(site.name, value))
 
 
@@ -93,7 +95,9 @@ class Specials:
         for path, text, _, site in itertools.islice(places, MOST_PLACES):
             key = (properties.family(prop), site)
             self._sweeps[key] += 1
-            for special in _SPECIALS if self._sweeps[key] <= SWEEPS and not site.is_option else ():
+            if self._sweeps[key] > SWEEPS or site.is_option:
+                continue
+            for special in _SPECIALS:
                 at = self._rng.randint(min(len(text), 1), max(len(text) - 1, min(len(text), 1)))
                 yield program.with_value(path, f"{text[:at]}{special}{text[at:] or 'a'}")
 
@@ -113,9 +117,13 @@ def _edges(place: Place) -> list[Value]:
         return ["", value[:1], value[:-1], value.rstrip().rpartition("\n")[0] or " ", *others]
     if tag in (BYTES, FILE) and value[-1]:
         return [[*value[:-1], value[-1][:size]] for size in (0, len(value[-1]) // 2, -1)]
+    if tag == DICT:
+        return [[tag], value[:3]]
     if is_container(value):
-        return [[tag], value[: 3 if tag == DICT else 2], [*value, *value[1:] * (tag != DICT)]]
-    return [not value] if type(value) is bool else []
+        return [[tag], value[:2], [*value, *value[1:]]]
+    if type(value) is bool:
+        return [not value]
+    return []
 
 
 def _settings(site: Site) -> list[Value]:

@@ -163,8 +163,8 @@ class Mutations:
     def _changed(self, value: Value, site: Site, draft: Draft, sample: Sample) -> Value:
         rng, scalars, kind, tag = self._rng, self._scalars, type(value), tag_of(value)
         way, is_part = rng.random(), site in (_PART, _SIZE)
-        if tag == CALLBACK and not site.has_type_hint:
-            return draft.stand_ins.callback(site.root.name)
+        if tag == CALLBACK:
+            return draft.stand_ins.callback(site)
         if not is_part and (way < 0.2 or (site.is_option and kind is str and way < 0.95)):
             return draft.value(site)
         if not is_part and way < 0.33 and (alike := self._alike(value, site, sample)):

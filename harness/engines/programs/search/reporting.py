@@ -27,6 +27,7 @@ from fuzzfarm.targets.frontends.pyfunction.programs import properties
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     Program,
     dumps,
+    uses_stand_in,
 )
 from fuzzfarm.targets.frontends.pyfunction.programs.recording.encoding import with_literals
 from fuzzfarm.targets.support.effort import Account, clock
@@ -192,6 +193,8 @@ class Reporter:
 
     def _send(self, program: Program, error: BaseException, verdict: Verdict) -> Outcome:
         self._knowledge.of(program.steps[-1]).is_reached = True
+        if uses_stand_in(program) and not isinstance(error, Hang | MemoryError):
+            self._reducer.attempt(program)  # whether a result is lazy depends on the callback
         names = {step.name for step in program.steps}
         lazy = {name: way for name, way in self._runner.lazy.items() if name in names}
         return self._report(error, dumps(with_verdict(program, verdict)._replace(lazy=lazy)))

@@ -209,7 +209,7 @@ class Session:
     def _is_selected(self, step: Step, error: BaseException) -> bool:
         if step.name in self.knowledge.left_out:
             return False
-        is_target = self._calls.settings.is_package or step.key in self._targets
+        is_target = self._calls.settings.is_package or step.key.rstrip("()") in self._targets
         return is_target or self.is_from_change(error)
 
     def _always_fails(self, program: Program, error: BaseException) -> bool:

@@ -46,9 +46,10 @@ class StandInValues:
     ) -> None:
         self._knowledge, self._rng, self._value_for = knowledge, rng, value_for
 
-    def callback(self, name: str, hint: Any = EMPTY) -> Value:
+    def callback(self, site: Site) -> Value:
         """Return a function for a parameter, with the arguments and the result of its hint."""
-        rng = self._rng
+        rng, name = self._rng, site.root.name
+        hint = next(filter(extension_points.is_callback_hint, site.members), EMPTY)
         parameters, result = _declared(hint)
         result_site = Site("result", result)
         if result is types.NoneType:
@@ -62,11 +63,13 @@ class StandInValues:
         elif rng.random() < 0.2:
             return [CALLBACK, CONSTANT, rng.choice(SMALL_VALUES)]
         elif _PURE_NAME.fullmatch(name):
-            names = [*_OF_ONE_VALUE, "first_argument", rng.choice(_FAILING)]
+            names = [*_OF_ONE_VALUE, "first_argument"]
         else:
             names = [*_GENERAL, *WITH_CALLS, "documented", "echo"]
         if _PURE_NAME.fullmatch(name):
-            names = [entry for entry in names if entry not in WITH_CALLS]
+            names = [entry for entry in names if entry not in (*WITH_CALLS, *_FAILING)]
+        if not names:
+            return [CALLBACK, CONSTANT, self._value_for(result_site)]
         return [CALLBACK, rng.choice(names)]
 
     def subclass(self, kind: type, name: str) -> Value:
@@ -81,7 +84,7 @@ class StandInValues:
         optional = [key for key in inherited if self._is_optional(key, inherited[key])]
         if 0.1 <= way < 0.2 and "__init__" in _defined_names(kind):
             members["__init__"] = [CALLBACK, EXTENDED_INIT]
-        elif 0.2 <= way < 0.7 and optional:
+        elif 0.2 <= way < 0.7 and optional and self._knowledge.overrides_methods:
             key = rng.choice(optional)
             members[key] = self._member(f"{name}.{key}", inherited[key])
         return subclass_of(name, members)
@@ -188,7 +191,7 @@ _ANY_CALLS: Final = ((0, ""), (1, ""), (1, ""), (2, ""), (0, "a"), (1, "b"), (0,
 _CALLS: Final[dict[str, tuple[tuple[int, str], ...]]] = {
     **dict.fromkeys(("identity", "negated", "is_odd"), ((1, ""), (0, "value"))),
     "is_truthy": ((1, ""),),
-    "plus": ((2, ""), (1, "right")),
+    "plus": ((2, ""),),
     "documented": _ANY_CALLS[1:],
     "with_options": ((1, ""), (3, ""), (1, "flag"), (2, "flag b"), (1, "a")),
 }

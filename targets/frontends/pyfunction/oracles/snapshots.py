@@ -115,8 +115,9 @@ class _ExactCopier(_Copier):
         self._own, self._paths, self._printed = own, paths, 0
 
     def _text(self, text: str) -> str:
-        for path, name in self._paths if "/" in text else ():
-            text = text.replace(path, name)
+        if "/" in text:
+            for path, name in self._paths:
+                text = text.replace(path, name)
         return _ADDRESS.sub("", text) if " at 0x" in text else text
 
     def _number(self, value: float) -> Any:
@@ -191,8 +192,10 @@ def _looks_at_items(kind: Any, is_own: bool) -> list[_Look]:
 
 
 def _first_items(value: Any, maker: Any) -> Any:
+    if maker is list:  # an iterator may be endless, and must leave room for the other parts
+        return list(itertools.islice(value, MAX_EXACT_PARTS // 10))
     items = value.items() if maker is dict else value
-    return maker(itertools.islice(items, MAX_EXACT_PARTS // (10 if maker is list else 1)))
+    return maker(itertools.islice(items, MAX_EXACT_PARTS))
 
 
 def _defines(kind: type, name: str) -> bool:

@@ -71,12 +71,16 @@ def mismatches(one: Any, other: Any, path: str = HOLE) -> Iterator[Mismatch]:
 
 def shared(one: Any, other: Any) -> Any:
     """Return a snapshot with a gap, which matches anything, wherever it differs from another."""
-    if one == other or type(one) is not type(other) or _tag(one) != _tag(other):
-        return one if one == other else ...
+    if one == other:
+        return one
+    if type(one) is not type(other) or _tag(one) != _tag(other):
+        return ...
     if _tag(one) in (VIEWS, ITEMS) and one[1].keys() == other[1].keys():
-        return one[0], {key: shared(it, other[1][key]) for key, it in one[1].items()}
+        return one[0], {key: shared(part, other[1][key]) for key, part in one[1].items()}
     items = [shared(*pair) for pair in _pairs(one, other)]
-    return ... if not items else (TUPLE, items) if _tag(one) else items
+    if not items:
+        return ...
+    return (TUPLE, items) if _tag(one) else items
 
 
 def is_literal(node: Any) -> bool:
@@ -86,8 +90,11 @@ def is_literal(node: Any) -> bool:
         return not any("<" in it for it in node[1]) and all(map(is_literal, node[1].values()))
     if tag in (SET, SHOWN):
         return not any(it in str(node[1]) for it in ("<", "nan", "inf"))
-    items = node[1] if tag == TUPLE else node if type(node) is list else ()
-    return tag != VIEWS and node is not ... and all(map(is_literal, items))
+    if tag == TUPLE:
+        return all(map(is_literal, node[1]))
+    if type(node) is list:
+        return all(map(is_literal, node))
+    return tag != VIEWS and node is not ...
 
 
 def written(node: Any) -> str:
@@ -105,12 +112,17 @@ def written(node: Any) -> str:
     if tag == SET:
         return "{" + ", ".join(node[1]) + "}" if node[1] else "set()"
     if tag == TUPLE:
-        return f"({', '.join(map(written, node[1]))}{',' * (len(node[1]) == 1)})"
+        items = ", ".join(map(written, node[1]))
+        return f"({items},)" if len(node[1]) == 1 else f"({items})"
     if type(node) is list:
         return f"[{', '.join(map(written, node))}]"
-    if tag == SHOWN or node is ...:
-        return node[1] if tag else "..."
-    return hex(node) if type(node) is int and node.bit_length() > 4000 else repr(node)
+    if tag == SHOWN:
+        return str(node[1])
+    if node is ...:
+        return "..."
+    if type(node) is int and node.bit_length() > 4000:  # Python limits the decimal digits
+        return hex(node)
+    return repr(node)
 
 
 def common_length(one: str, other: str) -> int:
@@ -127,14 +139,19 @@ def length(node: Any) -> int | None:
 
 def keys(node: Any) -> list[str]:
     """Return the keys of a dictionary or the items of a set as Python, or else none."""
-    return [*node[1]] if _tag(node := _plain(node)) in (ITEMS, SET) else []
+    node = _plain(node)
+    if _tag(node) in (ITEMS, SET):
+        return [*node[1]]
+    return []
 
 
 def class_name(node: Any) -> str:
     """Return the name of the class of an object or a container, or "" if it is not known."""
     if _tag(node) == VIEWS:
         return str(node[1].get(CLASS, ""))
-    return {ITEMS: "dict", TUPLE: TUPLE}.get(_tag(node), "list" * (type(node) is list))
+    if type(node) is list:
+        return "list"
+    return {ITEMS: "dict", TUPLE: "tuple"}.get(_tag(node), "")
 
 
 def _tag(node: Any) -> str:
@@ -149,5 +166,6 @@ def _plain(node: Any) -> Any:
 def _pairs(one: Any, other: Any) -> list[tuple[Any, Any]]:
     if _tag(one) == TUPLE:
         one, other = one[1], other[1]
-    is_paired = type(one) is list and len(one) == len(other)
-    return list(zip(one, other, strict=True)) if is_paired else []
+    if type(one) is not list or len(one) != len(other):
+        return []
+    return list(zip(one, other, strict=True))

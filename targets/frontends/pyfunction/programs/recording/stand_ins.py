@@ -113,6 +113,12 @@ class StandIns:
         if text.isdigit():  # a number stays valid as a port, and keeps its length
             return "1" + "".join(self._random.choices(string.digits, k=len(text) - 1))
         letters = 6 if set(text) <= set(string.hexdigits) else 26
-        alphabets = ("234567", string.ascii_lowercase[:letters], string.ascii_uppercase[:letters])
-        kinds = (0 if character.isdigit() else 1 + character.isupper() for character in text)
-        return "".join(self._random.choice(alphabets[kind]) for kind in kinds)
+        made = []
+        for character in text:
+            if character.isdigit():
+                made.append(self._random.choice("234567"))
+            elif character.isupper():
+                made.append(self._random.choice(string.ascii_uppercase[:letters]))
+            else:
+                made.append(self._random.choice(string.ascii_lowercase[:letters]))
+        return "".join(made)
