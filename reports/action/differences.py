@@ -53,18 +53,18 @@ def compare(inputs: ActionInputs, *, is_public: bool) -> Differences:
     code, last = follow(
         "fuzz", "diff", *options, "--home", str(inputs.folder / "diff"), show=receive
     )
-    found = [it for it in events if isinstance(it, DifferenceFound)]
-    extent = next((it for it in events if isinstance(it, DiffFinished)), None)
-    items = next((it.items for it in events if isinstance(it, Accounted)), ())
+    found = [event for event in events if isinstance(event, DifferenceFound)]
+    extent = next((event for event in events if isinstance(event, DiffFinished)), None)
+    items = next((event.items for event in events if isinstance(event, Accounted)), ())
     lines = [f"no verdict: {'the run did not finish' if events else last}"]
     if extent is not None:
         # The other differences of the same change may point to a private one.
-        causes = {it.location for it in found if it.is_private and is_public}
-        hidden = [it for it in found if it.location in causes]
+        causes = {group.location for group in found if group.is_private and is_public}
+        hidden = [group for group in found if group.location in causes]
         # The crashes of this state directory are not uploaded, so their IDs would lead nowhere.
         shown = [group._replace(crash="") for group in found if group not in hidden]
         *lines, _ = report.lines(shown, extent, items)
-        lines = [*(_PRIVATE.format(it.difference) for it in hidden), *lines]
+        lines = [*(_PRIVATE.format(group.difference) for group in hidden), *lines]
         lines.append(report.verdict(found, extent, items))
     sys.stderr.write(f"fuzz diff: {lines[-1]}\n")
     text = "\n".join(lines)
@@ -84,8 +84,8 @@ def comment(inputs: ActionInputs, environment: Mapping[str, str]) -> None:
     try:
         comments = github.listed(environment, f"issues/{number}/comments")
         # Anybody can write the marker, and a token that may comment may edit all comments.
-        ours = [it for it in comments if it["user"]["login"].endswith("[bot]")]
-        if earlier := next((it for it in ours if it["body"].startswith(marker)), None):
+        ours = [posted for posted in comments if posted["user"]["login"].endswith("[bot]")]
+        if earlier := next((posted for posted in ours if posted["body"].startswith(marker)), None):
             if earlier["body"].strip() != body["body"].strip():
                 github.send(environment, f"issues/comments/{earlier['id']}", body, "PATCH")
         elif environment.get("FUZZFARM_DIFFERENCES") == "true":

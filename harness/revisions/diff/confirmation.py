@@ -42,12 +42,14 @@ class Confirmed(NamedTuple):
     def wholes(self) -> list[Any]:
         """The result or the argument that differs, before and after."""
         slot, both = self.difference.slot, (self.before, self.after)
-        return [it.result if slot is None else dict(it.arguments)[slot] for it in both]
+        if slot is None:
+            return [outcome.result for outcome in both]
+        return [dict(outcome.arguments)[slot] for outcome in both]
 
     @property
     def is_order(self) -> bool:
         """Whether the values have the same contents in another order."""
-        old, new = (sorted(values.written(it)) for it in self.wholes)
+        old, new = (sorted(values.written(whole)) for whole in self.wholes)
         return self.difference.mismatch is not None and old == new
 
 
@@ -66,11 +68,11 @@ def confirmed(
     if not groups:
         return kept
     for number, seed in enumerate(HASH_SEEDS + MORE_SEEDS):
-        if number and not any(_is_due(it, number) for some in kept for _, it in some):
+        if number and not any(_is_due(found, number) for some in kept for _, found in some):
             break
         with contextlib.ExitStack() as stack:
             versions = [
-                stack.enter_context(contextlib.closing(start(it, log, seed))) for it in sides
+                stack.enter_context(contextlib.closing(start(side, log, seed))) for side in sides
             ]
             for version in versions:
                 version.answer()
@@ -79,8 +81,10 @@ def confirmed(
                 if number:
                     some[:] = _repeating(some, number, compare)
                 else:
-                    tried = ((it, compare(it)) for it in findings)
-                    some.extend(itertools.islice(((one, it) for one, it in tried if it), wanted))
+                    tried = ((finding, compare(finding)) for finding in findings)
+                    some.extend(
+                        itertools.islice(((one, found) for one, found in tried if found), wanted)
+                    )
     return kept
 
 
@@ -105,7 +109,7 @@ def _repeating(
             kept.append((finding, first))
         else:
             has_sets |= first.is_order
-    return [it for it in kept if not (has_sets and it[1].is_order)]
+    return [pair for pair in kept if not (has_sets and pair[1].is_order)]
 
 
 def _slow_as_one(direction: str) -> str:
@@ -119,7 +123,7 @@ def _compared(
     request = [(finding.program.encode(errors="surrogatepass"), HANG_S)], dict(aliases), True
     for version in versions:
         version.ask(request, 4 * HANG_S, is_last=True)
-    answers = [it.answer() for it in versions]
+    answers = [version.answer() for version in versions]
     if isinstance(answers[0], Ended):
         return None
     before = Outcome(*answers[0][0])

@@ -143,7 +143,7 @@ def _expecting(call: str, outcome: Outcome, *, checks: bool = True) -> tuple[str
         is_known = checks and outcome.result is not None and values.is_literal(outcome.result)
         return (_assertion(call, outcome.result, None) if is_known else call,)
     name = outcome.errors[0]
-    builtin = next(it for it in outcome.errors if hasattr(builtins, it))
+    builtin = next(base for base in outcome.errors if hasattr(builtins, base))
     raising = (f"with pytest.raises({builtin}) as caught:", f"    {call}")
     return (*raising, f"assert caught.type.__name__ == {name!r}")
 

@@ -127,11 +127,11 @@ def _ranked(groups: Sequence[Group]) -> list[Group]:
     """Sort groups. Many of one callable must not push those of the others down."""
     counts: collections.Counter[object] = collections.Counter()
     ranked = []
-    for group in sorted(groups, key=lambda it: it.order):
+    for group in sorted(groups, key=lambda other: other.order):
         key = group.order[:-1], program_of(group.members[0]).steps[-1].name
         ranked.append(group._replace(repeats=counts[key]))
         counts[key] += 1
-    return sorted(ranked, key=lambda it: it.order)
+    return sorted(ranked, key=lambda group: group.order)
 
 
 def _message_of(finding: Finding) -> str:
@@ -148,23 +148,23 @@ def _by_point(
 
     A changed line, which `own` has, explains more than one that only mentions a changed name.
     """
-    left = [it for it in findings if it.points]
+    left = [finding for finding in findings if finding.points]
     while left:
-        counts = collections.Counter(at for it in left for at in it.points)
+        counts = collections.Counter(at for finding in left for at in finding.points)
         scores = []
         for at, count in counts.items():
             weight = 2 if at in own else 1
             scores.append((weight * count * count / (count + agreeing.get(at, 0)), at))
         _, best = max(scores)
-        yield best, [it for it in left if best in it.points]
-        left = [it for it in left if best not in it.points]
+        yield best, [finding for finding in left if best in finding.points]
+        left = [finding for finding in left if best not in finding.points]
 
 
 def unlike(members: Sequence[Finding], count: int) -> list[Finding]:
     """Return some small members that differ most from each other, beginning with the first."""
-    features = {it.program: _features(it) for it in members}
+    features = {member.program: _features(member) for member in members}
     chosen, seen = [members[0]], set(features[members[0].program])
-    left = [it for it in members if it.program != members[0].program]
+    left = [member for member in members if member.program != members[0].program]
 
     def merit(finding: Finding) -> float:
         new = {kind for kind, _ in features[finding.program] - seen}
@@ -174,20 +174,20 @@ def unlike(members: Sequence[Finding], count: int) -> list[Finding]:
     while left and len(chosen) < count and merit(best := max(left, key=merit)):
         chosen.append(best)
         seen |= features[best.program]
-        left = [it for it in left if it.program != best.program]
+        left = [member for member in left if member.program != best.program]
     return chosen
 
 
 def _features(finding: Finding) -> set[tuple[float, object]]:
     """Return what sets a finding apart, each with the weight of its kind."""
     program = program_of(finding)
-    texts = "".join(it for _, it in program.values() if type(it) is str)
+    texts = "".join(value for _, value in program.values() if type(value) is str)
     return {
-        *((5, it) for it in finding.shape.split(" ")),
+        *((5, edit) for edit in finding.shape.split(" ")),
         (4, finding.message),
-        *((3, it) for it in finding.points),
+        *((3, point) for point in finding.points),
         (2, program.steps[-1].name),
-        (0.5, _WORD.sub(lambda it: "0" if it[0].isdigit() else "a", texts)),
-        *((1, it) for it in _SPECIAL.findall(texts) if it.isascii()),
-        *((1, unicodedata.category(it)) for it in texts if not it.isascii()),
+        (0.5, _WORD.sub(lambda word: "0" if word[0].isdigit() else "a", texts)),
+        *((1, char) for char in _SPECIAL.findall(texts) if char.isascii()),
+        *((1, unicodedata.category(char)) for char in texts if not char.isascii()),
     }

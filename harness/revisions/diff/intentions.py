@@ -39,9 +39,9 @@ def edited_tests(pair: Pair) -> list[str]:
     if changes is None:
         return ["*"]  # a release has no tests to compare with
     found = files.of_packages(pair.locations)
-    of_tests = {it.resolve() for it in (*found.tests, *found.data)}
+    of_tests = {file.resolve() for file in (*found.tests, *found.data)}
     edited = {file: changes.before(file) for file in changes.files if file in of_tests}
-    near = change_of(edited, (it.resolve() for it in found.tests)).focus.near
+    near = change_of(edited, (file.resolve() for file in found.tests)).focus.near
     return sorted(f"{file}::{scope}" for file, scope, _ in near)
 
 
@@ -81,7 +81,7 @@ def accepted() -> list[dict[str, Any]]:
         record = json.loads(path.read_text(encoding="utf-8-sig"))
         if record["format"] != FORMAT:
             raise FarmError(f"{path} was written by a later version: upgrade fuzzfarm")
-        return [{name: it[name] for name in _FIELDS} for it in record["accepted"]]
+        return [{name: entry[name] for name in _FIELDS} for entry in record["accepted"]]
     except FileNotFoundError:
         return []
     except (OSError, ValueError, LookupError, TypeError) as error:
@@ -95,13 +95,19 @@ def id_of(kind: tuple[str, str], cause: str) -> str:
 
 def is_accepted(known: list[dict[str, Any]], kind: tuple[str, str], cause: str) -> bool:
     """Return whether a difference with this direction and message, and this hunk, was accepted."""
-    return any((it["direction"], it["message"]) == kind and cause in it["hunks"] for it in known)
+    return any(
+        (entry["direction"], entry["message"]) == kind and cause in entry["hunks"]
+        for entry in known
+    )
 
 
 def accept(found: DifferenceFound) -> pathlib.Path:
     """Add a difference to the project's file, and return the path of that file."""
-    others = [it for it in accepted() if it["difference"] != found.difference]
-    record = {"format": FORMAT, "accepted": [*others, {it: getattr(found, it) for it in _FIELDS}]}
+    others = [entry for entry in accepted() if entry["difference"] != found.difference]
+    record = {
+        "format": FORMAT,
+        "accepted": [*others, {name: getattr(found, name) for name in _FIELDS}],
+    }
     path = project_root() / FILE
     path.parent.mkdir(exist_ok=True)
     write_atomic(path, f"{json.dumps(record, indent=2)}\n".encode())

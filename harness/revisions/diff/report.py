@@ -52,7 +52,7 @@ class DiffConsole:
             sys.stdout.flush()
 
     def _advice(self) -> Iterator[str]:
-        if first := next((it for it in self._found if it.status == "new"), None):
+        if first := next((group for group in self._found if group.status == "new"), None):
             name = f"{first.difference}{self._options}"
             yield f"`fuzz diff --accept {name}` accepts a difference; --export writes it as a test"
 
@@ -134,7 +134,7 @@ def _extent(extent: DiffFinished, most: int | None) -> Iterator[str]:
             yield f"  not listed: {counted(count, noun)} {reason}"
     if extent.unreached:
         yield "  no input was seen to execute these changes:"
-        yield from (f"    {it}" for it in extent.unreached[: most and 2 * most])
+        yield from (f"    {location}" for location in extent.unreached[: most and 2 * most])
         if most and len(extent.unreached) > 2 * most:
             yield f"    and {len(extent.unreached) - 2 * most} more, which --all lists"
 

@@ -142,7 +142,7 @@ class Review:
 
     def _of_deaths(self, crashes: Sequence[str]) -> Iterator[Finding]:
         """Yield the programs that have ended a worker, which could not compare them."""
-        for crash in (store.load(self.home, it) for it in dict.fromkeys(crashes)):
+        for crash in (store.load(self.home, name) for name in dict.fromkeys(crashes)):
             direction = outcomes.HANG if crash.kind == "hang" else outcomes.CRASH
             text = crash.data.decode(errors="surrogatepass")
             finding = Finding(text, direction, crash.example.failure.type, (), crash=crash.id)
@@ -162,7 +162,9 @@ class Review:
                 chosen.append((group, ([*group.members[:2], *group.members[2:][-1:]], 1)))
         tally.counts["unconfirmed"] += len(found) - len(chosen)
         sides, log = (compared.base, compared.new), pathlib.Path(compared.job.comparison, "log.txt")
-        repeated = confirmation.confirmed([it for _, it in chosen], sides, tally.aliases, log)
+        repeated = confirmation.confirmed(
+            [wanted for _, wanted in chosen], sides, tally.aliases, log
+        )
         for (group, _), shown in zip(chosen, repeated, strict=True):
             if not shown:
                 tally.counts["unstable"] += 1
@@ -191,13 +193,15 @@ class Review:
             title=_TITLES[direction].format(_subject_of(program_of(first).steps[-1])),
             status=status,
             location=location_of(group.cause) if group.cause else "",
-            hunks=tuple(dict.fromkeys((cause, *(it.digest for it in group.shared)))),
-            examples=tuple(example_of(program_of(it), found) for it, found in shown),
+            hunks=tuple(dict.fromkeys((cause, *(hunk.digest for hunk in group.shared)))),
+            examples=tuple(example_of(program_of(finding), found) for finding, found in shown),
             doubt=first.doubt,
             is_crash=bool(first.crash) or direction == outcomes.HANG,
             crash=crash,
             is_private=is_private or confirmed.after.errors[:1] == [confirmation.ENDED],
-            found_s=round(max(min(it.time_s for it in group.members) - self.began_s, 0.0), 1),
+            found_s=round(
+                max(min(member.time_s for member in group.members) - self.began_s, 0.0), 1
+            ),
         )
 
     def _stored(self, job: Job, name: str) -> tuple[str, bool]:
@@ -212,7 +216,7 @@ class Review:
 
     def _extent(self, total: Tally) -> DiffFinished:
         hunks, counts = self.change.hunks, total.counts
-        reached = {self.change.focus.points[it] for it in total.reached}
+        reached = {self.change.focus.points[index] for index in total.reached}
         own = {point for hunk in hunks for point in hunk.own}
         unreached = [where for where, has_run in statements(self.change, reached) if not has_run]
         return DiffFinished(

@@ -117,24 +117,30 @@ class Diff:
     def _pairs(self) -> list[Pair]:
         """Return the selected packages. Raise FarmError if the base has none of them."""
         jobs, _ = make_jobs(self._selections(), discover(names=["pyfunction"]), self.home, (), 1)
-        pairs = [Pair(it, self.base) for it in jobs]
-        if not any(it.locations for it in pairs):
-            names = ", ".join(it.selected.subject.instrument[0] for it in jobs)
+        pairs = [Pair(job, self.base) for job in jobs]
+        if not any(pair.locations for pair in pairs):
+            names = ", ".join(job.selected.subject.instrument[0] for job in jobs)
             raise MissingError(f"{self.base.name} does not have {names}: name a later base")
         return pairs
 
     def _selections(self) -> list[str]:
         found = []
-        for text in (it for one in self.request.selections for it in self.base.like(one)):
+        for text in (alike for one in self.request.selections for alike in self.base.like(one)):
             texts = package_names.recognize(text, {}) or selected((text,), ())
-            if not all(front_ends.of(it).generates_calls for it in texts):
+            if not all(front_ends.of(selection).generates_calls for selection in texts):
                 raise FarmError(
                     f"{text}: fuzz diff compares packages, modules, classes and functions: name "
                     "one of those, or use fuzz gate"
                 )
-            found += [it.replace("pyfunction:call@", "pyfunction:typed@") for it in texts]
+            found += [
+                selection.replace("pyfunction:call@", "pyfunction:typed@") for selection in texts
+            ]
         if self.base.changes is None and not found:
-            found = [it for one in self.base.modules() for it in package_names.recognize(one, {})]
+            found = [
+                selection
+                for one in self.base.modules()
+                for selection in package_names.recognize(one, {})
+            ]
             if not found:
                 raise FarmError(
                     f"no package of {self.base.name} can be imported here: run this in its "

@@ -166,17 +166,20 @@ class Writer:
             return f"{self.name(*_WRAPPERS[content.form])}({text})"
         if content.form in (Form.TEXT, Form.BYTES):
             return text
-        is_known = type(data) is not Code  # otherwise the content is not known before the call
-        path = self.file("input", text if is_known else None)
-        written = path if is_known else f"({path}.write_bytes({text}), {path})[1]"
+        if type(data) is Code:  # the content is not known before the call
+            path = self.file("input", None)
+            written = f"({path}.write_bytes({text}), {path})[1]"
+        else:
+            written = self.file("input", text)
         return written if content.form is Form.PATH else f"str({written})"
 
     def _arguments(self, arguments: Arguments, of_constructor: bool) -> str:
-        return ", ".join(
-            self.value(value) if it.is_positional else f"{it.name}={self.value(value)}"
-            for it, value in arguments.items()
-            if it.of_constructor is of_constructor
-        )
+        texts = []
+        for parameter, value in arguments.items():
+            if parameter.of_constructor is of_constructor:
+                keyword = "" if parameter.is_positional else f"{parameter.name}="
+                texts.append(keyword + self.value(value))
+        return ", ".join(texts)
 
 
 class Code(str):
@@ -200,13 +203,12 @@ def literal(data: str | bytes) -> str:
     "'x' + '[' * 500 + '1'"
     """
     text = data if isinstance(data, str) else data.decode("latin-1")
-
-    def piece(start: int, end: int) -> list[str]:
-        return [repr(data[start:end])] if start < end else []
-
     parts, done = [], 0
     for run in _RUN.finditer(text):
-        repeated = f"{data[run.start() : run.end(1)]!r} * {len(run[0]) // len(run[1])}"
-        parts += [*piece(done, run.start()), repeated]
+        if done < run.start():
+            parts.append(repr(data[done : run.start()]))
+        parts.append(f"{data[run.start() : run.end(1)]!r} * {len(run[0]) // len(run[1])}")
         done = run.end()
-    return " + ".join((*parts, *piece(done, len(data)))) or repr(data)
+    if done < len(data) or not parts:
+        parts.append(repr(data[done:]))
+    return " + ".join(parts)

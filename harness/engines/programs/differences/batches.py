@@ -115,8 +115,8 @@ class Batches:
         return (self._answer() or [Outcome(UNFIT)])[0]
 
     def _ask(self, batch: list[Executed]) -> None:
-        programs = [(it.data, self._limit_s(it)) for it in batch]
-        limit_s = WAITING_S + sum(it for _, it in programs)
+        programs = [(executed.data, self._limit_s(executed)) for executed in batch]
+        limit_s = WAITING_S + sum(each_s for _, each_s in programs)
         self._base.ask((programs, self._aliases, False), limit_s)
 
     def _limit_s(self, executed: Executed) -> float:
@@ -132,4 +132,4 @@ class Batches:
             answer = self._base.answer()
         except FarmError as error:
             raise MissingError(f"the base cannot run: {error}") from None
-        return None if isinstance(answer, Ended) else [Outcome(*it) for it in answer]
+        return None if isinstance(answer, Ended) else [Outcome(*fields) for fields in answer]

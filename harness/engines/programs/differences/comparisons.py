@@ -102,7 +102,7 @@ class Log:
 
 
 def _fields(tally: Tally) -> dict[str, Any]:
-    return {it.name: getattr(tally, it.name) for it in dataclasses.fields(tally)}
+    return {field.name: getattr(tally, field.name) for field in dataclasses.fields(tally)}
 
 
 def read(folder: pathlib.Path) -> tuple[list[Finding], Tally]:
@@ -113,9 +113,9 @@ def read(folder: pathlib.Path) -> tuple[list[Finding], Tally]:
         for line in file.read_bytes().splitlines():
             with contextlib.suppress(ValueError):  # the worker was killed while it wrote
                 records.append(json.loads(line))
-        findings += [Finding(*it) for it in records if type(it) is list]
-        for latest in [it for it in records if type(it) is dict][-1:]:
-            latest["agreeing"] = {int(key): it for key, it in latest["agreeing"].items()}
+        findings += [Finding(*record) for record in records if type(record) is list]
+        for latest in [record for record in records if type(record) is dict][-1:]:
+            latest["agreeing"] = {int(key): count for key, count in latest["agreeing"].items()}
             for name, value in latest.items():
                 getattr(total, name).update(value)
     return findings, total

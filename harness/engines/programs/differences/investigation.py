@@ -286,13 +286,13 @@ class Investigation:
         return False
 
     def _repeats(self, seen: _Seen) -> bool:
-        agains = (self._differing(seen.program) for _ in range(REPEATS))
-        return all(it is not None and it.difference == seen.difference for it in agains)
+        repeats = (self._differing(seen.program) for _ in range(REPEATS))
+        return all(again is not None and again.difference == seen.difference for again in repeats)
 
     def _shrunk(self, seen: _Seen, tries: int) -> _Seen:
         """Reduce a program, without turning it into an example of a more common difference."""
         points, known = self._points(seen), self._shapes[seen.kind]
-        telling = min(points, key=lambda it: (self.tally.agreeing[it], it), default=None)
+        rarest = min(points, key=lambda point: (self.tally.agreeing[point], point), default=None)
         is_novel = shape_of(seen.difference) not in known
         best, until_s = seen, clock.now_s() + SHRINK_S
 
@@ -310,7 +310,7 @@ class Investigation:
                 return False
             if is_novel and shape_of(again.difference) in known:
                 return False
-            if telling is not None and telling not in self._points(again):
+            if rarest is not None and rarest not in self._points(again):
                 return False
             best = again
             return True

@@ -94,5 +94,7 @@ class ComparingSession(Session):
 
     def stored(self, program: Program) -> bytes:
         """Return a program with the ways in which its results were completed."""
-        lazy, names = self._runner.lazy, {it.name for it in program.steps}
-        return dumps(Program(program.steps, lazy={it: lazy[it] for it in lazy if it in names}))
+        lazy, names = self._runner.lazy, {step.name for step in program.steps}
+        return dumps(
+            Program(program.steps, lazy={name: lazy[name] for name in lazy if name in names})
+        )

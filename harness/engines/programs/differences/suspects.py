@@ -19,7 +19,6 @@ MOST_EXPECTED: Final = 6
 """The number of alike calls of edited tests that are looked at first. Some may be unchecked."""
 NOVEL: Final = 6
 """The rank below which a program is looked at soon."""
-_TRUTH: Final = {"False": "0", "True": "1"}
 _WORD: Final = re.compile(r"[^\W_]+")
 
 
@@ -71,7 +70,9 @@ class Suspects:
                 for worst in sorted(self._waiting, key=self._rank)[MOST_WAITING // 2 :]:
                     del self._waiting[worst]
             earlier = self._waiting.setdefault(key, executed)
-            self._waiting[key] = min(earlier, executed, key=lambda it: (len(it.data), it.data))
+            self._waiting[key] = min(
+                earlier, executed, key=lambda suspect: (len(suspect.data), suspect.data)
+            )
             self._best = min(self._best, self._rank(key))
 
     def take(self) -> Executed:
@@ -113,8 +114,12 @@ def shape_of(difference: Difference) -> str:
         if type(old) is int:
             return _of_numbers(old, new)
         if type(old) is tuple and old[0] == new[0] == SHOWN:  # floats or booleans
-            return _of_numbers(*(float(_TRUTH.get(text, text)) for text in (old[1], new[1])))
+            return _of_numbers(_number(old[1]), _number(new[1]))
     return " ".join(node[0] if type(node) is tuple else type(node).__name__ for node in (old, new))
+
+
+def _number(text: str) -> float:
+    return float({"False": "0", "True": "1"}.get(text, text))
 
 
 def _of_numbers(old: float, new: float) -> str:

@@ -61,7 +61,7 @@ _TYPE_OF_TAG: Final[dict[str, type]] = {
     FILE: File,
     CALLBACK: types.FunctionType,
     SUBCLASS: type,
-    **{it.__name__: it for it in (list, tuple, set, frozenset, dict)},
+    **{kind.__name__: kind for kind in (list, tuple, set, frozenset, dict)},
 }
 _MADE: Final[dict[str, type]] = {
     "re:compile": re.Pattern,
@@ -158,7 +158,7 @@ class Knowledge:
         """The reason for each callable that is not called, by name."""
         if not calls.is_single:
             calls.skipped.check_settings()
-        self.targets = [self.of_member(it) for it in calls.targets]
+        self.targets = [self.of_member(member) for member in calls.targets]
         if calls.signature is not None:
             self.targets[0].signature = Signature(calls.signature, 0)
 
@@ -234,8 +234,10 @@ class Knowledge:
         if kind not in self._of_class:
             if (name := self.api.name_of(kind)) and self._calls.settings.is_package:
                 self.api.add(name, kind)
-            members = (it for it in self.api.members.values() if it.owner is kind)
-            self._of_class[kind] = [self.of_member(it) for it in members if it.kind != CALL]
+            members = (member for member in self.api.members.values() if member.owner is kind)
+            self._of_class[kind] = [
+                self.of_member(member) for member in members if member.kind != CALL
+            ]
         return self._of_class[kind]
 
     def canonical(self, program: Program) -> Program:
@@ -375,7 +377,7 @@ class Knowledge:
 
     def callables(self) -> list[KnownCallable]:
         """Return the callables of the package that have been looked at."""
-        return [it for it in self._callables.values() if it.member.function is not None]
+        return [known for known in self._callables.values() if known.member.function is not None]
 
 
 def _without_parameters() -> None: ...
@@ -418,9 +420,9 @@ def _changes_globals(member: Member) -> bool:
     if not _SETTING.match(name):
         return bool(_SHARED.match(name))
     steps = [*dis.get_instructions(code)]
-    results = [it for it, after in itertools.pairwise(steps) if after.opname == "RETURN_VALUE"]
-    returns_nothing = all(it.opname == "LOAD_CONST" and it.argval is None for it in results)
-    is_global = any(it.opname == "STORE_GLOBAL" for it in steps) or "activate" in member.name
+    results = [step for step, after in itertools.pairwise(steps) if after.opname == "RETURN_VALUE"]
+    returns_nothing = all(step.opname == "LOAD_CONST" and step.argval is None for step in results)
+    is_global = any(step.opname == "STORE_GLOBAL" for step in steps) or "activate" in member.name
     uses_class = inspect.ismethod(member.function) or "." not in member.name.rpartition(":")[2]
     return is_global or (returns_nothing and uses_class)
 

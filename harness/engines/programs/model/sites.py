@@ -98,7 +98,7 @@ class Site:
     def __post_init__(self) -> None:
         if self.hint is not EMPTY:
             self.members = hints.members(self.hint)
-        is_path = any(it in hints.forms(self.hint) for it in (Form.PATH, Form.FILE_NAME))
+        is_path = any(form in hints.forms(self.hint) for form in (Form.PATH, Form.FILE_NAME))
         self.takes_file = is_path or bool(self.parent is None and _PATH.fullmatch(self.name))
 
     @property
@@ -169,7 +169,7 @@ class Site:
     def child(self, role: object) -> Site:
         """Return the site of the items, keys or values, or that of a pair of a role and a key."""
         if role not in self._children:
-            inner = [it for member in self.members for it in _inner(member, role)]
+            inner = [part for member in self.members for part in _inner(member, role)]
             hint = typing.Union[tuple(inner)] if inner else EMPTY  # noqa: UP007 - it takes a tuple
             name = role[0] if isinstance(role, tuple) else role
             self._children[role] = Site(str(name), hint, parent=self)
@@ -197,7 +197,7 @@ class Site:
         self.kinds[kind] += 1
         self.takes_file |= kind is File
         if tag_of(value) == DICT:
-            self.keys.update(it for it in value[1::2] if type(it) is str)
+            self.keys.update(key for key in value[1::2] if type(key) is str)
         if type(value) in (int, float):
             self.has_odd |= type(value) is float and not math.isfinite(value)
             self.lowest, self.highest = min(self.lowest, value), max(self.highest, value)
@@ -297,15 +297,15 @@ def _inner(hint: Any, role: object) -> list[Any]:
 
 def has_own_test(kind: object) -> bool:
     """Return whether a class decides itself what its instances are, as a protocol does."""
-    return any("__instancecheck__" in vars(it) for it in type(kind).__mro__[:-2])
+    return any("__instancecheck__" in vars(meta) for meta in type(kind).__mro__[:-2])
 
 
 def _allows(hint: Any, kind: type, value: Value) -> bool:
     base, given = typing.get_origin(hint) or hint, typing.get_args(hint)
     if base is typing.Literal:
-        return any(type(it) is kind and it == value for it in given)
+        return any(type(choice) is kind and choice == value for choice in given)
     if hasattr(hint, "__required_keys__"):
-        return tag_of(value) == DICT and all(it in value[1::2] for it in hint.__required_keys__)
+        return tag_of(value) == DICT and all(key in value[1::2] for key in hint.__required_keys__)
     if base is tuple and given and given[-1] is not ... and length(value) not in (None, len(given)):
         return False
     if getattr(base, "_is_protocol", False):  # `issubclass` rejects most protocols

@@ -132,7 +132,7 @@ class _Version:
         for data, limit_s in programs:
             if is_confirming:  # an order that depends on addresses must not repeat
                 sizes = (random.SystemRandom().randrange(12) for _ in range(300))
-                self._litter += [(*range(it),) if it else object() for it in sizes]
+                self._litter += [(*range(size),) if size else object() for size in sizes]
                 del self._litter[::3]
             program = loads(data) or Program([])
             found = self._outcome(program, limit_s) if program.steps else Outcome(UNFIT)

@@ -47,11 +47,15 @@ class ChangedCalls:
         focus = nearness.focus
         self._cut: collections.Counter[str] = collections.Counter()
         """For each callable, the number of programs that were cut to end with it."""
-        whole = [int(it) + step for it in focus.numbers if it % 1 == 0 for step in (0, -1, 1)]
+        whole = [
+            int(number) + step for number in focus.numbers if number % 1 == 0 for step in (0, -1, 1)
+        ]
         # A table of numbers often holds code points.
-        points = (it for it in whole if 127 < it <= sys.maxunicode and not 0xD800 <= it < 0xE000)
+        points = (
+            code for code in whole if 127 < code <= sys.maxunicode and not 0xD800 <= code < 0xE000
+        )
         texts = (*focus.texts, *map(str, whole), *map(chr, points))
-        self._words = [*dict.fromkeys(bytes_of(it) for it in texts if it)]
+        self._words = [*dict.fromkeys(bytes_of(text) for text in texts if text)]
         self._unswept: collections.deque[tuple[Entry, Iterator[bytes]]] = collections.deque()
         nearness.listeners.append(self._notice)
 
@@ -76,7 +80,7 @@ class ChangedCalls:
 
     def _notice(self, entry: Entry, trace: Trace) -> None:
         program = loads(entry.data) or Program([])
-        steps = [it for it in trace.positions if it < len(program.steps)]
+        steps = [index for index in trace.positions if index < len(program.steps)]
         is_direct = len(program.steps) - 1 in steps
         self._pool.favour(entry, trace.functions, is_direct=is_direct)
         if is_direct and (entry.first or entry.nearness >= FIRST or not entry.unique):
@@ -89,16 +93,18 @@ class ChangedCalls:
                 self._search.adopt(dumps(Program(program.steps).only(program.needed_for(last))))
 
     def _variants(self, entry: Entry) -> Iterator[bytes]:
-        fields = sorted((it for it in entry.fields if it.site), key=lambda it: -it.weight)
-        edits = (map(it.put, self._edits(it.data)) for it in fields[:SWEPT_FIELDS])
-        return (it for turn in itertools.zip_longest(*edits) for it in turn if it)
+        fields = sorted(
+            (field for field in entry.fields if field.site), key=lambda field: -field.weight
+        )
+        edits = (map(field.put, self._edits(field.data)) for field in fields[:SWEPT_FIELDS])
+        return (data for turn in itertools.zip_longest(*edits) for data in turn if data)
 
     def _edits(self, data: bytes) -> Iterator[bytes]:
         """Yield a text with one small edit each, the most common ones first."""
-        yield from (it for word in (b" ", b"\n") for it in (data + word, word + data))
+        yield from (padded for word in (b" ", b"\n") for padded in (data + word, word + data))
         for number in itertools.islice(_NUMBER.finditer(data), MOST_TOKENS // 4):
-            yield from (data[: number.start()] + it + data[number.end() :] for it in _NUMBERS)
-        ends = [0, *(it.end() for it in _TOKEN.finditer(data))][: MOST_TOKENS + 1]
+            yield from (data[: number.start()] + other + data[number.end() :] for other in _NUMBERS)
+        ends = [0, *(token.end() for token in _TOKEN.finditer(data))][: MOST_TOKENS + 1]
         yield from (data[:start] + data[end:] for start, end in itertools.pairwise(ends))
         for word in (*map(bytes_of, _CHARACTERS), *self._words[: len(_CHARACTERS)]):
             for at in dict.fromkeys((len(data), self._rng.choice(ends), 0)):

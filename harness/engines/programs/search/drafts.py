@@ -93,18 +93,18 @@ class Draft:
         arguments = []
         if known.offset:
             arguments.append(given[0] if 0 in given else self.instance(member.owner))
-        count = sum(it in signature.required for it in signature.positional)
-        count = max((count, *(it + 1 - known.offset for it in given if isinstance(it, int))))
+        count = sum(site in signature.required for site in signature.positional)
+        count = max((count, *(slot + 1 - known.offset for slot in given if isinstance(slot, int))))
         if signature.is_hidden or signature.rest or (signature.positional and not count):
             count += rng.choice((0, 1, 1, 2) if signature.rest else (0, 1))
         for slot in range(known.offset, known.offset + count):
             arguments.append(given[slot] if slot in given else self.value(known.site(slot)))
-        keywords = {key: it for key, it in given.items() if isinstance(key, str)}
+        keywords = {key: value for key, value in given.items() if isinstance(key, str)}
         options = signature.options(count)
-        wanted = [it for it in signature.required if it not in signature.positional]
+        wanted = [site for site in signature.required if site not in signature.positional]
         while options and rng.random() < 0.3:
             wanted.append(rng.choice(options))
-        keywords = {it.name: self.value(it) for it in wanted} | keywords
+        keywords = {site.name: self.value(site) for site in wanted} | keywords
         made = member.function if isinstance(member.function, type) else object
         step = Step(member.kind, member.name, arguments, keywords)
         return self.add(step, next(iter(known.returns), made))
@@ -235,7 +235,7 @@ class Draft:
             return self._of_hint(File, site)
         if site.kinds and way < 0.8:
             return self._of_hint(rng.choice([*site.kinds]), site)
-        if typed := [it for it in site.members if it is not Any]:
+        if typed := [hint for hint in site.members if hint is not Any]:
             return self._of_hint(rng.choice(typed), site)
         if site.is_open:
             return self._of_hint(self._any_type(), site)
@@ -282,7 +282,9 @@ class Draft:
         if site.parent is not None:
             kinds = (int, str, str) if site.name == KEY else (int, int, str)
             return self._of_hint(rng.choice(kinds), site)
-        own = [it for it in self.kinds if it in self._knowledge.makers] or [*self._knowledge.makers]
+        own = [kind for kind in self.kinds if kind in self._knowledge.makers] or [
+            *self._knowledge.makers
+        ]
         if own and rng.random() < 0.25:
             return self._of_hint(rng.choice(own), site)
         return self._of_hint(rng.choice(_GUESSES), site)
@@ -306,7 +308,7 @@ class Draft:
             return standard
         if sites.has_own_test(base):
             # A marker class, a protocol or an abstract class may stand for built-in types.
-            plain = [it for it in ("a", 1, 1.5) if site.takes(type(it), it)]
+            plain = [value for value in ("a", 1, 1.5) if site.takes(type(value), value)]
             if plain and not (isinstance(base, abc.ABCMeta) and base in self._knowledge.makers):
                 return self._of_hint(type(rng.choice(plain)), site)
         if not self._knowledge.api.is_own(base) and site.values:
@@ -323,7 +325,7 @@ class Draft:
         return of_bytes(thing) if type(thing) is bytes else thing
 
     def _content(self, form: Form, site: Site) -> Value:
-        known = [it for it in site.values if type(it) is str]
+        known = [value for value in site.values if type(value) is str]
         if known and self._rng.random() < 0.6:
             text = self._scalars.other_text(self._rng.choice(known))
         else:
@@ -332,7 +334,7 @@ class Draft:
             return text if form is Form.TEXT else [MAKE, "io:StringIO", text]
         data = of_bytes(bytes_of(text))
         if form in (Form.PATH, Form.FILE_NAME):
-            files = [it for it in site.values if type(it) is list and it[0] == FILE]
+            files = [value for value in site.values if type(value) is list and value[0] == FILE]
             file = [FILE, self._rng.choice(files)[1] if files else "input", data[1]]
             return [MAKE, "pathlib:Path", file] if form is Form.PATH else file
         return [MAKE, _WRAPPED[form], data] if form in _WRAPPED else data

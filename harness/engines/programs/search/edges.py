@@ -43,7 +43,7 @@ _NUMBER: Final = re.compile(r"(?<![A-Za-z])[0-9]+")
 def edges_of(sample: Sample, knowledge: Knowledge) -> Iterator[Program]:
     """Yield the program with one value at an edge, one call repeated, or one more option."""
     program = Program(sample.program.steps)
-    places = sorted(knowledge.places(sample), key=lambda it: (len(it.path), -it.path[0]))
+    places = sorted(knowledge.places(sample), key=lambda place: (len(place.path), -place.path[0]))
     yield from _at_edges(program, places)
     last, step = len(program.steps) - 1, program.steps[-1]
     for index in [at for at in range(last) if program.steps[at].kind == METHOD][-_OF_OPTION:]:
@@ -70,12 +70,12 @@ def reads_after(sample: Sample, knowledge: Knowledge, rng: random.Random) -> Ite
         return
     index = last if is_made else step.arguments[0][1]
     reads = [
-        Step(it.member.kind, it.member.name, [[REF, index]])
-        for it in knowledge.of_class(sample.kinds[index])
-        if it.member.kind != SET
-        and not (it.signature.required or it.member.name in knowledge.left_out)
+        Step(known.member.kind, known.member.name, [[REF, index]])
+        for known in knowledge.of_class(sample.kinds[index])
+        if known.member.kind != SET
+        and not (known.signature.required or known.member.name in knowledge.left_out)
     ]
-    places = sorted(knowledge.places(sample, last), key=lambda it: len(it.path))
+    places = sorted(knowledge.places(sample, last), key=lambda place: len(place.path))
     for written in (program, *itertools.islice(_at_edges(program, places), READ_EDGES)):
         for read in rng.sample(reads, min(len(reads), MOST_READS)):
             yield Program([*written.steps, read])
@@ -91,7 +91,7 @@ class Specials:
     def of(self, sample: Sample, prop: Property) -> Iterator[Program]:
         """Yield the program with the property and one more character, up to `SWEEPS` times."""
         program = Program(sample.program.steps, prop)
-        places = (it for it in self._knowledge.places(sample) if type(it.value) is str)
+        places = (place for place in self._knowledge.places(sample) if type(place.value) is str)
         for path, text, _, site in itertools.islice(places, MOST_PLACES):
             key = (properties.family(prop), site)
             self._sweeps[key] += 1
@@ -104,7 +104,9 @@ class Specials:
 
 def _at_edges(program: Program, places: list[Place]) -> Iterator[Program]:
     for place in places[:MOST_PLACES]:
-        yield from (program.with_value(place.path, it) for it in _edges(place) if it != place.value)
+        yield from (
+            program.with_value(place.path, edge) for edge in _edges(place) if edge != place.value
+        )
 
 
 def _edges(place: Place) -> list[Value]:
@@ -113,7 +115,11 @@ def _edges(place: Place) -> list[Value]:
         return [type(value)(0), type(value)(1), -value or type(value)(-1)]
     if type(value) is str and not place.site.is_option:
         numbers = itertools.islice(_NUMBER.finditer(value), MOST_NUMBERS)
-        others = (value[: it.start()] + new + value[it.end() :] for it in numbers for new in "x0")
+        others = (
+            value[: number.start()] + new + value[number.end() :]
+            for number in numbers
+            for new in "x0"
+        )
         return ["", value[:1], value[:-1], value.rstrip().rpartition("\n")[0] or " ", *others]
     if tag in (BYTES, FILE) and value[-1]:
         return [[*value[:-1], value[-1][:size]] for size in (0, len(value[-1]) // 2, -1)]
@@ -128,5 +134,7 @@ def _edges(place: Place) -> list[Value]:
 
 def _settings(site: Site) -> list[Value]:
     choices = [not site.default] if type(site.default) is bool else hints.choices(site.hint)
-    plain = [it for it in choices if type(it) in (bool, int, str) and it != site.default]
+    plain = [
+        choice for choice in choices if type(choice) in (bool, int, str) and choice != site.default
+    ]
     return (plain or site.values or site.words)[:_OF_OPTION]

@@ -229,11 +229,11 @@ class Mutations:
             items *= rng.choice((2, 3, 12))
         elif way < 0.92 and (site.is_open or site.child(ITEM).is_open):
             items[at] = [[tag, *items[at]]]
-        elif way < 0.96 and all(type(it) is int for it in flat):
+        elif way < 0.96 and all(type(item) is int for item in flat):
             return [MAKE, f"builtins:{tag}", self._scalars.standard("builtins:range")]
         else:
             return draft.value(site)
-        return [tag, *(it for item in items for it in item)]
+        return [tag, *(part for item in items for part in item)]
 
     def _with_call(self, sample: Sample, *, is_last: bool = True) -> Sample:
         """Add a call that takes one of the results, at the end or before a later step."""
@@ -252,7 +252,7 @@ class Mutations:
         at = rng.choice((end - 1, rng.randint(index + 1, end - 1))) if is_inside else end
         if methods and (is_inside or not takers or rng.random() < 0.8):
             if at < len(steps):  # only a call that changes the object matters to the later steps
-                methods = [it for it in methods if _may_change(it)] or methods
+                methods = [method for method in methods if _may_change(method)] or methods
             known, slot = rng.choice(methods), 0
         elif takers:
             known, slot = rng.choice([*takers.items()])  # type: ignore[assignment]
@@ -276,14 +276,14 @@ class Mutations:
             return Sample(
                 program.inserted(to, [program.steps[at]]), [*kinds[:to], kinds[at], *kinds[to:]]
             )
-        if len(program.steps) == 1 or any(at in references(it) for it in program.steps):
+        if len(program.steps) == 1 or any(at in references(step) for step in program.steps):
             return sample
-        kept = [it for it in range(len(program.steps)) if it != at]
-        return Sample(program.only(kept), [kinds[it] for it in kept if it < len(kinds)])
+        kept = [index for index in range(len(program.steps)) if index != at]
+        return Sample(program.only(kept), [kinds[index] for index in kept if index < len(kinds)])
 
 
 def _may_change(known: KnownCallable) -> bool:
-    is_query = known.returns and all(it in (str, bool, bytes) for it in known.returns)
+    is_query = known.returns and all(kind in (str, bool, bytes) for kind in known.returns)
     return known.member.kind != GET and not is_query
 
 
@@ -300,5 +300,5 @@ def _joined(sample: Sample, index: int, draft: Draft, path: Path, value: Value) 
 def _trimmed(sample: Sample) -> Sample:
     """Return a program without the steps on which its last one does not depend."""
     kept = sample.program.needed_for(len(sample.program.steps) - 1)
-    kinds = [sample.kinds[it] for it in kept if it < len(sample.kinds)]
+    kinds = [sample.kinds[index] for index in kept if index < len(sample.kinds)]
     return Sample(sample.program.only(kept), kinds)

@@ -98,4 +98,4 @@ def edit(farm, name, replacements):
 
 
 def events(text, kind):
-    return [it for it in map(json.loads, text.splitlines()) if it["event"] == kind]
+    return [event for event in map(json.loads, text.splitlines()) if event["event"] == kind]

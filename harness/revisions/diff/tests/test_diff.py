@@ -31,18 +31,25 @@ def run(tmp_path_factory):
     edit(farm, "tests/test_shop.py", {"hello-world": "hello_world"})
     done = farm.fuzz("diff", "main", *BRIEFLY, "8000")
     log = farm.journals()[-1].read_text()
-    return farm, done, {it["title"]: it for it in events(log, "DifferenceFound")}, log
+    found = {}
+    for group in events(log, "DifferenceFound"):
+        suffix = " for other calls" if group["intended_part"] else ""
+        found[group["title"] + suffix] = group
+    return farm, done, found, log
 
 
 def test_each_visible_change_has_a_group_and_no_other_has(run):
     _, done, found, _ = run
-    assert {title: it["location"].removeprefix("src/shop/") for title, it in found.items()} == {
+    assert {
+        title: group["location"].removeprefix("src/shop/") for title, group in found.items()
+    } == {
         "initials now crashes": "__init__.py:9 (initials)",
         "initials returns another result": "__init__.py:9 (initials)",
         "rate returns another result": "rates.json",
         "stamped returns another result": "__init__.py:20 (stamped)",
         "tidy leaves an object in another state": "__init__.py:17 (tidy)",
         "Cart.add leaves an object in another state": "__init__.py:27 (Cart.add)",
+        "slug returns another result for other calls": "__init__.py:6 (slug)",
         "slug returns another result": "__init__.py:6 (slug)",
     }, done.stdout
 
@@ -55,7 +62,7 @@ def test_a_new_crash_comes_first_is_stored_and_fails_the_run(run):
 
 
 def test_only_what_an_edited_test_expects_is_intended_and_last(run):
-    statuses = {title: it["status"] for title, it in run[2].items()}
+    statuses = {title: group["status"] for title, group in run[2].items()}
     assert statuses.popitem() == ("slug returns another result", "intended")
     assert set(statuses.values()) == {"new"}
 
@@ -70,11 +77,11 @@ def test_the_report_says_what_was_not_reached_or_not_listed(run):
 
 def test_exported_tests_fail_now_and_pass_on_the_base(run, tmp_path):
     farm, _, found, _ = run
-    new = [it for it in found.values() if it["status"] == "new"]
-    options = (word for it in new for word in ("--export", it["difference"]))
+    new = [group for group in found.values() if group["status"] == "new"]
+    options = (word for group in new for word in ("--export", group["difference"]))
     (tmp_path / "test_exported.py").write_text(farm.fuzz("diff", *options).stdout)
     git(tmp_path, "clone", "-q", str(farm.project), "base")
-    count = sum(len(it["examples"]) for it in new)
+    count = sum(len(group["examples"]) for group in new)
     for project, outcome in ((farm.project, "failed"), (tmp_path / "base", "passed")):
         done = subprocess.run(
             [sys.executable, "-Bm", "pytest", "-qp", "no:cacheprovider", "test_exported.py"],
@@ -91,7 +98,7 @@ def test_the_report_of_the_run_can_be_built(run):
     farm, _, found, _ = run
     process = farm.start("build", room="reports")
     page = process.communicate()[0]
-    assert all(it["difference"] in page for it in found.values())
+    assert all(group["difference"] in page for group in found.values())
 
 
 LOOSE = {"words.py": "def clean(text: str):\n    return text.strip()\n"}
@@ -170,7 +177,9 @@ def test_a_new_hang_a_slowdown_and_a_death_each_have_their_group(tmp_path):
     }
     edit(farm, "costs.py", changes)
     done = farm.fuzz("diff", "main", "--json", *BRIEFLY, "60")
-    found = {it["title"]: it["is_private"] for it in events(done.stdout, "DifferenceFound")}
+    found = {
+        group["title"]: group["is_private"] for group in events(done.stdout, "DifferenceFound")
+    }
     expected = {"peek now crashes": True, "spin now hangs": False, "count is much slower": False}
     assert (done.code, found) == (1, expected)
 
@@ -181,7 +190,9 @@ def test_new_hangs_and_deaths_are_found_and_old_hangs_are_not(tmp_path):
     deadly = 'len(ctypes.string_at(0) if text == "boom" else text)'
     edit(farm, "costs.py", {"n > 0": "n != 0", "len(text)": deadly, "n == 7": "n in (7,)"})
     done = farm.fuzz("diff", "main", "--json", *BRIEFLY, "5000")
-    found = {it["title"]: it["is_private"] for it in events(done.stdout, "DifferenceFound")}
+    found = {
+        group["title"]: group["is_private"] for group in events(done.stdout, "DifferenceFound")
+    }
     assert (done.code, found) == (1, {"peek now crashes": True, "steps now hangs": False})
 
 
@@ -215,7 +226,7 @@ def release(folder, version, code):
         f"{about}/METADATA": f"Metadata-Version: 2.1\nName: word-tools\nVersion: {version}\n",
         f"{about}/WHEEL": "Wheel-Version: 1.0\nRoot-Is-Purelib: true\nTag: py3-none-any\n",
     }
-    files[f"{about}/RECORD"] = "".join(f"{it},,\n" for it in (*files, f"{about}/RECORD"))
+    files[f"{about}/RECORD"] = "".join(f"{name},,\n" for name in (*files, f"{about}/RECORD"))
     with zipfile.ZipFile(folder / f"word_tools-{version}-py3-none-any.whl", "w") as wheel:
         for name, text in files.items():
             wheel.writestr(name, text)

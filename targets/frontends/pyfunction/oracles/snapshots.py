@@ -92,20 +92,22 @@ class _Copier:
         if isinstance(value, Mapping):
             return self._items(value, depth)
         if isinstance(value, Set):
-            return ITEMS, dict.fromkeys(written(self.copy(it, depth)) for it in value)
+            return ITEMS, dict.fromkeys(written(self.copy(item, depth)) for item in value)
         if isinstance(value, list | tuple):
-            return [self.copy(it, depth) for it in value]
+            return [self.copy(item, depth) for item in value]
         if hasattr(value, "isoformat") and not isinstance(value, type):
             return SHOWN, value.isoformat()
         if not isinstance(value, numbers.Number | type) and (names := _attributes(value)):
-            views = {f"{HOLE}.{it}": self.copy(getattr(value, it, None), depth) for it in names}
+            views = {
+                f"{HOLE}.{name}": self.copy(getattr(value, name, None), depth) for name in names
+            }
             return VIEWS, views
-        is_opaque = not any(_defines(type(value), it) for it in ("__str__", "__repr__"))
+        is_opaque = not any(_defines(type(value), name) for name in ("__str__", "__repr__"))
         return SHOWN, "" if is_opaque else _ADDRESS.sub("", str(value))
 
     def _items(self, value: Mapping[Any, Any], depth: int) -> Any:
-        pairs = ((self.copy(key, depth), self.copy(it, depth)) for key, it in value.items())
-        items = {written(key): it for key, it in pairs}
+        pairs = ((self.copy(key, depth), self.copy(item, depth)) for key, item in value.items())
+        items = {written(key): item for key, item in pairs}
         return (ITEMS, items) if self._left >= 0 else ...
 
 
@@ -151,7 +153,7 @@ class _ExactCopier(_Copier):
             return ...
         if isinstance(value, dict):
             return self._items(value, depth)
-        items = [self.copy(it, depth) for it in value]
+        items = [self.copy(item, depth) for item in value]
         if isinstance(value, set | frozenset):
             return (SET, sorted(map(written, items))) if self._left >= 0 else ...
         return (TUPLE, items) if isinstance(value, tuple) else items

@@ -55,7 +55,9 @@ def mismatches(one: Any, other: Any, path: str = HOLE) -> Iterator[Mismatch]:
     tags = _tag(one), _tag(other)
     if tags == (VIEWS, VIEWS):
         # Releases and implementations differ in which attributes their objects have.
-        for view in (it for it in one[1] if it in other[1]):
+        for view in one[1]:
+            if view not in other[1]:
+                continue
             yield from mismatches(one[1][view], other[1][view], view.replace(HOLE, path))
     elif VIEWS in tags and (plain := (_plain(one), _plain(other))) != (one, other):
         yield from mismatches(*plain, path)
@@ -87,9 +89,9 @@ def is_literal(node: Any) -> bool:
     """Return whether `written` gives an expression that equals the value of an exact snapshot."""
     tag = _tag(node)
     if tag == ITEMS:
-        return not any("<" in it for it in node[1]) and all(map(is_literal, node[1].values()))
+        return not any("<" in key for key in node[1]) and all(map(is_literal, node[1].values()))
     if tag in (SET, SHOWN):
-        return not any(it in str(node[1]) for it in ("<", "nan", "inf"))
+        return not any(mark in str(node[1]) for mark in ("<", "nan", "inf"))
     if tag == TUPLE:
         return all(map(is_literal, node[1]))
     if type(node) is list:
@@ -104,11 +106,11 @@ def written(node: Any) -> str:
         views = node[1]
         if HOLE in views:
             return written(views[HOLE])
-        texts = (views.get(it) for it in (REPR, STR, CLASS))
-        text = next((it for it in texts if type(it) is str and it), "object")
+        texts = (views.get(view) for view in (REPR, STR, CLASS))
+        text = next((shown for shown in texts if type(shown) is str and shown), "object")
         return text if text.startswith("<") else f"<{text}>"
     if tag == ITEMS:
-        return "{" + ", ".join(f"{key}: {written(it)}" for key, it in node[1].items()) + "}"
+        return "{" + ", ".join(f"{key}: {written(item)}" for key, item in node[1].items()) + "}"
     if tag == SET:
         return "{" + ", ".join(node[1]) + "}" if node[1] else "set()"
     if tag == TUPLE:

@@ -20,7 +20,9 @@ OPERATORS: Final[dict[str, tuple[Callable[..., Any], str]]] = {
         f"__{name}__": (getattr(operator, f"__{name}__"), f"{{0}} {sign} {{1}}")
         for name, sign in (_BINARY | _COMPARISONS).items()
     },
-    **{f"__{it.__name__}__": (it, f"{it.__name__}({{0}})") for it in _FUNCTIONS},
+    **{
+        f"__{builtin.__name__}__": (builtin, f"{builtin.__name__}({{0}})") for builtin in _FUNCTIONS
+    },
     "__neg__": (operator.neg, "-{0}"),
     "__pos__": (operator.pos, "+{0}"),
     "__invert__": (operator.invert, "~{0}"),
@@ -33,7 +35,12 @@ OPERATORS: Final[dict[str, tuple[Callable[..., Any], str]]] = {
 """The function that performs each operation, and its source code."""
 BINARY: Final = frozenset(f"__{name}__" for name in (*_BINARY, *_COMPARISONS))
 SPECIAL: Final = frozenset(
-    (*OPERATORS, *(f"__{it}{name}__" for it in "ir" for name in _BINARY), "__call__", "__enter__")
+    (
+        *OPERATORS,
+        *(f"__{prefix}{name}__" for prefix in "ir" for name in _BINARY),
+        "__call__",
+        "__enter__",
+    )
 )
 """All special methods that count as a part of a class's public interface."""
 

@@ -66,7 +66,7 @@ class Outcome(NamedTuple):
         if (self.status, self.step) != (again.status, again.step):
             return Outcome(UNFIT)
         pairs = zip(self.arguments, again.arguments, strict=False)
-        state = [(slot, values.shared(it, other)) for (slot, it), (_, other) in pairs]
+        state = [(slot, values.shared(first, other)) for (slot, first), (_, other) in pairs]
         result, cpu_s = values.shared(self.result, again.result), min(self.cpu_s, again.cpu_s)
         return self._replace(result=result, arguments=state, cpu_s=cpu_s)
 
@@ -104,8 +104,8 @@ class Observer:
             **dict.fromkeys(sources, "<source>"),
             tempfile.gettempdir(): "<tmp>",
         }
-        paths = [it for it in folders.items() if it[0].count("/") > 1]
-        self._paths = sorted(paths, key=lambda it: -len(it[0]))
+        paths = [pair for pair in folders.items() if pair[0].count("/") > 1]
+        self._paths = sorted(paths, key=lambda pair: -len(pair[0]))
 
     def watching(self) -> contextlib.AbstractContextManager[None]:
         """Return the context in which a program must run for its outcome to have its warnings."""
@@ -251,10 +251,12 @@ def _template(outcome: Outcome) -> str:
 
 def _of_values(before: Outcome, after: Outcome, varying: Container[str]) -> Difference | None:
     earlier = dict(before.arguments)
-    pairs = [(slot, earlier[slot], it) for slot, it in after.arguments if slot in earlier]
+    pairs = [(slot, earlier[slot], state) for slot, state in after.arguments if slot in earlier]
     cosmetic = None
     for slot, old, new in ((None, before.result, after.result), *pairs):
-        for found in (it for it in values.mismatches(old, new) if it.path not in varying):
+        for found in values.mismatches(old, new):
+            if found.path in varying:
+                continue
             part = _SUBSCRIPT.sub("[…]", found.path)
             difference = Difference(RESULT if slot is None else STATE, part, slot, found)
             if not _is_cosmetic(found):

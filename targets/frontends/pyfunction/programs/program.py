@@ -84,8 +84,8 @@ class Step(NamedTuple):
 
     def renumbered(self, number: Callable[[int], int]) -> Step:
         """Return the step with other indexes in its references to earlier results."""
-        arguments = [renumbered(it, number) for it in self.arguments]
-        keywords = {key: renumbered(it, number) for key, it in self.keywords.items()}
+        arguments = [renumbered(value, number) for value in self.arguments]
+        keywords = {key: renumbered(value, number) for key, value in self.keywords.items()}
         return Step(self.kind, self.name, arguments, keywords)
 
 
@@ -153,7 +153,7 @@ class Program(NamedTuple):
         """Return the program with only these steps. Raise KeyError if they need another one."""
         numbers = {old: new for new, old in enumerate(indexes)}
         return Program(
-            [self.steps[it].renumbered(numbers.__getitem__) for it in indexes], self.prop
+            [self.steps[index].renumbered(numbers.__getitem__) for index in indexes], self.prop
         )
 
     def needed_for(self, *indexes: int) -> list[int]:
@@ -192,13 +192,13 @@ def renumbered(value: Value, number: Callable[[int], int]) -> Value:
         return value
     if value[0] == REF:
         return [REF, number(value[1])]
-    return [renumbered(it, number) for it in value] if value[0] in FIRST_ITEM else value
+    return [renumbered(item, number) for item in value] if value[0] in FIRST_ITEM else value
 
 
 def references(step: Step) -> list[int]:
     """Return the indexes of the steps whose results a step uses, the receiver's first."""
-    values = (it for _, value in step.slots() if type(value) is list for _, it in within(value))
-    return [it[1] for it in values if type(it) is list and it[0] == REF]
+    values = (part for _, value in step.slots() if type(value) is list for _, part in within(value))
+    return [part[1] for part in values if type(part) is list and part[0] == REF]
 
 
 def uses_stand_in(program: Program) -> bool:
@@ -299,7 +299,7 @@ def loads(data: bytes) -> Program | None:
         return None
     try:
         record = _decode(data.decode(errors="surrogatepass"))
-        steps = [Step(*it) for it in record["steps"]]
+        steps = [Step(*fields) for fields in record["steps"]]
         if not all(map(_is_step, steps)):
             return None
         if len(record) == 2:

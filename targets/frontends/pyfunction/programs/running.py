@@ -105,8 +105,8 @@ class Runner:
         self.has_finished = self.has_obligation = False
         self.builder.user_code = None
         try:
-            prop = program.prop if self.checks_properties else None
-            if prop is None or properties.label(prop) in self._settings.false_properties:
+            prop, false = program.prop, self._settings.false_properties
+            if prop is None or not self.checks_properties or properties.label(prop) in false:
                 self.has_finished = self._perform(program.steps)
             elif uses_stand_in(program):
                 # An arbitrary callback or override neither supports nor breaks a property.
@@ -123,8 +123,8 @@ class Runner:
             if step.name in self.forbidden:
                 return False
             try:
-                arguments = [build(it, results) for it in step.arguments]
-                keywords = {key: build(it, results) for key, it in step.keywords.items()}
+                arguments = [build(value, results) for value in step.arguments]
+                keywords = {key: build(value, results) for key, value in step.keywords.items()}
                 self.given = [*enumerate(arguments), *keywords.items()]
                 function = self._function(step, arguments)
             except SubclassError as error:
@@ -232,7 +232,9 @@ class Runner:
         """Yield the frames of the code under test that an error has passed, outermost first."""
         frames = rejections.frames_of(error)
         return (
-            it for it in frames if f"{it.f_globals.get('__name__')}.".startswith(self._prefixes)
+            frame
+            for frame in frames
+            if f"{frame.f_globals.get('__name__')}.".startswith(self._prefixes)
         )
 
     def _rules(self, name: str) -> Rejections:
@@ -270,7 +272,7 @@ class Runner:
             key = f"rejects with {self.rejection.exception.rpartition('.')[2]}"
             raise _violation(prop, key, actual=raised(self.rejection))
         try:
-            operands = [self.builder.build(it, self.results) for it in claim.operands]
+            operands = [self.builder.build(operand, self.results) for operand in claim.operands]
             actual, expected = properties.evaluator(claim.sides)(*operands)
             is_equal = bool(actual == expected) or inspection.differ_only_by_nan(actual, expected)
         except Exception as error:
@@ -300,7 +302,10 @@ class Runner:
                 and prop.kind not in properties.ITERATING
                 and not is_huge
             ):
-                _ = str(thing) if prop.kind.endswith("text") else operator.eq(thing, thing)
+                if prop.kind.endswith("text"):
+                    str(thing)
+                else:
+                    operator.eq(thing, thing)
             return type(thing) is self.builder.resolve(prop.subject) and not is_huge
         except Exception:  # a program without the property reports such an error, if it is a bug
             return False

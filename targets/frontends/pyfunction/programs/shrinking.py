@@ -134,11 +134,13 @@ class Shrinker:
             _without_parts(items, lambda kept: self._put(path, [tag, *itertools.chain(*kept)]))
 
     def _text(self, text: str, put: Callable[[str], bool]) -> None:
-        lines = _without_parts(text.splitlines(keepends=True), lambda it: put("".join(it)))
-        text = "".join(_without_parts([*"".join(lines)], lambda it: put("".join(it))))
-        for odd in sorted({it for it in text if not (it.isascii() and it.isprintable())})[:8]:
-            plain = (text.replace(odd, it) for it in "a1 ")
-            text = next((it for it in plain if put(it)), text)
+        lines = _without_parts(text.splitlines(keepends=True), lambda kept: put("".join(kept)))
+        text = "".join(_without_parts([*"".join(lines)], lambda kept: put("".join(kept))))
+        for odd in sorted({char for char in text if not (char.isascii() and char.isprintable())})[
+            :8
+        ]:
+            plain = (text.replace(odd, char) for char in "a1 ")
+            text = next((candidate for candidate in plain if put(candidate)), text)
 
 
 def _without_parts(items: list[Any], accepts: Callable[[list[Any]], bool]) -> list[Any]:
@@ -162,6 +164,6 @@ def _simpler(number: float) -> Iterator[float]:
         return
     smaller = (1, 0, 2, -1, abs(number), round(number), number // 1000, number // 10, number // 2)
     order = (abs(number), number < 0)
-    for it in map(kind, smaller):
-        if (abs(it), it < 0) < order or (it == 1 and number % 1):
-            yield it
+    for candidate in map(kind, smaller):
+        if (abs(candidate), candidate < 0) < order or (candidate == 1 and number % 1):
+            yield candidate

@@ -257,7 +257,7 @@ class _Printer:
             return f"str({self._writer.file(value[1], content)})"
         if tag == MAKE:
             return f"{self._name(value[1])}({', '.join(map(self.value, value[2:]))})"
-        return _container(tag, [self.value(it) for it in value[1:]])
+        return _container(tag, [self.value(item) for item in value[1:]])
 
 
 def _container(tag: str, items: list[str]) -> str:

@@ -20,7 +20,7 @@ def values_of(data: bytes) -> tuple[Any, ...]:
     if (program := loads(data)) is None:
         return (data,)
     values = map(program.at, _paths(program))
-    return (program, *(it[-1].encode("latin-1") if tag_of(it) else it for it in values))
+    return (program, *(value[-1].encode("latin-1") if tag_of(value) else value for value in values))
 
 
 def joined(values: tuple[Any, ...]) -> bytes:
@@ -38,6 +38,6 @@ def joined(values: tuple[Any, ...]) -> bytes:
 def _paths(program: Program) -> list[Path]:
     return [
         path
-        for path, it in program.values()
-        if type(it) is str or (tag_of(it) in (BYTES, FILE) and it[-1] is not None)
+        for path, value in program.values()
+        if type(value) is str or (tag_of(value) in (BYTES, FILE) and value[-1] is not None)
     ]

@@ -54,9 +54,9 @@ _STANDARD: Final = {
     "uuid": "UUID",
     "zoneinfo": "ZoneInfo",
 }
-STANDARD: Final = frozenset(f"{key}:{it}" for key in _STANDARD for it in _STANDARD[key].split())
+STANDARD: Final = frozenset(f"{key}:{name}" for key in _STANDARD for name in _STANDARD[key].split())
 """The names outside the package that a program may use. A corpus may come from anywhere."""
-_CONTAINERS: Final[dict[str, Any]] = {it.__name__: it for it in (list, tuple, set, frozenset)}
+_CONTAINERS: Final[dict[str, Any]] = {kind.__name__: kind for kind in (list, tuple, set, frozenset)}
 
 
 class SubclassError(Exception):

@@ -62,7 +62,7 @@ def test_a_damaged_program_is_none(data):
         range(2, 9, 3),
         "\ud800",
     ],
-    ids=lambda it: type(it).__name__,
+    ids=lambda thing: type(thing).__name__,
 )
 def test_a_recorded_value_is_built_again(thing):
     stored = dumps(Program([Step("call", "a:b", [encoding.encode(thing, lambda _: None)])]))
@@ -140,7 +140,7 @@ def test_a_package_becomes_a_selection(project, text, argument):
 
 
 def test_targets_tests_and_unknown_names_are_no_packages(project):
-    assert [selections_of(it)[0] for it in ("resp", "tests", "no_such_name")] == [
+    assert [selections_of(text)[0] for text in ("resp", "tests", "no_such_name")] == [
         "resp",
         "pytest:tests@suite://tests",
         "no_such_name",

@@ -54,27 +54,27 @@ def _moment(value: dt.datetime | dt.time) -> list[Any]:
 
 
 _PARTS: Final[dict[str, Callable[[Any], list[Any]]]] = {
-    "builtins:bytearray": lambda it: [bytes(it)],
-    "builtins:memoryview": lambda it: [bytes(it)],
-    "builtins:complex": lambda it: [it.real, it.imag],
+    "builtins:bytearray": lambda data: [bytes(data)],
+    "builtins:memoryview": lambda data: [bytes(data)],
+    "builtins:complex": lambda number: [number.real, number.imag],
     "builtins:object": lambda _: [],
-    "builtins:range": lambda it: [it.start, it.stop, it.step],
-    "builtins:slice": lambda it: [it.start, it.stop, it.step],
-    "collections:Counter": lambda it: [dict(it)],
-    "collections:OrderedDict": lambda it: [dict(it)],
-    "collections:defaultdict": lambda it: [it.default_factory, dict(it)],
-    "collections:deque": lambda it: [list(it)],
-    "datetime:date": lambda it: [it.year, it.month, it.day],
+    "builtins:range": lambda span: [span.start, span.stop, span.step],
+    "builtins:slice": lambda span: [span.start, span.stop, span.step],
+    "collections:Counter": lambda mapping: [dict(mapping)],
+    "collections:OrderedDict": lambda mapping: [dict(mapping)],
+    "collections:defaultdict": lambda mapping: [mapping.default_factory, dict(mapping)],
+    "collections:deque": lambda items: [list(items)],
+    "datetime:date": lambda date: [date.year, date.month, date.day],
     "datetime:datetime": _moment,
     "datetime:time": _moment,
-    "datetime:timedelta": lambda it: [it.days, it.seconds, it.microseconds],
-    "datetime:timezone": lambda it: [it.utcoffset(None)],
-    "decimal:Decimal": lambda it: [str(it)],
-    "fractions:Fraction": lambda it: [it.numerator, it.denominator],
-    "io:BytesIO": lambda it: [it.getvalue()],
-    "io:StringIO": lambda it: [it.getvalue()],
-    "uuid:UUID": lambda it: [str(it)],
-    "zoneinfo:ZoneInfo": lambda it: [it.key],
+    "datetime:timedelta": lambda delta: [delta.days, delta.seconds, delta.microseconds],
+    "datetime:timezone": lambda zone: [zone.utcoffset(None)],
+    "decimal:Decimal": lambda number: [str(number)],
+    "fractions:Fraction": lambda number: [number.numerator, number.denominator],
+    "io:BytesIO": lambda file: [file.getvalue()],
+    "io:StringIO": lambda file: [file.getvalue()],
+    "uuid:UUID": lambda uuid: [str(uuid)],
+    "zoneinfo:ZoneInfo": lambda zone: [zone.key],
 }
 """The arguments from which each class of the standard library makes an equal object."""
 
@@ -100,9 +100,9 @@ def encode(thing: Any, of_package: Callable[[Any], Value | None], depth: int = 0
     if depth > MOST_DEPTH:
         raise UnrecordableError(name)
     if kind is dict and len(thing) <= MOST_ITEMS:
-        return [DICT, *(inner(it) for pair in without_secrets(thing).items() for it in pair)]
+        return [DICT, *(inner(part) for pair in without_secrets(thing).items() for part in pair)]
     if name.removeprefix("builtins:") in SEQUENCES and len(thing) <= MOST_ITEMS:
-        items = [inner(it) for it in thing]
+        items = [inner(item) for item in thing]
         if kind in (set, frozenset):
             items.sort(key=repr)
         return [kind.__name__, *items]

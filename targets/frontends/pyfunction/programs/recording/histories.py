@@ -68,8 +68,8 @@ class Histories:
         """Add the step for a call, and return its index. Raise UnrecordableError if it has none."""
         outer, self._used = self._used, set()
         try:
-            values = [encode(it, self._value) for it in arguments]
-            named = {key: encode(it, self._value) for key, it in keywords.items()}
+            values = [encode(thing, self._value) for thing in arguments]
+            named = {key: encode(thing, self._value) for key, thing in keywords.items()}
             if kind != CALL and values[0][0] not in (REF, NAME, SUBCLASS):
                 raise UnrecordableError(name)
             return self._append(Step(kind, name, values, named), self._used)
@@ -87,7 +87,9 @@ class Histories:
             attributes = _attributes(receiver)
             has_changed = step.kind == SET or step.attribute.startswith(("pop", "__next", "read"))
             has_changed |= step.kind == METHOD and (result is None or result is receiver)
-            has_changed |= any(it is not origin.attributes.get(k) for k, it in attributes.items())
+            has_changed |= any(
+                value is not origin.attributes.get(k) for k, value in attributes.items()
+            )
             if has_changed and len(origin.history) < MOST_STEPS:
                 origin.history |= self._needs[index]
             origin.attributes = attributes
@@ -98,7 +100,9 @@ class Histories:
     def _append(self, step: Step, used: set[int]) -> int:
         index = len(self._steps)
         self._steps.append(step)
-        self._needs.append({index}.union(used, *(self._needs[it] for it in references(step))))
+        self._needs.append(
+            {index}.union(used, *(self._needs[earlier] for earlier in references(step)))
+        )
         return index
 
     def _remember(self, thing: Any, index: int) -> None:
@@ -176,13 +180,17 @@ class Histories:
         if isinstance(thing, list | tuple):
             base: Any = list if isinstance(thing, list) else tuple
             items = itertools.islice(base.__iter__(thing), 30)
-            parts += [(("builtins:list.__getitem__", at), it) for at, it in enumerate(items)]
+            parts += [(("builtins:list.__getitem__", at), item) for at, item in enumerate(items)]
         elif type(thing) is dict:
-            pairs = (it for it in itertools.islice(thing.items(), 30) if type(it[0]) in (str, int))
-            parts += [(("builtins:dict.__getitem__", key), it) for key, it in pairs]
+            pairs = (
+                pair for pair in itertools.islice(thing.items(), 30) if type(pair[0]) in (str, int)
+            )
+            parts += [(("builtins:dict.__getitem__", key), value) for key, value in pairs]
         if owner := self._api.name_of(type(thing)):
-            parts += [((f"{owner}.{key}", None), it) for key, it in _attributes(thing).items()]
-        return (it for it in parts if type(it[1]) not in _SCALARS)
+            parts += [
+                ((f"{owner}.{key}", None), value) for key, value in _attributes(thing).items()
+            ]
+        return (part for part in parts if type(part[1]) not in _SCALARS)
 
     def _followed(self, index: int, trail: tuple[tuple[str, Any], ...]) -> int:
         for name, key in trail:
@@ -199,4 +207,4 @@ def _attributes(thing: Any) -> dict[str, Any]:
         found = object.__getattribute__(thing, "__dict__")
     except AttributeError:
         return {}
-    return {key: it for key, it in found.items() if type(key) is str and key[:1] != "_"}
+    return {key: value for key, value in found.items() if type(key) is str and key[:1] != "_"}

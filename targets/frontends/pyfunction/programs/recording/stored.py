@@ -90,7 +90,7 @@ def parse(lines: Iterable[bytes]) -> Recording:
                 steps = [Step(*fields) for fields in record["spare"]]
                 found.spare.append(Call(Program(steps), record["error"], record["origin"]))
             else:
-                steps = [Step(*it) for it in record["steps"]]
+                steps = [Step(*fields) for fields in record["steps"]]
                 call = Call(Program(steps), record["error"], record["origin"])
                 if "check" in record:
                     call = call._replace(check=Check(*record["check"]))

@@ -20,6 +20,7 @@ from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     INHERITED,
     METHOD,
     SET,
+    tag_of,
     uses_stand_in,
 )
 from fuzzfarm.targets.frontends.pyfunction.programs.recording import assertions, stored, substitutes
@@ -59,7 +60,7 @@ class Recorder:
     def install(self, api: Api) -> None:
         """Replace the public functions, and the methods of all classes, with wrappers."""
         self.api, self._histories = api, Histories(api)
-        modules = [it for name, it in list(sys.modules.items()) if api.is_own_module(name)]
+        modules = [module for name, module in list(sys.modules.items()) if api.is_own_module(name)]
         wrappers: dict[int, Any] = {}
         for module in modules:
             for key, thing in list(getattr(module, "__dict__", {}).items()):
@@ -97,7 +98,7 @@ class Recorder:
         step, line = call.program.steps[-1], call.line()
         if hash(line) in self._seen or len(line) > MOST_PROGRAM_BYTES:
             return
-        types = [(slot, it[0] if type(it) is list else type(it)) for slot, it in step.slots()]
+        types = [(slot, tag_of(value) or type(value)) for slot, value in step.slots()]
         shape = (step.key, call.error, *types)
         self._seen.add(hash(line))
         self._kept[step.key] += 1
