@@ -246,7 +246,9 @@ def _subject_of(step: Step) -> str:
     """Return the words for a step in a title."""
     name = step.name.partition(":")[2]
     if step.kind == COPY:
-        return f"{COPIERS[step.attribute].title} {name.rpartition('.')[0]}"
+        name = name.rpartition(".")[0]
     if "()" in name:
-        return f"a function from {name.partition('()')[0]}"
+        name = f"a callable from {name.partition('()')[0]}"
+    if step.kind == COPY:
+        return f"{COPIERS[step.attribute].title} {name}"
     return name

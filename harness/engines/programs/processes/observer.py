@@ -86,7 +86,9 @@ def entered(side: Side) -> Spec:
         rules = dataclasses.replace(policy.from_json(spec.sandbox), start=side.start)
         spec = dataclasses.replace(spec, sandbox=rules.to_json())
     described = check_and_subject(spec)[1].described
-    folders = described.folders if described else ()
+    folders: Sequence[str] = ()
+    if described:
+        folders = described.folders
     if side.replaces:
         sys.path[:] = [*side.first, *sys.path, *side.last, *folders, *spec.sys_path]
     else:

@@ -34,6 +34,7 @@ from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     MAKE,
     NAME,
     REF,
+    SUBCLASS,
     Step,
     Value,
     references,
@@ -74,8 +75,11 @@ class Draft:
         start: Sample | None = None,
     ) -> None:
         self._knowledge, self._scalars, self._rng = knowledge, scalars, rng
-        self.steps: list[Step] = [*start.program.steps] if start else []
-        self.kinds: list[type] = [*start.kinds[: len(self.steps)]] if start else []
+        self.steps: list[Step] = []
+        self.kinds: list[type] = []
+        if start is not None:
+            self.steps += start.program.steps
+            self.kinds += start.kinds[: len(self.steps)]
         self.others: Sequence[Step] = ()
         """The steps of the program that is being changed, whose values new calls may repeat."""
         self._depth = 0
@@ -132,7 +136,9 @@ class Draft:
         if self.steps[index].name in self._knowledge.decorators:
             is_decorator = not callback or rng.random() < 0.5  # its options may be functions
         else:
-            is_decorator = known.signature.rest is not None and rng.random() < 0.15
+            is_decorator = (
+                not known.recorded and known.signature.rest is not None and rng.random() < 0.15
+            )
         if is_decorator:
             self.add(
                 step.with_slot(1, self.stand_ins.callback(Site("function"))), types.FunctionType
@@ -150,13 +156,15 @@ class Draft:
             self.call(known, {0: [REF, index]})
 
     def _callback_behind(self, index: int) -> str:
-        """Return the name of a callback that a step has received, also as an earlier result."""
+        """Return the name of a callback or class that a step has received, also as a result."""
         step = self.steps[index]
         for _, value in step.slots():
-            if tag_of(value) == CALLBACK:
+            if tag_of(value) in (CALLBACK, SUBCLASS) and step.kind != INHERITED:
                 return str(value[1])
         used = references(step)
-        return self._callback_behind(used[-1]) if used else ""
+        if not used:
+            return ""
+        return self._callback_behind(used[-1])
 
     def instance(self, kind: Any) -> Value:
         """Return an object of a class of the package, which may be one that the draft has."""

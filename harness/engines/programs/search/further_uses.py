@@ -19,6 +19,7 @@ from fuzzfarm.harness.search.pool import Entry
 from fuzzfarm.targets.frontends.pyfunction.programs.api import Member
 from fuzzfarm.targets.frontends.pyfunction.programs.operators import COPIERS
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
+    APPLY,
     CALL,
     COPY,
     GET,
@@ -120,8 +121,10 @@ class FurtherUses:
         way = self._rng.random()
         if way < 0.15 and (program := self._as_method(sample)):
             return program
-        if applied := self._mutations.with_application(sample):
-            changed: Sample | None = applied
+        changed = self._mutations.with_application(sample)
+        if changed is not None:
+            if way > 0.8:
+                changed = self._with_copy(changed)
         elif way < 0.45:
             changed = self._with_copy(sample)
         else:
@@ -151,21 +154,33 @@ class FurtherUses:
     def _with_copy(self, sample: Sample) -> Sample | None:
         """Return the program with a copy of an object, and perhaps with calls on both of them."""
         rng, knowledge, end = self._rng, self._knowledge, len(sample.program.steps)
-        own = [at for at in range(end) if knowledge.api.name_of(sample.kinds[at])]
+        own = [at for at in range(end) if self._name_of_result(sample, at)]
         if not own:
             return None
         index, way = rng.choice((own[-1], rng.choice(own))), rng.choice([*COPIERS])
         kind, draft = sample.kinds[index], self._mutations.draft(sample, end)
-        original = [REF, index]
-        copy = draft.add(Step(COPY, f"{knowledge.api.name_of(kind)}.{way}", [original]), kind)
+        original, name = [REF, index], self._name_of_result(sample, index)
+        copy = draft.add(Step(COPY, f"{name}.{way}", [original]), kind)
         methods = knowledge.of_class(kind)
-        if methods and rng.random() < 0.7:
+        # Every object inherits these two operations, so a change may have removed their methods.
+        if rng.random() < 0.15:
+            draft.add(Step(METHOD, f"{name}.__eq__", [copy, original]), bool)
+        elif rng.random() < 0.15:
+            draft.add(Step(METHOD, f"{name}.__hash__", [copy]), int)
+        elif methods and rng.random() < 0.7:
             draft.call(rng.choice(methods), {0: copy})
             # The parts that Python's own shallow copy shares are a matter of the implementation.
             is_independent = way != "__copy__" or hasattr(kind, way)
             if is_independent and rng.random() < 0.5:
                 draft.call(rng.choice(methods), {0: original})
         return Sample(Program(draft.steps), draft.kinds)
+
+    def _name_of_result(self, sample: Sample, index: int) -> str | None:
+        """Return a name for the class of a result, if it is the package's or a decorated one."""
+        step = sample.program.steps[index]
+        if step.kind == APPLY and issubclass(sample.kinds[step.arguments[0][1]], type):
+            return step.name
+        return self._knowledge.api.name_of(sample.kinds[index])
 
     def _with_subclass(self, sample: Sample) -> Sample | None:
         """Return the program with a subclass in one or all of the calls of a class."""

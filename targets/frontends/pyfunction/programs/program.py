@@ -33,7 +33,7 @@ _FORMS: Final[dict[str, tuple[list[type], ...]]] = {
     BYTES: ([str],),
     FILE: ([str, str], [str, type(None)]),
 }
-_OVERRIDABLE: Final = SPECIAL | {"__init__", "__exit__", "__missing__"}
+_OVERRIDABLE: Final = SPECIAL | {"__init__", "__exit__", "__missing__", "__annotations__"}
 
 Value = Any
 """None, a boolean, a number or a string, or a list that begins with a tag; see `values`."""
@@ -300,12 +300,14 @@ def loads(data: bytes) -> Program | None:
     try:
         record = _decode(data.decode(errors="surrogatepass"))
         steps = [Step(*fields) for fields in record["steps"]]
-        if not all(map(_is_step, steps)):
+        if not (steps and all(map(_is_step, steps))):
             return None
         if len(record) == 2:
-            return Program(steps) if steps else None
-        prop = Property(*record["law"]) if "law" in record else None
+            return Program(steps)
+        prop = None
+        if "law" in record:
+            prop = Property(*record["law"])
         doubt, lazy = str(record.get("doubt", "")), dict(record.get("lazy", {}))
-        return Program(steps, prop, doubt, lazy, dict(record.get("grounds", {}))) if steps else None
+        return Program(steps, prop, doubt, lazy, dict(record.get("grounds", {})))
     except (ValueError, TypeError, KeyError, RecursionError):
         return None

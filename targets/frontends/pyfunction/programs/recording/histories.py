@@ -12,6 +12,7 @@ from typing import Any, Final
 
 from fuzzfarm.targets.frontends.pyfunction.programs.api import Api
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
+    APPLY,
     CALL,
     GET,
     INHERITED,
@@ -57,6 +58,8 @@ class Histories:
         self._recent: collections.deque[tuple[Any, int]] = collections.deque(maxlen=12)
         self._used: set[int] = set()
         self._subclasses: dict[type, Value | None] = {}
+        self.class_bodies: dict[type, dict[str, Any]] = {}
+        """The members of the tests' classes, as the package's metaclasses have received them."""
         self._constants = {
             id(thing): f"{home}:{name}"
             for home, module in api.modules[::-1]
@@ -72,6 +75,11 @@ class Histories:
             named = {key: encode(thing, self._value) for key, thing in keywords.items()}
             if kind != CALL and values[0][0] not in (REF, NAME, SUBCLASS):
                 raise UnrecordableError(name)
+            if kind == INHERITED and values[0][0] != SUBCLASS:  # a call has returned the class
+                if Step(kind, name).is_of_class:
+                    kind = METHOD
+                else:
+                    kind, name = APPLY, f"{name}()"
             return self._append(Step(kind, name, values, named), self._used)
         finally:
             self._used = outer
@@ -107,8 +115,13 @@ class Histories:
 
     def _remember(self, thing: Any, index: int) -> None:
         is_own = any(map(self._api.is_own, type(thing).__mro__))
-        is_closure = inspect.isfunction(thing) and not self._api.name_of(thing)
-        if (is_own or is_closure) and not isinstance(thing, enum.Enum):
+        # A decorator returns a function or a class that no name stands for.
+        is_code = inspect.isfunction(thing) or (
+            isinstance(thing, type) and not substitutes.is_standard(thing)
+        )
+        if (is_own or (is_code and not self._api.name_of(thing))) and not isinstance(
+            thing, enum.Enum
+        ):
             if len(self._origins) > MOST_OBJECTS:
                 self._origins = dict(list(self._origins.items())[MOST_OBJECTS // 2 :])
             history = set(self._needs[index])
@@ -123,9 +136,11 @@ class Histories:
             if isinstance(thing, type):
                 return self._subclass(thing)
             if not (name := substitutes.base_name(kind, self._api)):
-                return substitutes.callback_for(thing) if substitutes.is_function(thing) else None
+                return substitutes.callback_for(thing)
             if isinstance(thing, enum.Enum) and thing.name in kind.__members__:
-                return [NAME, f"{name}.{thing.name}"] if self._api.is_own(kind) else None
+                if not self._api.is_own(kind):
+                    return None
+                return [NAME, f"{name}.{thing.name}"]
             self._remember(thing, self._derived(thing, name))
         origin = self._origins.get(id(thing))
         if origin is None:
@@ -138,14 +153,14 @@ class Histories:
         if kind not in self._subclasses:
             self._subclasses[kind] = None  # a member may refer to its own class
             self._subclasses[kind] = substitutes.subclass_for(
-                kind, self._api, lambda member: encode(member, self._value)
+                kind, self._api, lambda member: encode(member, self._value), self.class_bodies
             )
         return self._subclasses[kind]
 
     def _add_assignments(self, origin: _Origin) -> None:
         before, origin.attributes = origin.attributes, _attributes(origin.thing)
         owner = substitutes.base_name(type(origin.thing), self._api)
-        if owner is None:
+        if owner is None or isinstance(origin.thing, type):
             return
         for name, value in origin.attributes.items():
             if value is not before.get(name) and len(origin.history) < MOST_STEPS:

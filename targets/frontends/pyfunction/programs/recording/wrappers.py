@@ -10,11 +10,13 @@ import inspect
 import sys
 import threading
 from collections.abc import Callable
+from types import FunctionType
 from typing import Any, Final
 
 from fuzzfarm.targets.frontends.pyfunction.programs.api import Api
 from fuzzfarm.targets.frontends.pyfunction.programs.operators import SPECIAL
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
+    APPLY,
     CALL,
     GET,
     INHERITED,
@@ -120,6 +122,8 @@ class Recorder:
             self.write(line)
 
     def _wrap_class(self, owner: type) -> None:
+        if issubclass(owner, type) and "__new__" in vars(owner):
+            self._wrap_metaclass(owner)
         if issubclass(owner, enum.Enum | BaseException | type):
             return
         for name, found in list(vars(owner).items()):
@@ -130,6 +134,22 @@ class Recorder:
                 if (wrapper := self._of_member(name, found)) is not None:
                     setattr(owner, name, wrapper)
 
+    def _wrap_metaclass(self, metaclass: Any) -> None:
+        """Note the body of each class, from which a metaclass may remove the declared fields."""
+        new = metaclass.__new__
+        if not inspect.isfunction(new) or _inspects_caller(new):
+            return
+
+        @functools.wraps(new)
+        def wrapper(*arguments: Any, **keywords: Any) -> Any:
+            bodies = [dict(given) for given in arguments if isinstance(given, dict)]
+            made = new(*arguments, **keywords)
+            with contextlib.suppress(IndexError, TypeError):  # the class may not be hashable
+                self._histories.class_bodies[made] = bodies[0]
+            return made
+
+        metaclass.__new__ = staticmethod(wrapper)
+
     def _of_member(self, name: str, found: Any) -> Any:
         if type(found) is classmethod or (type(found) is staticmethod and name == "__new__"):
             return type(found)(self._wrapped(found.__func__, _CLASS, name))
@@ -139,12 +159,12 @@ class Recorder:
         if type(found) is property and found.fget:
             setter = found.fset and self._wrapped(found.fset, SET, name)
             return property(self._wrapped(found.fget, GET, name), setter, found.fdel, found.__doc__)
-        return self._wrapped(found, METHOD, name) if inspect.isfunction(found) else None
+        if inspect.isfunction(found):
+            return self._wrapped(found, METHOD, name)
+        return None
 
     def _wrapped(self, function: Any, kind: str, name: str) -> Any:
-        if _INTROSPECTION.intersection(
-            getattr(getattr(function, "__code__", None), "co_names", ())
-        ):
+        if _inspects_caller(function):
             return function  # it would take the wrapper for its caller
 
         @functools.wraps(function)
@@ -152,7 +172,8 @@ class Recorder:
             if self.is_paused or not self._is_from_outside():
                 return function(*arguments, **keywords)
             self.is_paused, blocks = True, self._blocks()
-            key, index = self._step(function, (kind, name), arguments, keywords)
+            recorded = (wrapper, *arguments) if kind == APPLY else arguments
+            key, index = self._step(function, (kind, name), recorded, keywords)
             try:
                 result = function(*arguments, **keywords)
             except Exception as error:
@@ -162,9 +183,14 @@ class Recorder:
             else:
                 if index >= 0:
                     self._add_pending(index, "")
-                    made = arguments[0] if name == "__init__" else result
-                    is_member = kind in (METHOD, GET, SET) and name != "__init__"
-                    self._histories.returned(index, arguments[0] if is_member else None, made)
+                    if kind != GET and self._is_decorator(result):
+                        result = self._wrapped(result, APPLY, f"{key}()")
+                    if name == "__init__":
+                        self._histories.returned(index, None, arguments[0])
+                    elif kind in (METHOD, GET, SET):
+                        self._histories.returned(index, arguments[0], result)
+                    else:
+                        self._histories.returned(index, None, result)
                 return result
             finally:
                 if self._blocks() != blocks:
@@ -175,6 +201,15 @@ class Recorder:
             if hasattr(function, extra):
                 setattr(wrapper, extra, getattr(function, extra))
         return wrapper
+
+    def _is_decorator(self, result: Any) -> bool:
+        """Return whether a result is a plain inner function of the package with one parameter."""
+        if type(result) is not FunctionType or vars(result) or self.api is None:
+            return False
+        code = result.__code__
+        is_lazy = inspect.iscoroutinefunction(result) or inspect.isgeneratorfunction(result)
+        is_inner = self.api.is_own(result) and "<locals>" in code.co_qualname
+        return is_inner and code.co_argcount == 1 and not is_lazy
 
     def _add_pending(self, index: int, error: str) -> None:
         self._pending.append((index, error, assertions.caller_of(sys._getframe(2))))
@@ -192,10 +227,11 @@ class Recorder:
         """Return the name of a call, and the index of its step or -1 if it is not recorded."""
         kind, name = member
         try:
-            arguments = _without_secrets(function, arguments)
+            first = 1 if kind == APPLY else 0
+            arguments = (*arguments[:first], *_without_secrets(function, arguments[first:]))
             if kind == _FUNCTION:
                 kind = CALL
-            else:
+            elif kind != APPLY:
                 owner = arguments[0] if kind == _CLASS else type(arguments[0])
                 if not (self.api and (class_name := substitutes.base_name(owner, self.api))):
                     return "", -1
@@ -211,6 +247,11 @@ class Recorder:
             return name, self._histories.add(kind, name, arguments, without_secrets(keywords))
         except Exception:  # recording must never change what a test sees
             return name, -1
+
+
+def _inspects_caller(function: Any) -> bool:
+    code = getattr(function, "__code__", None)
+    return not _INTROSPECTION.isdisjoint(getattr(code, "co_names", ()))
 
 
 def _without_secrets(function: Any, arguments: tuple[Any, ...]) -> tuple[Any, ...]:
