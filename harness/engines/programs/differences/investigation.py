@@ -278,6 +278,8 @@ class Investigation:
             return False
         if seen.before.status == outcomes.FAILED or "TypeError" in seen.before.errors:
             return True
+        if seen.before.errors and seen.after.status == outcomes.FAILED:
+            return True  # the base may have rejected the input before it came to use the stand-in
         # A refactoring may begin to use a public method, which an arbitrary override then spoils.
         for fewer in simpler_programs.with_fewer_members(seen.program):
             before = self.batches.outcome(Executed(dumps(fewer), "", seen.after))

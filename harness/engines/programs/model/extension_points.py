@@ -17,8 +17,8 @@ from fuzzfarm.harness.engines.programs.model.sites import Site
 from fuzzfarm.targets.frontends.pyfunction.programs.program import is_overridable
 
 _CALLBACK_NAME: Final = re.compile(
-    r"(\w+_)?(callback|cb|fn|func|function|callable|handler|hook|listener|predicate|pred|factory)s?|"
-    r"on_\w+|wrapped"
+    r"(\w+_)?(callback|cb|fn|func|function|callable|handler|hook|listener|predicate|pred|factory)s?"
+    r"|on_\w+|wrapped"
 )
 LONGEST_STUB: Final = 3
 """The number of names in a method that does no more than to raise NotImplementedError."""

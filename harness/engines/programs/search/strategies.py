@@ -137,7 +137,7 @@ class CallSearch:
             known = knowledge.of(call.program.steps[-1])
             if call.error:
                 known.expected.add(call.error)
-            if clock.now_s() < until_s or not known.recorded:
+            if clock.now_s() < until_s or not (known.recorded or self._is_late(until_s + CALLS_S)):
                 with self._session.interruptions.hurried(0.1 if known.recorded else FIRST_CALL_S):
                     self._learn_call(call)
         self._session.is_learning = False
@@ -217,13 +217,20 @@ class CallSearch:
 
     def begin(self) -> None:
         """Call each target that no kept program ends with."""
+        until_s = clock.now_s() + CALLS_S
         for known in self._close or self._knowledge.targets:
+            if self._is_late(until_s):
+                return
             for _ in range(3 if self._is_package else 12):
                 if not self.pool.count(known.member.key) and (
                     made := self._mutations.new_call(known)
                 ):
                     with self._session.interruptions.hurried():
                         self._search.attempt(dumps(made), counts=True)
+
+    def _is_late(self, until_s: float) -> bool:
+        """Return whether to cut the preparation short, which could use up a change's whole time."""
+        return self._nearness is not None and not clock.is_counted and clock.now_s() > until_s
 
     def require_arguments(self) -> None:
         """Raise FarmError if no call of the only target can be generated."""

@@ -7,7 +7,7 @@ import pytest
 
 from fuzzfarm.harness.revisions.diff.tests import user_code_project as kit
 from fuzzfarm.harness.revisions.diff.tests.projects import BRIEFLY, edit, events, repository
-from fuzzfarm.harness.tests.farm import git
+from fuzzfarm.harness.tests.farm import Farm, git
 
 pytestmark = pytest.mark.integration
 
@@ -30,7 +30,7 @@ def run(tmp_path_factory):
     farm = repository(tmp_path_factory.mktemp("kit"), kit.FILES)
     edit(farm, "kit/__init__.py", kit.REGRESSIONS | kit.HARMLESS)
     (farm.project / "tests/test_kit.py").write_text(kit.TESTS + kit.ADDED_TESTS)
-    done = farm.fuzz("diff", "main", "--all", *BRIEFLY, "15000")
+    done = farm.fuzz("diff", "main", "--all", *BRIEFLY, "12000")
     return farm, done, events(farm.journals()[-1].read_text(), "DifferenceFound")
 
 
@@ -98,6 +98,7 @@ def test_the_gate_fails_for_a_decorated_function_whose_crash_can_be_exported(tmp
     edit(farm, "kit/__init__.py", {"args[:1]": "args[0]"})
     done = farm.fuzz("gate", "--base", "main", "--executions", "1500")
     assert done.code == 1, done.stdout + done.stderr
+    farm = Farm(farm.home / "gate", farm.project)
     (crash,) = farm.crashes
     file = tmp_path / "test_exported.py"
     for command in ("minimize", "export"):

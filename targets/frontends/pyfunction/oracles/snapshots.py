@@ -5,11 +5,14 @@ from __future__ import annotations
 import dataclasses
 import enum
 import functools
+import inspect
 import io
 import itertools
 import numbers
 import operator
 import re
+import traceback
+import types
 from collections.abc import Callable, Mapping, Sequence, Set
 from typing import Any, Final
 
@@ -39,6 +42,14 @@ MOST_CLASSES: Final = 2048
 """The size of the caches for classes. Each run of a program may define new subclasses."""
 _ADDRESS: Final = re.compile(r" at 0x[0-9a-fA-F]+")
 _CONTAINERS: Final = (dict, list, tuple, set, frozenset)
+_POSITIONS: Final = (
+    traceback.FrameSummary,
+    inspect.Traceback,
+    inspect.FrameInfo,
+    types.FrameType,
+    types.CodeType,
+)
+"""The objects that show a line number, which any edit further up in the file changes."""
 _Look = tuple[str, Callable[[Any], Any]]
 
 
@@ -130,6 +141,8 @@ class _ExactCopier(_Copier):
     def _composite(self, value: Any, depth: int) -> Any:
         if type(value) in _CONTAINERS:
             return self._container(value, depth)
+        if type(value) in _POSITIONS:
+            return ...
         kind: Any = type(value)
         views: dict[str, Any] = {}
         is_printed, self._printed = self._printed < MOST_PRINTED, self._printed + 1
