@@ -49,6 +49,7 @@ WAITS, GLOBAL, SKIPPED = "waits or sleeps", "changes global state", "skipped by 
 COMMAND: Final = "belongs to a command-line interface"
 MOST_SAMPLES, MOST_MAKERS, LONGEST_MAKER = 60, 120, 14
 MOST_STAND_IN_MAKERS, MOST_RECORDED_ITEMS = 12, 40
+_NOT_CALLABLE: Final = re.compile(r"'(\w+)' object is not callable")
 _WAITING: Final = re.compile(r"(^|_)(wait|sleep|serve|listen|acquire|forever|mainloop)(_|$)")
 # Methods called on a shared object would change the results of all later programs.
 _SHARED: Final = re.compile(r"(get_)?((default|global|shared)_)?(instance|singleton)$")
@@ -347,6 +348,15 @@ class Knowledge:
                 receiver = step.arguments[0][1]
                 if result in (types.NoneType, sample.kinds[receiver]):  # the call has changed it
                     self._add_maker(sample, receiver)
+
+    def notice_type_error(self, sample: Sample, error: TypeError) -> None:
+        """Learn that a parameter takes a function, if the package has tried to call its value."""
+        found = _NOT_CALLABLE.match(next((text for text in error.args if type(text) is str), ""))
+        if found is None or found[1] == "NoneType":
+            return
+        sites = [place.site for place in self.places(sample) if place.kind.__name__ == found[1]]
+        if len(sites) == 1 and sites[0].is_unknown and not uses_stand_in(sample.program):
+            sites[0].is_called = True
 
     def _add_maker(self, sample: Sample, index: int) -> None:
         kind = sample.kinds[index]

@@ -114,6 +114,8 @@ class Session:
                 self._run(data)
             return Outcome.IGNORED
         error = self._attempt(data)
+        if type(error) is TypeError and (sample := self.sample()):
+            self.knowledge.notice_type_error(sample, error)
         if runner.program is not None:
             has_raised = error is not None or runner.rejection is not None
             for step in runner.steps[: len(runner.results) + has_raised]:

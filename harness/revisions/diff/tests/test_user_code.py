@@ -101,8 +101,8 @@ def test_the_gate_fails_for_a_decorated_function_whose_crash_can_be_exported(tmp
     farm = Farm(farm.home / "gate", farm.project)
     (crash,) = farm.crashes
     file = tmp_path / "test_exported.py"
-    for command in ("minimize", "export"):
-        process = farm.start(command, crash, room="triage")
+    for command in (["minimize"], ["export", "--format", "pytest"]):
+        process = farm.start(*command, crash, room="triage")
         text, errors = process.communicate()
         assert process.returncode == 0, errors
     file.write_text(text)

@@ -7,9 +7,12 @@ from collections.abc import Callable
 def keep(items: list[int], test: Callable[[int], bool]) -> list[int]:
     return [item for item in items if test(item)]
 
+def _run(job):
+    return job()
+
 def guarded(action):
     try:
-        return action()
+        return _run(action)
     except KeyError:
         return None
 

@@ -15,7 +15,7 @@ from fuzzfarm.targets.frontends.pyfunction.oracles import values
 from fuzzfarm.targets.frontends.pyfunction.oracles.snapshots import exact_snapshot
 from fuzzfarm.targets.frontends.pyfunction.programs import callbacks, emitted_warnings, user_code
 from fuzzfarm.targets.frontends.pyfunction.programs.emitted_warnings import Emitted
-from fuzzfarm.targets.frontends.pyfunction.programs.program import APPLY, COPY, Step
+from fuzzfarm.targets.frontends.pyfunction.programs.program import APPLY, COPY, Program, Step
 from fuzzfarm.targets.frontends.pyfunction.programs.running import Runner
 from fuzzfarm.targets.frontends.pyfunction.programs.values import scratch_folder
 
@@ -123,6 +123,8 @@ class Observer:
         message = self._copy(_message_of(cause))
         if self._has_other_parameters(runner.steps[index], cause, message):
             return Outcome(UNFIT, index)
+        if isinstance(cause, ModuleNotFoundError) and self._has_text(cause.name):
+            return Outcome(UNFIT, index)  # the versions do not have the same search path
         names = [kind.__name__ for kind in type(cause).__mro__]
         if isinstance(cause.__context__, RecursionError):
             names.append("RecursionError")
@@ -141,6 +143,10 @@ class Observer:
         snapshot = ... if runner.steps[index].attribute == "__hash__" else self._copy(result)
         state = [*((slot, self._copy(thing)) for slot, thing in watched), *calls]
         return Outcome(RETURNED, index, (), "", snapshot, state, cpu_s, self._warnings, metadata)
+
+    def _has_text(self, text: str | None) -> bool:
+        values_given = (value for _, value in Program(self._runner.steps).values())
+        return text is not None and text in values_given
 
     def _has_other_parameters(self, step: Step, error: BaseException, message: str) -> bool:
         """Return whether an error means that this version declares the callable differently."""

@@ -125,6 +125,9 @@ def _used_results(steps: Sequence[Step]) -> set[int]:
 def _variables(steps: Sequence[Step], used: Iterable[int]) -> dict[int, str]:
     """Return names for the results that are used, which follow the names of their classes."""
     taken = {*_RESERVED, *map(_top_name, steps)}
+    for _, value in Program(steps).values():
+        if tag_of(value) in (NAME, MAKE, SUBCLASS):
+            taken.add(_top_name(Step(CALL, value[1])))
     names = {}
     for index in sorted(used):
         stem = _stem(steps, index)
