@@ -4,20 +4,15 @@ from __future__ import annotations
 
 import collections
 import dataclasses
-import dis
 import functools
-import inspect
 import ipaddress
-import itertools
-import pathlib
 import random
 import re
-import sys
 import types
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Final, NamedTuple
 
-from fuzzfarm.harness.engines.programs.model import extension_points
+from fuzzfarm.harness.engines.programs.model import extension_points, screening
 from fuzzfarm.harness.engines.programs.model.signatures import Signature
 from fuzzfarm.harness.engines.programs.model.sites import File, Site, is_container, is_wrapper
 from fuzzfarm.targets.frontends.pyfunction.programs.api import Member
@@ -41,8 +36,6 @@ from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     uses_stand_in,
 )
 from fuzzfarm.targets.frontends.pyfunction.programs.subject import Calls
-from fuzzfarm.targets.support.inventory.roles import names_program
-from fuzzfarm.targets.support.inventory.signs import Signs
 
 EFFECTS: Final = "attempted to reach a server, a process or a file outside the sandbox"
 WAITS, GLOBAL, SKIPPED = "waits or sleeps", "changes global state", "skipped by the settings"
@@ -51,12 +44,6 @@ MOST_SAMPLES, MOST_MAKERS, LONGEST_MAKER = 60, 120, 14
 MOST_STAND_IN_MAKERS, MOST_RECORDED_ITEMS = 12, 40
 _NOT_CALLABLE: Final = re.compile(r"'(\w+)' object is not callable")
 _WAITING: Final = re.compile(r"(^|_)(wait|sleep|serve|listen|acquire|forever|mainloop)(_|$)")
-# Methods called on a shared object would change the results of all later programs.
-_SHARED: Final = re.compile(r"(get_)?((default|global|shared)_)?(instance|singleton)$")
-_SETTING: Final = re.compile(
-    r"(set|(de)?activate|(un|de)?register|(un)?install|enable|disable|configure|reset|clear|"
-    r"(monkey_?|un)?patch|init|setup|use|add|remove|seed)(_|$)"
-)
 _TYPE_OF_TAG: Final[dict[str, type]] = {
     BYTES: bytes,
     FILE: File,
@@ -169,11 +156,11 @@ class Knowledge:
             return
         if self._calls.skipped.covers(member.name):
             self.leave_out(member.name, SKIPPED)
-        elif self._calls.settings.is_package and _is_command(member):
+        elif self._calls.settings.is_package and screening.is_command(member):
             self.leave_out(member.name, COMMAND)
         elif _WAITING.search(attribute.rpartition(".")[2]):
             self.leave_out(member.name, WAITS)
-        elif member.kind == CALL and _changes_globals(member):
+        elif member.kind == CALL and screening.changes_globals(member):
             self.leave_out(member.name, GLOBAL)
 
     def leave_out(self, name: str, reason: str) -> None:
@@ -419,30 +406,3 @@ def _with_class(program: Program, old: str, new: str) -> Program:
     """Return the program with another class in the names of its steps."""
     pattern = re.compile(rf"^{re.escape(old)}(?=\.|$)")
     return Program([step._replace(name=pattern.sub(new, step.name)) for step in program.steps])
-
-
-def _changes_globals(member: Member) -> bool:
-    """Return whether a function seems to configure its package, which would affect other calls."""
-    code = getattr(inspect.unwrap(member.function), "__code__", None)
-    if code is None or isinstance(member.function, type):
-        return False
-    name = member.name.rpartition(":")[2].rpartition(".")[2]
-    if not _SETTING.match(name):
-        return bool(_SHARED.match(name))
-    steps = [*dis.get_instructions(code)]
-    results = [step for step, after in itertools.pairwise(steps) if after.opname == "RETURN_VALUE"]
-    returns_nothing = all(step.opname == "LOAD_CONST" and step.argval is None for step in results)
-    is_global = any(step.opname == "STORE_GLOBAL" for step in steps) or "activate" in member.name
-    uses_class = inspect.ismethod(member.function) or "." not in member.name.rpartition(":")[2]
-    return is_global or (returns_nothing and uses_class)
-
-
-def _is_command(member: Member) -> bool:
-    """Return whether a callable is a `main`, or lies in the entry point of a program."""
-    module, _, qualname = member.name.partition(":")
-    if qualname.rpartition(".")[2] == "main":
-        return True
-    file = getattr(sys.modules.get(module), "__file__", None)
-    if not (file and any(map(names_program, module.split(".")[1:]))):
-        return False
-    return Signs(pathlib.Path(file), module).parses_arguments

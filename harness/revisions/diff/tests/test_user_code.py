@@ -43,6 +43,7 @@ def test_each_regression_has_a_new_group_and_no_harmless_change_has(run):
     new = {(scope_of(group), group["direction"]) for group in found if group["status"] == "new"}
     assert new >= {
         ("keep", "result"),
+        ("relay", "result"),
         ("guarded", "accepts"),
         ("logged", "result"),
         ("memoize.decorate.cached", "result"),

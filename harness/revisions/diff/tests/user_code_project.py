@@ -7,12 +7,15 @@ from collections.abc import Callable
 def keep(items: list[int], test: Callable[[int], bool]) -> list[int]:
     return [item for item in items if test(item)]
 
-def _run(job):
-    return job()
+def _run(job, number):
+    return job(number)
+
+def relay(task):
+    return _run(task, 5)
 
 def guarded(action):
     try:
-        return _run(action)
+        return action()
     except KeyError:
         return None
 
@@ -99,6 +102,7 @@ def sign(number: int):
 """
 REGRESSIONS = {
     "in items if test": "in items if item and test",
+    "_run(task, 5)": "_run(task, 6)",
     "except KeyError": "except Exception",
     "    @functools.wraps(f)\n": "",
     "repr((args, kwargs))": "repr(args)",
