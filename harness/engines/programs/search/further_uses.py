@@ -6,6 +6,7 @@ Such a use often takes no branch of its own, so coverage alone would not lead a 
 from __future__ import annotations
 
 import contextlib
+import types
 from collections.abc import Mapping
 from typing import Final
 
@@ -34,6 +35,7 @@ from fuzzfarm.targets.frontends.pyfunction.programs.program import (
 )
 from fuzzfarm.targets.support.effort import clock
 
+MOST_REMEMBERED: Final = 50_000
 _PLAIN_CLASS: Final = "builtins:object"
 
 
@@ -55,6 +57,8 @@ class FurtherUses:
         """The classes with a method that may run changed code."""
         self._errors = self._changed_errors()
         self._has_functions = False
+        self._tried: set[int] = set()
+        """The hashes of the recent programs. A small class has few uses, which would repeat."""
         search.listeners.append(self._notice)
 
     def _notice(self, entry: Entry) -> None:
@@ -94,10 +98,13 @@ class FurtherUses:
             program = None
             with contextlib.suppress(NoValueError):
                 program = self._use(self._sample())
-            if program is None:
-                clock.add(EXECUTION_S)  # counted work would otherwise never use up the budget
-            else:
-                self._search.attempt(dumps(program))
+            if program is None or hash(data := dumps(program)) in self._tried:
+                clock.add(EXECUTION_S / 4)  # counted work would otherwise never use up the budget
+                continue
+            if len(self._tried) >= MOST_REMEMBERED:
+                self._tried.clear()
+            self._tried.add(hash(data))
+            self._search.attempt(data)
 
     def _sample(self) -> Sample:
         """Return a kept program, or one that makes an object. Raise NoValueError if that fails."""
@@ -131,6 +138,8 @@ class FurtherUses:
             changed = self._with_subclass(sample)
             if changed and way < 0.55:
                 changed = self._with_copy(changed)
+            elif changed and way < 0.8:  # the program may only make the object
+                return self._mutations.of_steps(changed)
         if changed is None:
             return None
         if self._rng.random() < 0.3:
@@ -168,11 +177,15 @@ class FurtherUses:
         elif rng.random() < 0.15:
             draft.add(Step(METHOD, f"{name}.__hash__", [copy]), int)
         elif methods and rng.random() < 0.7:
-            draft.call(rng.choice(methods), {0: copy})
             # The parts that Python's own shallow copy shares are a matter of the implementation.
             is_independent = way != "__copy__" or hasattr(kind, way)
-            if is_independent and rng.random() < 0.5:
-                draft.call(rng.choice(methods), {0: original})
+            changers = [known for known in methods if types.NoneType in known.returns]
+            readers = [known for known in methods if known not in changers]
+            if is_independent and changers and rng.random() < 0.6:
+                draft.call(rng.choice(changers), {0: copy})
+                draft.call(rng.choice(readers or methods), {0: original})
+            else:
+                draft.call(rng.choice(methods), {0: copy})
         return Sample(Program(draft.steps), draft.kinds)
 
     def _name_of_result(self, sample: Sample, index: int) -> str | None:

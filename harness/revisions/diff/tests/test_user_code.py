@@ -30,7 +30,7 @@ def run(tmp_path_factory):
     farm = repository(tmp_path_factory.mktemp("kit"), kit.FILES)
     edit(farm, "kit/__init__.py", kit.REGRESSIONS | kit.HARMLESS)
     (farm.project / "tests/test_kit.py").write_text(kit.TESTS + kit.ADDED_TESTS)
-    done = farm.fuzz("diff", "main", "--all", *BRIEFLY, "12000")
+    done = farm.fuzz("diff", "main", "--all", *BRIEFLY, "15000")
     return farm, done, events(farm.journals()[-1].read_text(), "DifferenceFound")
 
 
@@ -50,7 +50,7 @@ def test_each_regression_has_a_new_group_and_no_harmless_change_has(run):
         ("Signal.send", "state"),
         ("Shape.cost", "result"),
         ("Greeter.greet", "result"),
-        ("Greeter.make", "result"),
+        ("Token.make", "result"),
         ("Bag.__deepcopy__", "result"),
         ("Missing.__init__", "rejects"),
         ("halve", "warns"),

@@ -63,6 +63,8 @@ class Greeter:
         return self.word() + "!"
     def ask(self):
         return "hi" + "?"
+
+class Token:
     @classmethod
     def make(cls):
         return cls()
@@ -109,7 +111,7 @@ REGRESSIONS = {
     "receiver(value)": "receiver(abs(value))",
     "2 * self.area()": "2 * abs(self.area())",
     'self.word() + "!"': '"hi!"',
-    "return cls()": "return Greeter()",
+    "return cls()": "return Token()",
     "list(self._items)": "self._items",
     "__init__(name, line)": "__init__(name)",
     "return number // 2": "if number < 0: warnings.warn('no')\n    return number // 2",
