@@ -8,10 +8,11 @@ import random
 import re
 import string
 import types
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.harness.engines.programs.model.knowledge import Knowledge, Place, Sample
+from fuzzfarm.harness.engines.programs.model.learning import Properties
 from fuzzfarm.harness.engines.programs.model.sites import Site, is_container
 from fuzzfarm.targets.frontends.pyfunction import hints
 from fuzzfarm.targets.frontends.pyfunction.programs import properties
@@ -37,6 +38,12 @@ READ_EDGES, MOST_READS = 6, 8
 SWEEPS: Final = 4
 """The number of programs in which one parameter gets all special characters."""
 _SPECIALS: Final = (*string.punctuation, *string.whitespace, "é", "😀", "%20")
+_OF_TEXTS: Final = (
+    *properties.OF_WRITERS,
+    properties.INVERSE,
+    properties.REREAD,
+    properties.IDEMPOTENCE,
+)
 _NUMBER: Final = re.compile(r"(?<![A-Za-z])[0-9]+")
 
 
@@ -100,6 +107,31 @@ class Specials:
             for special in _SPECIALS:
                 at = self._rng.randint(min(len(text), 1), max(len(text) - 1, min(len(text), 1)))
                 yield program.with_value(path, f"{text[:at]}{special}{text[at:] or 'a'}")
+
+
+class PropertyEdges:
+    """Combines the edges of a program with the properties that apply to it."""
+
+    def __init__(self, knowledge: Knowledge, learned: Properties, rng: random.Random) -> None:
+        self._knowledge, self._learned, self._rng = knowledge, learned, rng
+        self._specials = Specials(knowledge, rng)
+
+    def of(self, sample: Sample) -> Iterator[Program]:
+        """Yield the edges with one property each, and then the special characters."""
+        for program in edges_of(sample, self._knowledge):
+            if found := self._learned.of(sample):
+                yield program._replace(prop=self.one_of(found))
+            else:
+                yield program
+        for prop in self._learned.of(sample):
+            if prop.kind in _OF_TEXTS:
+                yield from self._specials.of(sample, prop)
+
+    def one_of(self, found: Sequence[Property]) -> Property:
+        """Choose a property. A copy rarely depends on an object's values, but its text does."""
+        rare = (*properties.OF_OBJECTS, properties.ARGUMENTS)
+        weights = [1 if prop.kind in rare else 6 for prop in found]
+        return self._rng.choices(found, weights)[0]
 
 
 def _at_edges(program: Program, places: list[Place]) -> Iterator[Program]:

@@ -15,7 +15,10 @@ from fuzzfarm.harness.engines.programs.ranking.judge import Standard
 from fuzzfarm.harness.engines.programs.search import recorded_calls
 from fuzzfarm.harness.engines.programs.search.changed_calls import ChangedCalls
 from fuzzfarm.harness.engines.programs.search.changed_functions import ChangedFunctions
-from fuzzfarm.harness.engines.programs.search.edges import Specials, edges_of, reads_after
+from fuzzfarm.harness.engines.programs.search.edges import (
+    PropertyEdges,
+    reads_after,
+)
 from fuzzfarm.harness.engines.programs.search.fields import excerpt, fields_of
 from fuzzfarm.harness.engines.programs.search.further_uses import FurtherUses
 from fuzzfarm.harness.engines.programs.search.mutations import Mutations
@@ -34,10 +37,9 @@ from fuzzfarm.harness.search.strategies import Setup
 from fuzzfarm.harness.search.tokens import Recombiner
 from fuzzfarm.harness.search.words import Words
 from fuzzfarm.targets.frontends.pyfunction.contents import bytes_of
-from fuzzfarm.targets.frontends.pyfunction.programs import properties, texts
+from fuzzfarm.targets.frontends.pyfunction.programs import texts
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     Program,
-    Property,
     dumps,
     loads,
     uses_stand_in,
@@ -79,7 +81,7 @@ class CallSearch:
         self._samples: dict[bytes, Sample] = {}
         self._unchecked: collections.deque[tuple[Entry, Program]] = collections.deque()
         self._unswept: collections.deque[tuple[Entry, Iterator[Program]]] = collections.deque()
-        self._specials = Specials(self._knowledge, search.rng)
+        self._property_edges = PropertyEdges(self._knowledge, session.properties, search.rng)
         self._turns = itertools.cycle(self._knowledge.targets)
         self._relearns_at = [*RELEARN_AT]
         self._began_at = 0
@@ -378,33 +380,12 @@ class CallSearch:
         ):
             steps = sample.program.steps
             if (entry.first or not entry.unique) and entry.nearness >= self._least_nearness:
-                self._unswept.append((entry, self._edges_of(sample)))
+                self._unswept.append((entry, self._property_edges.of(sample)))
                 if len(self._knowledge.targets) > 1:
                     self._unswept.append((entry, reads_after(sample, self._knowledge, self._rng)))
             self._unchecked += (
                 (entry, Program(steps, prop)) for prop in self._session.properties.of(sample)
             )
-
-    def _edges_of(self, sample: Sample) -> Iterator[Program]:
-        for program in edges_of(sample, self._knowledge):
-            found = self._session.properties.of(sample)
-            yield program._replace(prop=self._one_of(found)) if found else program
-        for prop in self._session.properties.of(sample):
-            if prop.kind in (
-                *properties.OF_WRITERS,
-                properties.INVERSE,
-                properties.REREAD,
-                properties.IDEMPOTENCE,
-            ):
-                yield from self._specials.of(sample, prop)
-
-    def _one_of(self, found: Sequence[Property]) -> Property:
-        # A copy rarely depends on the values in an object, but its text does.
-        weights = [
-            1 if prop.kind in (*properties.OF_OBJECTS, properties.ARGUMENTS) else 6
-            for prop in found
-        ]
-        return self._rng.choices(found, weights)[0]
 
     def _edges(self, budget_s: float) -> None:
         until_s = clock.searching_s() + budget_s
@@ -431,7 +412,7 @@ class CallSearch:
                     and sample.has_finished
                     and (found := self._session.properties.of(sample))
                 ):
-                    program = Program(sample.program.steps, self._one_of(found))
+                    program = Program(sample.program.steps, self._property_edges.one_of(found))
                     self._with_property(entry, sample._replace(program=program))
                 else:  # counted work would otherwise never move the pool on to another callable
                     clock.add(EXECUTION_S)
