@@ -20,7 +20,12 @@ from fuzzfarm.harness.workers.analysis import suite_log
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.frontends.pyfunction import package_names
 from fuzzfarm.targets.frontends.pyfunction.programs import source
-from fuzzfarm.targets.frontends.pyfunction.programs.program import Program, Property, dumps, loads
+from fuzzfarm.targets.frontends.pyfunction.programs.program import (
+    Program,
+    Property,
+    dumps,
+    loads,
+)
 from fuzzfarm.targets.frontends.pyfunction.programs.recording import stored
 from fuzzfarm.targets.frontends.pyfunction.suggesting.packages import Source
 from fuzzfarm.targets.support.errors import FarmError
@@ -57,6 +62,9 @@ def observe(package: Source, home: Home, *, with_laws: bool = False) -> KnownCal
         test_log.touch()
         call_log.touch()
         recording = of_ordinary_tests(recordings.request_of(job), test_log)
+        # The test itself is a better example for a reader than a call with a made-up callback.
+        for recorded in (recording.calls, recording.spare):
+            recorded[:] = [call for call in recorded if call.is_exact]
         calls = [*recording.calls, *recording.spare, *_corpus(job, home)]
         calls.sort(key=lambda call: (call.origin == survey.CORPUS, len(call.line())))
         effects = [stored.line(effect=name) for name in recording.effects]

@@ -15,10 +15,7 @@ from fuzzfarm.harness.engines.programs.ranking.judge import Standard
 from fuzzfarm.harness.engines.programs.search import recorded_calls
 from fuzzfarm.harness.engines.programs.search.changed_calls import ChangedCalls
 from fuzzfarm.harness.engines.programs.search.changed_functions import ChangedFunctions
-from fuzzfarm.harness.engines.programs.search.edges import (
-    PropertyEdges,
-    reads_after,
-)
+from fuzzfarm.harness.engines.programs.search.edges import PropertyEdges, reads_after
 from fuzzfarm.harness.engines.programs.search.fields import excerpt, fields_of
 from fuzzfarm.harness.engines.programs.search.further_uses import FurtherUses
 from fuzzfarm.harness.engines.programs.search.mutations import Mutations
@@ -38,12 +35,7 @@ from fuzzfarm.harness.search.tokens import Recombiner
 from fuzzfarm.harness.search.words import Words
 from fuzzfarm.targets.frontends.pyfunction.contents import bytes_of
 from fuzzfarm.targets.frontends.pyfunction.programs import texts
-from fuzzfarm.targets.frontends.pyfunction.programs.program import (
-    Program,
-    dumps,
-    loads,
-    uses_stand_in,
-)
+from fuzzfarm.targets.frontends.pyfunction.programs.program import Program, dumps, loads
 from fuzzfarm.targets.frontends.pyfunction.programs.recording.stored import Call, Recording
 from fuzzfarm.targets.frontends.pyfunction.programs.subject import Calls
 from fuzzfarm.targets.support.effort import clock
@@ -172,7 +164,7 @@ class CallSearch:
         if sample is None or len(sample.kinds) < len(call.program.steps) - 1:
             return
         if (error := self._session.error) is not None:  # it needs more of its test's set-up
-            if uses_stand_in(call.program):
+            if not call.is_exact:
                 return
             errors = known.unprepared if self._session.is_from_change(error) else known.expected
             errors.add(type(error).__name__)

@@ -8,7 +8,12 @@ import json
 from collections.abc import Iterable, Sequence
 from typing import Final, NamedTuple
 
-from fuzzfarm.targets.frontends.pyfunction.programs.program import Program, Step, encoded
+from fuzzfarm.targets.frontends.pyfunction.programs.program import (
+    Program,
+    Step,
+    encoded,
+    uses_stand_in,
+)
 
 FORMAT: Final = 3
 TESTS, EXAMPLES, EDITED = "tests", "examples", "edited tests"
@@ -32,6 +37,11 @@ class Call(NamedTuple):
     """The class of the error that the test expected, or "" if the call returned."""
     origin: str
     check: Check | None = None
+
+    @property
+    def is_exact(self) -> bool:
+        """Whether the test has made this very call, and no stand-in replaces any of its code."""
+        return not uses_stand_in(self.program)
 
     def line(self) -> bytes:
         """Return the line of the file."""
