@@ -237,7 +237,7 @@ def _repeats(found: CrashTold, error: str) -> bool:
 def reproducer(found: CrashTold) -> str:
     """Return the input of a crash as one line."""
     if calls := [it.removeprefix(_CALL) for it in found.notes if it.startswith(_CALL)]:
-        return _CALL + "; ".join([it for it in calls if not it.startswith(_IMPORTS)] or calls)
+        return _CALL + front_ends.calls_in(calls)
     requests = [it for it in found.notes if it.startswith(_REQUEST)]
     steps = (
         requests[-1:] or found.notes[:1] or [it.strip() for it in found.input if it != found.test]

@@ -192,3 +192,10 @@ def compiler_of(selection: str) -> str:
 def is_one_binary(selection: str) -> bool:
     """Return whether a selection is an executable file that the user's own build provides."""
     return of(selection).is_compiled and not compiler_of(selection)
+
+
+def calls_in(lines: Sequence[str]) -> str:
+    """Return Python statements as one line, without imports and definitions if there are others."""
+    preparations = ("from ", "import ", "def ", "async def ", "class ", " ")
+    calls = [line for line in lines if line and not line.startswith(preparations)]
+    return "; ".join(calls or lines)

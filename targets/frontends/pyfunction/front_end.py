@@ -4,7 +4,7 @@ from collections.abc import Sequence
 
 from fuzzfarm.targets.frontends.pyfunction import METHODS, WHOLE
 from fuzzfarm.targets.toolkit.doubts import HEAD
-from fuzzfarm.targets.toolkit.front_ends import FrontEnd
+from fuzzfarm.targets.toolkit.front_ends import FrontEnd, calls_in
 
 
 class Functions(FrontEnd):
@@ -17,7 +17,7 @@ class Functions(FrontEnd):
 
     def show_input(self, data: bytes, /) -> str | None:
         """Return a program as one line of Python."""
-        return "; ".join(self.input_source(data)[1:]) or None
+        return calls_in(self.input_source(data)) or None
 
     def input_source(self, data: bytes, /) -> Sequence[str]:
         """Return a program as lines of Python, of which the first has the imports."""

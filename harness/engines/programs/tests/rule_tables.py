@@ -105,6 +105,8 @@ class _Parser:
         match node:
             case ast.Constant(value=bytes(data)):
                 return [programs.BYTES, data.decode("latin-1")]
+            case ast.Name(id="identity"):
+                return [programs.CALLBACK, "identity"]
             case ast.Name(id="nan"):
                 return float("nan")
             case ast.Name(id=name) if name in self._variables:

@@ -78,6 +78,14 @@ ORIGINS = {
         "def apply(word, convert): return convert(word[1])",
         "apply('ab', same)", "apply('a', same)", Rule.CALLBACK,
     ),
+    "a generated callback": Row(
+        "def apply(word, convert): return convert(word)[1]",
+        "apply('ab', identity)", "apply('a', identity)", Rule.CALLBACK,
+    ),
+    "a type error after a generated callback, without a base": Row(
+        "def apply(word, convert): return word == 'a' or -convert(word)",
+        "apply('a', identity)", "apply('b', identity)", Rule.INVALID_ARGUMENT, target="apply",
+    ),
     "a member of an enumeration is no callback": Row(
         """
         Case = enum.Enum('Case', 'UPPER LOWER')

@@ -96,7 +96,7 @@ def test_the_gate_fails_for_a_decorated_function_whose_crash_can_be_exported(tmp
         "kit/__init__.py": DECORATOR,
     }
     farm = repository(tmp_path, files)
-    edit(farm, "kit/__init__.py", {"args[:1]": "args[0]"})
+    edit(farm, "kit/__init__.py", {"args[:1]": "len(args or None)"})
     done = farm.fuzz("gate", "--base", "main", "--executions", "1500")
     assert done.code == 1, done.stdout + done.stderr
     farm = Farm(farm.home / "gate", farm.project)

@@ -42,6 +42,11 @@ class Files:
 def locate(module: str, folders: Sequence[str] = ()) -> pathlib.Path | None:
     """Return the folder or the file of a top-level module, looking in `folders` first."""
     found = importlib.machinery.PathFinder.find_spec(module, list(folders))
+    if found is None or found.origin is None:
+        # The project may have its own version of a library that fuzzfarm has imported for itself.
+        installed = importlib.machinery.PathFinder.find_spec(module)
+        if installed is not None and installed.origin is not None:
+            found = installed
     if found is None or found.origin is None:  # a folder without __init__.py has the lowest rank
         try:
             found = importlib.util.find_spec(module) or found

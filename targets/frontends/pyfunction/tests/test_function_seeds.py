@@ -8,6 +8,7 @@ import pytest
 
 from fuzzfarm.targets.frontends.pyfunction import seeds
 from fuzzfarm.targets.frontends.pyfunction.seeds import mining
+from fuzzfarm.targets.frontends.pyfunction.seeds.files import locate
 from fuzzfarm.targets.support import user_cache
 from fuzzfarm.targets.support.secrets import masking
 from fuzzfarm.targets.toolkit.kinds import Described, Subject
@@ -136,3 +137,11 @@ def test_files_are_read_again_only_after_a_change(project, monkeypatch):
     assert b"edited" in collect(project)
     write(project, {"tests/test_new.py": "parse('added')"})
     assert b"added" in collect(project)
+
+
+def test_the_projects_version_of_a_library_wins_over_an_imported_one(tmp_path, monkeypatch):
+    (tmp_path / "pluggy").mkdir()
+    (tmp_path / "pluggy/__init__.py").touch()
+    monkeypatch.syspath_prepend(tmp_path)
+    assert "pluggy" in sys.modules
+    assert locate("pluggy") == tmp_path / "pluggy"
