@@ -34,7 +34,7 @@ _MACHINERY: Final = (
     "fuzzfarm.targets.toolkit.",
     "fuzzfarm.targets.frontends.pyfunction.",
 )
-_CALL, _REQUEST, _IMPORTS = "call: ", "Request: ", ("from ", "import ")
+_CALL, _REQUEST = "call: ", "Request: "
 _VALUE: Final = re.compile(r""".*?: +(?:b?['"]|[\[({<…]|[\w.]+\(|\S*$)""")
 """The beginning of a line that shows a value after a label."""
 

@@ -305,7 +305,7 @@ class Runner:
                 if prop.kind.endswith("text"):
                     str(thing)
                 else:
-                    operator.eq(thing, thing)
+                    bool(operator.eq(thing, thing))  # an array compares item by item
             return type(thing) is self.builder.resolve(prop.subject) and not is_huge
         except Exception:  # a program without the property reports such an error, if it is a bug
             return False
