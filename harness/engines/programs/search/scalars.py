@@ -13,7 +13,7 @@ from fuzzfarm.targets.frontends.pyfunction.contents import text_of
 from fuzzfarm.targets.frontends.pyfunction.programs.program import MAKE, Value
 from fuzzfarm.targets.toolkit import vocabulary
 
-_CHARACTERS: Final = (
+_CHARACTERS: Final[tuple[str, ...]] = (
     *" \n\t\r\f\\\"'`.,:;/?#@&=%+-_*~|$!^<>()[]{}0019aZ",
     *("é", "ß", "İ", "中", "\u0301", "😀", "\r\n", "  ", "\n\n", "\0", "\xa0"),
 )
