@@ -41,6 +41,7 @@ from fuzzfarm.targets.frontends.pyfunction.programs import properties
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     COPY,
     MAKE,
+    METHOD,
     Program,
     tag_of,
     uses_stand_in,
@@ -81,6 +82,7 @@ class Judge:
 
     def of_failure(self, sample: Sample, error: BaseException) -> Verdict:
         """Return the verdict on the runner's latest failure, with which the sample ends."""
+        sample = self._with_actual_class(sample)
         program, places = sample.program, [*self._knowledge.places(sample)]
         if isinstance(error, Hang | MemoryError | OverflowError) and is_large(program):
             return Verdict.of(Rule.LARGE_SIZE.reason())
@@ -109,6 +111,25 @@ class Judge:
                     program, places, learned, is_unreadable=is_unreadable
                 )
         return self._by_standard(verdict, program, found)
+
+    def _with_actual_class(self, sample: Sample) -> Sample:
+        """Return a sample whose failing method is named after the class of its object.
+
+        A mutation or shrinking may have replaced the object, and the tests of the former class do
+        not show which arguments are valid for this one.
+        """
+        program, step = sample.program, sample.program.steps[-1]
+        if sample.has_finished or step.kind != METHOD:
+            return sample
+        kind = self._knowledge.kind_of(step.arguments[0], sample.kinds)
+        owner = self._knowledge.of(step).member.owner
+        if owner is None or owner in kind.__mro__:
+            return sample
+        for known in self._knowledge.of_class(kind):
+            renamed = step._replace(name=known.member.name)
+            if renamed.attribute == step.attribute:
+                return Sample(program.with_step(len(program.steps) - 1, renamed), sample.kinds)
+        return sample
 
     def _by_standard(self, verdict: Verdict, program: Program, found: Reason | None) -> Verdict:
         if self.standard is not Standard.PACKAGE:

@@ -6,8 +6,10 @@ from fuzzfarm.harness.engines.programs.rules import Rule
 from fuzzfarm.harness.engines.programs.tests.rule_tables import (
     LIKELY,
     Row,
+    first_rule,
     rule_of,
     table,
+    worker_for,
 )
 
 READER = """
@@ -218,3 +220,16 @@ STATES = {
 @table(STATES)
 def test_an_object_in_the_wrong_state_is_a_callers_mistake(row, tmp_path):
     assert rule_of(row, tmp_path) == row.rule
+
+
+def test_a_method_is_judged_by_the_tests_of_the_class_that_its_object_really_has(tmp_path):
+    code = """
+    class Rows:
+        def get(self, key): return key
+    class Table:
+        def get(self, key): return len(key)
+    """
+    with worker_for(Row(code, "Rows().get(0); Table().get('a')"), tmp_path) as worker:
+        program = worker.program("Rows().get(0)").with_step(0, worker.program("Table()").steps[0])
+        verdict = worker.session.judged(worker.error_of(program)).verdict
+        assert first_rule(verdict) is Rule.INVALID_ARGUMENT
