@@ -102,7 +102,11 @@ def test_show(project):
 def test_minimize(project):
     before = project.data
     project.type(f"triage minimize {project.crash} --seconds 200")
-    assert len(project.data) <= min(len(before), project.row.minimal_bytes)
+    assert len(project.data) <= len(before)
+    # A program ends with the grounds of its rank, which must survive but are no part of the call.
+    calls, _, grounds = project.data.partition(b',"grounds":')
+    assert len(calls) <= project.row.minimal_bytes
+    assert grounds == before.partition(b',"grounds":')[2]
     assert project.stored["state"] == "minimized"
     assert project.row.title in project.type(f"fuzz replay {project.crash}", 1).stdout
 
