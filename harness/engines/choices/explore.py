@@ -148,6 +148,11 @@ class Explorer:
         self._spent = self._fresh = 0
         """The number of choices drawn in all test cases, and in fully random test cases."""
 
+    @property
+    def is_steered(self) -> bool:
+        """Whether mutations prefer the test cases that come near a change."""
+        return self._tracer is not None
+
     def step(self) -> ConjectureData | None:
         """Run a random or mutated test case.
 

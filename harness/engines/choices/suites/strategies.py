@@ -30,6 +30,8 @@ GROWTHS: Final = (1, 1, 1, 2, 2, 5)
 """The factors by which random test cases are larger than Hypothesis's, one at random."""
 MACHINE_MUTATION: Final = 20.0
 """The weight of mutation for a state machine, where it adds random test cases of its own."""
+STEERED_MUTATION: Final = 0.45
+"""The least share of mutation in the gate, because no other strategy aims at the change."""
 MAX_SAVED: Final = 20
 """The most failures that are replayed from the example database."""
 
@@ -63,7 +65,7 @@ class Strategies:
                     "mutation",
                     lambda _: self._repeat(self._explorer.step),
                     weight=MACHINE_MUTATION if self._explorer.case.rules else 1.0,
-                    floor=0.05,
+                    floor=STEERED_MUTATION if self._explorer.is_steered else 0.05,
                 ),
                 Strategy(
                     "comparisons",
