@@ -32,7 +32,7 @@ class Comparison:
     """The coverage of the properties, compared with that of other inputs."""
 
     def __init__(self, modules: Sequence[Measured], reaches: Sequence[Reach]) -> None:
-        """Of several inputs for one branch, the earliest in `reaches` is shown."""
+        """Keep for each branch the earliest input in `reaches`."""
         self._modules = modules
         self._inputs: dict[Measured, dict[Arc, Reach]] = {module: {} for module in modules}
         self._of_tests: dict[Measured, set[Arc]] = {module: set() for module in modules}

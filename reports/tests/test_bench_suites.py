@@ -211,8 +211,8 @@ def test_every_change_can_be_injected(tmp_path: pathlib.Path) -> None:
     for case in CASES:
         kept = prepare(case.suite, tmp_path, case.plant)
         assert (kept.sources / case.suite.tests).exists()
-        if (mended := case.suite.mended) is not None:
-            assert mended.new in (kept.sources / mended.file).read_text(encoding="utf-8")
+        if (fix := case.suite.fix) is not None:
+            assert fix.new in (kept.sources / fix.file).read_text(encoding="utf-8")
         assert kept.python != prepare(case.suite, tmp_path).python
 
 

@@ -30,7 +30,7 @@ class Entry(enum.StrEnum):
     OPTIONAL = "optional"
     """The file and first line of a function that was called, and an optional parameter."""
     VARIED = "varied"
-    """The same values, once the parameter has had another value than its default."""
+    """The file and first line of a function, and a parameter that got a non-default value."""
     STARTED = "started"
     """A test, for each process that runs it."""
     STEP = "step"

@@ -19,7 +19,7 @@ class Suite:
     tests: str
     """The path of the tests within the source distribution."""
     environ: tuple[tuple[str, str], ...] = ()
-    mended: Plant | None = None
+    fix: Plant | None = None
     """A fix for a bug in the tests themselves, which all tools would otherwise find in every case.
 
     Its file path is relative to the source distribution.
@@ -49,7 +49,7 @@ PRIORITY: Final = Suite(
     "priority==2.0.0",
     "test",
     # The test's model keeps a stream in its blocked set after the stream is removed.
-    mended=Plant(
+    fix=Plant(
         "test/test_priority.py",
         "            self.stream_ids.discard(stream_id)\n",
         "            self.stream_ids.discard(stream_id)\n"

@@ -141,8 +141,8 @@ def _sources(suite: Suite, folder: pathlib.Path) -> pathlib.Path:
             with tarfile.open(archive) as packed:
                 packed.extractall(scratch, filter="data")
             (unpacked,) = (path for path in pathlib.Path(scratch).iterdir() if path.is_dir())
-            if suite.mended is not None:
-                change(suite.package, suite.mended, unpacked)
+            if suite.fix is not None:
+                change(suite.package, suite.fix, unpacked)
             if not kept.is_dir():  # otherwise another command was faster
                 unpacked.rename(kept)
     return kept

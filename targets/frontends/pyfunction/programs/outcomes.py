@@ -54,7 +54,7 @@ class Outcome(NamedTuple):
     metadata: Mapping[str, Any] = {}
     """Snapshots of the name, docstring and signature of a callable result, by their expressions."""
     lazy: Mapping[str, str] = {}
-    """The same as `Program.lazy`, for a program that is being confirmed."""
+    """The way in which each lazy result was completed, if the program is being confirmed."""
 
     @property
     def raised(self) -> str:
