@@ -14,9 +14,11 @@ from fuzzfarm.harness.events.events import (
     Progress,
     RunStarted,
 )
-from fuzzfarm.harness.output import account_lines, failing_cases, outlook
+from fuzzfarm.harness.events.finding import Finding
+from fuzzfarm.harness.output import account_lines, outlook
 from fuzzfarm.harness.output.findings import OLD, more_members
 from fuzzfarm.harness.output.job_names import full_name
+from fuzzfarm.harness.output.presentation import layout, presenting
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.harness.planning.options import ENDLESS_S
 from fuzzfarm.harness.revisions.diff import report as diff_report
@@ -52,6 +54,7 @@ def _lines(
         yield "## Missing or damaged data"
         yield ""
         yield from (f"- {inline(problem)}" for problem in run.problems)
+    yield from ("", "## Crashes", "", *_crashes(run, stored, home_option, groups))
     if run.compared is not None:
         text = "\n".join(
             diff_report.lines(run.differences, run.compared, run.items, is_complete=True)
@@ -63,10 +66,6 @@ def _lines(
     yield "## Jobs"
     yield ""
     yield from _jobs(run)
-    yield ""
-    yield "## Crashes"
-    yield ""
-    yield from _crashes(run, stored, home_option, groups)
     if run.notices:
         yield ""
         yield "## Notices"
@@ -110,6 +109,8 @@ def _summary(run: Run) -> Iterator[str]:
             f"{len(done.known_crashes)} known",
             f"{len(done.flaky_crashes)} flaky",
         ]
+        if done.possible_crashes:
+            counts.append(f"{len(done.possible_crashes)} of them only possible")
     yield f"- Crashes: {', '.join(counts)}"
 
 
@@ -191,13 +192,21 @@ def _crashes(
     for old, new in run.renamed.items():
         former.setdefault(new, []).append(old)
     urgent = {crash for crash, found in run.crashes.items() if _age(found, run) == "new"}
-    for group in sorted(groups, key=lambda it: urgent.isdisjoint(it.crashes)):
+    likely = {crash for crash, found in run.crashes.items() if not found.doubt}
+
+    def order(group: CrashesGrouped) -> tuple[bool, bool]:
+        return likely.isdisjoint(group.crashes), urgent.isdisjoint(group.crashes)
+
+    for group in sorted(groups, key=order):
         first, *others = (run.crashes[crash] for crash in group.crashes)
-        yield from _crash(first, stored.get(first.crash), run, home_option, former)
+        now = stored.get(first.crash)
         members = filter(None, map(stored.get, group.crashes))
-        if cases := [case for crash in members for case in failing_cases.of_crash(crash)]:
-            report = failing_cases.lines(cases[0], failing_cases.BRIEF)
-            report += failing_cases.further_lines(cases[1:])
+        findings = [one for crash in members for one in presenting.all_examples(crash, home_option)]
+        finding = findings[0] if now else None
+        yield from _crash(first, now, finding, run, former)
+        yield f"  {code(finding.command if finding else f'fuzz replay {first.crash}{home_option}')}"
+        if finding:
+            report = [*layout.report(finding), *layout.further_lines(findings[1:])]
             yield from (f"  {line}" for line in fence("\n".join(report)).split("\n"))
         if others:
             yield f"  - {more_members([_age(it, run) for it in others], _age(first, run))}"
@@ -213,24 +222,22 @@ def _age(found: CrashFound, run: Run) -> str:
 def _crash(
     found: CrashFound,
     now: Crash | None,
+    finding: Finding | None,
     run: Run,
-    home_option: str,
     former: Mapping[str, list[str]],
 ) -> Iterator[str]:
     jobs = run.crash_jobs
     tried = f" ({inline(found.reproduced)})" if found.reproduced else ""
-    cases = failing_cases.of_crash(now) if now else []
-    size = "" if cases or found.has_choices else f"{found.size_bytes} bytes, "
-    yield f"- **{inline(now.title if now and cases else found.title)}**  "
+    is_encoded = finding.reproducer.is_encoded if finding else found.has_choices
+    size = "" if is_encoded else f"{found.size_bytes} bytes, "
+    yield f"- **{inline(finding.title if finding else found.title)}**  "
     yield (
         f"  {code(found.crash)}, {_age(found, run)}, {inline(found.state)}{tried}, "
         f"{inline(found.kind)}, {size}"
         f"in {', '.join(code(full_name(it)) for it in jobs.get(found.crash, [])) or '–'}  "
     )
-    if found.doubt:
+    if finding is None and found.doubt:
         yield f"  It is only a possible bug, because {inline(found.doubt)}.  "
-    elif found.evidence:
-        yield f"  It is a likely bug, because {inline(found.evidence)}.  "
     if found.crash in former:
         yield f"  This run reported it as {', '.join(map(code, former[found.crash]))}.  "
     if now is None:
@@ -241,7 +248,6 @@ def _crash(
             f"  Current state: {now.state}, {size}"
             f"{counted(now.count, 'occurrence')} in {counted(len(now.runs), 'run')}.  "
         )
-    yield f"  {code(f'fuzz replay {found.crash}{home_option}')}"
 
 
 def _moment(time_s: float) -> str:

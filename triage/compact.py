@@ -8,16 +8,14 @@ from collections.abc import Sequence
 from typing import Any, Final
 
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.harness.failures.fingerprint import blamed
-from fuzzfarm.harness.failures.frames import OURS
-from fuzzfarm.harness.output import failing_cases, fitting
-from fuzzfarm.harness.output.wording import short_path
-from fuzzfarm.targets.support.secrets.publishing import published
-from fuzzfarm.triage import finding
+from fuzzfarm.harness.output import fitting
+from fuzzfarm.harness.output.crash_description import failing_cases
+from fuzzfarm.harness.output.presentation import layout, presenting
 from fuzzfarm.triage.text import replay_command
 
 MAX_BYTES: Final = 2000
 """The size that the JSON text of a finding stays below."""
+MAX_COMMAND: Final = 380
 _LIMITS: Final = ((400, 20), (200, 12), (120, 8), (80, 5), (50, 3), (30, 2), (12, 1), (4, 1))
 """The most characters of a text and the most items of a list, from generous to tight."""
 
@@ -41,41 +39,30 @@ def record(crash: Crash, group: str, state: str, home: pathlib.Path | None) -> d
 
 
 def _description(crash: Crash) -> dict[str, str | list[str]]:
-    failure = crash.example.failure
+    finding, *further = presenting.all_examples(crash)
     general = {
-        "title": crash.title,
+        "title": finding.title,
         "doubt": crash.doubt,
         "evidence": crash.grounds.evidence,
-        "where": _location(crash),
+        "where": layout.where(finding),
     }
-    cases = failing_cases.of_crash(crash)
+    cases = failing_cases(crash)
     if not cases:
         return {
             **general,
-            "input": [published(line) for line in finding.sent(crash)],
-            "observed": [*finding.observed(failure)],
+            "input": layout.reproducer_lines(finding, layout.FULL._replace(command=MAX_COMMAND)),
+            "observed": layout.observed(finding),
         }
-    case = cases[0]
     return {
         **general,
-        "test": case["test"],
-        "promise": case["promise"],
-        "arguments": [*case["arguments"]],
-        "steps": [*case["steps"]],
-        "observed": [*case["observed"]],
-        "suspects": [*case["suspects"]],
-        "also": [failing_cases.one_line(other) for other in cases[1:]],
+        "test": finding.reproducer.test,
+        "promise": finding.reproducer.promise,
+        "arguments": [*cases[0]["arguments"]],
+        "steps": [*cases[0]["steps"]],
+        "observed": [*finding.observed],
+        "suspects": [*finding.suspects],
+        "also": [*map(layout.one_line, further)],
     }
-
-
-def _location(crash: Crash) -> str:
-    """Return the failing line of the code under test or of its test, if there is one."""
-    frame = blamed(crash.example.failure, crash.example.own)
-    if frame is None or not frame.file or frame.module.startswith(OURS):
-        return ""
-    place = f"{short_path(frame.file)}:{frame.line}"
-    code = frame.source or frame.statement
-    return published(f"{place}: {code}" if code else place)
 
 
 def _cut(value: str | Sequence[str], characters: int, items: int) -> str | list[str]:

@@ -8,8 +8,6 @@ from collections.abc import Iterator
 
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.home import home_option
-from fuzzfarm.harness.output import failing_cases
-from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.toolkit import front_ends
 
 HEX_BYTES = 1024
@@ -34,23 +32,6 @@ def direct_command(crash: Crash, file: pathlib.Path, folder: pathlib.Path) -> st
         crash.id, crash.kind, example.failure.about, example.selection, crash.data, shown
     )
     return front_ends.named(crash.target).reproduce_command(failing, folder)
-
-
-def line(crash: Crash, home: pathlib.Path | None, *, accepted: bool = False) -> str:
-    """Return a crash's line for `triage list`.
-
-    The columns are ID, state, kind, occurrences, input size, last seen, selection, title and replay
-    command.
-    """
-    state = "accepted" if accepted else crash.state
-    size = "-" if failing_cases.has_choices(crash) else f"{crash.example.size_bytes} B"
-    doubt = "possible: " if crash.doubt else ""
-    return (
-        f"{crash.id}  {state:<9}  {safe(crash.kind):<9}  {crash.count:>6}×  "
-        f"{size:>8}  {moment(crash.last_s)}  "
-        f"{safe(short_form(crash.example.selection.partition('==')[0]))}  "
-        f"{doubt}{safe(crash.title)}  {replay_command(crash, home)}"
-    )
 
 
 def moment(time_s: float) -> str:

@@ -16,6 +16,7 @@ from fuzzfarm.harness import completion
 from fuzzfarm.harness.commands import help_texts, libfuzzer_flags, replay_arguments
 from fuzzfarm.harness.commands.sandbox_option import consent, no_sandbox
 from fuzzfarm.harness.crashes import store as crashes
+from fuzzfarm.harness.engines.reproducers import Failing
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.fingerprint import title
 from fuzzfarm.harness.failures.masked import Scope, line_of, masked
@@ -24,7 +25,7 @@ from fuzzfarm.harness.jobs import input_files, replay_cases, replay_evidence
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Outcome
 from fuzzfarm.harness.jobs.replay_cases import Case
-from fuzzfarm.harness.output import failing_cases
+from fuzzfarm.harness.output.presentation import stacks
 from fuzzfarm.harness.subcommands import python_option
 from fuzzfarm.targets.discovery.own_code import selection_of, short_form
 from fuzzfarm.targets.discovery.registry import Registry, discover
@@ -201,7 +202,9 @@ def _print_outcome(job: Job, case: Case, outcome: Outcome, *, is_verbose: bool) 
         return
     failure = masked(outcome.failure, Scope(own=_own(job)), case.data)
     shown = _with_stored_cause(failure, case) if case.is_shown_by(outcome) else failure
-    click.echo(failing_cases.text(shown, job.selected.found.name, case.data, is_verbose=is_verbose))
+    click.echo(
+        stacks.of_replay(Failing(job.selected.found.name, case.data, shown), is_verbose=is_verbose)
+    )
     click.echo(f"{name}: {failure.kind}: {title(failure, _own(job))}")
     if case.fingerprint is not None:
         same = case.is_shown_by(outcome)

@@ -9,6 +9,7 @@ from typing import Any, Final
 
 import click
 
+from fuzzfarm.harness.engines.reproducers import Failing
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.fingerprint import title
 from fuzzfarm.harness.failures.masked import Scope, line_of, masked
@@ -17,7 +18,7 @@ from fuzzfarm.harness.jobs import input_files, replay_cases, replay_meaning
 from fuzzfarm.harness.jobs.input_files import Input
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Outcome
-from fuzzfarm.harness.output import failing_cases
+from fuzzfarm.harness.output.presentation import stacks
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.support.errors import FarmError, MissingError
@@ -96,8 +97,8 @@ def _described(job: Job, failure: Failure, data: bytes, *, is_verbose: bool) -> 
         "fingerprint": line_of(shown, own),
         "trace": shown.text,
         "files": [],
-        "short_trace": failing_cases.text(
-            shown, job.selected.found.name, data, is_verbose=is_verbose
+        "short_trace": stacks.of_replay(
+            Failing(job.selected.found.name, data, shown), is_verbose=is_verbose
         ),
     }
 

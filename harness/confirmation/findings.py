@@ -33,8 +33,12 @@ from fuzzfarm.harness.failures.unnamed import Variety, is_unnamed
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.output import failing_cases
-from fuzzfarm.harness.output.crash_description import describe, replay_command
+from fuzzfarm.harness.output.crash_description import (
+    describe,
+    early_title,
+    has_choices,
+    replay_command,
+)
 from fuzzfarm.harness.planning.options import Options
 from fuzzfarm.harness.workers.failure_recorder import is_worth_it
 from fuzzfarm.targets.support.errors import FarmError
@@ -412,8 +416,8 @@ class Findings:
             state=verdict.state,
             reproduced=f"{verdict.failed}/{verdict.tries}" if verdict.tries else "",
             kind=crash.kind,
-            title=failing_cases.early_title(crash),
-            has_choices=failing_cases.has_choices(crash),
+            title=early_title(crash),
+            has_choices=has_choices(crash),
             size_bytes=len(crash.data),
             replay=replay_command(crash, job) + self._suffix,
             accepted=accepted.reason if accepted else "",

@@ -15,6 +15,7 @@ if TYPE_CHECKING:
     import signal
 
     from fuzzfarm.harness.engines.hit_counts import Hits
+    from fuzzfarm.harness.engines.reproducers import Failing, Reproducer
     from fuzzfarm.harness.failures.failure import Failure
     from fuzzfarm.harness.protocol.messages import Message
     from fuzzfarm.harness.protocol.spec import Spec
@@ -199,6 +200,10 @@ class Engine:
     version.
     """
     inputs: InputFormat = dataclasses.field(default_factory=InputFormat)
+    reproducer: Callable[[Failing], Reproducer | None] | None = None
+    """A function that shows a failure of this engine in the user's terms, and returns None for
+    any other failure. Without one, findings show the check's notes or the input.
+    """
     capabilities: Capabilities = dataclasses.field(default_factory=Capabilities)
     is_python: bool = False
     """Whether checks are Python code that runs in the farm's own workers and replays.

@@ -5,6 +5,7 @@ from __future__ import annotations
 import functools
 from typing import TYPE_CHECKING, Final
 
+from fuzzfarm.harness.engines import reproducers
 from fuzzfarm.harness.engines.interface import Engine
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.references import load
@@ -41,6 +42,18 @@ def engine_named(name: str) -> Engine:
 def engine_of(check: Check) -> Engine:
     """Return the usual engine of a check, which also replays and minimizes its inputs."""
     return engine_named(check.engine)
+
+
+def reproducer_of(failing: reproducers.Failing) -> reproducers.Reproducer:
+    """Return a failing input in the user's terms.
+
+    Each engine recognizes its own failures, because a stored crash must read the same on a machine
+    that cannot load its target.
+    """
+    for engine in map(engine_named, ENGINES):
+        if engine.reproducer and (found := engine.reproducer(failing)):
+            return found
+    return reproducers.of_bytes(failing)
 
 
 def name_for(asked: str | None, check: Check) -> str:

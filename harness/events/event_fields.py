@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import dataclasses
+import enum
 import functools
 import types
 import typing
@@ -43,6 +45,10 @@ def _converter(hint: Any) -> _Convert:
             return lambda value: tuple(map(convert, _of(value, list)))
     if typing.is_typeddict(hint):
         return functools.partial(_whole, hint)
+    if dataclasses.is_dataclass(hint) and isinstance(hint, type):
+        return functools.partial(_instance, hint)
+    if isinstance(hint, enum.EnumType):
+        return hint
     if hint in (str, bool):
         return lambda value: _of(value, hint)
     if hint in (int, float):
@@ -54,6 +60,13 @@ def _whole(kind: type, value: Any) -> dict[str, Any]:
     if _of(value, dict).keys() != _converters(kind).keys():
         raise ValueError
     return converted(kind, value)
+
+
+def _instance(kind: type, value: Any) -> Any:
+    try:
+        return kind(**converted(kind, _of(value, dict)))
+    except TypeError:  # a required field is missing
+        raise ValueError from None
 
 
 def _of(value: Any, *kinds: type) -> Any:

@@ -7,11 +7,13 @@ equality. A run starts with exactly one `RunStarted` and ends with exactly one `
 
 from __future__ import annotations
 
+import dataclasses
 import json
 import typing
 from typing import Any, NamedTuple, TypedDict
 
 from fuzzfarm.harness.events.event_fields import converted
+from fuzzfarm.harness.events.finding import Finding
 from fuzzfarm.harness.events.masked_events import without_secrets
 from fuzzfarm.harness.events.records import (
     ApiTotals,
@@ -196,6 +198,8 @@ class CrashTold(NamedTuple):
     """The `file:line` of the check that raised a violation, if no code of the subject failed."""
     cases: tuple[FailingCase, ...] = ()
     """For a suite, the example of the crash and then those of further tests and causes."""
+    findings: tuple[Finding, ...] = ()
+    """The records that outputs lay out: that of the crash, and those of its further examples."""
 
 
 class CrashesGrouped(NamedTuple):
@@ -509,7 +513,7 @@ def to_json(envelope: Envelope) -> str:
         "event": type(envelope.event).__name__,
         **envelope.event._asdict(),
     }
-    return without_secrets(json.dumps(record))
+    return without_secrets(json.dumps(record, default=dataclasses.asdict))
 
 
 class Header(TypedDict):

@@ -64,4 +64,5 @@ def _strings(value: Any, key: str = "") -> Iterator[tuple[str, str]]:
     elif isinstance(value, dict):
         first = [name for name in (*_REPRODUCERS, "notes", "examples") if name in value]
         for name in dict.fromkeys([*first, *value]):
-            yield from _strings(value[name], name)
+            if name != "findings":  # their crash was masked with the knowledge of its whole input
+                yield from _strings(value[name], name)

@@ -13,8 +13,9 @@ from fuzzfarm.harness.events.events import (
     CrashFound,
     RunFinished,
 )
-from fuzzfarm.harness.output import blocked, failing_cases, fitting, packages
-from fuzzfarm.harness.output.crash_description import brief_lines, lines, reproducer
+from fuzzfarm.harness.events.finding import Certainty, Finding
+from fuzzfarm.harness.output import blocked, fitting, packages
+from fuzzfarm.harness.output.presentation import layout as text_layout
 from fuzzfarm.harness.output.run_record import RunRecord
 from fuzzfarm.harness.output.wording import counted
 
@@ -122,52 +123,55 @@ def _whole(
 ) -> Iterator[str]:
     """Yield the description of a group, or nothing if its first crash has none."""
     first, *others = (record.found[crash] for crash in group.crashes)
-    if (description := record.descriptions.get(first.crash)) is None:
+    finding, further = _findings(record, group)
+    if finding is None:
         return
-    state = _state(first, old)
-    *shown, replay = (
-        lines(description, state)
-        if layout.is_verbose
-        else brief_lines(description, state, layout.width)
-    )
-    yield from shown if layout.is_verbose else fitting.fitted(shown, layout.width)
-    yield from fitting.fitted(packages.rank_lines(first), layout.width)
+    package = f", found in {finding.package}" if finding.package else ""
+    width = None if layout.is_verbose else layout.width
+    lines = text_layout.summary(finding, width and width - 2)
+    heading = f"{first.crash}  {_state(first, old)}{package}"
+    yield from fitting.fitted([heading, *fitting.indented(lines)], width)
+    if layout.is_verbose and finding.reproducer.test:
+        printed = record.descriptions[first.crash].input
+        yield from (f"  {line}" for line in printed if line.startswith("@"))  # the decorators
     if others:
         yield f"  {_others(first, others, old)}"
     if others and layout.is_verbose:
         yield from (f"    {line}" for line in evidence_lines(group, BRIEF))
-    yield from _further_examples(record, group)
-    yield replay
+    yield from fitting.indented([*text_layout.further_lines(further), finding.command])
 
 
-def _further_examples(record: RunRecord, group: CrashesGrouped) -> Iterator[str]:
-    """Yield a line for each failing test and each cause in a group, apart from the first."""
+def _findings(record: RunRecord, group: CrashesGrouped) -> tuple[Finding | None, list[Finding]]:
+    """Return the finding of a group's first crash, unless it is private, and all further ones."""
     described = filter(None, map(record.descriptions.get, group.crashes))
-    cases = [case for description in described for case in description.cases]
-    yield from (f"  {line}" for line in failing_cases.further_lines(cases[1:]))
+    findings = [finding for description in described for finding in description.findings]
+    if not findings or findings[0].crash != group.crashes[0]:
+        return None, []
+    return findings[0], findings[1:]
 
 
 def _briefly(
     record: RunRecord, group: CrashesGrouped, old: Collection[str], layout: Layout
 ) -> Iterator[str]:
     first, *others = (record.found[crash] for crash in group.crashes)
-    description = record.descriptions.get(first.crash)
-    if layout.is_verbose or description is None:
+    finding, further = _findings(record, group)
+    if layout.is_verbose or finding is None:
         yield crash_line(first, old)
-        yield from [f"  {_others(first, others, old)}"] if others else ()
+        if others:
+            yield f"  {_others(first, others, old)}"
     else:
         more = f" (and {len(others)} more)" if others else ""
-        head, title = f"{first.crash}  {_age(first, old)}{more}: ", first.title
-        if description.cases and len(head + title) > layout.width:
-            title = description.cases[0]["observed"][0]  # the values matter more than the function
-        yield fitting.cut(head + title, layout.width)
-        if not description.cases:
-            yield fitting.cut(f"  {reproducer(description)}", layout.width)
-    if first.evidence:
-        yield from (fitting.cut(line, layout.width) for line in packages.rank_lines(first))
-    if description is not None and description.cases:
-        yield f"  {failing_cases.one_line(description.cases[0])}"
-        yield from _further_examples(record, group)
+        heading = f"{first.crash}  {_age(first, old)}{more}: {finding.title}"
+        yield from fitting.fitted([heading], layout.width)
+    if finding is None:
+        return
+    limits = text_layout.BRIEF
+    if not finding.reproducer.test:
+        limits = limits._replace(value=layout.width - 2, command=3 * layout.width)
+    lines = [text_layout.one_line(finding, limits), *text_layout.further_lines(further)]
+    yield from fitting.indented(lines)
+    if finding.certainty in (Certainty.LIKELY, Certainty.POSSIBLE):
+        yield from fitting.fitted([f"  {finding.verdict}"], layout.width)
 
 
 def most_urgent(record: RunRecord, run: RunFinished) -> CrashFound | None:

@@ -15,6 +15,18 @@ USUAL_COLUMNS, FEWEST_COLUMNS = 100, 30
 LEAST_VALUE: Final = 24
 """The fewest characters that are shown of a value, even if its label fills the line."""
 _COMMAND: Final = re.compile(r"\s*(?:next: )?(?:fuzz|triage|reports) [a-z]+(?: |$)")
+_QUOTED_COMMAND: Final = re.compile(r"`(?:fuzz|triage|reports) [^`]+`")
+
+
+class Whole(str):
+    """A line that the user may paste. Only the terminal wraps it, which keeps it in one piece."""
+
+    __slots__ = ()
+
+
+def indented(lines: Iterable[str]) -> list[str]:
+    """Return the lines with two spaces before each."""
+    return [type(line)(f"  {line}") for line in lines]
 
 
 def columns() -> int | None:
@@ -31,8 +43,11 @@ def fitted(lines: Iterable[str], width: int | None) -> Iterator[str]:
     >>> [*fitted(["  one two three four", "fuzz replay crash-1 --home here"], 16)]
     ['  one two three', '    four', 'fuzz replay \\', 'crash-1 \\', '--home here']
     """
-    for line in (part for text in lines for part in text.split("\n")):
-        if width is None or _cells(line) <= width:
+    for line in lines:
+        if "\n" in line:
+            yield from fitted(line.split("\n"), width)
+            continue
+        if width is None or isinstance(line, Whole) or _cells(line) <= width:
             yield line
             continue
         # Text with double-width characters is given a width that fits even if all of them are.
@@ -40,10 +55,17 @@ def fitted(lines: Iterable[str], width: int | None) -> Iterator[str]:
         if _COMMAND.match(line):
             yield from _continued(line, room)
         else:
-            indent = " " * (len(line) - len(line.lstrip(" ")) + 2)
-            yield from textwrap.wrap(
-                line, room, subsequent_indent=indent[: room // 2], break_on_hyphens=False
-            )
+            yield from _wrapped(line, room)
+
+
+def _wrapped(line: str, width: int) -> Iterator[str]:
+    """Divide prose between words. A quoted command counts as one word, and is never divided."""
+    indent = " " * min(len(line) - len(line.lstrip(" ")) + 2, width // 2)
+    tied, count = _QUOTED_COMMAND.subn(lambda found: found[0].replace(" ", "\0"), line)
+    for part in textwrap.wrap(
+        tied, width, subsequent_indent=indent, break_on_hyphens=False, break_long_words=not count
+    ):
+        yield part.replace("\0", " ")
 
 
 def _cells(text: str) -> int:

@@ -56,3 +56,12 @@ def full_name(job: str) -> str:
 def _with_options(job: str, jobs: Sequence[str]) -> str:
     names = [full_name(it).replace(" #", "#") for it in (job, *jobs)]
     return names[0] if names.count(names[0]) == 2 else job
+
+
+def target_name(selection: str) -> str:
+    """Return the target of a selection. For the user's own code, that is its module or path.
+
+    >>> target_name("resp:parse@redis-py"), target_name("pyfunction:call@name://lib:loads")
+    ('resp', 'lib')
+    """
+    return re.split(r"[:@]| [-(#]|#", short_form(selection))[0].strip("'")

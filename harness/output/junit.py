@@ -21,8 +21,9 @@ from fuzzfarm.harness.events.events import (
 )
 from fuzzfarm.harness.events.records import Item
 from fuzzfarm.harness.exit_status import INTERRUPTED
-from fuzzfarm.harness.output import failing_cases
-from fuzzfarm.harness.output.findings import OLD, triage_options
+from fuzzfarm.harness.output.findings import OLD
+from fuzzfarm.harness.output.job_names import full_name
+from fuzzfarm.harness.output.presentation import layout
 from fuzzfarm.harness.output.suite_counts import with_xfail_notes
 from fuzzfarm.targets.support.escaping import for_markup
 from fuzzfarm.targets.support.secrets.publishing import published
@@ -95,6 +96,7 @@ class Junit:
         if isinstance(end, JobFinished):
             failures = [f"{it.crash}: {it.title}" for it in failing]
             note, skipped = f"{end.executions} executions", False
+            reports = [text for crash in failing for text in self._reports(crash, "")]
         else:
             count = len(end.failures)
             if failing or not count:  # otherwise each failure of the test is an old crash
@@ -122,19 +124,19 @@ class Junit:
         return test in (description.test, *(case["test"] for case in description.cases))
 
     def _reports(self, found: CrashFound, test: str) -> Iterator[str]:
-        """Yield the report of each example that a crash has for a test."""
+        """Yield the report of each example that a crash has for a test, or outside any test."""
         if (description := self._descriptions.get(found.crash)) is None:
             return
-        for number, case in enumerate(description.cases):
-            if case["test"] == test:
-                # Replaying a crash runs only its first example.
-                shows = f"triage show {found.crash}{triage_options(found)}"
-                yield "\n".join([*failing_cases.lines(case), shows if number else found.replay])
+        for finding in description.findings:
+            if finding.reproducer.test == test:
+                yield "\n".join([finding.title, *layout.report(finding), finding.command])
 
     def _write(self) -> None:
         top = ET.Element("testsuites", name="fuzzfarm")
         for job, cases in self._jobs.items():
-            suite = ET.SubElement(top, "testsuite", name=_safe(job), tests=str(len(cases)))
+            suite = ET.SubElement(
+                top, "testsuite", name=_safe(full_name(job)), tests=str(len(cases))
+            )
             for plural, kind in (
                 ("errors", "error"),
                 ("failures", "failure"),
@@ -160,6 +162,7 @@ def _fill(case: ET.Element, failures: list[str], note: str, *, skipped: bool) ->
 
 
 def _case(job: str, name: str, time_s: float) -> ET.Element:
+    job, name = full_name(job), full_name(name)
     return ET.Element(
         "testcase", classname=_safe(job.replace(":", ".")), name=_safe(name), time=f"{time_s:.3f}"
     )

@@ -12,14 +12,6 @@ from fuzzfarm.harness.output.wording import counted
 MOST_POSSIBLE, MOST_NAMES, MOST_REASONS = 10, 4, 6
 
 
-def rank_lines(found: CrashFound) -> Iterator[str]:
-    """Yield the reason why a crash is a likely or only a possible bug, if it has one."""
-    if found.doubt:
-        yield f"  only a possible bug, because {found.doubt}"
-    elif found.evidence:
-        yield f"  a likely bug, because {found.evidence}"
-
-
 def possible_bugs(groups: Sequence[Sequence[CrashFound]], total: int, width: int) -> Iterator[str]:
     """Yield a line for each of the first groups of possible bugs.
 

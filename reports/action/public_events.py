@@ -140,7 +140,8 @@ def _without_text(event: Event) -> Event | None:
         case events.CrashFound() | events.RunFinished():
             return event
         case events.CrashTold():
-            return event._replace(behind=())
+            findings = (dataclasses.replace(finding, earlier=()) for finding in event.findings)
+            return event._replace(behind=(), findings=tuple(findings))
         case events.SuiteTestFinished(failures=failures, note=note):
             numbered = tuple(f"failure {at}" for at in range(1, len(failures) + 1))
             return event._replace(failures=numbered, note=note and f"its note is {WITHHELD}")

@@ -11,7 +11,7 @@ from typing import Final
 from fuzzfarm.harness.crashes import provenance, store
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.home import Home
-from fuzzfarm.harness.output.failing_cases import has_choices
+from fuzzfarm.harness.output.crash_description import has_choices
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.reports.action.action_inputs import ActionInputs
 from fuzzfarm.reports.action.step import Outcome

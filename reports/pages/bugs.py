@@ -4,19 +4,22 @@ from __future__ import annotations
 
 import dataclasses
 import functools
+import pathlib
 import re
 from typing import Final
 
 from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.engines.choices.reproducer import divided
+from fuzzfarm.harness.engines.registry import engine_of
 from fuzzfarm.harness.events.events import CrashesGrouped
+from fuzzfarm.harness.events.finding import Certainty
 from fuzzfarm.harness.failures.failure import Frame
-from fuzzfarm.harness.failures.fingerprint import blamed, parts
+from fuzzfarm.harness.failures.fingerprint import parts
 from fuzzfarm.harness.failures.fingerprint_line import Parts
 from fuzzfarm.harness.failures.frames import Sieve
 from fuzzfarm.harness.failures.origin import origin, resolved
-from fuzzfarm.harness.output import failing_cases
-from fuzzfarm.harness.output.crash_description import preview
-from fuzzfarm.targets.toolkit import input_sequences, notes
+from fuzzfarm.harness.output.presentation import layout, locations, presenting
+from fuzzfarm.targets.toolkit.kinds import Check
 from fuzzfarm.targets.toolkit.wire import dialogs
 
 URGENCY: Final = (
@@ -26,18 +29,19 @@ URGENCY: Final = (
     "new",
     "filed",
     "flaky",
+    "possible",
     "accepted",
     "allowed",
     "fixed",
 )
-"""The crash states, from most to least urgent."""
+"""The states that the page shows, from most to least urgent."""
 _OPEN: Final = ("confirmed", "minimized", "new", "filed")
 """The states among which severity decides the order."""
 MOST_STEPS: Final = 60
 MOST_REPORTS: Final = 8
-LITERAL_BYTES: Final = 600
-"""Size in bytes of the largest input that the suggested test includes as a literal."""
-_COMPARED: Final = re.compile(r"\n  (expected|actual): +(.*)")
+MOST_SCRIPT: Final = 8000
+"""The most characters of a reproducer that is offered for copying."""
+_ROW: Final = layout.Limits(steps=6, message=0, value=140, command=600)
 _MARK: Final = re.compile(r"# at (\d[\d.]{0,15}) s: (.{1,20})")
 
 
@@ -68,32 +72,45 @@ class Bug:
     commands that the report suggests.
     """
 
-    def __init__(self, crash: Crash, accepted: str | None, option: str, summary: str = "") -> None:
+    def __init__(
+        self, crash: Crash, accepted: str | None, option: str, check: Check | None = None
+    ) -> None:
         self.crash, self.example = crash, crash.example
-        self.accepted, self.option = accepted, option
-        self.summary = summary
-        """The check's own description of what it tests, or empty if the check is unknown."""
-        self.notes = notes.split(self.example.failure.text)[0]
-        """The `label: value` lines in which the check recorded what it sent and received."""
+        self.accepted, self.option, self.check = accepted, option, check
+        self.finding, *self.further = presenting.all_examples(crash, option)
         self.state = crash.state if accepted is None or crash.state == "fixed" else "accepted"
+        if self.finding.certainty == Certainty.POSSIBLE and self.state in (*_OPEN, "flaky"):
+            self.state = "possible"
         self.rank = URGENCY.index(_OPEN[0] if self.state in _OPEN else self.state)
-        self.call = blamed(self.example.failure, self.example.own)
         self.evidence = self.example.failure.evidence
         """The schedule, the operations and the logs of a real cluster."""
-        head, _, rest = self.example.failure.text.partition("\n\n")
-        is_case = rest and head.startswith(("Failing test case", "Falsifying example", "state = "))
-        self.program = head.splitlines() if is_case else []
-        """The lines of the failing Hypothesis test case, if the failure has one."""
-        self.cases = failing_cases.of_crash(crash)
-        """The examples of a suite's crash."""
-        self.has_choices = failing_cases.has_choices(crash)
 
     @property
-    def reports(self) -> list[str]:
-        """The bug report of each example. After the first few, they share a list."""
-        reports = [failing_cases.lines(case) for case in self.cases[:MOST_REPORTS]]
-        reports.append(failing_cases.further_lines(self.cases[MOST_REPORTS:]))
-        return ["\n".join(lines) for lines in reports if lines]
+    def reports(self) -> list[list[str]]:
+        """The lines of each example's report. After the first few, the examples share a list."""
+        reports = [
+            layout.report(self.finding, requirement=self.check.summary if self.check else "")
+        ]
+        reports += map(layout.report, self.further[:MOST_REPORTS])
+        reports.append(layout.further_lines(self.further[MOST_REPORTS:]))
+        return [lines for lines in reports if lines]
+
+    @property
+    def reproducer(self) -> list[str]:
+        """The lines of the reproducer for the table."""
+        test = self.finding.reproducer.test.split("::", 1)[-1]
+        return [*filter(None, [test, *layout.reproducer_lines(self.finding, _ROW)])]
+
+    @property
+    def script(self) -> list[str]:
+        """The statements or commands that the user can copy, or none if they are too long."""
+        text = layout.script(self.finding)
+        return text.splitlines() if len(text) <= MOST_SCRIPT else []
+
+    @property
+    def is_exportable(self) -> bool:
+        """Whether `triage export` can write a stand-alone test for this kind of input."""
+        return self.check is not None and not engine_of(self.check).not_exportable
 
     @property
     def title(self) -> tuple[str, str]:
@@ -105,43 +122,6 @@ class Bug:
         return (whole, "") if at < 0 else (whole[:at], whole[at:])
 
     @property
-    def message(self) -> str:
-        """The failure's message without the values in `compared`."""
-        message = self.example.failure.message
-        return _COMPARED.sub("", message) if self.compared else message
-
-    @property
-    def compared(self) -> list[tuple[str, str]]:
-        """The `expected` and `actual` values of a violation, each with its label."""
-        failure = self.example.failure
-        return _COMPARED.findall(failure.message) if failure.kind == "oracle" else []
-
-    @property
-    def input(self) -> str:
-        """A one-line preview of the smallest input."""
-        if self.cases:
-            return failing_cases.one_line(self.cases[0]).split("::", 1)[-1]
-        if steps := [line for line in self.program if line.startswith("state.")]:
-            return " → ".join(
-                line[6:].partition("(")[0] for line in steps[:12] if "teardown" not in line
-            )
-        if self.program:
-            return " ".join(line.strip() for line in self.program[1:-1] or self.program)
-        if self.evidence is not None:
-            schedule = self.evidence.schedule
-            return " → ".join(line.partition(" ")[2] for line in schedule[1:-1]) or "no faults"
-        if self.dialog:
-            return " → ".join(preview(message.data) for message in self.dialog[:3])
-        if self.notes:  # the input only stands for what the subject received
-            return self.notes[0]
-        return preview(input_sequences.split(self.crash.data)[-1], self.crash.target)
-
-    @property
-    def literal(self) -> str:
-        """The input as a Python literal, or an empty string if it is too long."""
-        return repr(self.crash.data) if len(self.crash.data) <= LITERAL_BYTES else ""
-
-    @property
     def parts(self) -> Parts:
         """The parts of the failure that, with the target and the package, determine the crash
         ID."""
@@ -149,13 +129,10 @@ class Bug:
 
     @property
     def calls(self) -> list[Frame]:
-        """The innermost stack frames in the subject's own code, from the original exception.
-
-        Without such frames, as for most violations, it is the frame that raised the exception.
-        """
+        """The innermost stack frames in the subject's own code, from the original exception."""
+        if self.finding.location is None or self.finding.location.is_check:
+            return []
         failure = resolved(self.example.failure)
-        if not self.call:
-            return [*failure.frames[-1:]]
         sieve = Sieve(failure, self.example.own)
         return [*sieve.names(origin(failure, sieve).frames)[-4:]]
 
@@ -174,7 +151,7 @@ class Bug:
             return [Moment(it.text, f"{it.time_s:.3f}", [*it.nodes]) for it in real]
         found: list[Moment] = []
         marks: list[re.Match[str]] = []
-        for line in self.program:
+        for line in divided(self.example.failure)[0]:
             if mark := _MARK.fullmatch(line):
                 marks.append(mark)
             # Hypothesis prints a step after running it, so the step's marks come first.
@@ -193,6 +170,4 @@ class Bug:
 
 def place(call: Frame) -> str:
     """Return a frame's location as `file:line`, without machine-specific parent folders."""
-    folders = call.file.replace("\\", "/").split("/")
-    depth = call.module.count(".") + 1 + (folders[-1] == "__init__.py")
-    return f"{'/'.join(folders[-depth:]) or call.module}:{call.line}"
+    return f"{locations.path_of(call, pathlib.Path.cwd())}:{call.line}"

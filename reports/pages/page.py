@@ -24,6 +24,7 @@ from fuzzfarm.harness.crashes.crash import AS, Crash
 from fuzzfarm.harness.grouping.groups import SEVERITIES, groups_of
 from fuzzfarm.harness.output.crash_description import preview
 from fuzzfarm.harness.output.group_description import described
+from fuzzfarm.harness.output.job_names import target_name
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.reports.fold import Run
 from fuzzfarm.reports.pages import charts, runs
@@ -57,6 +58,11 @@ def cut(text: str, most: int = 300) -> Markup:
     )
 
 
+def whole(lines: Sequence[str]) -> Markup:
+    """Return lines as HTML without cutting them, because their layout has limited their size."""
+    return Markup.escape(safe(published("\n".join(lines)), keep="\n"))
+
+
 _TEMPLATES: Final = jinja2.Environment(
     loader=jinja2.FileSystemLoader(_FOLDER),
     autoescape=True,
@@ -66,7 +72,7 @@ _TEMPLATES: Final = jinja2.Environment(
     finalize=lambda value: cut(value) if type(value) is str else value,
 )
 _TEMPLATES.filters.update(cut=cut, moment=moment, place=place, preview=preview, counted=counted)
-_TEMPLATES.filters.update(short_form=short_form)
+_TEMPLATES.filters.update(short_form=short_form, whole=whole)
 _TEMPLATES.filters.update(short=charts.short, number="{:,.0f}".format, percent="{:.0%}".format)
 
 
@@ -207,7 +213,7 @@ class Page:
         found = self._registry.found.get(crash.target)
         name = crash.example.selection.partition("@")[0].partition(":")[2]
         check = found.target.checks.get(name) if found else None
-        return Bug(crash, accepted, self._wanted.option, check.summary if check else "")
+        return Bug(crash, accepted, self._wanted.option, check)
 
     def _discloses(self, result: Measurement) -> bool:
         """Return whether a public page must omit lists that depend on a crash that it omits."""
@@ -228,7 +234,7 @@ class Page:
         crash = bug.crash
         row = {
             "ids": [crash.id, *(it[:18] for it in crash.aliases[:8])],
-            "target": safe(crash.target[:40]),
+            "target": safe(target_name(crash.example.selection)[:40]),
             "group": membership.first,
             "state": bug.state,
             "rank": bug.rank,

@@ -13,6 +13,7 @@ from markupsafe import Markup
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.events.events import SuiteTestFinished
 from fuzzfarm.harness.output import outlook
+from fuzzfarm.harness.output.job_names import target_name
 from fuzzfarm.harness.output.suite_counts import with_xfail_notes
 from fuzzfarm.reports.fold import Job, Run
 from fuzzfarm.reports.pages import charts
@@ -74,7 +75,7 @@ def targets(jobs: Sequence[Latest]) -> dict[str, list[Latest]]:
     found = collections.defaultdict(list)
     for one in jobs:
         if one.job.refused or not one.job.tests or (one.job.totals and one.job.totals.edges):
-            found[one.job.name.partition(":")[0]].append(one)
+            found[target_name(one.job.name)].append(one)
     return {name: sorted(own, key=lambda one: -one.active_s) for name, own in found.items()}
 
 

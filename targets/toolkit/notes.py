@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import re
 from collections.abc import Callable, Iterator
 from typing import Final
 
@@ -10,6 +11,12 @@ from fuzzfarm.targets.toolkit.oracles import shown
 
 HEADING: Final = "Notes of the check:"
 """The line that precedes the notes in the text of a failure."""
+SENT: Final = ("Login", "Request")
+"""The labels of the commands in the transcript of HTTP exchanges."""
+_EXCHANGE: Final = (
+    r"(?m)^(?: *\| )?"  # the margin of an exception group
+    r"(?:(Login|Request): {2,}(?=curl |printf )|(Response): | {10}(?=Set \w+ to the token))(.*)\n?"
+)
 _sink: Callable[[str], object] | None = None
 _preparations: Final[list[Callable[[], None]]] = []
 
@@ -62,7 +69,12 @@ def split(text: str) -> tuple[list[str], str]:
     return [line.strip() for line in block.splitlines()[1:]], rest
 
 
-def of_failure(text: str) -> list[str]:
-    """Return the notes in a failure's text, or else the HTTP exchanges at its end."""
-    labels = ("Login:    curl ", "Request:  curl ", "Response: ")
-    return split(text)[0] or [line for line in text.splitlines() if line.startswith(labels)]
+def exchanges(text: str) -> list[tuple[str, str]]:
+    """Return the label and the text of each line of the HTTP exchanges in a failure's text."""
+    lines = [(sent or received, rest) for sent, received, rest in re.findall(_EXCHANGE, text)]
+    return lines if any(label in SENT for label, _ in lines) else []
+
+
+def without_exchanges(text: str) -> str:
+    """Return a failure's text without the lines of its HTTP exchanges."""
+    return re.sub(_EXCHANGE, "", text) if exchanges(text) else text

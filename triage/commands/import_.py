@@ -18,15 +18,17 @@ from fuzzfarm.harness.commands.sandbox_option import consent, no_sandbox
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.crash_json import to_json
 from fuzzfarm.harness.crashes.folder import read
-from fuzzfarm.harness.home import Home, default_root, open_home
+from fuzzfarm.harness.home import Home, default_root, home_option, open_home
+from fuzzfarm.harness.output.presentation import presenting
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.triage.crash_table import Table
 from fuzzfarm.triage.importing.entry import Budget, Refused
 from fuzzfarm.triage.importing.importer import Account, Intake
 from fuzzfarm.triage.importing.inputs import job_of
 from fuzzfarm.triage.importing.names import SCRATCH
 from fuzzfarm.triage.importing.sources import check
-from fuzzfarm.triage.text import line, safe
+from fuzzfarm.triage.text import safe
 
 SHOWN = 20
 """The most rejected items that are printed. The rest are counted, and the JSON lists all."""
@@ -128,7 +130,7 @@ def _scratch(home: Home) -> Iterator[pathlib.Path]:
 
 def _print_result(account: Account, store: Home, home: pathlib.Path | None) -> None:
     for crashes in (account.new, account.updated):
-        lines = [(crash.last_s, crash.id, line(crash, home)) for crash in _read(crashes, store)]
+        lines = [(crash.last_s, crash.id, _line(crash, home)) for crash in _read(crashes, store)]
         for *_, text in sorted(lines):
             click.echo(text)
     click.echo(safe(_summary(account)))
@@ -175,3 +177,7 @@ def _record(account: Account, store: Home) -> dict[str, Any]:
             {"what": refused.what, "reason": refused.reason} for refused in account.refused
         ],
     }
+
+
+def _line(crash: Crash, home: pathlib.Path | None) -> str:
+    return "\n".join(Table().row(crash, presenting.of_crash(crash, home_option(home)), crash.state))

@@ -14,16 +14,18 @@ from fuzzfarm.harness.crashes.crash import STATES, Crash
 from fuzzfarm.harness.crashes.crash_json import to_json
 from fuzzfarm.harness.grouping.groups import Group, groups_of
 from fuzzfarm.harness.home import default_root, find_home, home_option
-from fuzzfarm.harness.output import failing_cases
+from fuzzfarm.harness.output import fitting
 from fuzzfarm.harness.output.findings import BRIEF, evidence_lines, more_members
 from fuzzfarm.harness.output.group_description import described
+from fuzzfarm.harness.output.presentation import layout, presenting
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.targets.discovery.own_code import named_in, selections_of
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage import compact, damaged_folders
+from fuzzfarm.triage.crash_table import Table
 from fuzzfarm.triage.decisions import accepted_of
 from fuzzfarm.triage.similarity import likenesses
-from fuzzfarm.triage.text import line, safe
+from fuzzfarm.triage.text import safe
 
 
 @click.command("list")
@@ -67,8 +69,8 @@ def command(
       triage list                          # list one crash of each group
       triage list --all --state confirmed  # list every confirmed crash
 
-    Each group is shown as its simplest crash with the replay command, followed by the number of
-    other crashes, the evidence and the most suspicious lines.
+    Each group is shown as its simplest crash with the location and the reproducer, followed by the
+    number of other crashes, the evidence and the most suspicious lines.
 
     Suggestions to merge crashes are printed on stderr. Damaged crash folders are also reported
     there, and make the exit code 2.
@@ -113,7 +115,9 @@ def command(
         }
         click.echo(json.dumps(record, indent=1))
     else:
-        for text in _lines(chosen, None if every_crash else groups, home):
+        table = Table(fitting.columns())
+        lines = _lines(table, chosen, None if every_crash else groups, home_option(home))
+        for text in fitting.fitted(lines, table.width):
             click.echo(text)
         count = len({group_of.get(crash.id) for crash in chosen})
         if count < len(chosen) and not every_crash:
@@ -123,7 +127,8 @@ def command(
             if not every_crash and group_of[one.crash] == group_of[one.into]:
                 continue
             merge = f"triage merge {one.into} {one.crash}{home_option(home)}"
-            click.echo(f"probably the same: {safe(one.why)}: {merge}", err=True)
+            advice = f"probably the same: {safe(one.why)}: `{merge}`"
+            click.echo("\n".join(fitting.fitted([advice], table.width)), err=True)
     damaged_folders.report(problems)
     if not chosen and not is_for_program:
         others = f" ({len(known)} did not match)" if known else ""
@@ -145,32 +150,33 @@ def _compact(chosen: Sequence[Crash], groups: Sequence[Group], home: pathlib.Pat
 
 
 def _lines(
-    chosen: Sequence[Crash], groups: Sequence[Group] | None, home: pathlib.Path | None
+    table: Table, chosen: Sequence[Crash], groups: Sequence[Group] | None, options: str
 ) -> Iterator[str]:
     """Yield the lines for the groups of the chosen crashes, or without groups for each crash."""
-    tolerated = accepted_of(chosen)
-    if groups is None:
-        for crash in chosen:
-            yield line(crash, home, accepted=crash.id in tolerated)
-            yield from _examples([crash])
+    if not chosen:
         return
+    tolerated = accepted_of(chosen)
     states = {crash.id: "accepted" if crash.id in tolerated else crash.state for crash in chosen}
-    for group in groups:
-        members = [crash for crash in group.members if crash.id in states]
-        if members:
-            yield line(members[0], home, accepted=members[0].id in tolerated)
-            yield from _examples(members)
-        if len(members) > 1:
-            first, *others = (states[crash.id] for crash in members)
-            yield f"  {more_members(others, first)}"
+    rows: list[tuple[Group | None, list[Crash]]] = [(None, [crash]) for crash in chosen]
+    if groups is not None:
+        kept = ([crash for crash in group.members if crash.id in states] for group in groups)
+        rows = [(group, members) for group, members in zip(groups, kept, strict=True) if members]
+    yield table.header()
+    for group, (first, *others) in rows:
+        finding, *further = presenting.all_examples(first, options)
+        yield from table.row(first, finding, states[first.id])
+        if group or finding.reproducer.test:
+            yield from table.details(finding)
+        if finding.reproducer.test:
+            further += [example for crash in others for example in presenting.all_examples(crash)]
+            yield from fitting.indented(layout.further_lines(further))
+        if group and others:
+            yield f"  {more_members([states[crash.id] for crash in others], states[first.id])}"
             yield from (f"    {safe(text)}" for text in evidence_lines(described(group), BRIEF))
-
-
-def _examples(crashes: Sequence[Crash]) -> Iterator[str]:
-    """Yield a line for each failing Hypothesis test and each further cause."""
-    if cases := [case for crash in crashes for case in failing_cases.of_crash(crash)]:
-        yield f"  {failing_cases.one_line(cases[0])}"
-        yield from (f"  {text}" for text in failing_cases.further_lines(cases[1:]))
+    if table.width:
+        firsts = [members[0] for _, members in rows]
+        urgent = min(firsts, key=lambda crash: (not crash.is_open, crash.id in tolerated))
+        yield f"next: triage show {urgent.id}{options}"
 
 
 def _named_by(text: str) -> set[str]:

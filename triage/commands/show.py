@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import dataclasses
 import json
 import os
 import pathlib
@@ -16,18 +15,19 @@ from fuzzfarm.harness.crashes import samples
 from fuzzfarm.harness.crashes.crash import AS, Crash
 from fuzzfarm.harness.crashes.crash_json import to_json
 from fuzzfarm.harness.crashes.store import load
+from fuzzfarm.harness.events.finding import Finding
 from fuzzfarm.harness.grouping.groups import Group, groups_of
-from fuzzfarm.harness.home import Home, default_root, find_home
-from fuzzfarm.harness.output import failing_cases
+from fuzzfarm.harness.home import Home, default_root, find_home, home_option
 from fuzzfarm.harness.output.findings import evidence_lines
 from fuzzfarm.harness.output.group_description import described
+from fuzzfarm.harness.output.presentation import layout, presenting, stacks
 from fuzzfarm.harness.output.wording import counted
-from fuzzfarm.targets.discovery.own_code import named_in, short_form
+from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.toolkit import front_ends
-from fuzzfarm.triage import damaged_folders, finding
+from fuzzfarm.triage import damaged_folders
 from fuzzfarm.triage.crash_entry import Entry, entries
-from fuzzfarm.triage.text import direct_command, hex_dump, literal, moment, replay_command, safe
+from fuzzfarm.triage.text import direct_command, hex_dump, literal, moment, safe
 
 MAX_MEMBERS = 20
 """The number of crashes that are listed of a group, unless the user asks for all."""
@@ -43,7 +43,7 @@ MAX_MEMBERS = 20
 )
 @click.option("--json", "as_json", is_flag=True, help="Print the result as one JSON object.")
 @click.option(
-    "--verbose", "-v", is_flag=True, help="Also show the encoded form of a Hypothesis test case."
+    "--verbose", "-v", is_flag=True, help="Also show internal names and the encoded input."
 )
 def command(
     crash_id: str, every_crash: bool, home: pathlib.Path | None, as_json: bool, verbose: bool
@@ -68,7 +68,7 @@ def command(
         record["group"] = group.simplest.id
         click.echo(json.dumps(record, indent=1))
         return
-    about_group = _group_lines(group, None if every_crash else MAX_MEMBERS)
+    about_group = _group_lines(group, None if every_crash else MAX_MEMBERS, home_option(home))
     for text in _lines(crash, store.crash(crash.id), home, about_group, is_verbose=verbose):
         click.echo(text)
 
@@ -84,7 +84,7 @@ def _group_of(crash: Crash, store: Home) -> Group:
     return next(group for group in groups if any(it.id == crash.id for it in group.members))
 
 
-def _group_lines(group: Group, most: int | None) -> Iterator[str]:
+def _group_lines(group: Group, most: int | None, options: str) -> Iterator[str]:
     """Yield the section about a group of several crashes, with at most `most` of them."""
     count, listed = len(group.members), group.members[:most]
     if count == 1:
@@ -93,8 +93,7 @@ def _group_lines(group: Group, most: int | None) -> Iterator[str]:
     yield from (f"  {safe(text)}" for text in evidence_lines(described(group)))
     for crash in listed:
         yield f"  {crash.id}  {crash.state:<9}  {safe(crash.title)}"
-        for case in failing_cases.of_crash(crash)[:1]:
-            yield f"    {failing_cases.one_line(case)}"
+        yield f"    {layout.one_line(presenting.of_crash(crash, options))}"
     if len(listed) < count:
         yield f"  and {count - len(listed):,} more, which --all lists"
     yield ""
@@ -116,16 +115,16 @@ def _lines(
     accepted = entry.accepted
     label = front_ends.named(crash.target).command_label
     runs = {run.partition(AS)[0] for run in crash.runs}
-    is_own = bool(named_in(example.selection)[0])
+    finding = presenting.of_crash(crash, home_option(home))
+    is_own = not is_verbose and "://" in example.selection
     yield f"{crash.id}  {safe(crash.title)}"
     yield ""
-    yield from _explanations(entry, folder)
+    yield from _explanations(entry, finding, folder)
     yield from about_group
     facts = {
         "kind": crash.kind,
         "state": f"{crash.state}{tried}",
         "last replay": crash.gap.reason if crash.gap else "",
-        "doubt": crash.doubt,
         "rules": ", ".join(crash.grounds.rules),
         "accepted": f"{accepted.reason} {accepted.upstream}".strip() if accepted else "",
         "aliases": ", ".join(crash.aliases),
@@ -134,7 +133,7 @@ def _lines(
         "checks": "" if is_own else ", ".join(crash.checks),
         "subjects": "" if is_own else ", ".join(crash.subjects),
         "package": f"{crash.package} {', '.join(crash.versions)}".strip(),
-        "failed on": "" if is_own else short_form(example.selection),
+        "failed on": "" if is_own else example.selection,
         "with": ", ".join(example.requirements),
         "seen": f"{counted(crash.count, 'time')} in {counted(len(runs), 'run')}",
         "first seen": moment(crash.first_s),
@@ -143,10 +142,10 @@ def _lines(
         "fingerprint": crash.fingerprint,
         "input": f"{example.size_bytes} bytes{before}, sha256 {example.sha256}",
         "folder": str(folder),
-        "replay": replay_command(crash, home),
+        "replay": finding.command,
         label: direct_command(crash, folder / "input", pathlib.Path.cwd()),
     }
-    shows_bytes = is_verbose or not failing_cases.has_choices(crash)
+    shows_bytes = is_verbose or not finding.reproducer.is_encoded
     if not shows_bytes:
         del facts["input"]
     for name, value in facts.items():
@@ -154,33 +153,30 @@ def _lines(
             yield f"{name:<12} {safe(value)}"
     yield ""
     yield "evidence" if example.failure.evidence else "stack"
-    stack = example.failure.text if is_verbose else finding.stack(crash)
+    stack = example.failure.text if is_verbose else stacks.of_crash(crash)
     yield from (f"  {safe(text, keep=chr(9))}" for text in stack.splitlines())
     if shows_bytes and not example.failure.evidence:  # a cluster's input is the schedule above
-        yield from _input_lines(crash, folder)
+        yield from _input_lines(crash)
+    yield from _sample_lines(crash, folder)
 
 
-def _explanations(entry: Entry, folder: pathlib.Path) -> Iterator[str]:
+def _explanations(entry: Entry, finding: Finding, folder: pathlib.Path) -> Iterator[str]:
     crash = entry.crash
-    alone = dataclasses.replace(crash, samples=())  # the further examples follow in full
-    yield from finding.explanation(dataclasses.replace(entry, crash=alone), pathlib.Path.cwd())
+    yield from layout.report(finding, layout.UNLIMITED, requirement=entry.promise)
     yield ""
-    for sample, explanation in finding.further_examples(crash, pathlib.Path.cwd()):
+    for sample, further in presenting.further_examples(crash):
+        explanation = layout.report(further, layout.UNLIMITED)
         yield "further example with this ID, which may be another bug"
         yield from (f"  {text}" for text in (*explanation, _replay(crash, sample, folder)))
         yield ""
 
 
-def _input_lines(crash: Crash, folder: pathlib.Path) -> Iterator[str]:
+def _input_lines(crash: Crash) -> Iterator[str]:
     example = crash.example
     yield ""
     yield "input, with its secrets masked" if example.has_secret else "input"
-    if source := front_ends.named(crash.target).input_source(example.shown):
-        yield from (f"  {safe(text)}" for text in source)
-        return
     yield from (f"  {text}" for text in hex_dump(example.shown))
     yield f"  {literal(example.shown, crash.target)}"
-    yield from _sample_lines(crash, folder)
 
 
 def _sample_lines(crash: Crash, folder: pathlib.Path) -> Iterator[str]:

@@ -2,18 +2,20 @@
 
 from __future__ import annotations
 
+import collections
 import datetime
 import pathlib
 import xml.etree.ElementTree as ET
 from collections.abc import Sequence
 
-from fuzzfarm.harness.output import failing_cases
+from fuzzfarm.harness.home import home_option
+from fuzzfarm.harness.output.job_names import target_name
+from fuzzfarm.harness.output.presentation import presenting, stacks
 from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.support.escaping import for_markup
 from fuzzfarm.targets.support.secrets.publishing import published
-from fuzzfarm.triage import finding
 from fuzzfarm.triage.crash_entry import Entry
-from fuzzfarm.triage.text import literal, replay_command, safe
+from fuzzfarm.triage.text import literal, safe
 
 
 def document(entries: Sequence[Entry], home: pathlib.Path | None = None) -> str:
@@ -23,9 +25,11 @@ def document(entries: Sequence[Entry], home: pathlib.Path | None = None) -> str:
     fixed crash passes.
     """
     top = ET.Element("testsuites", name="fuzzfarm")
-    for target in sorted({entry.crash.target for entry in entries}):
-        chosen = [entry for entry in entries if entry.crash.target == target]
-        suite = ET.SubElement(top, "testsuite", name=target)
+    suites = collections.defaultdict(list)
+    for entry in entries:
+        suites[target_name(entry.crash.example.selection)].append(entry)
+    for target, chosen in sorted(suites.items()):
+        suite = ET.SubElement(top, "testsuite", name=_safe(target))
         for name, value in _totals(chosen).items():
             suite.set(name, value)
         latest_s = max(entry.crash.last_s for entry in chosen)
@@ -60,11 +64,11 @@ def _totals(entries: Sequence[Entry]) -> dict[str, str]:
 
 
 def _case(suite: ET.Element, entry: Entry, home: pathlib.Path | None) -> None:
-    crash = entry.crash
+    crash, finding = entry.crash, presenting.of_crash(entry.crash, home_option(home))
     case = ET.SubElement(
         suite,
         "testcase",
-        classname=_safe(entry.rule.replace(":", ".")),
+        classname=_safe(finding.fuzzed.partition("@")[0].replace(":", ".")),
         name=_safe(f"{crash.title} [{crash.id}]"),
         time="0",
     )
@@ -79,17 +83,16 @@ def _case(suite: ET.Element, entry: Entry, home: pathlib.Path | None) -> None:
     elif outcome != "passed":
         kind = _safe(crash.example.failure.type or crash.kind)
         element = ET.SubElement(case, outcome, type=kind, message=_safe(crash.title))
-        lines = finding.explanation(entry, pathlib.Path.cwd())
-        element.text = _safe("\n".join([*lines, "", finding.stack(crash)]))
+        element.text = _safe("\n".join([*entry.report(finding), "", stacks.of_crash(crash)]))
     facts = [
         f"state: {crash.state}" + (f", failed {crash.reproduced}" if crash.reproduced else ""),
         f"seen: {crash.count} times, {crash.package} {', '.join(crash.versions)}".rstrip(),
         f"failed on: {short_form(crash.example.selection)}",
         f"fingerprint: {crash.fingerprint}",
     ]
-    if not failing_cases.has_choices(crash):
+    if not finding.reproducer.is_encoded:
         facts.append(f"input: {literal(crash.example.shown, crash.target)}")
-    facts.append(f"replay: {replay_command(crash, home)}")
+    facts.append(f"replay: {finding.command}")
     ET.SubElement(case, "system-out").text = _safe("\n".join(facts))
 
 

@@ -7,12 +7,13 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 
 from fuzzfarm.harness.events.events import CrashesGrouped
-from fuzzfarm.harness.output import failing_cases
+from fuzzfarm.harness.events.finding import Certainty, Finding
+from fuzzfarm.harness.home import home_option
+from fuzzfarm.harness.output.presentation import layout, presenting, stacks
 from fuzzfarm.targets.discovery.own_code import short_form
-from fuzzfarm.triage import finding
 from fuzzfarm.triage.crash_entry import Entry
 from fuzzfarm.triage.markup import code, fence, group_items, inline
-from fuzzfarm.triage.text import hex_dump, literal, moment, replay_command, safe
+from fuzzfarm.triage.text import hex_dump, literal, moment, safe
 
 MAX_TRACE_LINES = 60
 """The number of lines that are shown from the end of a stack."""
@@ -50,47 +51,49 @@ def _lines(
             yield from ("", *group_items(group), "")
     yield "| crash | title | check | package | kind | state | seen | bytes |"
     yield "|---|---|---|---|---|---|--:|--:|"
-    for entry in entries:
-        yield "| " + " | ".join(_cells(entry)) + " |"
-    for entry in entries:
+    presented = [(entry, presenting.of_crash(entry.crash, home_option(home))) for entry in entries]
+    for entry, finding in presented:
+        yield "| " + " | ".join(_cells(entry, finding)) + " |"
+    for entry, finding in presented:
         yield ""
-        yield from _section(entry, home)
+        yield from _section(entry, finding)
 
 
-def _cells(entry: Entry) -> list[str]:
+def _cells(entry: Entry, finding: Finding) -> list[str]:
     crash = entry.crash
     accepted = ", accepted" if entry.accepted is not None else ""
+    possible = ", possible bug" if finding.certainty == Certainty.POSSIBLE else ""
     return [
         f"[{crash.id}](#{crash.id})",
         inline(crash.title),
-        code(entry.rule, cell=True),
+        code(finding.fuzzed.partition("@")[0], cell=True),
         inline(f"{crash.package} {', '.join(crash.versions)}".strip()),
         inline(crash.kind),
-        f"{crash.state}{accepted}",
+        f"{crash.state}{accepted}{possible}",
         str(crash.count),
-        "–" if failing_cases.has_choices(crash) else str(crash.example.size_bytes),
+        "–" if finding.reproducer.is_encoded else str(crash.example.size_bytes),
     ]
 
 
-def _section(entry: Entry, home: pathlib.Path | None) -> Iterator[str]:
+def _section(entry: Entry, finding: Finding) -> Iterator[str]:
     crash, example = entry.crash, entry.crash.example
     yield f"## {crash.id}"
     yield ""
     yield f"**{inline(crash.title)}**"
     yield ""
-    yield fence("\n".join(finding.explanation(entry, pathlib.Path.cwd())))
+    yield fence("\n".join(entry.report(finding)))
     yield ""
     yield from (f"- {name}: {value}" for name, value in _facts(entry) if value)
-    yield f"- Replay: {code(replay_command(crash, home))}"
+    yield f"- Replay: {code(finding.command)}"
     yield ""
-    lines = [safe(line, keep="\t") for line in finding.stack(crash).splitlines()]
+    lines = [safe(line, keep="\t") for line in stacks.of_crash(crash).splitlines()]
     if len(lines) > MAX_TRACE_LINES:
         lines = [f"… {len(lines) - MAX_TRACE_LINES} earlier lines", *lines[-MAX_TRACE_LINES:]]
     yield fence("\n".join(lines))
-    for _, explanation in finding.further_examples(crash, pathlib.Path.cwd()):
+    for _, further in presenting.further_examples(crash):
         yield from ("", "A further example, which may be another bug:", "")
-        yield fence("\n".join(explanation))
-    if failing_cases.has_choices(crash):
+        yield fence("\n".join(layout.report(further)))
+    if finding.reproducer.is_encoded:
         return
     yield ""
     yield f"Input, {example.size_bytes} bytes, sha256 {code(example.sha256)}:"

@@ -15,13 +15,16 @@ import urllib.parse
 from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
+from fuzzfarm.harness.events.finding import Certainty, Finding
 from fuzzfarm.harness.failures.failure import Failure, Frame
-from fuzzfarm.harness.output import failing_cases
+from fuzzfarm.harness.home import home_option
+from fuzzfarm.harness.output import fitting
+from fuzzfarm.harness.output.presentation import presenting
+from fuzzfarm.harness.output.presentation.locations import path_of
 from fuzzfarm.targets.support.escaping import for_json
 from fuzzfarm.targets.support.secrets.publishing import published
-from fuzzfarm.triage import finding
-from fuzzfarm.triage.crash_entry import Entry, path_of
-from fuzzfarm.triage.text import replay_command, safe
+from fuzzfarm.triage.crash_entry import Entry
+from fuzzfarm.triage.text import safe
 
 SCHEMA: Final = "https://json.schemastore.org/sarif-2.1.0.json"
 MAX_RESULTS: Final = 25_000
@@ -119,14 +122,14 @@ def _run(entries: Sequence[Entry], root: pathlib.Path, home: pathlib.Path | None
 
 
 def _rule(entry: Entry) -> dict[str, Any]:
-    promise = _text(entry.promise) or f"The property that check {entry.rule} tests."
+    promise = _text(entry.promise) or "The property that the check tests."
     kinds = "\n".join(f"{kind}: {text}" for kind, text in _HELP.items())
     again = "Each result includes the command that replays it: fuzz replay CRASH-ID"
     return {
         "id": entry.rule,
         "name": "".join(part.capitalize() for part in entry.rule.replace("-", ":").split(":")),
         "shortDescription": {"text": promise},
-        "fullDescription": {"text": f"The fuzzing check {entry.rule} requires: {promise}"},
+        "fullDescription": {"text": f"The fuzzing check requires: {promise}"},
         "help": {"text": f"{promise}\n\n{kinds}\n\n{again}"},
         "defaultConfiguration": {"level": "error"},
         "properties": {
@@ -140,15 +143,16 @@ def _rule(entry: Entry) -> dict[str, Any]:
 def _result(
     entry: Entry, at: int, rule: int, root: pathlib.Path, home: pathlib.Path | None
 ) -> dict[str, Any]:
-    crash = entry.crash
+    crash, finding = entry.crash, presenting.of_crash(entry.crash, home_option(home), root)
+    is_possible = finding.certainty == Certainty.POSSIBLE
     fixed = crash.state == "fixed"
     result: dict[str, Any] = {
         "ruleId": entry.rule,
         "ruleIndex": rule,
         "kind": "pass" if fixed else "fail",
-        "level": _LEVEL.get(crash.state, "warning" if crash.doubt else "error"),
-        "message": {"text": _message(entry, root, home)},
-        "locations": [_location(entry, at, root)],
+        "level": _LEVEL.get(crash.state, "warning" if is_possible else "error"),
+        "message": {"text": _message(entry, finding)},
+        "locations": [_location(entry, finding, at, root)],
         "partialFingerprints": {
             f"fuzzfarm/v{crash.fingerprint_version}": _text(crash.fingerprint),
             "primaryLocationLineHash": f"{crash.id.removeprefix('crash-')}:1",
@@ -165,7 +169,7 @@ def _result(
             )
             if (moment := _moment(time_s))
         },
-        "properties": _properties(entry),
+        "properties": _properties(entry) | {"certainty": finding.certainty},
     }
     if stacks := list(_stacks(crash.example.failure, root)):
         result["stacks"] = stacks
@@ -181,19 +185,27 @@ def _result(
     return result
 
 
-def _message(entry: Entry, root: pathlib.Path, home: pathlib.Path | None) -> str:
+def _message(entry: Entry, finding: Finding) -> str:
     crash = entry.crash
-    versions = f" {', '.join(crash.versions)}" if crash.versions else ""
+    seen_in = finding.package or finding.fuzzed
     size = f", with {crash.example.size_bytes} bytes of input"
-    if failing_cases.has_choices(crash):
+    if finding.reproducer.is_encoded:
         size = ""
     lines = [
         f"{crash.title}.",
-        *finding.explanation(entry, root, with_input=not crash.example.has_secret),
-        f"{crash.id} ({crash.kind}, {crash.state}) was seen in {crash.package}{versions}{size}.",
-        f"Replay it with: {replay_command(crash, home)}",
+        *entry.report(finding, with_input=not crash.example.has_secret),
+        f"{crash.id} ({crash.kind}, {crash.state}) was seen in {seen_in}{size}.",
+        f"Replay it with: {finding.command}",
     ]
-    return "\n".join(map(_text, lines))
+    return "\n".join(map(_line, lines))
+
+
+def _line(line: str) -> str:
+    """Return a line of a message. A command that escaping would change is left out."""
+    text = _text(line)
+    if isinstance(line, fitting.Whole) and text != line:
+        return "(a line of the reproducer that only the replay shows)"
+    return text
 
 
 def _properties(entry: Entry) -> dict[str, Any]:
@@ -243,12 +255,14 @@ def _shown(frames: Sequence[Frame]) -> list[Frame]:
     return list(frames) if len(frames) <= MAX_FRAMES else [*frames[:half], *frames[-half:]]
 
 
-def _location(entry: Entry, at: int, root: pathlib.Path) -> dict[str, Any]:
+def _location(entry: Entry, finding: Finding, at: int, root: pathlib.Path) -> dict[str, Any]:
     """Return where a result is shown. Code scanning shows only files of the repository."""
-    where = entry.where
-    if where is None or where.module.startswith("fuzzfarm."):
-        return _at_settings(entry, root) or (_at(where, root) if where else _at_input(entry, at))
-    return _at(where, root)
+    where = finding.location
+    if (where is None or where.is_built_in) and (settings := _at_settings(entry, root)):
+        return settings
+    if where is None:
+        return _at_input(entry, at)
+    return _at_line(where.file, where.line, f"{where.module}.{where.function}")
 
 
 def _at_settings(entry: Entry, root: pathlib.Path) -> dict[str, Any] | None:
@@ -264,13 +278,16 @@ def _at_settings(entry: Entry, root: pathlib.Path) -> dict[str, Any] | None:
 
 
 def _at(frame: Frame, root: pathlib.Path) -> dict[str, Any]:
-    name = _text(f"{frame.module}.{frame.function}")
+    return _at_line(path_of(frame, root), frame.line, f"{frame.module}.{frame.function}")
+
+
+def _at_line(path: str, line: int, function: str) -> dict[str, Any]:
     return {
         "physicalLocation": {
-            "artifactLocation": {"uri": _quoted(path_of(frame, root)), "uriBaseId": "SRCROOT"},
-            "region": {"startLine": max(frame.line, 1)},
+            "artifactLocation": {"uri": _quoted(path), "uriBaseId": "SRCROOT"},
+            "region": {"startLine": max(line, 1)},
         },
-        "logicalLocations": [{"fullyQualifiedName": name, "kind": "function"}],
+        "logicalLocations": [{"fullyQualifiedName": _text(function), "kind": "function"}],
     }
 
 

@@ -25,6 +25,7 @@ from fuzzfarm.harness.failures.frames import is_event_loop
 from fuzzfarm.harness.failures.origin import links
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.environments import wanted_requirements
+from fuzzfarm.harness.output.presentation import layout as text_layout
 from fuzzfarm.targets.discovery import descriptions
 from fuzzfarm.targets.discovery.registry import DESCRIPTIONS, FARM, Registry
 from fuzzfarm.targets.discovery.requirements import PROGRAM, installed
@@ -32,7 +33,6 @@ from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.secrets.publishing import published
 from fuzzfarm.targets.toolkit import input_sequences, notes
 from fuzzfarm.targets.toolkit.kinds import for_check
-from fuzzfarm.triage import finding
 from fuzzfarm.triage.export import isolated, layout, printable, properties, servers
 from fuzzfarm.triage.export.cases import Case, case_of
 from fuzzfarm.triage.export.closure import Closure, Library
@@ -268,7 +268,7 @@ def _docstring(case: Case, closure: Closure) -> str:
     paragraphs = [
         crash.title,
         f"{crash.id}, found by fuzzing: {subject.summary if subject.described else origin}.",
-        *values[: finding.MAX_LINES],
+        *values[: text_layout.BRIEF.steps],
         " ".join(_history(crash)),
         _promise(case, closure),
         *_requirements(case, closure),

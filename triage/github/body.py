@@ -15,13 +15,16 @@ from collections.abc import Iterator, Sequence
 from fuzzfarm.harness.crashes.crash import Crash, Trial
 from fuzzfarm.harness.crashes.examples import with_sample
 from fuzzfarm.harness.crashes.provenance import UNKNOWN, Provenance
+from fuzzfarm.harness.events.finding import Finding
 from fuzzfarm.harness.grouping.groups import Group
-from fuzzfarm.harness.output import failing_cases
+from fuzzfarm.harness.output.crash_description import has_choices
 from fuzzfarm.harness.output.group_description import described
+from fuzzfarm.harness.output.job_names import target_name
+from fuzzfarm.harness.output.presentation import layout, presenting, stacks
 from fuzzfarm.harness.output.wording import counted
-from fuzzfarm.targets.discovery.own_code import named_in, short_form
+from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.support.user_code import project_root
-from fuzzfarm.triage import finding, replay_commands
+from fuzzfarm.triage import replay_commands
 from fuzzfarm.triage.crash_entry import Entry
 from fuzzfarm.triage.github import markers, occurrences, roster
 from fuzzfarm.triage.github.markdown import code, details, heading
@@ -69,7 +72,8 @@ def title(crash: Crash) -> str:
 
 def labels(crash: Crash) -> tuple[str, ...]:
     """Return the labels: `fuzz-crash`, one for the target and one for the kind of crash."""
-    return (LABEL, f"fuzz: {crash.target}"[:MAX_LABEL].replace(",", " "), f"fuzz: {crash.kind}")
+    target = presenting.shown(target_name(crash.example.selection))
+    return (LABEL, f"fuzz: {target}"[:MAX_LABEL].replace(",", " "), f"fuzz: {crash.kind}")
 
 
 def issue(
@@ -89,8 +93,9 @@ def issue(
         "them are fixed."
     )
     evidence = _without_home("\n".join(group_items(described(group), with_members=False)))
-    if cases := [case for other in others for case in failing_cases.of_crash(other)]:
-        evidence += "\n\n" + fence(_without_home("\n".join(failing_cases.further_lines(cases))))
+    further = [finding for other in others for finding in presenting.all_examples(other)]
+    if cases := layout.further_lines(further):
+        evidence += "\n\n" + fence(_without_home("\n".join(cases)))
     listed = roster.section([crash, *others])
     limit = MAX_BODY - len(listed.encode("utf-8", "replace")) - roster.reserved(listed)
     sections = [first, facts, f"### Group\n\n{intro}\n\n{evidence}", *rest]
@@ -99,12 +104,12 @@ def issue(
 
 def report(crash: Crash, extras: TargetContent) -> list[str]:
     """Return the Markdown sections of a report, the most important first."""
-    selection = short_form(crash.example.selection)
+    selection, finding = short_form(crash.example.selection), presenting.of_crash(crash)
     return [
-        _what_failed(crash, extras),
+        _what_failed(crash, finding, extras),
         _facts(crash),
         f"### Replay\n\n{_replay(crash)}",
-        *_input(crash),
+        *_input(crash, finding),
         f"### Stack\n\n{fence(_stack(crash))}",
         details("fingerprint", fence(crash.fingerprint)),
         f"Found by fuzzfarm as {code(crash.id)} with {code(selection[:MAX_FACT])}. "
@@ -127,7 +132,7 @@ def tally(crash: Crash, total: Tally) -> str:
     ]
     if total.versions:
         lines.append(f"- failed in {_listed(total.versions)}")
-    if total.smallest and not failing_cases.has_choices(crash):
+    if total.smallest and not has_choices(crash):
         lines.append(f"- smallest input: {total.smallest[0]} bytes, {code(total.smallest[1])}")
     for name, (_, good, bad, last, fixed) in total.bisections.items():
         lines.append(f"- {code(name)}: {_span(good, bad, last, fixed)}")
@@ -208,11 +213,12 @@ def _fitted(marked: list[str], sections: list[str], limit: int = MAX_BODY) -> st
         note = [f"({left} sections did not fit into an issue; see `triage show`.)"]
 
 
-def _what_failed(crash: Crash, extras: TargetContent) -> str:
+def _what_failed(crash: Crash, finding: Finding, extras: TargetContent) -> str:
     """Return the first section: the title, the explanation and the checks that failed."""
-    lines = finding.explanation(Entry(crash), pathlib.Path.cwd())
+    lines = Entry(crash).report(finding)
     # The user has never typed the name of a check on a function or a harness.
-    listed = () if named_in(crash.example.selection)[0] else extras.invariants[:MAX_LISTED]
+    is_typed = target_name(crash.example.selection) == crash.target
+    listed = extras.invariants[:MAX_LISTED] if is_typed else ()
     checks = [
         f"- check {code(f'{crash.target}:{name}')} requires: {code(summary)}"
         for name, summary in listed
@@ -255,8 +261,9 @@ def _facts(crash: Crash) -> str:
 
 
 def _subject(crash: Crash, name: str) -> str:
-    selection = f"{crash.target}:*@{name}"
-    return short_form(selection) if named_in(selection)[0] else name
+    check = next(iter(crash.checks), "*")
+    selection = f"{crash.target}:{check}@{name}"
+    return short_form(selection).removeprefix(f"{crash.target}:{check}@")
 
 
 def _reliability(crash: Crash) -> str:
@@ -283,7 +290,7 @@ def _replay(crash: Crash) -> str:
     if commands := replay_commands.with_input(crash):
         where = " in a checkout, with the project installed" if crash.example.source else ""
         parts += [f"Run this{where}:", fence("\n".join(commands), "sh")]
-        if failing_cases.has_choices(crash):
+        if has_choices(crash):
             parts = [details("commands with the encoded test case", "\n\n".join(parts))]
     importing = replay_commands.importing(_provenance(crash))
     if importing and not crash.example.has_secret:  # no artifact holds a secret
@@ -295,15 +302,16 @@ def _replay(crash: Crash) -> str:
 
 
 def _further_examples(crash: Crash) -> Iterator[str]:
-    for sample, lines in finding.further_examples(crash, pathlib.Path.cwd()):
+    for sample, finding in presenting.further_examples(crash):
+        lines = layout.report(finding)
         parts = [fence(_without_home("\n".join(lines)))]
         if commands := replay_commands.with_input(with_sample(crash, sample.data)):
             parts.append(fence("\n".join(commands), "sh"))
         yield details("further example, which may be another bug", "\n\n".join(parts))
 
 
-def _input(crash: Crash) -> list[str]:
-    if failing_cases.has_choices(crash):  # the commands for the replay contain them
+def _input(crash: Crash, finding: Finding) -> list[str]:
+    if finding.reproducer.is_encoded:  # the commands for the replay contain the bytes
         return []
     example = crash.example
     before = f", {example.original_bytes} before it was minimized" if example.original_bytes else ""
@@ -330,7 +338,7 @@ def _input(crash: Crash) -> list[str]:
 
 
 def _stack(crash: Crash) -> str:
-    text = _without_home(finding.stack(crash))
+    text = _without_home(stacks.of_crash(crash))
     if len(text) <= MAX_STACK:
         return text
     half = MAX_STACK // 2

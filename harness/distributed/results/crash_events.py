@@ -11,8 +11,7 @@ from fuzzfarm.harness.distributed.results.crashes import Crashes, Entry
 from fuzzfarm.harness.distributed.results.untrusted import printable
 from fuzzfarm.harness.events.events import CrashFound, Event, Noticed
 from fuzzfarm.harness.home import home_option
-from fuzzfarm.harness.output import failing_cases
-from fuzzfarm.harness.output.crash_description import describe
+from fuzzfarm.harness.output.crash_description import describe, early_title, has_choices
 from fuzzfarm.harness.planning.planning import Plan
 
 MAX_WAITING: Final = 10_000
@@ -71,8 +70,8 @@ class CrashEvents:
             state="unconfirmed" if not tries else "confirmed" if failed == tries else "flaky",
             reproduced=f"{failed}/{tries}" if tries else "",
             kind=printable(crash.kind, 40),
-            title=printable(failing_cases.early_title(crash)),
-            has_choices=failing_cases.has_choices(crash),
+            title=printable(early_title(crash)),
+            has_choices=has_choices(crash),
             size_bytes=len(crash.data),
             replay=crash.replay + self.suffix,
             accepted=accepted.reason if accepted else "",

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from fuzzfarm.harness.engines.choices import reproducer
 from fuzzfarm.harness.engines.interface import Capabilities, Engine, Forking, InputFormat
 from fuzzfarm.harness.engines.python_program import (
     MINIMIZE,
@@ -51,6 +52,7 @@ ENGINE = Engine(
     digest=subject_digest,
     not_coverable=outside_python,
     inputs=InputFormat("choices", allows_empty=False),
+    reproducer=reproducer.of_check,
     capabilities=Capabilities(execution_cost=COST, shrinks_failures=True),
     is_python=True,
     forking=Forking(WORKER, f"{_PACKAGE}.loaders:load_test"),
@@ -66,6 +68,7 @@ STRATEGY = Engine(
     digest=subject_digest,
     not_coverable=outside_python,
     inputs=InputFormat(review=_review),
+    reproducer=reproducer.of_requests,
     capabilities=Capabilities(execution_cost=COST, shrinks_failures=True),
     is_python=True,
     forking=Forking(WORKER),
@@ -80,6 +83,7 @@ PYTEST = Engine(
     digest=project_digest,
     not_coverable=lambda _: "",
     inputs=InputFormat("choices", _test_name, allows_empty=False),
+    reproducer=reproducer.of_suite,
     capabilities=Capabilities(
         tests_project=True, execution_cost=COST, shrinks_failures=True, stop_s=TEAR_DOWN_S
     ),

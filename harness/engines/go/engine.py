@@ -5,8 +5,10 @@ from __future__ import annotations
 from fuzzfarm.harness.engines.go import building, covering, programs
 from fuzzfarm.harness.engines.interface import Capabilities, Engine, InputFormat
 from fuzzfarm.harness.engines.python_program import python_program
+from fuzzfarm.harness.engines.reproducers import Failing, Line, Reproducer, Role
 from fuzzfarm.targets.discovery.selection import Selected
 from fuzzfarm.targets.frontends.gofuzz.settings import GoSettings
+from fuzzfarm.targets.toolkit import front_ends
 
 
 def digest(selected: Selected) -> str:
@@ -23,6 +25,14 @@ def _review(data: bytes, selected: Selected, is_seed: bool) -> str:
     return edited_files.review(data, types, is_seed=is_seed)
 
 
+def _reproducer(failing: Failing) -> Reproducer | None:
+    front_end = front_ends.named(failing.target)
+    if not front_end.is_compiled or not (values := front_end.show_input(failing.last_input)):
+        return None
+    line = Line("arguments", values, Role.STEP)
+    return Reproducer((line,), line, is_encoded=True)
+
+
 ENGINE = Engine(
     name="go",
     fuzz=programs.Fuzzer,
@@ -34,6 +44,7 @@ ENGINE = Engine(
     cover=covering.cover,
     not_coverable=lambda _: "",
     inputs=InputFormat("go", review=_review, allows_empty=False),
+    reproducer=_reproducer,
     capabilities=Capabilities(rereads_corpus=False, memory_limit="resident"),
     not_exportable="an input for a Go function, which `triage keep` turns into a test",
 )

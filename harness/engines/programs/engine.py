@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from fuzzfarm.harness.engines.atheris.engine import ENGINE as ATHERIS
 from fuzzfarm.harness.engines.interface import Capabilities, Forking, InputFormat
+from fuzzfarm.harness.engines.programs.reproducer import reproducer
 from fuzzfarm.harness.engines.python_program import python_program
 from fuzzfarm.targets.toolkit import front_ends
 
@@ -30,6 +31,7 @@ ENGINE = dataclasses.replace(
     name="programs",
     fuzz=python_program(WORKER),
     inputs=InputFormat("programs"),
+    reproducer=reproducer,
     capabilities=Capabilities(learns_from_tests=True),
     rank_fatal=_rank_fatal,
     forking=Forking(WORKER, "fuzzfarm.harness.engines.programs.loader:load_programs"),

@@ -9,6 +9,7 @@ from fuzzfarm.harness.engines.python_program import (
     python_program,
     subject_digest,
 )
+from fuzzfarm.harness.engines.reproducers import Failing, Line, Reproducer, Role, section
 from fuzzfarm.targets.support.errors import FarmError
 
 WORKER = "fuzzfarm.harness.engines.schedules.worker"
@@ -24,6 +25,15 @@ def _review(data: bytes, _selected: object, _is_seed: bool) -> str:
     return ""
 
 
+def _reproducer(failing: Failing) -> Reproducer | None:
+    evidence = failing.failure.evidence
+    if evidence is None:
+        return None
+    faults = [line.partition(" ")[2] for line in evidence.schedule[1:-1]]  # without seed and end
+    short = Line("faults", " → ".join(faults) or "none", Role.STEP)
+    return Reproducer(section("Fault schedule", evidence.schedule), short, is_encoded=True)
+
+
 ENGINE = Engine(
     name="schedules",
     fuzz=python_program(WORKER),
@@ -31,6 +41,7 @@ ENGINE = Engine(
     digest=subject_digest,
     not_coverable=outside_python,
     inputs=InputFormat("schedules", review=_review, allows_empty=False),
+    reproducer=_reproducer,
     # The nodes run in real time, and one worker runs several trials at once.
     capabilities=Capabilities(
         can_pause=False,

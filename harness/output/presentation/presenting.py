@@ -1,0 +1,173 @@
+"""Builds the `Finding` of a crash. It needs neither the target nor the code under test."""
+
+from __future__ import annotations
+
+import dataclasses
+import pathlib
+import re
+from collections.abc import Iterable, Iterator
+from typing import Final
+
+from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.crashes.examples import with_sample
+from fuzzfarm.harness.crashes.samples import Sample
+from fuzzfarm.harness.engines.registry import reproducer_of
+from fuzzfarm.harness.engines.reproducers import Failing, Line, Reproducer, literal
+from fuzzfarm.harness.events.finding import Finding, Location
+from fuzzfarm.harness.failures import unnamed
+from fuzzfarm.harness.failures.failure import Failure
+from fuzzfarm.harness.failures.fingerprint import title
+from fuzzfarm.harness.failures.fingerprint_line import printable
+from fuzzfarm.harness.failures.origin import causes, with_group_calls
+from fuzzfarm.harness.output.presentation import certainty, locations
+from fuzzfarm.harness.output.presentation.suspects import suspects
+from fuzzfarm.harness.output.wording import counted
+from fuzzfarm.targets.discovery.own_code import short_form
+from fuzzfarm.targets.support.secrets.publishing import published
+from fuzzfarm.targets.toolkit import input_sequences
+
+MOST_CAUSES: Final = 8
+MOST_EARLIER: Final = 12
+_PYTEST_ADVICE: Final = re.compile(r"Use -v to get .*|, use '?-vv?'? to show")
+"""The mentions of pytest's options, which mean something else for our commands."""
+
+
+def of_crash(crash: Crash, options: str = "", root: pathlib.Path | None = None) -> Finding:
+    """Return the finding for the smallest input of a crash.
+
+    `options` is appended to commands. Paths are relative to `root`, or to the working directory.
+    """
+    example = crash.example
+    finding = of_failure(failing_of(crash))
+    level, verdict = certainty.verdict(crash)
+    remarks = [*finding.remarks, *unnamed.notice(example.failure)]
+    if count := sum(sample.failure is None for sample in crash.other_samples):
+        inputs = counted(count, "different input")
+        remarks.append(f"  `triage show {crash.id}{options}` lists {inputs} with this ID")
+    return dataclasses.replace(
+        finding,
+        crash=crash.id,
+        title=shown(crash.title),
+        causes=all_shown(_causes(example.failure, example.own)),
+        location=_location(example.failure, example.own, root or pathlib.Path.cwd()),
+        fuzzed=shown(short_form(example.selection.partition("==")[0])),
+        package=shown(_package(crash)),
+        certainty=level,
+        verdict=shown(verdict),
+        remarks=tuple(remarks),
+        command=crash.replay + options,
+    )
+
+
+def further_examples(crash: Crash, options: str = "") -> Iterator[tuple[Sample, Finding]]:
+    """Yield the examples of a crash's other tests and causes, each with its finding."""
+    for sample in crash.other_cases:
+        alone = dataclasses.replace(with_sample(crash, sample.data), samples=())
+        command = f"triage show {crash.id}{options}"  # a replay runs only the first example
+        yield sample, dataclasses.replace(of_crash(alone), command=command)
+
+
+def all_examples(crash: Crash, options: str = "") -> list[Finding]:
+    """Return the finding of a crash, and then those of its further examples."""
+    return [of_crash(crash, options), *(finding for _, finding in further_examples(crash, options))]
+
+
+def failing_of(crash: Crash) -> Failing:
+    """Return the stored example of a crash, in the form that engines take."""
+    return Failing(crash.target, crash.example.shown, crash.example.failure)
+
+
+def of_failure(failing: Failing) -> Finding:
+    """Return the part of a finding that follows from one failure, which need not be stored."""
+    failure, reproducer = failing.failure, _masked(reproducer_of(failing))
+    *before, _ = input_sequences.split(failing.data)
+    noun = "test case" if failure.case or reproducer.test else "input"
+    earlier, remarks, history = [], [], []
+    if failure.kind == "leak":
+        if not failure.tool:
+            remarks.append(f"{counted(len(before) + 1, noun)}, run repeatedly")
+    elif before and reproducer.is_encoded:
+        earlier.append(counted(len(before), f"other {noun}"))
+    else:
+        earlier += [literal(data, failing.target) for data in before[-MOST_EARLIER:]]
+    if failure.evidence:
+        history = dataclasses.replace(failure.evidence, schedule=()).brief()
+    return Finding(
+        kind=shown(failure.kind),
+        title="",
+        observed=all_shown(_observed(failure)),
+        suspects=all_shown(suspects(failure)),
+        reproducer=reproducer,
+        earlier=all_shown(earlier),
+        history=all_shown(history),
+        remarks=tuple(remarks),
+    )
+
+
+def shown(text: str) -> str:
+    """Return untrusted text as one masked and printable line."""
+    # Masking comes first, because a secret that is escaped would not be recognized.
+    text = published(text)
+    return text if text.isprintable() else printable(re.sub(r"\n\s*", " ", text), also="")
+
+
+def all_shown(texts: Iterable[str]) -> tuple[str, ...]:
+    """Return untrusted texts as masked and printable lines."""
+    return tuple(map(shown, texts))
+
+
+def _masked(reproducer: Reproducer) -> Reproducer:
+    def masked(line: Line) -> Line:
+        return Line(shown(line.label), shown(line.text), line.role)
+
+    return dataclasses.replace(
+        reproducer,
+        lines=tuple(map(masked, reproducer.lines)),
+        short=masked(reproducer.short),
+        test=shown(reproducer.test),
+        promise=shown(reproducer.promise),
+    )
+
+
+def _observed(failure: Failure) -> list[str]:
+    """Return the type and the message, which has pytest's explanation of an assertion."""
+    errors = [
+        ": ".join(filter(None, (error.type or error.kind, error.message.strip())))
+        for error in (failure, *causes(failure))
+    ]
+    if failure.kind == "oracle":
+        errors = [failure.message.strip() or failure.about]
+    message = _PYTEST_ADVICE.sub("", published("\n".join(dict.fromkeys(errors))))
+    return [line.removeprefix("  ").rstrip() for line in message.split("\n") if line.strip()]
+
+
+def _causes(failure: Failure, own: tuple[str, ...]) -> list[str]:
+    """Return the title that each distinct error in the failure's exception groups would have."""
+    alone = (with_group_calls(failure, cause) for cause in causes(failure))
+    titles = [*dict.fromkeys(title(cause, own) for cause in alone)]
+    if len(titles) > MOST_CAUSES:
+        return [*titles[:MOST_CAUSES], f"and {len(titles) - MOST_CAUSES} more"]
+    return titles
+
+
+def _location(failure: Failure, own: tuple[str, ...], root: pathlib.Path) -> Location | None:
+    failing = locations.failing_frame(failure, own)
+    frame = failing or locations.checking_frame(failure)
+    if frame is None:
+        return None
+    return Location(
+        file=shown(locations.path_of(frame, root)),
+        line=max(frame.line, 0),
+        module=shown(frame.module),
+        function=shown(frame.function),
+        code=shown(frame.source or frame.statement),
+        is_check=failing is None,
+        is_built_in=failing is None and locations.is_built_in(frame),
+    )
+
+
+def _package(crash: Crash) -> str:
+    runs = [seen for seen in crash.runs.values() if seen.versions]
+    if not runs:
+        return ""
+    return f"{crash.package} {', '.join(max(runs, key=lambda seen: seen.last_s).versions)}"

@@ -1,0 +1,54 @@
+"""Shortens a printed traceback to the frames that concern its reader."""
+
+from __future__ import annotations
+
+import re
+from typing import Final
+
+from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.engines.choices.reproducer import divided
+from fuzzfarm.harness.engines.reproducers import Failing
+from fuzzfarm.harness.failures.failure import Failure
+from fuzzfarm.harness.output.presentation import layout, presenting
+from fuzzfarm.targets.toolkit import front_ends, notes
+
+_CALLERS: Final = (
+    r"fuzzfarm/(?:harness|targets/(?:frontends|toolkit|support))|_pytest|pluggy|hypothesis"
+)
+_LEADING: Final = re.compile(
+    rf"""(?m)^(Traceback \(most recent call last\):\n)"""
+    rf"""(?:  File "[^"\n]*/(?:{_CALLERS})/[^\n]*\n(?:    [^\n]*\n)*)++(?=  File ")"""
+)
+
+
+def from_tested_code(text: str) -> str:
+    """Remove the frames that lead to the code under test, unless no others follow them."""
+    return _LEADING.sub(r"\1", text)
+
+
+def of_crash(crash: Crash) -> str:
+    """Return the printed traceback without the reproducer, or else a list of the known frames."""
+    failing = presenting.failing_of(crash)
+    test = front_ends.named(crash.target).owning_test(failing.last_input)
+    if text := _without_reproducer(failing.failure, test or ""):
+        return text
+    frames = [f"{frame.file}:{frame.line} in {frame.function}" for frame in failing.failure.frames]
+    return "\n".join(frames) or "(none: the process ended without printing a stack)"
+
+
+def of_replay(failing: Failing, *, is_verbose: bool) -> str:
+    """Return the output for the replay of any input. The report of a test follows its stack."""
+    stack = from_tested_code(failing.failure.short_text).rstrip()
+    test = front_ends.named(failing.target).owning_test(failing.last_input)
+    if not test:
+        return stack
+    if not is_verbose:
+        stack = _without_reproducer(failing.failure, test)
+    return "\n".join([stack, "", *layout.report(presenting.of_failure(failing))])
+
+
+def _without_reproducer(failure: Failure, test: str) -> str:
+    text = failure.short_text
+    if failure.evidence is None:
+        text = notes.without_exchanges(notes.split(divided(failure, test)[1])[1])
+    return from_tested_code(text).strip("\n").rstrip()
