@@ -171,6 +171,39 @@ def test_results_are_loaded_as_saved_unless_the_method_differs(tmp_path: Path) -
         results.load(path, settings())
 
 
+def reaching(branches: int | None, *crashes: str) -> Side:
+    return Side(cpu_s=1, executions=10, branches=branches, crashes={name: name for name in crashes})
+
+
+def printed(found: summary.Summary) -> str:
+    return " ".join(" ".join(table.lines({results.FARM: found}, settings())).split())
+
+
+def test_the_headline_has_only_harnesses_on_which_atheris_reaches_50_branches() -> None:
+    found = summary.summarize(
+        [
+            Trial("below.py", 1, farm=reaching(490, "a", "b"), atheris=reaching(49)),
+            Trial("exact.py", 1, farm=reaching(100, "a"), atheris=reaching(50)),
+            Trial("lost.py", 1, farm=reaching(20), atheris=reaching(100, "a")),
+            Trial("lucky.py", 1, farm=reaching(80), atheris=reaching(200)),
+            Trial("lucky.py", 2, farm=reaching(80), atheris=reaching(10)),
+            Trial("lucky.py", 3, farm=reaching(80), atheris=reaching(10)),
+            Trial("unknown.py", 1, farm=reaching(80), atheris=reaching(None)),
+        ]
+    )
+    assert found.headline.harnesses == ["exact.py", "lost.py"]
+    assert found.headline.medians["branches"] == summary.Median(1.1, 2, 0.2, "lost.py")
+    assert found.headline.crashes == {"farm": 1, "atheris": 1, "only_farm": 1, "only_atheris": 1}
+    assert found.medians["branches"] == summary.Median(5, 4, 0.2, "lost.py")
+    assert "outside the standard library 1.10 (2 of 5 harnesses)" in printed(found)
+    assert "distinct crashes 1 (on all harnesses: 3)" in printed(found)
+
+
+def test_small_harnesses_alone_give_no_headline() -> None:
+    found = summary.summarize([Trial("small.py", 1, farm=reaching(16), atheris=reaching(1))])
+    assert "outside the standard library - (0 of 1 harnesses)" in printed(found)
+
+
 def test_missing_results_never_favour_the_farm() -> None:
     ours = Side(
         cpu_s=12,

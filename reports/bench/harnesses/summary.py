@@ -16,6 +16,12 @@ RATIOS: Final = (
 )
 """The attributes of a `Side` for which the farm's value is divided by that of atheris."""
 FIGURES: Final = (*RATIOS, "cpu_s", "start_s", "cold_start_s", "restarts", "supervisor_share")
+MIN_BRANCHES: Final = 50
+"""The branches that atheris must reach for a harness to count in the headline.
+
+Below that, a few further branches multiply the ratio. The farm's own result plays no part in the
+choice, which would favour it.
+"""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -55,6 +61,15 @@ class Median:
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
+class Headline:
+    """The comparison on the harnesses on which atheris reaches `MIN_BRANCHES` or more."""
+
+    harnesses: Sequence[str]
+    medians: Mapping[str, Median]
+    crashes: Mapping[str, int]
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
 class Summary:
     """The comparison on all harnesses."""
 
@@ -66,29 +81,39 @@ class Summary:
     """For `farm` and `atheris`, and each kind of report: the numbers `confirmed` and `false`."""
     supervisor_share: float | None
     """The median over the harnesses."""
+    headline: Headline
 
 
 def summarize(trials: Sequence[Trial]) -> Summary:
     """Return the summary of any number of trials."""
     ordered = sorted(trials, key=lambda trial: trial.harness)
     rows = [_row(list(own)) for _, own in itertools.groupby(ordered, lambda trial: trial.harness)]
-    medians = {}
-    for name in RATIOS:
-        known = [(ratio, row.harness) for row in rows if (ratio := row.ratios[name]) is not None]
-        worst = min(known) if known else (None, None)
-        medians[name] = Median(median(ratio for ratio, _ in known), len(known), *worst)
-    crashes = {
-        "farm": sum(len(row.farm.crashes) for row in rows),
-        "atheris": sum(len(row.atheris.crashes) for row in rows),
-        "only_farm": sum(len(row.only_farm) for row in rows),
-        "only_atheris": sum(len(row.only_atheris) for row in rows),
-    }
+    large = [row for row in rows if (row.atheris.medians["branches"] or 0) >= MIN_BRANCHES]
+    headline = Headline([row.harness for row in large], _medians(large), _crashes(large))
     reports = {
         "farm": _verdicts([one for row in rows for one in row.farm.reports]),
         "atheris": _verdicts([one for row in rows for one in row.atheris.reports]),
     }
     share = median(row.farm.medians["supervisor_share"] for row in rows)
-    return Summary(rows, medians, crashes, reports, share)
+    return Summary(rows, _medians(rows), _crashes(rows), reports, share, headline)
+
+
+def _medians(rows: Sequence[Row]) -> dict[str, Median]:
+    medians = {}
+    for name in RATIOS:
+        known = [(ratio, row.harness) for row in rows if (ratio := row.ratios[name]) is not None]
+        worst = min(known, default=(None, None))
+        medians[name] = Median(median(ratio for ratio, _ in known), len(known), *worst)
+    return medians
+
+
+def _crashes(rows: Sequence[Row]) -> dict[str, int]:
+    return {
+        "farm": sum(len(row.farm.crashes) for row in rows),
+        "atheris": sum(len(row.atheris.crashes) for row in rows),
+        "only_farm": sum(len(row.only_farm) for row in rows),
+        "only_atheris": sum(len(row.only_atheris) for row in rows),
+    }
 
 
 def _verdicts(reports: Sequence[Report]) -> dict[str, dict[str, int]]:

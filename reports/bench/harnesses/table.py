@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
 from fuzzfarm.reports.bench.harnesses.results import ATHERIS, FARM, REPORTS, Settings
-from fuzzfarm.reports.bench.harnesses.summary import Row, Summary, Tool, median
+from fuzzfarm.reports.bench.harnesses.summary import MIN_BRANCHES, Row, Summary, Tool, median
 from fuzzfarm.targets.support.escaping import for_terminal
 
 _HEADS: Final = (
@@ -49,7 +49,9 @@ def lines(summaries: Mapping[str, Summary], settings: Settings) -> Iterator[str]
     yield from ["", *map(for_terminal, notes)] if notes else []
     columns = [dict(_totals(summary)) for summary in summaries.values()]
     totals = [[label.partition("|")[0], *(it[label] for it in columns)] for label in columns[0]]
-    yield from ("", *aligned([["", *summaries], *totals], 1 + len(columns)))
+    yield ""
+    yield f"Ratios and crashes count only where atheris reaches {MIN_BRANCHES} branches or more."
+    yield from aligned([["", *summaries], *totals], 1 + len(columns))
 
 
 def _cells(tool: Tool, row: Row | None) -> list[str]:
@@ -68,12 +70,12 @@ def _cells(tool: Tool, row: Row | None) -> list[str]:
 def _totals(summary: Summary) -> Iterator[tuple[str, str]]:
     """Yield the labels and values of a farm's column. Text after `|` only makes a label unique."""
     for name, label in _MEDIANS.items():
-        found = summary.medians[name]
+        found = summary.headline.medians[name]
         count = f"{found.harnesses} of {len(summary.rows)} harnesses"
         yield f"median ratio of {label}", f"{_number(found.ratio, 2)} ({count})"
         yield f"  worst|{name}", f"{_number(found.worst_ratio, 2)} {found.worst_harness or ''}"
     for name, label in _CRASHES.items():
-        yield label, str(summary.crashes[name])
+        yield label, f"{summary.headline.crashes[name]} (on all harnesses: {summary.crashes[name]})"
     for kind in REPORTS:
         verdicts = "{confirmed} confirmed, {false} false".format_map(summary.reports["farm"][kind])
         yield f"reports of {_REPORTS[kind]}", verdicts
