@@ -17,7 +17,7 @@ import yaml
 
 from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.commands import libfuzzer_flags
-from fuzzfarm.harness.crashes.crash import Bisection, Crash, Example, Issue, Seen, Trial
+from fuzzfarm.harness.crashes.crash import STATES, Bisection, Crash, Example, Issue, Seen, Trial
 from fuzzfarm.harness.events import events
 from fuzzfarm.harness.help_pages import OPTION_GROUPS
 from fuzzfarm.harness.jobs import permissions
@@ -37,6 +37,7 @@ OWN_CODE = ("pytest", "pyharness", "pyfunction", "gofuzz", "libfuzzer")
 BUILT_IN = [found for found in discover().found.values() if found.built_in]
 NOT_SETTINGS = {"name", "port", "project"}
 """Fields of settings that are not keys in `pyproject.toml`."""
+MAX_MANUAL_WORDS = 40_000
 LEADING = re.compile(r"^(?:\$ |sudo |uv run (?:--all-extras )?|run: )+")
 WORKFLOW_COMMAND = re.compile(r"^\s*(?:- )?(?:run: )?(uv run .+)$", re.MULTILINE)
 
@@ -53,6 +54,7 @@ def documents(root: pathlib.Path) -> list[pathlib.Path]:
     """Return every README and the pages of `.github` and `docs`, but none that a tool left."""
     paths = [*root.glob("README.md"), *root.glob("[a-z]*/**/README.md")]
     paths += [*root.glob(".github/*.md"), *root.glob("docs/**/*.md"), *root.glob("targets/*/*.md")]
+    paths += [*root.glob("harness/*/*.md"), *root.glob("reports/bench/*.md")]
     return sorted({path for path in paths if "build" not in path.parts})
 
 
@@ -226,6 +228,35 @@ def test_every_target_has_a_page_with_the_same_layout(name: str) -> None:
     assert [it for it in (*target.subjects, *target.checks) if f"`{it}" not in text] == []
 
 
+def test_the_manual_is_short() -> None:
+    """Words are counted as by `wc -w`, including code, tables and generated pages."""
+    pages = [page.read_text(encoding="utf-8") for page in (ROOT / "docs").rglob("*.md")]
+    words = sum(len(page.split()) for page in pages)
+    assert words < MAX_MANUAL_WORDS
+
+
+def test_the_diagram_of_states_has_those_of_the_code() -> None:
+    """Any state can lead to `allowed`, so a sentence describes that one."""
+    text = (ROOT / "docs/reference/triage.md").read_text(encoding="utf-8")
+    assert {*re.findall(r"--> (\w+)", text), "allowed"} == set(STATES)
+
+
+def test_the_map_of_the_harness_has_its_packages_in_the_order_of_their_layers() -> None:
+    settings = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))
+    contracts = {one["name"]: one for one in settings["tool"]["importlinter"]["contracts"]}
+    depths = {
+        name: depth
+        for depth, layer in enumerate(contracts["layers of the harness"]["layers"])
+        for name in layer.split(" | ")
+        if (ROOT / "harness" / name).is_dir()
+    }
+    text = (ROOT / "harness/README.md").read_text(encoding="utf-8")
+    first_column = " ".join(re.findall(r"(?m)^\| (.+?) \|", text))
+    listed = re.findall(r"`(\w+)/`", first_column)
+    assert set(listed) == set(depths)
+    assert listed == sorted(listed, key=depths.__getitem__)
+
+
 def test_every_page_is_linked_from_another() -> None:
     linked = {
         (document.parent / link).resolve()
@@ -239,8 +270,8 @@ def test_every_field_of_an_event_and_a_crash_is_documented() -> None:
     """Programs read these fields, and can rely only on documented ones."""
     text = (ROOT / "docs/reference/json.md").read_text(encoding="utf-8")
     for name, kind in events.KINDS.items():
-        (row,) = [line for line in text.splitlines() if line.startswith(f"| `{name}` |")]
-        assert {*kind._fields} <= set(re.findall(r"`(\w+)`", row)), name
+        rows = "".join(line for line in text.splitlines() if line.startswith(f"| `{name}` |"))
+        assert {name, *kind._fields} <= set(re.findall(r"`(\w+)`", rows)), name
     facts = (Crash, Example, Seen, Trial, Issue, Bisection)
     fields = {field.name for kind in facts for field in dataclasses.fields(kind)} - {"data"}
     _, _, of_crash = text.partition("## A crash")

@@ -16,14 +16,15 @@ import psutil
 from fuzzfarm.harness.tests import machines
 from fuzzfarm.harness.tests.farm import LIMIT_S, ROOT, Farm, finish, pause
 
-DEPLOYMENT = ROOT / "docs/reference/distributed.md"
+PAGES = (ROOT / "docs/reference/distributed.md", ROOT / "harness/distributed/DEPLOYMENT.md")
 DASK = (sys.executable, "-m", "dask")
 PRIVATE = ("--protocol", "tls", "--no-dashboard", "--dashboard-address", "127.0.0.1:0")
 
 
 def recipe(heading, number=0):
-    """Return a code block from a section of the deployment page."""
-    section = DEPLOYMENT.read_text(encoding="utf-8").split(f"\n## {heading}\n")[1]
+    """Return a code block from a section of the deployment pages."""
+    text = "".join(page.read_text(encoding="utf-8") for page in PAGES)
+    section = text.split(f"\n## {heading}\n")[1]
     return re.findall(r"^```\w+\n(.*?)^```", section, re.DOTALL | re.MULTILINE)[number]
 
 
