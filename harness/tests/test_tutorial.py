@@ -1,5 +1,6 @@
 """The tutorial works as it is written: its files, commands, exit codes and output."""
 
+import json
 import os
 import pathlib
 import re
@@ -23,9 +24,9 @@ def shell(line, folder):
     variables |= {
         f"GIT_{who}_{what}": "x" for who in ("AUTHOR", "COMMITTER") for what in ("NAME", "EMAIL")
     }
-    line = line.replace("--seconds 5", "--executions 3000")  # a busy machine does less in that time
+    line = line.replace("@COMMIT", f"@{'0' * 40}")
     done = subprocess.run(
-        ["sh", "-c", line.replace("fuzz run ", "fuzz run --seed 1 ")],
+        ["sh", "-c", line],
         cwd=folder,
         env=variables | FEW_PLUGINS,
         capture_output=True,
@@ -38,7 +39,7 @@ def shell(line, folder):
     return done.stdout
 
 
-def test_the_tutorial_leads_from_nothing_to_a_fixed_bug(tmp_path):
+def test_the_tutorial_leads_from_nothing_to_fixed_bugs(tmp_path):
     printed = ""
     for language, name, content in BLOCK.findall(PAGE.read_text(encoding="utf-8")):
         if name:
@@ -48,6 +49,6 @@ def test_the_tutorial_leads_from_nothing_to_a_fixed_bug(tmp_path):
             printed = "".join(shell(line, tmp_path) for line in content.splitlines())
         else:
             assert [line for line in content.splitlines() if line not in printed] == [], printed
-    guide = (PAGE.parent / "guides" / "check-pull-requests.md").read_text(encoding="utf-8")
-    assert (tmp_path / ".github/workflows/fuzz-gate.yml").read_text(encoding="utf-8") in guide
-    assert '"state": "fixed"' in shell("triage list --json", tmp_path)
+    assert "path:contain" in (tmp_path / ".github/workflows/fuzz.yml").read_text(encoding="utf-8")
+    crashes = json.loads(shell("triage list --json", tmp_path))["crashes"]
+    assert [crash["state"] for crash in crashes] == ["fixed", "fixed"]
