@@ -15,7 +15,6 @@ from fuzzfarm.triage.text import replay_command
 
 MAX_BYTES: Final = 2000
 """The size that the JSON text of a finding stays below."""
-MAX_COMMAND: Final = 380
 _LIMITS: Final = ((400, 20), (200, 12), (120, 8), (80, 5), (50, 3), (30, 2), (12, 1), (4, 1))
 """The most characters of a text and the most items of a list, from generous to tight."""
 
@@ -50,7 +49,7 @@ def _description(crash: Crash) -> dict[str, str | list[str]]:
     if not cases:
         return {
             **general,
-            "input": layout.reproducer_lines(finding, layout.FULL._replace(command=MAX_COMMAND)),
+            "input": layout.reproducer_lines(finding),
             "observed": layout.observed(finding),
         }
     return {
@@ -75,4 +74,10 @@ def _cut(value: str | Sequence[str], characters: int, items: int) -> str | list[
             f"… {len(value) - items} more",
             *value[len(value) - last :],
         ]
-    return [fitting.without_middle(line, characters) for line in value]
+    return [_cut_line(line, characters) for line in value]
+
+
+def _cut_line(line: str, characters: int) -> str:
+    if isinstance(line, fitting.Whole) and len(line) > characters:
+        return "…"  # a part of a command would mislead
+    return fitting.without_middle(line, characters)

@@ -93,7 +93,8 @@ def crashes(
     total = sum(len(group.crashes) for group in groups)
     if every_crash:
         groups = [CrashesGrouped((crash,)) for group in groups for crash in group.crashes]
-    has_tests = any(description.cases for description in record.descriptions.values())
+    described = record.descriptions.values()
+    has_tests = any(finding.reproducer.test for event in described for finding in event.findings)
     shown = groups if every_crash else groups[: LISTED_TESTS if has_tests else LISTED]
     ending = [""] if groups else []
     ending += packages.possible_bugs(

@@ -1,6 +1,7 @@
 """Groups of crashes in a run's summary, in `triage list` and `triage show`, and in reports."""
 
 import json
+import re
 
 import pytest
 
@@ -10,6 +11,7 @@ from fuzzfarm.harness.grouping.groups import Group, SuspiciousLine
 from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.output import findings, group_description
 from fuzzfarm.harness.output.run_record import RunRecord
+from fuzzfarm.harness.output.tests.descriptions import description_of
 from fuzzfarm.harness.tests import leaky
 from fuzzfarm.reports.action import public_events
 from fuzzfarm.reports.cli import reports
@@ -36,10 +38,6 @@ def ids(home):
 
 def found(name, *, new=True):
     return events.CrashFound(name, new, "confirmed", "3/3", "oracle", "t", 1, f"fuzz replay {name}")
-
-
-def description_of(name):
-    return events.CrashTold(name, "t", "", "", "", ("'x'",), 1, f"fuzz replay {name}")
 
 
 def finished(new, known=(), flaky=()):
@@ -120,10 +118,10 @@ def test_triage_lists_and_shows_groups(home, ids, capsys):
         assert code == 0
         return out
 
-    first, second, more, evidence, *_ = triage("list").splitlines()
-    assert ([first[:18], second[:18]], more) == (ids[:2], f"  {MORE}")
+    rows, _, evidence = triage("list").partition(f"\n  {MORE}\n")
+    assert re.findall(r"(?m)^crash-\w+", rows) == ids[:2]
     assert "value is out of range" in evidence
-    assert sorted(line[:18] for line in triage("list", "--all").splitlines()) == sorted(ids)
+    assert sorted(line[:18] for line in triage("list", "--all").splitlines()[1:]) == sorted(ids)
     record = json.loads(triage("list", "--json"))
     assert {it["id"]: it["group"] for it in record["crashes"]} == {
         ids[0]: ids[0],

@@ -149,7 +149,7 @@ def test_crashes_replay_and_minimize_as_the_same_crashes(
 
 
 def test_crashes_are_shown_as_text(command: Command, ids: dict[str, str]) -> None:
-    assert command(triage, "list", "--all")[1].count("\n") == 3
+    assert command(triage, "list", "--all")[1].count("\n") == 1 + 3
     for crash in ids.values():
         assert "***" in command(triage, "show", crash)[1]
         assert TOKEN.encode().hex() not in command(triage, "show", crash, "--json")[1]

@@ -4,7 +4,6 @@ import base64
 import contextlib
 import dataclasses
 import io
-import pathlib
 import re
 import zlib
 
@@ -17,10 +16,11 @@ from fuzzfarm.harness.events import events
 from fuzzfarm.harness.failures.case_report import CaseReport, Cause, SuspectedLine
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.home import find_home
-from fuzzfarm.harness.output import failing_cases
 from fuzzfarm.harness.output.console import Console
+from fuzzfarm.harness.output.crash_description import early_title
+from fuzzfarm.harness.output.presentation import layout, presenting, stacks, suspects
+from fuzzfarm.harness.output.tests.descriptions import event_of
 from fuzzfarm.harness.tests.farm import Farm
-from fuzzfarm.triage import finding
 from fuzzfarm.triage.commands import list as list_command
 from fuzzfarm.triage.commands import show
 from fuzzfarm.triage.crash_entry import Entry
@@ -132,9 +132,9 @@ def crash_of(failure):
 @pytest.mark.parametrize("kind", ["exception", "hang", "death"])
 def test_an_old_crash_shows_its_arguments(kind):
     crash = crash_of(Failure(kind, "Error", text=OLD_TEXT))
-    text = "\n".join(finding.explanation(Entry(crash), pathlib.Path.cwd()))
+    text = "\n".join(layout.report(presenting.of_crash(crash)))
     assert "arguments: items=[1, 2], flag=False\nsteps:\n  Draw 1: 5\nobserved: Error" in text
-    assert finding.stack(crash) == "the stack"
+    assert stacks.of_crash(crash) == "the stack"
 
 
 @pytest.mark.parametrize(
@@ -149,7 +149,7 @@ def test_an_old_crash_shows_its_arguments(kind):
 )
 def test_a_line_is_suspected_only_with_evidence(passing, compared, label):
     cause = Cause((SuspectedLine("lab.py", 4, "return 1", passing),) * 5, compared)
-    heading, *lines = failing_cases.suspects(Failure("hang", "", case=CaseReport(cause=cause)))
+    heading, *lines = suspects.suspects(Failure("hang", "", case=CaseReport(cause=cause)))
     assert heading.startswith(f"{label} (")
     assert lines == ["  lab.py:4: return 1"] * 3
 
@@ -157,15 +157,14 @@ def test_a_line_is_suspected_only_with_evidence(passing, compared, label):
 def test_a_long_summary_has_the_shrunk_values_of_every_test():
     names = tuple(f"crash-{number}" for number in range(25))
     unshrunk = Failure("exception", "AssertionError", "assert 98765")
-    assert failing_cases.early_title(crash_of(unshrunk)) == "AssertionError"
+    assert early_title(crash_of(unshrunk)) == "AssertionError"
     logged = [events.CrashesGrouped(names[:3])]
     for number, name in enumerate(names):
         case = CaseReport(f"t.py::test_{number}", arguments=(f"amount={number}",))
         crash = crash_of(dataclasses.replace(unshrunk, message="assert 0", case=case))
-        cases = tuple(failing_cases.of_crash(crash))
         logged += [
             events.CrashFound(name, True, "confirmed", "1/1", "exception", "early", 9, "replay"),
-            events.CrashTold(name, crash.title, "", "", "", (), 9, "replay", cases=cases),
+            event_of(dataclasses.replace(presenting.of_crash(crash), crash=name)),
         ]
     logged.append(events.RunFinished("budget", 1, names, (), (), wall_s=1.0))
     console = Console()

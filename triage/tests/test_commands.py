@@ -2,6 +2,7 @@
 
 import dataclasses
 import json
+import re
 from pathlib import Path
 
 import pytest
@@ -62,9 +63,9 @@ def confirm(home: Home, crash: Crash) -> None:
 def test_list_is_one_line_a_crash(home: Home, capsys: pytest.CaptureFixture[str]) -> None:
     """The latest crash comes last, and every line ends with its replay command."""
     later, earlier = stored(home, time_s=2e9), stored(home, "sql", time_s=1e9)
-    code, out, err = ran(capsys, "list")
+    code, out, err = ran(capsys, "list", "--all")
     assert (code, err) == (0, "")
-    first, last = out.splitlines()
+    _, first, last = out.splitlines()
     assert first.startswith(earlier.id)
     assert first.endswith(
         f"ValueError in redis._parsers.read: bad \\x1b[31m number  fuzz replay {earlier.id}"
@@ -85,7 +86,7 @@ def test_list_filters_by_target_and_state(home: Home, capsys: pytest.CaptureFixt
         (["--target", "*", "--state", "new"], [resp.id]),
     ):
         code, out, err = ran(capsys, "list", *args)
-        assert (0, chosen) == (code, [line.split()[0] for line in out.splitlines()])
+        assert (0, chosen) == (code, re.findall(r"(?m)^crash-\w+", out))
         assert bool(chosen) != ("no matching crashes in" in err)
     assert ran(capsys, "list", "--state", "odd")[0] == 2
 
@@ -139,7 +140,7 @@ def test_a_given_home_is_part_of_the_replay_command(
     """The printed command works when it is pasted."""
     other = open_home(tmp_path / "other home")
     crash = stored(other)
-    code, out, _ = ran(capsys, "list", "--home", str(other.root))
+    code, out, _ = ran(capsys, "list", "--all", "--home", str(other.root))
     assert code == 0
     assert out.endswith(f"fuzz replay {crash.id} --home '{other.root}'\n")
 

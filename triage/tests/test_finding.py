@@ -10,10 +10,10 @@ from fuzzfarm.harness.crashes.crash import Crash, of
 from fuzzfarm.harness.crashes.store import load
 from fuzzfarm.harness.failures.failure import Failure, Frame
 from fuzzfarm.harness.home import find_home
+from fuzzfarm.harness.jobs.fork_replay import MAX_NOTES
+from fuzzfarm.harness.output.presentation import layout, presenting, stacks
 from fuzzfarm.harness.tests.farm import Example, Farm, write_project
 from fuzzfarm.targets.toolkit.notes import HEADING
-from fuzzfarm.triage import finding
-from fuzzfarm.triage.crash_entry import Entry
 from fuzzfarm.triage.github import body
 from fuzzfarm.triage.tests.filing import occurrence
 from fuzzfarm.triage.tests.frail import BARE, pytest_output, write_files
@@ -67,7 +67,7 @@ def crash_of(failure: Failure, **changes: object) -> Crash:
 
 
 def explained(failure: Failure) -> list[str]:
-    return finding.explanation(Entry(crash_of(failure)), pathlib.Path.cwd())
+    return layout.report(presenting.of_crash(crash_of(failure)))
 
 
 @pytest.mark.parametrize("form", ["show", "issue", "markdown", "sarif", "junit"])
@@ -75,9 +75,9 @@ def test_a_report_explains_a_violation(farm: Farm, form: str) -> None:
     text = report(farm, form)
     assert EXPLAINED in text
     assert text.count("sent: ('DOUBLE', 2)") == 1
-    assert "a disagreement between" in text
-    assert "a bug of" not in text
-    assert "old" not in text.partition("finding:")[2].partition("where:")[0]
+    assert "a checked property does not hold" in text
+    assert "a bug in" not in text
+    assert "old" not in text.partition("finding:")[2].partition("where:")[0].split()
 
 
 @pytest.mark.integration
@@ -98,33 +98,34 @@ def test_a_check_with_notes_and_a_key_becomes_a_test(farm: Farm, tmp_path: pathl
 @pytest.mark.parametrize("kind", ["exception", "death", "oracle", "hang", "memory", "leak"])
 def test_only_an_exception_or_a_crash_is_a_bug_of_the_package(kind: str) -> None:
     failure = Failure(kind, "Error", frames=(Frame("redis", "read", 3),))
-    verdict = finding.verdict(crash_of(failure))
+    verdict = presenting.of_crash(crash_of(failure)).verdict
     assert "redis" in verdict
-    assert ("a bug of redis" in verdict) == (kind in ("exception", "death"))
-    assert "bug" not in finding.verdict(crash_of(failure, subject_version=None))
+    assert ("a bug in redis" in verdict) == (kind in ("exception", "death"))
+    assert "bug" not in presenting.of_crash(crash_of(failure, subject_version=None)).verdict
 
 
 def test_without_notes_the_input_is_what_was_sent() -> None:
     failure = Failure("exception", "ValueError", "bad", text=TRACEBACK)
-    assert explained(failure)[1:] == ["input: b'$-0\\r\\n'", "observed: ValueError: bad"]
-    assert finding.stack(crash_of(failure)) == TRACEBACK
+    assert explained(failure)[1:] == ["input of 5 bytes: '$-0\\r\\n'", "observed: ValueError: bad"]
+    assert stacks.of_crash(crash_of(failure)) == TRACEBACK
 
 
 def test_a_hypothesis_test_case_is_what_was_sent() -> None:
     failure = Failure("exception", "ValueError", text=f"state.put(key=0)\n\n{TRACEBACK}")
     assert explained(failure)[1:3] == ["test case:", "  state.put(key=0)"]
-    assert finding.stack(crash_of(failure)) == TRACEBACK
+    assert stacks.of_crash(crash_of(failure)) == TRACEBACK
 
 
-def test_notes_that_do_not_fit_stay_in_the_stack() -> None:
-    notes = "".join(f"  sent: {number}\n" for number in range(20))
+def test_a_report_has_all_notes_that_a_replay_keeps() -> None:
+    notes = "".join(f"  sent: {number}\n" for number in range(MAX_NOTES))
     failure = Failure("exception", "ValueError", text=f"{HEADING}\n{notes}\n{TRACEBACK}")
-    assert explained(failure)[1:3] == ["… 8 earlier lines", "sent: 8"]
-    assert "  sent: 0\n" in finding.stack(crash_of(failure))
+    assert explained(failure)[1:-1] == [f"sent: {number}" for number in range(MAX_NOTES)]
+    assert stacks.of_crash(crash_of(failure)) == TRACEBACK
 
 
 def test_a_long_message_keeps_its_values_and_is_escaped() -> None:
     message = "wrong\x1b[2J" + "\ndetail" * 50 + "\n  expected: 4\n  actual:   5"
     lines = explained(Failure("oracle", "Violation", message, "key"))
     assert "violation: wrong\\x1b[2J" in lines
-    assert lines[-3:] == ["  … 40 more lines", "  expected: 4", "  actual:   5"]
+    assert "  … 32 more lines" in lines
+    assert lines[-2:] == ["  expected: 4", "  actual:   5"]

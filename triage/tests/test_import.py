@@ -111,7 +111,7 @@ def test_lines_are_those_of_list(
 ) -> None:
     """New crashes come first, and then changed ones."""
     _, out, _ = ran(capsys, "import", other.root)
-    assert out.splitlines()[:-1] == ran(capsys, "list", "--all")[1].splitlines()
+    assert out.splitlines()[:-1] == ran(capsys, "list", "--all")[1].splitlines()[1:]
     again, added = stored(other, b"1", "first", "run-2"), stored(other, b"three", "third")
     _, out, _ = ran(capsys, "import", other.root)
     assert [line.split()[0] for line in out.splitlines()] == [added.id, again.id, "crashes:"]

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import dataclasses
+import enum
 from collections.abc import Callable
 from typing import Any, Final
 
@@ -47,6 +49,8 @@ def parse(line: str, translate: Clean) -> Envelope:
 def _bounded(value: Any, clean: Clean) -> Any:
     """Return a field, whose type has been checked, within the limits for its size."""
     match value:
+        case enum.Enum():
+            return value
         case str():
             return clean(value)
         case tuple():
@@ -55,6 +59,9 @@ def _bounded(value: Any, clean: Clean) -> Any:
             return {name: _bounded(item, clean) for name, item in value.items()}
         case bool() | None:
             return value
+    if dataclasses.is_dataclass(value) and not isinstance(value, type):
+        fields = {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
+        return dataclasses.replace(value, **_bounded(fields, clean))
     if abs(value) > MAX_NUMBER:
         raise ValueError("a field is not a number in the allowed range")
     return max(value, 0)

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import dataclasses
-
 from fuzzfarm.harness.engines.interface import Engine, Forking, InputFormat
 from fuzzfarm.harness.engines.python_program import (
     MINIMIZE,
@@ -39,9 +37,7 @@ def _reproducer(failing: Failing) -> Reproducer | None:
         for message in messages
         if message.direction == dialogs.SEND
     )
-    if not sent:
-        return None
-    return dataclasses.replace(of_values(noted(failing.failure) or sent), is_encoded=True)
+    return of_values(noted(failing.failure) or sent) if sent else None
 
 
 ENGINE = Engine(

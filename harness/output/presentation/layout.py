@@ -129,7 +129,7 @@ def further_lines(findings: Sequence[Finding]) -> list[str]:
 def reproducer_lines(finding: Finding, limits: Limits = FULL) -> list[str]:
     """Return the lines of the reproducer, and the inputs that must precede it."""
     lines = _some([_text(line, finding, limits) for line in finding.reproducer.lines], limits.steps)
-    if finding.earlier and finding.reproducer.is_encoded:
+    if finding.earlier and finding.reproducer.test:
         lines.append(f"after {finding.earlier[0]}, in the same process")
     elif finding.earlier:
         lines.append("after these inputs, in the same process:")
@@ -180,11 +180,11 @@ def details(finding: Finding, limits: Limits = FULL) -> list[str]:
 
 
 def _narrowed(lines: Sequence[str], width: int) -> Iterator[str]:
-    """Cut values to one line. A sentence or a step is worth several lines."""
+    """Cut values that need more than two lines to one. A sentence or a step is worth several lines."""
     for line, short in zip(lines, fitting.differing_parts(lines, width), strict=True):
         if line.startswith(" "):
             yield _limited(line, BRIEF)
-        elif _VALUE.match(line) and not isinstance(line, fitting.Whole):
+        elif len(line) > 2 * width and _VALUE.match(line) and not isinstance(line, fitting.Whole):
             yield short
         else:
             yield _limited(line, FULL)

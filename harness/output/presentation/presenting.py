@@ -81,13 +81,14 @@ def of_failure(failing: Failing) -> Finding:
     """Return the part of a finding that follows from one failure, which need not be stored."""
     failure, reproducer = failing.failure, _masked(reproducer_of(failing))
     *before, _ = input_sequences.split(failing.data)
-    noun = "test case" if failure.case or reproducer.test else "input"
+    is_case = bool(failure.case or reproducer.test)
     earlier, remarks, history = [], [], []
     if failure.kind == "leak":
         if not failure.tool:
-            remarks.append(f"{counted(len(before) + 1, noun)}, run repeatedly")
-    elif before and reproducer.is_encoded:
-        earlier.append(counted(len(before), f"other {noun}"))
+            inputs = counted(len(before) + 1, "test case" if is_case else "input")
+            remarks.append(f"{inputs}, run repeatedly")
+    elif before and is_case:  # their bytes are not readable
+        earlier.append(counted(len(before), "other test case"))
     else:
         earlier += [literal(data, failing.target) for data in before[-MOST_EARLIER:]]
     if failure.evidence:

@@ -13,7 +13,8 @@ from fuzzfarm.harness.output.presentation import layout, presenting
 from fuzzfarm.targets.toolkit import front_ends, notes
 
 _CALLERS: Final = (
-    r"fuzzfarm/(?:harness|targets/(?:frontends|toolkit|support))|_pytest|pluggy|hypothesis"
+    r"fuzzfarm/(?:harness|targets/(?:frontends|toolkit|support))"
+    r"|(?:site|dist)-packages/(?:_pytest|pluggy|hypothesis)"
 )
 _LEADING: Final = re.compile(
     rf"""(?m)^(Traceback \(most recent call last\):\n)"""

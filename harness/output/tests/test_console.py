@@ -18,9 +18,9 @@ from collections.abc import Iterable
 import pytest
 import rich.cells
 
+from fuzzfarm.harness.engines.reproducers import Line, Reproducer, Role, of_values, section
 from fuzzfarm.harness.events.events import (
     CrashFound,
-    CrashTold,
     Envelope,
     Event,
     InputKept,
@@ -33,11 +33,12 @@ from fuzzfarm.harness.events.events import (
     RunStarted,
     WorkerDied,
 )
+from fuzzfarm.harness.events.finding import Location
 from fuzzfarm.harness.output import packages
 from fuzzfarm.harness.output.console import DEATHS_SHOWN, Console
 from fuzzfarm.harness.output.findings import Layout
+from fuzzfarm.harness.output.tests.descriptions import description_of
 from fuzzfarm.harness.tests.farm import ROOT
-from fuzzfarm.targets.toolkit import notes
 
 JOB = "resp:parse"
 """A job name with a colon. With another colon after it, `:parse:` looks like an emoji code."""
@@ -139,11 +140,15 @@ def test_crash_lines_end_with_the_replay(capsys: pytest.CaptureFixture[str]) -> 
 
 def test_the_summary_begins_with_what_a_user_needs(capsys: pytest.CaptureFixture[str]) -> None:
     """It shows the failure, its location and input, whose code failed, and the next command."""
-    bytes_of = CrashTold(
-        "crash-1", "KeyError in a.b", "src/a.py:3", "rows[name]", "", ("'x'",), 1, "fuzz replay x"
-    )
-    case = CrashTold(
-        "crash-2", "KeyError in c.d", "c/d.py:9", "", "c 2.0", ("f(n=1)", "g()"), 9, "fuzz replay y"
+    location = Location("src/a.py", 3, code="rows[name]")
+    bytes_of = description_of("crash-1", "KeyError in a.b", location=location)
+    steps = of_values(section("test case", ("f(n=1)", "g()")))
+    case = description_of(
+        "crash-2",
+        "KeyError in c.d",
+        location=Location("c/d.py", 9),
+        package="c 2.0",
+        reproducer=steps,
     )
     end = finished(new=("crash-2",), known=("crash-1",))
     receive([crash("crash-1", new=False), crash("crash-2"), bytes_of, case, end])
@@ -154,12 +159,12 @@ def test_the_summary_begins_with_what_a_user_needs(capsys: pytest.CaptureFixture
         "  test case:",
         "    f(n=1)",
         "    g()",
-        "  fuzz replay y",
+        "  fuzz replay crash-2",
         "crash-1  known, confirmed (reproduced 1/1)",
         "  KeyError in a.b",
         "  src/a.py:3: rows[name]",
         "  input of 1 byte: 'x'",
-        "  fuzz replay x",
+        "  fuzz replay crash-1",
         "",
     ]
 
@@ -180,11 +185,11 @@ def test_each_job_has_one_line_and_the_next_command_comes_last(capsys) -> None:
 def test_a_summary_fits_the_terminal_and_shows_where_values_differ(capsys, monkeypatch, width):
     monkeypatch.setenv("COLUMNS", str(width))
     values = (
-        f"{label}: {[*range(60), last, *range(30)]}" for label, last in (("a", 777), ("b", 888))
+        Line(label, f"{[*range(60), last, *range(30)]}") for label, last in (("a", 777), ("b", 888))
     )
     replay = f"fuzz replay crash-1 --home '/some folder/{'x' * 150}'"
-    description = CrashTold(
-        "crash-1", "word \u6f22\u5b57 " * 30, "", "", "", (), 1, replay, notes=(*values,)
+    description = description_of(
+        "crash-1", "word \u6f22\u5b57 " * 30, command=replay, reproducer=of_values((*values,))
     )
     receive([crash("crash-1"), description, END, finished(new=("crash-1",))])
     out = capsys.readouterr().out
@@ -197,24 +202,19 @@ def test_a_summary_fits_the_terminal_and_shows_where_values_differ(capsys, monke
 
 def test_later_crashes_are_brief_but_keep_their_reproducers(capsys) -> None:
     names = [f"crash-{number}" for number in range(7)]
-    calls = ("call: import shop", *["call: cart.add(1)"] * 8, "call: cart.pay()")
-    description = [
-        CrashTold(it, "KeyError", "", "", "", (), 1, "fuzz replay", notes=calls) for it in names
-    ]
+    calls = ("import shop", *["cart.add(1)"] * 8, "cart.pay()")
+    short = Line("call", "; ".join(calls[1:]), Role.PYTHON)
+    program = Reproducer(tuple(Line("call", call, Role.PYTHON) for call in calls), short)
+    description = [description_of(name, "KeyError", reproducer=program) for name in names]
     receive([*map(crash, names), *description, END, finished(new=tuple(names))])
     lines = capsys.readouterr().out.splitlines()
     assert (len(lines) <= 40, lines.count("  call: cart.pay()")) == (True, 2)
-    assert lines[lines.index("crash-6  new: KeyError") + 1].startswith("  call: cart.add")
+    assert lines[lines.index("crash-6  new: KeyError") + 1] == f"  {short}"
 
 
 def test_a_package_without_a_total_of_branches_shows_their_count() -> None:
     api = {"public": 4, "reached": 3, "unreached": [], "branches": 0}
     assert packages.reached([END._replace(api=api)]) == "3 of 4 public callables and 41 branches"
-
-
-def test_the_requests_after_a_traceback_are_its_notes() -> None:
-    exchange = ["Request:  curl -i -X GET http://localhost/a", "Response: 500"]
-    assert notes.of_failure("\n".join(["Traceback", "KeyError: 1", *exchange])) == exchange
 
 
 def test_the_verbose_summary_of_jobs(capsys: pytest.CaptureFixture[str]) -> None:

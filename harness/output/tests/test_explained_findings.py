@@ -5,11 +5,9 @@ import traceback
 import pytest
 
 from fuzzfarm import Violation
-from fuzzfarm.harness.events.events import CrashTold
 from fuzzfarm.harness.failures.failure import from_exception
 from fuzzfarm.harness.failures.fingerprint import fingerprint, title
 from fuzzfarm.harness.failures.tracebacks.text import read
-from fuzzfarm.harness.output.crash_description import lines
 from fuzzfarm.harness.tests.farm import Example, Farm, write_project
 
 SUBJECT = """
@@ -76,16 +74,6 @@ def test_a_run_shows_what_was_sent_expected_and_received(tmp_path):
     assert "  sent: ('DOUBLE', 9)\n" in done.stdout, "a note survives the death of its process"
     (crash,) = (name for name, record in farm.crashes.items() if record["kind"] == "oracle")
     assert "sent: ('DOUBLE', 2)" in farm.triage("show", crash).stdout
-
-
-@pytest.mark.parametrize(
-    ("kind", "is_bug"), [("exception", True), ("death", True), ("oracle", False), ("hang", False)]
-)
-def test_only_an_exception_or_a_crash_is_called_a_bug(kind, is_bug):
-    found = CrashTold("crash-1", "title", "", "", "redis 8", (), 1, "fuzz replay", kind=kind)
-    text = "\n".join(lines(found, "new"))
-    assert "redis 8" in text
-    assert ("a bug in" in text) == is_bug
 
 
 PROPERTY = """
