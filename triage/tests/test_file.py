@@ -68,6 +68,18 @@ def test_a_crash_becomes_a_complete_issue(desk: Desk) -> None:
     assert (noted.state, noted.issues["octo/hello"].number) == ("filed", 1)
 
 
+def test_an_issue_with_the_internal_name_as_its_label_is_still_recognized(desk: Desk) -> None:
+    own = {"target": "pyfunction", "check": "package", "subject": "name://shop"}
+    desk.seen(**own)
+    desk.file()
+    labels = desk.hub.issues[1]["labels"]
+    (label,) = (label for label in labels if label["name"] == "fuzz: shop")
+    label["name"] = "fuzz: pyfunction"
+    desk.seen(**own, run="later")
+    code, _, err = desk.file()
+    assert (code, desk.ours, err) == (0, [(1, "open")], "1 update\n")
+
+
 def test_a_dry_run_changes_nothing_anywhere(desk: Desk, monkeypatch: pytest.MonkeyPatch) -> None:
     """A dry run lists what --yes would do. Without a token, it does not even read."""
     one, two = desk.seen(1), desk.seen(2)
