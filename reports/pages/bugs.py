@@ -18,6 +18,7 @@ from fuzzfarm.harness.failures.fingerprint import parts
 from fuzzfarm.harness.failures.fingerprint_line import Parts
 from fuzzfarm.harness.failures.frames import Sieve
 from fuzzfarm.harness.failures.origin import origin, resolved
+from fuzzfarm.harness.output import fitting
 from fuzzfarm.harness.output.presentation import layout, locations, presenting
 from fuzzfarm.targets.toolkit.kinds import Check
 from fuzzfarm.targets.toolkit.wire import dialogs
@@ -98,7 +99,7 @@ class Bug:
     @property
     def reproducer(self) -> list[str]:
         """The lines of the reproducer for the table."""
-        test = self.finding.reproducer.test.split("::", 1)[-1]
+        test = fitting.cut(self.finding.reproducer.test.split("::", 1)[-1], _ROW.value)
         return [*filter(None, [test, *layout.reproducer_lines(self.finding, _ROW)])]
 
     @property

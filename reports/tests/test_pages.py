@@ -83,7 +83,7 @@ def test_a_link_unfolds_its_crash_and_its_command_is_copied(browser, usual):
     address, ids = usual
     browser.open(f"{address}#{ids[0][:13]}")
     assert browser.one(f"#{ids[0]} mark").text == "self.rows_0[at]"
-    compile(browser.one(".fold .command pre").get_property("textContent"), "test", "exec")
+    assert f"triage keep {ids[0]}" in browser.one(".fold").text
     browser.switch_to.active_element.send_keys("\n")
     browser.until("!document.querySelector('.fold')")
     browser.one(".copy").click()
@@ -131,12 +131,15 @@ def test_a_violation_explains_itself(browser, home):
     crash, *_ = store.record(home, store.Occurrence(*fields, homes.BEGIN_S))
     browser.open(f"{built(home).as_uri()}#{crash.id}", 390)
     assert browser.one(".title b").text == wording
-    assert browser.one(".fold pre").text == wording
-    assert browser.one(".notes").text == sent
-    values = ["expected", repr("e" * 390), "actual", repr("a" * 390)]
-    assert browser.one(".compared").text.split() == values
-    assert browser.one(".expects").text == discover().found["resp"].target.checks["parse"].summary
-    assert "in test_a_violation_explains_itself" in browser.one(".calls").text
+    _, requirement, *values, location = browser.one(".report").text.splitlines()[:7]
+    assert requirement.endswith(discover().found["resp"].target.checks["parse"].summary)
+    assert values == [
+        sent,
+        f"violation: {wording}",
+        f"  expected: {'e' * 390!r}",
+        f"  actual:   {'a' * 390!r}",
+    ]
+    assert location.endswith("in test_a_violation_explains_itself")
     assert browser.value("document.documentElement.scrollWidth") <= 390
 
 
@@ -205,7 +208,8 @@ def test_the_same_files_give_the_same_bytes(home, tmp_path):
 @pytest.mark.integration
 def test_incompressible_data_is_truncated_with_a_note(browser, home):
     noise = random.Random(1)
-    texts = (f"Failing test case:\n{noise.randbytes(4000).hex()}\n\nx" for _ in range(300))
+    steps = (noise.randbytes(4000).hex("\n", 200) for _ in range(300))
+    texts = (f"Failing test case:\n{lines}\n\nx" for lines in steps)
     first, *_ = (homes.crash(home, number, text=text) for number, text in enumerate(texts))
     file = built(home)
     assert 1_300_000 < file.stat().st_size < 1_500_000

@@ -123,17 +123,22 @@ def command(
         if count < len(chosen) and not every_crash:
             total = f"{len(chosen):,} crashes in {counted(count, 'group')}"
             click.echo(f"{total}; --all lists every crash", err=True)
-        for one in likenesses(chosen):
-            if not every_crash and group_of[one.crash] == group_of[one.into]:
-                continue
-            merge = f"triage merge {one.into} {one.crash}{home_option(home)}"
-            advice = f"probably the same: {safe(one.why)}: `{merge}`"
-            click.echo("\n".join(fitting.fitted([advice], table.width)), err=True)
+        advice = _merge_advice(chosen, {} if every_crash else group_of, home_option(home))
+        for text in fitting.fitted(advice, table.width):
+            click.echo(text, err=True)
     damaged_folders.report(problems)
     if not chosen and not is_for_program:
         others = f" ({len(known)} did not match)" if known else ""
         click.echo(f"no matching crashes in {store.root}{others}", err=True)
     return damaged_folders.exit_code()
+
+
+def _merge_advice(chosen: Sequence[Crash], group_of: dict[str, str], options: str) -> Iterator[str]:
+    """Yield a line for each pair of similar crashes that is not shown as one group."""
+    for pair in likenesses(chosen):
+        if not group_of or group_of[pair.crash] != group_of[pair.into]:
+            merge = f"triage merge {pair.into} {pair.crash}{options}"
+            yield f"probably the same: {safe(pair.why)}: `{merge}`"
 
 
 def _compact(chosen: Sequence[Crash], groups: Sequence[Group], home: pathlib.Path | None) -> str:

@@ -180,7 +180,7 @@ def details(finding: Finding, limits: Limits = FULL) -> list[str]:
 
 
 def _narrowed(lines: Sequence[str], width: int) -> Iterator[str]:
-    """Cut values that need more than two lines to one. A sentence or a step is worth several lines."""
+    """Cut values that need more than two lines to one. Sentences and steps may take several."""
     for line, short in zip(lines, fitting.differing_parts(lines, width), strict=True):
         if line.startswith(" "):
             yield _limited(line, BRIEF)
