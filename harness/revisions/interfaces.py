@@ -90,6 +90,13 @@ def lost_names(pair: Pair, base: Side, scratch: pathlib.Path) -> list[tuple[str,
     return list(answer)
 
 
+def has_callables(pair: Pair, scratch: pathlib.Path) -> bool:
+    """Return False if a package has nothing of its own to call, as when it only re-exports."""
+    settings = FunctionSettings.of_subject(pair.job.selected.subject)
+    with _inspecting(pair.new_side(scratch), scratch) as ask:
+        return ask(inspector.has_callables, (settings.module, settings.own)) is not False
+
+
 def _at_risk(pair: Pair, code: ChangedCode) -> tuple[dict[str, pathlib.Path], dict[str, bool]]:
     """Return the file of each module to import, and whether it is a program that must not start.
 

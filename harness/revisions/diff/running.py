@@ -19,15 +19,16 @@ from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import recordings
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
 from fuzzfarm.harness.output.listeners import Sink
-from fuzzfarm.harness.planning.obligations import Results
+from fuzzfarm.harness.planning.obligations import Results, not_tested
 from fuzzfarm.harness.planning.options import Options, new_name
 from fuzzfarm.harness.planning.planning import Plan, planned, selected
 from fuzzfarm.harness.planning.request import RunRequest
+from fuzzfarm.harness.protocol.evidence import Owed
 from fuzzfarm.harness.revisions.affected import Choice, choose
 from fuzzfarm.harness.revisions.changed_code import ChangedCode
 from fuzzfarm.harness.revisions.diff import intentions
 from fuzzfarm.harness.revisions.diff.review import NOTHING, Compared, Review
-from fuzzfarm.harness.revisions.interfaces import Imports, lost_names
+from fuzzfarm.harness.revisions.interfaces import Imports, has_callables, lost_names
 from fuzzfarm.harness.revisions.versions import Base, Pair, start
 from fuzzfarm.harness.runs.execution import execute, execute_elsewhere, interrupted_events
 from fuzzfarm.harness.runs.run_status import FAILED, NOT_TESTED
@@ -59,10 +60,15 @@ class Diff:
         choices = choose([pair.job.selected for pair in pairs], (), changes)
         elsewhere = {file: old for pair in pairs for file, old in pair.elsewhere().items()}
         code, imports = ChangedCode(changes, choices, elsewhere), Imports()
+        without_callables: list[str] = []
+        has_alternatives = len(pairs) > 1 and not self.request.selections
 
         def conclude(results: Results) -> Iterator[Item]:
             yield from imports.items(0 if self.fail_on == NOTHING else FAILED)
             yield from code.items(results, imports.imported)
+            for name in without_callables:
+                reason = "it defines no public function or class of its own"
+                yield not_tested(Owed.MODULE, name, reason, 0 if results.jobs else NOT_TESTED)
 
         with temporary_folder("fuzzfarm-diff-") as scratch:
             code.change.focus.write(scratch / "focus.json")
@@ -76,7 +82,10 @@ class Diff:
                 imports.check(pair, code, folder, base)
                 if base is not None and pair.packages[0].name not in imports.broken:
                     lost += lost_names(pair, base, folder)
-                    jobs.append(self._prepared(pair, base, folder))
+                    if has_alternatives and not has_callables(pair, folder):
+                        without_callables.append(pair.packages[0].name)
+                    else:
+                        jobs.append(self._prepared(pair, base, folder))
             review = Review(
                 self.home, self.base, code.change, jobs, lost, accepted, self.fail_on, self.began_s
             )

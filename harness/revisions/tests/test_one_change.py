@@ -288,3 +288,14 @@ def test_an_unrelated_target_does_not_stand_in_for_the_package(tmp_path):
     git(farm.project, "branch", "--move", "main", "unusual")
     git(farm.project, "commit", "--all", "--amend", "--no-edit")
     assert "tested 1 of 2 jobs" in farm.fuzz("gate", "--executions", "10").stdout
+
+
+@integration
+def test_a_package_that_only_reexports_another_is_listed_and_does_not_stop_a_diff(tmp_path):
+    farm = repository(tmp_path, LAB | {"labs/__init__.py": "from lab import size\n"})
+    write(farm.project, {"lab/__init__.py": OTHER.replace("len(text) * unit", "unit * len(text)")})
+    done = farm.fuzz(*DIFF)
+    assert done.code == 0, done.stdout + done.stderr
+    assert "not tested: labs: it defines no public function or class" in done.stdout
+    write(farm.project, LAB | {"labs/__init__.py": "from lab import size\nsize = len\n"})
+    assert farm.fuzz(*DIFF).code == 3

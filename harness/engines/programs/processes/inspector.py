@@ -84,6 +84,11 @@ def public_names(subject: tuple[str, str, Sequence[str]]) -> dict[str, list[str]
     return found
 
 
+def has_callables(package: tuple[str, Sequence[str]]) -> bool:
+    """Return whether a package defines a public function or class."""
+    return bool(Api(*package, is_whole=True).members)
+
+
 def lost_names(names: Mapping[str, Sequence[str]]) -> list[tuple[str, str]]:
     """Return those of another version's names that are gone, each with a lost keyword or ""."""
     lost: list[tuple[str, str]] = []
