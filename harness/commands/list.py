@@ -8,6 +8,7 @@ import os
 import pathlib
 import re
 import shlex
+import textwrap
 from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
@@ -15,9 +16,10 @@ import click
 
 from fuzzfarm.harness import completion
 from fuzzfarm.harness.commands import help_texts
+from fuzzfarm.harness.output import fitting
 from fuzzfarm.targets.discovery import project_code
 from fuzzfarm.targets.discovery.hypothesis_files import has_tests
-from fuzzfarm.targets.discovery.own_code import selections_of, suite_of
+from fuzzfarm.targets.discovery.own_code import selections_of, short_form, suite_of
 from fuzzfarm.targets.discovery.project_code import Part, PartKind
 from fuzzfarm.targets.discovery.registry import Found, Registry, discover
 from fuzzfarm.targets.frontends.project_parts import Parts
@@ -26,6 +28,15 @@ from fuzzfarm.targets.support.inventory.project_files import Inventory
 from fuzzfarm.targets.support.user_code import project_root
 from fuzzfarm.targets.toolkit import front_ends
 
+COLUMNS: Final = 80
+"""The width of the overview, unless it goes to a terminal."""
+MOST_PARTS: Final = 16
+"""The number of lines that the overview has for the project, so that it fits into 24."""
+VERBOSE = "List all parts of the project, and all targets with their checks and subjects."
+_OVERVIEW: Final = (
+    *(PartKind.PACKAGE, PartKind.APPLICATION, PartKind.TARGET, PartKind.FUNCTION),
+    *(PartKind.HARNESS, PartKind.TESTS, PartKind.SERVER, PartKind.CLUSTER),
+)
 _HEADINGS: Final = {
     PartKind.HARNESS: "your harnesses and functions",
     PartKind.FUNCTION: "your harnesses and functions",
@@ -43,19 +54,20 @@ _HEADINGS: Final = {
 )
 @click.option("--json", "as_json", is_flag=True, help=help_texts.JSON_OBJECT)
 @click.option("--files", is_flag=True, help="List the role of each file of the project instead.")
-def command(selections: tuple[str, ...], as_json: bool, files: bool) -> None:
-    """List the available targets, checks and subjects.
+@click.option("-v", "--verbose", "is_verbose", is_flag=True, help=VERBOSE)
+def command(selections: tuple[str, ...], as_json: bool, files: bool, is_verbose: bool) -> None:
+    """List what can be fuzzed: your project, and the built-in targets.
 
     \b
     Examples:
-      fuzz list       # show all that can be fuzzed
+      fuzz list       # show an overview
       fuzz list resp  # show the checks and subjects of one target
 
     A target groups checks (properties to test, shown as :CHECK) and subjects (implementations under
     test, shown as @SUBJECT).
 
     Each SELECTION is TARGET[:CHECK][@SUBJECT] and may contain globs, for example resp, 'resp:*' or
-    '*@hiredis'. The default is to list everything, including the packages, applications, harnesses,
+    '*@hiredis'. The default is an overview that starts with the packages, applications, harnesses,
     functions, Hypothesis tests, servers and clusters of your project.
     """
     if files:
@@ -71,6 +83,26 @@ def command(selections: tuple[str, ...], as_json: bool, files: bool) -> None:
             broken.append({"name": "pyproject.toml", "error": str(error)})
 
     project = Parts(known, lambda line: click.echo(line, err=True), on_error=mistaken)
+    if selections or as_json or is_verbose:
+        targets, parts = _selected(selections, project)
+        if as_json:
+            record = {"targets": targets, "project": [*map(_entry, parts)], "broken": broken}
+            click.echo(json.dumps(record, indent=2, ensure_ascii=False))
+            return
+        texts = [_text(target, is_verbose=is_verbose) for target in targets]
+        blocks = [*texts, *_sections(parts)] if selections else [*_sections(parts), *texts]
+        click.echo("\n\n".join(blocks))
+    else:
+        click.echo("\n".join(_overview(project)))
+    for item in broken:
+        click.echo(f"broken: {item['name']}: {item['error']}", err=True)
+
+
+def _selected(
+    selections: tuple[str, ...], project: Parts
+) -> tuple[list[dict[str, Any]], list[Part]]:
+    """Return the records of the selected targets, and the selected parts of the project."""
+    known = project.registry
     named = {text: _named(text) for text in selections}
     others = tuple(text for text in selections if not named[text])
     shown = _shown(others, known) if others or not selections else []
@@ -80,17 +112,48 @@ def command(selections: tuple[str, ...], as_json: bool, files: bool) -> None:
         parts += _of_targets(project, others)
     else:
         parts = project.of(*_HEADINGS)
-    if as_json:
-        record = {"targets": targets, "project": [*map(_entry, parts)], "broken": broken}
-        click.echo(json.dumps(record, indent=2, ensure_ascii=False))
-        return
+    return targets, parts
+
+
+def _sections(parts: Sequence[Part]) -> list[str]:
     sections: dict[str, list[str]] = {}
     for part in parts:
         heading = _HEADINGS[part.kind]
         sections.setdefault(heading, [heading]).append(f"  {part.kind:8}  {_command(part)}")
-    click.echo("\n\n".join([*map(_text, targets), *map("\n".join, sections.values())]))
-    for item in broken:
-        click.echo(f"broken: {item['name']}: {item['error']}", err=True)
+    return ["\n".join(lines) for lines in sections.values()]
+
+
+def _overview(project: Parts) -> Iterator[str]:
+    """Yield the commands for the parts of the project, and then the names of the other targets."""
+    parts = project.of(*_OVERVIEW)
+    yield "your project"
+    yield from _project_lines(parts)
+    listed = {part.name for part in parts if part.kind is PartKind.TARGET}
+    others = sorted(project.registry.found.keys() - listed)
+    names = [name for name in others if not front_ends.named(name).is_internal]
+    are_built_in = all(project.registry.found[name].built_in for name in names)
+    yield from ("", "built-in targets" if are_built_in else "other targets")
+    width = fitting.columns() or COLUMNS
+    yield from textwrap.wrap(", ".join(names), width, initial_indent="  ", subsequent_indent="  ")
+    yield from ("", "`fuzz list resp` describes one target; `fuzz list --verbose` lists everything")
+
+
+def _project_lines(parts: Sequence[Part]) -> Iterator[str]:
+    """Yield at most `MOST_PARTS` lines. The kinds with the most parts are cut first."""
+    if not parts:
+        yield "  no package, harness, Hypothesis test or server was found in this folder"
+        return
+    kinds: dict[PartKind, list[str]] = {}
+    for part in parts:
+        kinds.setdefault(part.kind, []).append(_command(part))
+    most = MOST_PARTS
+    while sum(min(len(commands), most) for commands in kinds.values()) > MOST_PARTS:
+        most -= 1
+    width = max(map(len, (PartKind.FUNCTION, *kinds)))
+    for kind, commands in kinds.items():
+        if len(commands) > most:
+            commands[most - 1 :] = [f"and {len(commands) - most + 1:,} more"]
+        yield from (f"  {kind:{width}}  {text}" for text in commands)
 
 
 def _list_files(*, as_json: bool) -> None:
@@ -213,12 +276,13 @@ def _record(found: Found, shown: set[str] | None) -> dict[str, Any]:
     }
 
 
-def _text(target: dict[str, Any]) -> str:
+def _text(target: dict[str, Any], *, is_verbose: bool) -> str:
     rows = [(f":{check['name']}", check["kind"], check["summary"]) for check in target["checks"]]
-    rows += [
-        (f"@{subject['selected']}", _version(subject), subject["summary"])
-        for subject in target["subjects"]
-    ]
+    for subject in target["subjects"]:
+        name = f"@{subject['selected']}"
+        if not is_verbose:
+            name = short_form(target["name"] + name).removeprefix(target["name"])
+        rows.append((name, _version(subject), subject["summary"]))
     widths = [max(len(row[column]) for row in rows) for column in (0, 1)]
     lines = [f"{target['name']}  {target['summary']}".rstrip()]
     lines += [f"  {name:{widths[0]}}  {what:{widths[1]}}  {text}" for name, what, text in rows]

@@ -125,6 +125,13 @@ class FrontEnd:
     command_label: ClassVar[str] = "directly"
     """The label of the result of `reproduce_command` in `triage show`."""
 
+    @property
+    def is_internal(self) -> bool:
+        """Whether users select the target by naming their code, and never by its own name."""
+        return (
+            self.is_compiled or self.takes_arguments or self.generates_calls or self.collects_tests
+        )
+
     def compiler(self, _subject: str, /) -> str:
         """Return the program with which every machine builds this subject itself, or else ""."""
         return ""

@@ -21,7 +21,7 @@ def _project(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
 def test_every_target_is_shown_with_checks_and_subjects() -> None:
     """The list goes to stdout. Broken targets go to stderr and do not stop the listing."""
-    result = CliRunner().invoke(command, [])
+    result = CliRunner().invoke(command, ["--verbose"])
     assert result.exit_code == 0
     lines = result.stdout.splitlines()
     assert any(line.startswith("canary  A target that fails on purpose") for line in lines)
@@ -55,3 +55,18 @@ def test_a_selection_shows_only_what_it_matches() -> None:
     for wrong in ("canry", "", "canary:", "absent_q"):
         raised = CliRunner().invoke(command, [wrong]).exception
         assert isinstance(raised, FarmError), wrong
+
+
+def test_the_overview_of_a_large_project_fits_on_a_screen(tmp_path, monkeypatch) -> None:
+    monkeypatch.setenv("COLUMNS", "80")
+    (tmp_path / "pyproject.toml").write_text('[project]\nname = "shop"\nversion = "1"\n')
+    (tmp_path / "shop.py").write_text("def price(text):\n    return 1\n")
+    harness = "import atheris\natheris.Setup([], print)\natheris.Fuzz()\n"
+    for number in range(30):
+        (tmp_path / f"fuzz_{number}.py").write_text(harness)
+    lines = CliRunner().invoke(command, []).stdout.splitlines()
+    assert lines[:2] == ["your project", "  package   fuzz run shop"]
+    assert "  harness   and 16 more" in lines
+    assert len(lines) <= 24
+    assert max(map(len, lines)) <= 80
+    assert CliRunner().invoke(command, ["--verbose"]).stdout.count("fuzz run fuzz_") == 30
