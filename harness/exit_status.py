@@ -93,7 +93,7 @@ def _exit_code(command: click.Command, args: Sequence[str] | None) -> int:
         )
         sys.stdout.flush()
     except FarmError as mistake:
-        _print_error(f"{name}: {' '.join(str(mistake).split())}")
+        _print_error(f"{name}: {_in_users_terms(' '.join(str(mistake).split()), args)}")
         return mistake.exit_code
     except click.ClickException as mistake:
         mistake.show()
@@ -116,6 +116,18 @@ def _exit_code(command: click.Command, args: Sequence[str] | None) -> int:
             return FarmError.exit_code
         return _report_internal_error(name)
     return code if isinstance(code, int) else 0
+
+
+def _in_users_terms(message: str, args: Sequence[str] | None) -> str:
+    """Return a message without internal names of jobs, unless the user has typed such a name."""
+    if "://" not in message:
+        return message
+    from fuzzfarm.targets.discovery.own_code import with_short_names  # it would delay every start
+
+    typed = sys.argv[1:] if args is None else args
+    if any(with_short_names(word) != word for word in typed):
+        return message
+    return with_short_names(message)
 
 
 def _report_internal_error(name: str) -> int:

@@ -17,7 +17,7 @@ from fuzzfarm.harness import completion
 from fuzzfarm.harness.blockers import listing, results
 from fuzzfarm.harness.blockers.results import Measurement
 from fuzzfarm.harness.blockers.source import short_path
-from fuzzfarm.harness.commands import help_texts
+from fuzzfarm.harness.commands import help_texts, libfuzzer_flags, selection_options
 from fuzzfarm.harness.commands.sandbox_option import consent, no_sandbox
 from fuzzfarm.harness.engines.registry import engine_of
 from fuzzfarm.harness.gaps import measurement
@@ -27,7 +27,7 @@ from fuzzfarm.harness.line_coverage import Part, Report
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.harness.planning.planning import selected
 from fuzzfarm.harness.subcommands import python_option
-from fuzzfarm.targets.discovery.own_code import short_form
+from fuzzfarm.targets.discovery.own_code import PARAMETRIZED_TEST, short_form, suite_of
 from fuzzfarm.targets.discovery.patterns import parse
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.discovery.selection import select
@@ -40,16 +40,16 @@ NO_COMPARISON = "Do not run the ordinary tests to compare Hypothesis tests with 
 TRACER = "coverage>=7.4"
 _WORKER = re.compile(r"#\d+$")
 """The suffix of a job's name that numbers its worker."""
-_PARAMETRIZED = re.compile(r"[^\s@']+\.py::[\w:]+\[.*\]")
 MAX_FOLDER_NAME = 120
 """The maximum length of the name of an HTML report's folder."""
 
 
-@click.command("coverage")
+@click.command("coverage", cls=libfuzzer_flags.WithHarnessFlags)
 @click.argument(
     "selections", nargs=-1, metavar="[SELECTION...]", shell_complete=completion.selections
 )
 @click.option("--pytest", "suites", multiple=True, metavar="PATH", help=help_texts.PYTEST)
+@selection_options.declared
 @click.option("--html", type=pathlib.Path, metavar="DIR", help=HTML)
 @click.option("--lcov", type=pathlib.Path, metavar="FILE", help=LCOV)
 @click.option("--top", type=click.IntRange(0), default=10, show_default=True, metavar="N", help=TOP)
@@ -82,7 +82,10 @@ def command(
     library is measured. Their report adds weak tests, unused modules and parameters, untriggered
     rejections, and the branches that only the ordinary tests or a package run take.
     """
-    selections = tuple(dict.fromkeys(selected(tuple(map(_as_selection, selections)), suites)))
+    options = selection_options.given(output)
+    named = tuple(map(_as_selection, selections))
+    selections = tuple(dict.fromkeys(selected(named, suites, options)))
+    selection_options.require_use(options, selections)
     store = open_home(home or default_root())
     selections = _coverable(selections)
     jobs = _jobs(selections, store)
@@ -127,8 +130,8 @@ def _require_writable(pages: pathlib.Path, lcov: pathlib.Path | None) -> None:
 
 def _as_selection(text: str) -> str:
     """Convert a job or test name that a run printed to a selection. Keep any other text as is."""
-    if _PARAMETRIZED.fullmatch(text):  # its parameters may contain spaces and quotes
-        return f"pytest:tests@suite://{shlex.quote(text)}"
+    if PARAMETRIZED_TEST.fullmatch(text):
+        return suite_of(shlex.quote(text))
     return _WORKER.sub("", text)
 
 

@@ -45,6 +45,7 @@ def command(
     from fuzzfarm.harness.home import default_root
     from fuzzfarm.targets.discovery import registry, requirements
     from fuzzfarm.targets.support.escaping import for_terminal
+    from fuzzfarm.targets.toolkit import front_ends
 
     is_strict = os.environ.get(requirements.EVERYTHING) == "all"
     everything = everything or as_json or is_strict
@@ -53,6 +54,14 @@ def command(
     if as_json:
         click.echo(json.dumps([dataclasses.asdict(item) for item in findings], indent=2))
     else:
+        # Users name their own code instead of these subjects, which have nothing to install.
+        findings = [
+            item
+            for item in findings
+            if item.state != "ok"
+            or "@" not in item.what
+            or not front_ends.named(item.what.partition("@")[0]).is_internal
+        ]
         # The long name of a broken harness must not push all other lines off the screen.
         width = max(len(item.what) for item in findings if everything or item.state == "ok")
         for item in findings:

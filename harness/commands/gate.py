@@ -24,6 +24,7 @@ from fuzzfarm.harness.durations import MINUTES, Typed
 from fuzzfarm.harness.home import default_root, open_home
 from fuzzfarm.harness.output.listeners import Sink
 from fuzzfarm.harness.planning.options import Options
+from fuzzfarm.harness.planning.request import CRASH_KINDS, USUAL_KINDS
 from fuzzfarm.harness.revisions.gate.state import working_home
 from fuzzfarm.harness.runs.execution import execute
 from fuzzfarm.harness.subcommands import python_option
@@ -42,6 +43,8 @@ BASE = (
     "pull request, or else origin/HEAD, or else HEAD~1)."
 )
 OLD = "Exit with code 1 even for a crash that the base has too, unless it is known."
+KNOWN = "Exit with code 1 for every crash that is not accepted, even if it is old or known."
+VERBOSE = "Also print whole values, and a line for each job."
 LIMIT = "Give up and exit with code 3 after this many minutes (default: 60)."
 HOME = (
     "Read the corpus and the known crashes from the state directory DIR (default: $FUZZ_HOME, or "
@@ -61,6 +64,8 @@ class _Arguments:
     arguments: tuple[str, ...]
     base: str | None
     fail_on_old: bool
+    fail_on_known: bool
+    is_verbose: bool
     executions: int
     minutes: float | None
     parallel: int | None
@@ -80,6 +85,7 @@ def _sinks(as_json: bool, junit: pathlib.Path | None) -> list[Callable[[], Sink]
 @libfuzzer_flags.arguments_option
 @click.option("--base", metavar="REV", help=BASE)
 @click.option("--fail-on-old", is_flag=True, help=OLD)
+@click.option("--fail-on-known", is_flag=True, help=KNOWN)
 @click.option(
     "--executions", type=int, metavar="N", default=EXECUTIONS, show_default=True, help=COUNT
 )
@@ -87,6 +93,7 @@ def _sinks(as_json: bool, junit: pathlib.Path | None) -> list[Callable[[], Sink]
 @click.option("--jobs", "parallel", type=int, metavar="N", help=help_texts.JOBS)
 @click.option("--home", type=pathlib.Path, metavar="DIR", help=HOME)
 @click.option("--json", "as_json", is_flag=True, help=help_texts.JSON_EVENTS)
+@click.option("-v", "--verbose", "is_verbose", is_flag=True, help=VERBOSE)
 @click.option("--junit", type=pathlib.Path, metavar="FILE", help=help_texts.JUNIT)
 @python_option
 @consent
@@ -132,12 +139,15 @@ def command(**given: Any) -> int:
             elsewhere=True,
             executions=arguments.executions,
             deterministic=True,
+            fail_on=CRASH_KINDS if arguments.fail_on_known else USUAL_KINDS,
         )
         plan, opening, code = gate.plan(home, options)
         strict = {job.name for job in plan.jobs if arguments.fail_on_old} - gate.added
-        base = old_crashes.Base(home, known, code, time.monotonic() + limit_s, strict)
+        deadline_s = time.monotonic() + limit_s
+        base = old_crashes.Base(home, known, code, deadline_s, strict, arguments.fail_on_known)
         options = dataclasses.replace(plan.options, compare_with_base=base.compare)
-        listeners = _sinks(arguments.as_json, arguments.junit)
+        console = functools.partial(_console, is_verbose=arguments.is_verbose)
+        listeners = sinks(arguments.as_json, arguments.junit, console)
         return execute(plan._replace(options=options), listeners, opening)
 
 
@@ -155,7 +165,7 @@ def _limit_s(arguments: _Arguments) -> float:
     return limit_s
 
 
-def _console() -> GateConsole:
+def _console(*, is_verbose: bool = False) -> GateConsole:
     from fuzzfarm.harness.revisions.gate.console import GateConsole
 
-    return GateConsole()
+    return GateConsole(is_verbose=is_verbose)

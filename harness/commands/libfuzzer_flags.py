@@ -72,6 +72,22 @@ class WithoutFlags(Command):
         return [*before, *_after_dashes(after, _positional(before, with_value), None)]
 
 
+class WithHarnessFlags(WithoutFlags):
+    """A command that also accepts the flags that belong to a harness, such as `-max_len`."""
+
+    def translated(self, arguments: Sequence[str], with_value: Collection[str]) -> list[str]:
+        """Return the arguments as click has to see them."""
+        from fuzzfarm.targets.toolkit.binaries.companions import FLAGS
+
+        words = list(arguments)
+        before, _ = _split(arguments, with_value)
+        for at, (previous, word) in enumerate(zip(("", *before), before, strict=False)):
+            flag = _FLAG.fullmatch(word)
+            if flag and flag[1] in FLAGS and previous not in with_value:
+                words[at] = f"--libfuzzer={flag[1]}={flag[2]}"
+        return super().translated(words, with_value)
+
+
 arguments_option = click.option(
     "--arg",
     "arguments",

@@ -13,7 +13,12 @@ from typing import Any
 import click
 
 from fuzzfarm.harness import completion
-from fuzzfarm.harness.commands import help_texts, libfuzzer_flags, replay_arguments
+from fuzzfarm.harness.commands import (
+    help_texts,
+    libfuzzer_flags,
+    replay_arguments,
+    selection_options,
+)
 from fuzzfarm.harness.commands.sandbox_option import consent, no_sandbox
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.failures.failure import Failure
@@ -26,11 +31,13 @@ from fuzzfarm.harness.jobs.replay import Outcome
 from fuzzfarm.harness.jobs.replay_cases import Case
 from fuzzfarm.harness.output import failing_cases
 from fuzzfarm.harness.subcommands import python_option
-from fuzzfarm.targets.discovery.own_code import selection_of, short_form
+from fuzzfarm.targets.discovery import harness_arguments
+from fuzzfarm.targets.discovery.own_code import Options, selection_of, short_form, suite_of
 from fuzzfarm.targets.discovery.registry import Registry, discover
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 
 TIMES = "Replay N times, each time in a new process."
+PYTEST = "Replay on the Hypothesis tests that pytest collects from PATH, which may have options."
 VERBOSE = "Also print the decorators that reproduce a Hypothesis test case."
 
 
@@ -40,7 +47,7 @@ def _complete(ctx: click.Context, parameter: click.Parameter, incomplete: str) -
     return complete(ctx, parameter, incomplete)
 
 
-@click.command("replay", cls=libfuzzer_flags.WithoutFlags)
+@click.command("replay", cls=libfuzzer_flags.WithHarnessFlags)
 @click.argument(
     "words",
     nargs=-1,
@@ -48,7 +55,8 @@ def _complete(ctx: click.Context, parameter: click.Parameter, incomplete: str) -
     metavar="CRASH-ID|PATH... [SELECTION]",
     shell_complete=_complete,
 )
-@libfuzzer_flags.arguments_option
+@click.option("--pytest", "suite", metavar="PATH", help=PYTEST)
+@selection_options.declared
 @click.option("--times", type=int, default=1, show_default=True, metavar="N", help=TIMES)
 @click.option("--with", "with_", multiple=True, metavar="REQUIREMENT", help=help_texts.WITH)
 @click.option("--home", type=pathlib.Path, metavar="DIR", help=help_texts.HOME)
@@ -59,11 +67,11 @@ def _complete(ctx: click.Context, parameter: click.Parameter, incomplete: str) -
 @no_sandbox
 def command(
     words: tuple[str, ...],
-    arguments: tuple[str, ...],
+    suite: str | None,
     times: int,
     with_: tuple[str, ...],
     home: pathlib.Path | None,
-    **output: bool,
+    **others: Any,
 ) -> int:
     """Replay a stored crash, input files or folders of inputs in clean processes.
 
@@ -80,22 +88,25 @@ def command(
     Prints the stack trace of each distinct failure, and exits with code 1 if an input fails. Exits
     with code 0 if all inputs pass. Nothing is stored.
     """
-    as_json, is_verbose = output["as_json"], output["is_verbose"]
+    as_json, is_verbose = others["as_json"], others["is_verbose"]
+    options = selection_options.given(others)
     if times < 1:
         raise FarmError(f"--times {times}: give a number of 1 or more")
     store = open_home(home or default_root())
     registry = discover()
-    inputs, selection = replay_arguments.divided(words)
+    inputs, selection = (words, suite_of(suite)) if suite else replay_arguments.divided(words)
     if (files := _files(inputs, selection)) is not None:
         from fuzzfarm.harness.commands import replay_many
 
-        assigned = replay_arguments.assigned(files, selection or "", arguments, registry)
+        assigned = replay_arguments.assigned(files, selection or "", options, registry)
+        selection_options.require_use(options, list(assigned))
         work = [
             (replay_cases.job_of(Case(b"", text, with_), registry, store), own)
             for text, own in assigned.items()
         ]
         return replay_many.replay(store, work, times, as_json=as_json, is_verbose=is_verbose)
-    case = _case(store, inputs[0], selection, registry, arguments)
+    case = _case(store, inputs[0], selection, registry, options)
+    selection_options.require_use(options, [case.selection])
     if with_:
         case = dataclasses.replace(case, requirements=with_)
     job = replay_cases.job_of(case, registry, store)
@@ -167,18 +178,27 @@ def _files(inputs: Sequence[str], selection: str | None) -> list[pathlib.Path] |
 
 
 def _case(
-    store: Home, what: str, selection: str | None, registry: Registry, arguments: Sequence[str]
+    store: Home, what: str, selection: str | None, registry: Registry, options: Options
 ) -> Case:
     if not os.path.isfile(what):  # noqa: PTH113 - pathlib raises an error for a very long text
         if selection and not replay_arguments.may_be_crash(what):
             raise FarmError(f"{what} is no file, folder or crash ID: correct the name")
-        return replay_cases.of_crash(crashes.load(store, what), registry, selection, arguments)
+        crash = crashes.load(store, what)
+        if selection:
+            selection = selection_of(selection, crash.example.selection, options=options)
+        elif options.keys() - {harness_arguments.OPTION}:
+            raise FarmError(
+                f"{crash.id} runs with the options that it was found with: name the function or "
+                "harness to give others"
+            )
+        arguments = options.get(harness_arguments.OPTION, ())
+        return replay_cases.of_crash(crash, registry, selection, arguments)
     if selection is None:
         raise _needs_selection(what, "file")
     item = input_files.read(pathlib.Path(what))
     if item.problem:
         raise FarmError(f"{what}: {item.problem}; name a crash ID or another file")
-    return Case(item.data, selection_of(selection, arguments=arguments))
+    return Case(item.data, selection_of(selection, options=options, data=item.data))
 
 
 def _needs_selection(path: str, kind: str) -> FarmError:

@@ -9,8 +9,10 @@ import re
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 
+from fuzzfarm.harness.jobs import input_files
 from fuzzfarm.targets.discovery.hypothesis_files import has_tests, is_test
 from fuzzfarm.targets.discovery.own_code import (
+    Options,
     names_target,
     recognized,
     selection_of,
@@ -62,7 +64,7 @@ def divided(words: Sequence[str]) -> Arguments:
 
 
 def assigned(
-    files: Sequence[pathlib.Path], text: str, arguments: Sequence[str], registry: Registry
+    files: Sequence[pathlib.Path], text: str, options: Options, registry: Registry
 ) -> dict[str, list[pathlib.Path]]:
     """Return the files for each selection that the text stands for.
 
@@ -71,7 +73,7 @@ def assigned(
     """
     texts = selections_of(text)
     owners: dict[pathlib.Path, str] = {}
-    for one in texts if texts[1:] and not arguments else ():
+    for one in texts if texts[1:] and not options else ():
         described = select([one], registry)[0].subject.described
         if described is not None and described.regressions:
             owners[pathlib.Path(described.regressions).resolve()] = one
@@ -79,7 +81,8 @@ def assigned(
     for file in files:
         owner = owners.get(file.parent.resolve())
         if owner is None:
-            return {selection_of(text, arguments=arguments): list(files)}
+            data = input_files.read(files[0]).data
+            return {selection_of(text, options=options, data=data): list(files)}
         found.setdefault(owner, []).append(file)
     return found
 

@@ -11,7 +11,7 @@ from typing import Any
 import click
 
 from fuzzfarm.harness import completion
-from fuzzfarm.harness.commands import help_texts, libfuzzer_flags
+from fuzzfarm.harness.commands import help_texts, libfuzzer_flags, selection_options
 from fuzzfarm.harness.commands.distributed_options import distributed_options
 from fuzzfarm.harness.commands.interrupted import summarized
 from fuzzfarm.harness.commands.output import run_console, sinks
@@ -44,23 +44,9 @@ MINUTES_HELP = (
 SECONDS_HELP = "Stop the run after this many seconds."
 SEED = "Set the random seed to an integer, or to any text such as a commit hash (default: random)."
 SEEDS = "Also use the files in DIR as seed inputs. Can be repeated."
-LIBFUZZER = (
-    "Set a libFuzzer flag for the harnesses, such as max_len=100. Can be repeated. libFuzzer's own "
-    "spelling, -max_len=100, works too."
-)
-ALLOW = "Treat this exception class as a function's deliberate rejection, too. Can be repeated."
-ONLY_ALLOW = "Treat only this exception class as a function's rejection. Can be repeated."
-INVERSE = "Check that a round trip through the function and this one preserves the value."
-SAME_AS = (
-    "Check that the function agrees with this one, which may be of another version: "
-    "MODULE:FUNCTION, followed by @PACKAGE==VERSION or by @REVISION of Git."
-)
-FORMAT = "Generate a function's input with a built-in grammar, such as json, toml, sql or cron."
-ROOT = "Report input that makes a function or harness open a path outside DIR. Can be repeated."
-NO_DETECT = "Turn off an injection detector: shell, eval, pickle, path or all. Can be repeated."
 FAULT = "Inject the bug NAME into the target's reference implementation, to test the fuzzer."
 ALL = "List every crash in the summary, instead of one for each group."
-VERBOSE = "Also print whole values, statistics, rejected inputs and the chance of a new branch."
+VERBOSE = "Also print whole values, and each job with its statistics and rejected inputs."
 METRICS = "Serve Prometheus metrics on 127.0.0.1:PORT during the run."
 
 
@@ -80,15 +66,7 @@ METRICS = "Serve Prometheus metrics on 127.0.0.1:PORT during the run."
 @click.option("--fault", metavar="NAME", help=FAULT)
 @click.option("--with", "pins", multiple=True, metavar="REQUIREMENT", help=help_texts.WITH)
 @click.option("--seeds", multiple=True, type=pathlib.Path, metavar="DIR", help=SEEDS)
-@click.option("--libfuzzer", multiple=True, metavar="NAME=VALUE", help=LIBFUZZER)
-@libfuzzer_flags.arguments_option
-@click.option("--allow", multiple=True, metavar="EXCEPTION", help=ALLOW)
-@click.option("--only-allow", multiple=True, metavar="EXCEPTION", help=ONLY_ALLOW)
-@click.option("--inverse", metavar="MODULE:FUNCTION", help=INVERSE)
-@click.option("--same-as", metavar="MODULE:FUNCTION", help=SAME_AS)
-@click.option("--format", metavar="NAME", help=FORMAT)
-@click.option("--root", "roots", multiple=True, type=pathlib.Path, metavar="DIR", help=ROOT)
-@click.option("--no-detect", multiple=True, metavar="KIND", help=NO_DETECT)
+@selection_options.declared
 @click.option("--home", type=pathlib.Path, metavar="DIR", help=help_texts.HOME)
 @click.option("--yes", "consent", is_flag=True, help=YES)
 @click.option("--json", "as_json", is_flag=True, help=help_texts.JSON_EVENTS)

@@ -179,7 +179,7 @@ def _obstacle(job: Job) -> FarmError | None:
 def _name(item: Selected) -> str:
     if not item.found.built_in:
         return item.found.name
-    name = short_form(item.name).removeprefix(suite_of("")).partition(" -")[0]
+    name = short_form(item.name).partition(" -")[0]
     return f"{len(name.split())} test files" if len(name.split()) > SEPARATE_TESTS else name
 
 

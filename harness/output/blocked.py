@@ -9,11 +9,12 @@ import shlex
 from collections.abc import Iterator, Sequence
 
 from fuzzfarm.harness.events.events import AttemptBlocked, CrashFound, Noticed
-from fuzzfarm.harness.jobs import confinement, permissions
+from fuzzfarm.harness.jobs import confinement, input_files, permissions
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.output.crash_description import preview
 from fuzzfarm.harness.sandbox import advice, drivers
 from fuzzfarm.harness.sandbox.attempts import BLOCKED, TABLE, Attempt, remedy
+from fuzzfarm.targets.discovery.own_code import Options, command_form, selection_of, short_form
 from fuzzfarm.targets.discovery.server_subjects import entry_of
 
 MAX_NAMES = 8
@@ -48,7 +49,11 @@ def replay_command(path: pathlib.Path, job: str) -> str:
     """Return the command that runs a job on the input in a file."""
     here = pathlib.Path.cwd()
     shown = path.relative_to(here) if path.is_relative_to(here) else path
-    return shlex.join(["fuzz", "replay", str(shown), job])
+
+    def resolve(text: str, options: Options) -> list[str]:
+        return [selection_of(text, options=options, data=input_files.read(path).data)]
+
+    return f"fuzz replay {shlex.quote(str(shown))} {command_form([job], resolve)}"
 
 
 def unconfined(jobs: Sequence[Job]) -> Iterator[Noticed]:
@@ -95,7 +100,7 @@ def lines(
     job: str, blocked: AttemptBlocked, others: Sequence[AttemptBlocked] = ()
 ) -> Iterator[str]:
     """Yield the lines for a blocked attempt: the operation, its input and how to allow it."""
-    prefix = f"{job}: " if job else ""
+    prefix = f"{short_form(job)}: " if job else ""
     resource = blocked.resource if blocked.resource.isprintable() else ascii(blocked.resource)
     yield f"{prefix}{BLOCKED} {blocked.action} {resource}"
     if blocked.input is None:

@@ -26,7 +26,7 @@ from fuzzfarm.harness.events.events import (
 )
 from fuzzfarm.harness.output import fitting
 from fuzzfarm.harness.output.findings import Layout, crash_line
-from fuzzfarm.harness.output.job_names import shortened
+from fuzzfarm.harness.output.job_rows import MOST_ROWS, row_of, total
 from fuzzfarm.harness.output.node_counts import NodeCounts
 from fuzzfarm.harness.output.outlook import duration
 from fuzzfarm.harness.output.run_record import RunRecord
@@ -34,6 +34,7 @@ from fuzzfarm.harness.output.suite_counts import together
 from fuzzfarm.harness.output.summary import summary
 from fuzzfarm.harness.output.wording import counted, slowest
 from fuzzfarm.harness.planning.options import ENDLESS_S
+from fuzzfarm.targets.discovery.own_code import with_short_names
 from fuzzfarm.targets.support import descriptors
 
 if TYPE_CHECKING:
@@ -62,14 +63,15 @@ class Console:
         self._end_s: float | None = None
         """The time at which the budget ends, or None if the run is not limited by time."""
         self._jobs: tuple[str, ...] = ()
-        self._names: dict[str, str] = {}
+        self._rows: dict[str, str] = {}
+        """The label of the line of progress for each check whose workers share one."""
         self._nodes: NodeCounts | None = None
         """The nodes of a distributed run."""
 
     def receive(self, envelope: Envelope) -> None:
         """Show one event."""
-        job = self._name_of(envelope.job or "")
-        self._record.note(job, envelope.event)
+        job = self._record.name_of(envelope.job or "")
+        self._record.note(envelope.job or "", envelope.event)
         match envelope.event:
             case RunStarted() as started:
                 self._begin(started)
@@ -81,7 +83,7 @@ class Console:
             case Progress() as progress:
                 self._progress[job] = progress
                 self._state.pop(job, None)
-                self._plain(job, progress)
+                self._plain(row_of(job, self._rows))
             # The live table shows crashes itself.
             case CrashFound(is_optional=False) as found if self._screen is None:
                 self._line(f"{job}: {crash_line(found)}")
@@ -99,20 +101,15 @@ class Console:
             case _:
                 pass
 
-    def _name_of(self, job: str) -> str:
-        """Return the name to show for a job. A lane may have been added after the run began."""
-        check, mark, lane = job.rpartition("#")
-        is_added = job not in self._names and check in self._names
-        return self._names[check] + mark + lane if is_added else self._names.get(job, job)
-
     def _begin(self, started: RunStarted) -> None:
         self._began_s = time.monotonic()
         if started.executions is None and started.budget_s < ENDLESS_S:
             self._end_s = time.monotonic() + started.budget_s
         self._nodes = NodeCounts() if started.distributed else None
-        self._names = shortened(started.jobs)
-        self._record.full_names = {short: full for full, short in self._names.items()}
-        self._jobs = tuple(self._names.values())
+        self._jobs = tuple(self._record.full_names)
+        if len(self._jobs) > MOST_ROWS and not self._layout.is_verbose:
+            checks = (job.partition("#")[0] for job in self._jobs)
+            self._rows = {check: check for check in checks} | self._record.rows
         how_long = "until they end" if len(started.jobs) > 1 else "until it ends"
         if started.executions == 0:
             how_long = "to run each input once"
@@ -132,7 +129,9 @@ class Console:
         if sys.stderr.isatty() or any(name in os.environ for name in _TERMINAL_VARIABLES):
             from fuzzfarm.harness.output.live_table import open_screen  # it takes long to import
 
-            self._screen = open_screen(self._passed, self._record, self._progress, self._state)
+            self._screen = open_screen(
+                self._passed, self._record, self._progress, self._state, self._rows
+            )
 
     def _close(self) -> None:
         if self._screen is not None:
@@ -140,6 +139,7 @@ class Console:
             self._screen = None
 
     def _line(self, text: str) -> None:
+        text = with_short_names(text)
         if self._screen is not None:
             self._screen.print(text)
         else:
@@ -166,14 +166,16 @@ class Console:
         elif count == DEATHS_SHOWN + 1:
             self._line(f"{job}: further worker crashes are counted but not printed")
 
-    def _plain(self, job: str, progress: Progress) -> None:
+    def _plain(self, row: str) -> None:
         now_s = time.monotonic()
-        if self._screen is not None or now_s - self._plain_s.get(job, 0.0) < PLAIN_EVERY_S:
+        if self._screen is not None or now_s - self._plain_s.get(row, 0.0) < PLAIN_EVERY_S:
             return
-        self._plain_s[job] = now_s
+        self._plain_s[row] = now_s
+        jobs = [job for job in self._progress if row_of(job, self._rows) == row]
+        progress = total([self._progress[job] for job in jobs])
         left = "" if self._end_s is None else self._passed()
         text = _progress_text(progress, is_verbose=self._layout.is_verbose)
-        self._line(", ".join(filter(None, (f"{job}: {text}", left))))
+        self._line(", ".join(filter(None, (f"{row}: {text}", left))))
 
     def _passed(self) -> str:
         """Return the remaining time as text, or the elapsed time if the run has no time budget."""

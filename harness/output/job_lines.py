@@ -1,9 +1,10 @@
-"""The part of a summary about the jobs: one line for each, or all of their statistics."""
+"""The part of a summary about the jobs: a line for each job or target, or all statistics."""
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
+from typing import Final
 
 from fuzzfarm.harness.events.events import JobFinished, SuiteTestFinished
 from fuzzfarm.harness.events.records import RejectionCount
@@ -12,24 +13,94 @@ from fuzzfarm.harness.output.omissions import Omissions
 from fuzzfarm.harness.output.run_record import RunRecord
 from fuzzfarm.harness.output.suite_counts import with_xfail_notes
 from fuzzfarm.harness.output.wording import counted, slowest
+from fuzzfarm.targets.discovery.own_code import with_short_names
+from fuzzfarm.targets.toolkit import front_ends
+
+MOST_ALIKE: Final = 3
+"""The number of jobs or tests with the same remark that still get a line each."""
 
 
 def brief(record: RunRecord) -> Iterator[str]:
-    """Yield one line for each job, and then what the jobs have to remark or did not run."""
-    remarks: list[str] = []
+    """Yield a line for each job or target, and then what the jobs have to remark or did not run."""
+    yield from shared_lines(record)
+    remarks: list[tuple[str, str]] = []
     for check, lanes in _checks(record).items():
         ends = [record.finished[job] for job in lanes]
-        if not _is_scenarios(record, ends[0]):
+        if check in record.rows:
+            if _was_starting(record, lanes):
+                remarks.append((check, "the worker was still starting; give it more time"))
+        elif not _is_scenarios(record, lanes[0]):
             yield f"{check}: {', '.join(_totals(record, lanes))}"
         notes: dict[str, str] = {}
         for job, end in zip(lanes, ends, strict=True):
             notes = dict.fromkeys(end.note.splitlines(), job) | notes
-        remarks += [f"{job}: {line}" for job in lanes for line in notes if notes[line] == job]
-        remarks += [f"{check}: {line.strip()}" for line in packages.left_out(ends)]
+        remarks += [(job, line) for job in lanes for line in notes if notes[line] == job]
+        remarks += [(check, line.strip()) for line in packages.left_out(ends)]
     # The results of scenarios are what their suite is run for.
-    has_scenarios = any(_is_scenarios(record, end) for end in record.finished.values())
+    has_scenarios = any(_is_scenarios(record, job) for job in record.finished)
     yield from _tests(record.tests, is_complete=has_scenarios)
-    yield from remarks
+    yield from _folded(remarks, "job")
+
+
+def shared_lines(record: RunRecord) -> Iterator[str]:
+    """Yield the totals of the jobs that share a line. They have no timings, as a gate requires."""
+    finished = _checks(record)
+    for row in dict.fromkeys(record.rows.values()):
+        checks = [check for check, label in record.rows.items() if label == row]
+        jobs = [job for check in checks for job in finished.get(check, ())]
+        if not jobs:
+            continue  # other lines report why none of them ran
+        counts: Counter[str] = Counter()
+        tested = set()
+        for job in jobs:
+            end = record.finished[job]
+            counts[end.unit] += end.executions
+            if end.executions and job not in record.not_tested:
+                tested.add(job.partition("#")[0])
+        part = f"{len(tested)} of " if len(tested) < len(checks) else ""
+        parts = [part + counted(len(checks), "job")]
+        parts += [counted(count, unit) for unit, count in counts.items()]
+        if crashes := sum(record.crashes[job] for job in jobs):
+            parts.append(counted(crashes, "crash", "es"))
+        if deaths := sum(record.deaths.get(job, 0) for job in jobs):
+            parts.append(counted(deaths, "restart"))
+        yield f"{row}: {', '.join(parts)}"
+
+
+def shortcomings(record: RunRecord, *, is_verbose: bool = False) -> Iterator[str]:
+    """Yield what was left out, the jobs that could not run, and those that tested nothing."""
+    problems = {job.partition("#")[0]: problem for job, problem in record.not_tested.items()}
+    remarks = []
+    for job, message in sorted(record.refusals().items()):
+        if job not in problems:
+            remarks.append((job, f"did not run: {message}"))
+    for job, problem in sorted(problems.items()):
+        remarks.append((job, f"did not test its subject: {problem.text}"))
+    lines = [*record.omissions.lines()]
+    if record.rows and not is_verbose:
+        lines += _folded(remarks, "job")
+    else:
+        lines += (f"{job}: {text}" for job, text in remarks)
+    return map(with_short_names, lines)
+
+
+def _folded(remarks: Sequence[tuple[str, str]], noun: str) -> Iterator[str]:
+    """Yield a line for each name and its remark, but only one for a remark that many have."""
+    names: dict[str, list[str]] = {}
+    for name, text in remarks:
+        names.setdefault(text, []).append(name)
+    for name, text in remarks:
+        alike = names[text]
+        if len(alike) <= MOST_ALIKE:
+            yield f"{name}: {text}"
+        elif name == alike[0]:
+            some = f"{', '.join(alike[:MOST_ALIKE])} and {len(alike) - MOST_ALIKE:,} more"
+            yield f"{counted(len(alike), noun)} ({some}): {text}"
+
+
+def _was_starting(record: RunRecord, lanes: list[str]) -> bool:
+    has_run = any(record.finished[job].executions for job in lanes)
+    return not has_run and record.not_tested.keys().isdisjoint(lanes)
 
 
 def _totals(record: RunRecord, lanes: list[str]) -> Iterator[str]:
@@ -48,7 +119,7 @@ def _totals(record: RunRecord, lanes: list[str]) -> Iterator[str]:
         yield counted(deaths, "restart")
     if ends[0].plateau_s is not None:
         yield "stopped at a plateau"
-    if not executions and record.not_tested.keys().isdisjoint(lanes):
+    if _was_starting(record, lanes):
         yield "because the worker was still starting; give it more time"
 
 
@@ -71,9 +142,13 @@ def _checks(record: RunRecord) -> dict[str, list[str]]:
     return checks
 
 
-def _is_scenarios(record: RunRecord, end: JobFinished) -> bool:
+def _is_scenarios(record: RunRecord, job: str) -> bool:
+    front_end = front_ends.of(record.full_names.get(job.partition("#")[0], job))
+    if job not in record.suites or front_end.collects_tests:
+        return False
+    end = record.finished[job]
     is_searching = end.edges or end.plateau_s or record.has_lost_guidance
-    return bool(end.executions and record.tests and not is_searching and end.unit == "execution")
+    return bool(end.executions and not is_searching and end.unit == "execution")
 
 
 def _lane(record: RunRecord, job: str, lanes: list[str]) -> Iterator[str]:
@@ -83,7 +158,7 @@ def _lane(record: RunRecord, job: str, lanes: list[str]) -> Iterator[str]:
         yield f"{job}: {counted(end.executions, end.unit)} in {end.active_s:.1f} s"
         yield from (f"  {line}" for line in end.note.splitlines())
         return
-    if _is_scenarios(record, end):
+    if _is_scenarios(record, job):
         if end.note:
             yield f"{job}: {end.note}"
         return  # a suite of scenarios, whose results are already listed
@@ -121,7 +196,8 @@ def _tests(tests: list[SuiteTestFinished], *, is_complete: bool) -> Iterator[str
     """
     tests = with_xfail_notes(tests)
     reasons = Counter(test.note for test in tests if _is_idle(test))
-    alike = Omissions()
+    notes = Counter(test.note for test in tests if not _is_idle(test))
+    alike, frequent = Omissions(), []
     for test in tests:
         if _is_idle(test):
             reason = test.note or "did not start in time; give the run more time"
@@ -131,6 +207,9 @@ def _tests(tests: list[SuiteTestFinished], *, is_complete: bool) -> Iterator[str
                 alike.add("test", [test.test], reason)
             continue
         if not (is_complete or test.note):
+            continue
+        if not is_complete and notes[test.note] > MOST_ALIKE:
+            frequent.append((test.test, test.note))
             continue
         if test.has_died and not test.executions:  # its process could not report the count
             yield f"{test.test}: {test.note or 'the test killed its worker process'}"
@@ -142,6 +221,7 @@ def _tests(tests: list[SuiteTestFinished], *, is_complete: bool) -> Iterator[str
             + (f", {counted(failing, 'distinct failure')}" if failing else "")
             + (f"; {test.note}" if test.note else "")
         )
+    yield from _folded(frequent, "test")
     yield from alike.lines()
     idle = sum(map(_is_idle, tests))
     if idle:

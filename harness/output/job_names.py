@@ -22,8 +22,12 @@ _IN_FOLDER: Final = re.compile(
 )
 
 
+def _check(job: str) -> str:
+    return job.partition(":")[2].partition("@")[0]
+
+
 def _is_of_methods(job: str) -> bool:
-    return job.partition(":")[2].partition("@")[0] == front_ends.of(job).methods_check
+    return _check(job) == front_ends.of(job).methods_check
 
 
 def shortened(jobs: Sequence[str]) -> dict[str, str]:
@@ -55,4 +59,10 @@ def full_name(job: str) -> str:
 
 def _with_options(job: str, jobs: Sequence[str]) -> str:
     names = [full_name(it).replace(" #", "#") for it in (job, *jobs)]
-    return names[0] if names.count(names[0]) == 2 else job
+    if names.count(names[0]) == 2:
+        return names[0]
+    alike = [other for other, name in zip(jobs, names[1:], strict=True) if name == names[0]]
+    checks = [_check(other) for other in alike]
+    mark = _check(job) if checks.count(_check(job)) == 1 else alike.index(job) + 1
+    name, sign, lane = names[0].partition("#")
+    return f"{name} ({mark}){sign}{lane}"

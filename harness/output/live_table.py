@@ -12,7 +12,8 @@ from rich.live import Live
 from rich.table import Table
 from rich.text import Text
 
-from fuzzfarm.harness.events.events import Progress
+from fuzzfarm.harness.events.events import CrashFound, Progress
+from fuzzfarm.harness.output.job_rows import row_of, total
 from fuzzfarm.harness.output.run_record import RunRecord
 from fuzzfarm.harness.output.wording import counted, slowest
 from fuzzfarm.targets.support.output_streams import printable, unguarded
@@ -27,6 +28,7 @@ class Screen:
     """A live table of the current contents of `record`, `progress` and `state`.
 
     The last two are keyed by job name. `passed` returns the elapsed or remaining time as text.
+    `rows` has the label for each check whose jobs share a line.
     """
 
     def __init__(
@@ -36,12 +38,14 @@ class Screen:
         record: RunRecord,
         progress: Mapping[str, Progress],
         state: Mapping[str, str],
+        rows: Mapping[str, str],
     ) -> None:
         self._terminal = terminal
         self._passed = passed
         self._record = record
         self._progress = progress
         self._state = state
+        self._rows = rows
         self._live = Live(
             get_renderable=self._view,
             console=terminal,
@@ -64,8 +68,8 @@ class Screen:
 
     def _view(self) -> Group:
         """Return the whole view, limited to the width and height of the terminal."""
-        crashes = list(self._record.found.values())
-        latest = crashes[-LATEST:][::-1]
+        crashes = list(self._record.found.values())[::-1]
+        latest = sorted(crashes, key=_is_minor)[:LATEST]
         head = f"{self._passed()}, {counted(len(crashes), 'crash', 'es')}"
         rows = max(self._terminal.height - len(latest) - 6, 3)
         lines = [Text(printable(f"{found.crash} {found.title}")) for found in latest]
@@ -74,34 +78,45 @@ class Screen:
         return Group(Text(head), self._table(rows), *lines)
 
     def _table(self, rows: int) -> Table:
-        """Return a table of up to `rows` jobs, active ones first, and a count of the others."""
+        """Return a table of up to `rows` lines, active ones first, and a count of the others."""
         table = Table(box=None, pad_edge=False)
         widths = {name: max(len(name), 6) for name in COLUMNS}
         name_width = max(self._terminal.width - sum(widths.values()) - 2 * len(widths), 12)
-        table.add_column("job", overflow="ellipsis", no_wrap=True, max_width=name_width)
+        title = "target" if self._rows else "job"
+        table.add_column(title, overflow="ellipsis", no_wrap=True, max_width=name_width)
         for name, width in widths.items():
             table.add_column(name, justify="right", no_wrap=True, min_width=width)
-        jobs = sorted({**self._state, **self._progress}, key=lambda job: job not in self._progress)
-        for job in jobs[:rows]:
-            shown = self._progress.get(job)
-            if shown is None:
-                table.add_row(printable(job), self._state.get(job, ""))
+        # The view is drawn by another thread, while events change the originals.
+        progress, state = dict(self._progress), dict(self._state)
+        members: dict[str, list[str]] = {}
+        for job in {**progress, **state}:
+            members.setdefault(row_of(job, self._rows), []).append(job)
+        for row, jobs in list(members.items())[:rows]:
+            reports = [progress[job] for job in jobs if job in progress]
+            if not reports:
+                table.add_row(printable(row), state[jobs[0]])
                 continue
+            shown, found = total(reports), sum(self._record.crashes[job] for job in jobs)
             if shown.scenario:  # a suite has neither a rate nor coverage
-                table.add_row(printable(f"{job}: {shown.scenario}"), *[""] * 4, str(shown.crashes))
+                table.add_row(printable(f"{row}: {shown.scenario}"), *[""] * 4, str(shown.crashes))
                 continue
             table.add_row(
-                printable(job),
+                printable(row),
                 f"{shown.executions:,}",
                 f"{shown.executions_per_s:,.0f}",
                 str(shown.edges),
                 str(shown.corpus),
-                str(max(shown.crashes, self._record.crashes[job])),  # the worker's count may lag
+                str(max(shown.crashes, found)),  # the worker's count may lag
                 slowest(shown.slowest_s),
             )
-        if len(jobs) > rows:
-            table.add_row(f"and {len(jobs) - rows} more")
+        if len(members) > rows:
+            table.add_row(f"and {len(members) - rows} more")
         return table
+
+
+def _is_minor(found: CrashFound) -> bool:
+    """Return whether a crash gives up its line to the new, likely bugs."""
+    return found.is_optional or not (found.new or found.regressed)
 
 
 def open_screen(
@@ -109,6 +124,7 @@ def open_screen(
     record: RunRecord,
     progress: Mapping[str, Progress],
     state: Mapping[str, str],
+    rows: Mapping[str, str],
 ) -> Screen | None:
     """Start a live table on stderr, or return None if stderr is not treated as a terminal."""
     # The table needs its own escape sequences, so it uses the raw stream and escapes other text
@@ -116,4 +132,4 @@ def open_screen(
     terminal = Terminal(
         file=unguarded(sys.stderr), highlight=False, soft_wrap=True, markup=False, emoji=False
     )
-    return Screen(terminal, passed, record, progress, state) if terminal.is_terminal else None
+    return Screen(terminal, passed, record, progress, state, rows) if terminal.is_terminal else None

@@ -21,7 +21,10 @@ from fuzzfarm.harness.events.events import (
     SuiteTestFinished,
 )
 from fuzzfarm.harness.events.records import Item
+from fuzzfarm.harness.output.job_names import shortened
+from fuzzfarm.harness.output.job_rows import shared_rows
 from fuzzfarm.harness.output.omissions import Omissions
+from fuzzfarm.targets.discovery.own_code import short_form
 
 
 @dataclasses.dataclass(slots=True)
@@ -41,6 +44,8 @@ class RunRecord:
     references: set[str] = dataclasses.field(default_factory=set)
     """The jobs whose subject is a built-in reference implementation."""
     tests: list[SuiteTestFinished] = dataclasses.field(default_factory=list)
+    suites: set[str] = dataclasses.field(default_factory=set)
+    """The jobs that have reported `tests`."""
     blocked: list[tuple[str, AttemptBlocked]] = dataclasses.field(default_factory=list)
     omissions: Omissions = dataclasses.field(default_factory=Omissions)
     not_tested: dict[str, JobNotTested] = dataclasses.field(default_factory=dict)
@@ -48,12 +53,26 @@ class RunRecord:
     has_lost_guidance: bool = False
     full_names: dict[str, str] = dataclasses.field(default_factory=dict)
     """The full name of each job that is recorded under a shorter one."""
+    short_names: dict[str, str] = dataclasses.field(default_factory=dict)
+    rows: dict[str, str] = dataclasses.field(default_factory=dict)
+    """The label of the line for each check that shares one, because the run has many."""
+
+    def name_of(self, job: str) -> str:
+        """Return the name to show for a job. A lane may have been added after the run began."""
+        check, mark, lane = job.rpartition("#")
+        if job not in self.short_names and check in self.short_names:
+            return self.short_names[check] + mark + lane
+        return self.short_names.get(job) or short_form(job)
 
     def note(self, job: str, event: Event) -> None:
-        """Record an event if the summary needs it."""
+        """Record an event under the shown name of its job, if the summary needs it."""
+        job = self.name_of(job)
         match event:
             case RunStarted() as started:
                 self.selections, self.command = started.selections, started.command
+                self.short_names = shortened(started.jobs)
+                self.full_names = {short: full for full, short in self.short_names.items()}
+                self.rows = shared_rows(self.full_names)
             case JobStarted(reference=True):
                 self.references.add(job)
             case CrashFound() as found:
@@ -74,6 +93,7 @@ class RunRecord:
                 self.refused[job] = message
             case SuiteTestFinished() as test:
                 self.tests.append(test)
+                self.suites.add(job)
             case Accounted(items=items):
                 self.items = items
             case JobFinished() as finished:

@@ -13,12 +13,20 @@ from fuzzfarm.harness.events.events import (
     RunFinished,
 )
 from fuzzfarm.harness.exit_status import INTERRUPTED
-from fuzzfarm.harness.output import account_lines, findings, fitting, job_lines
+from fuzzfarm.harness.output import (
+    account_lines,
+    findings,
+    fitting,
+    job_lines,
+    job_rows,
+    open_crashes,
+)
 from fuzzfarm.harness.output.run_record import RunRecord
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.harness.project_python import finding
 from fuzzfarm.targets.discovery import real_subjects
-from fuzzfarm.targets.discovery.own_code import short_form
+from fuzzfarm.targets.discovery.own_code import command_form
+from fuzzfarm.targets.discovery.project_code import with_settings
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.discovery.selection import select
 from fuzzfarm.targets.support.errors import FarmError
@@ -34,14 +42,20 @@ def summary(
     """Yield the lines of the summary. `remarks` are further lines about the jobs."""
     lines = [*findings.blocked_attempts(record)]
     lines += job_lines.verbose(record) if layout.is_verbose else job_lines.brief(record)
-    lines += [*shortcomings(record), *remarks, *_references(record, layout)]
-    lines += [*account_lines.lines(record.items, record.omissions.reasons), _last(run)]
+    lines += job_lines.shortcomings(record, is_verbose=layout.is_verbose)
+    lines += [*remarks, *_references(record, layout)]
+    ending = [*account_lines.lines(record.items, record.omissions.reasons)]
+    ending += [*open_crashes.of_run(record, run), _last(run)]
     if command := _next_command(record, run):
-        lines.append(f"next: {command}")
-    lines = [*fitting.fitted(lines, layout.terminal)]
-    most = sys.maxsize if layout.is_verbose else SCREEN_LINES - len(lines)
-    yield from fitting.fitted(findings.crashes(record, run, layout, most), layout.terminal)
-    yield from lines
+        ending.append(f"next: {command}")
+    lines, ending = ([*fitting.fitted(part, layout.terminal)] for part in (lines, ending))
+    room = job_rows.VISIBLE_LINES if record.rows else SCREEN_LINES - len(lines)
+    most = sys.maxsize if layout.is_verbose else room - len(ending)
+    found = [*fitting.fitted(findings.crashes(record, run, layout, most), layout.terminal)]
+    if layout.is_verbose:
+        yield from (*found, *lines, *ending)
+    else:
+        yield from job_rows.arranged(found, lines, ending)
 
 
 def _references(record: RunRecord, layout: findings.Layout) -> Iterator[str]:
@@ -72,7 +86,7 @@ def _next_command(record: RunRecord, run: RunFinished) -> str:
         return f"fuzz list {min(record.references).partition(':')[0]}"
     guided = (record.full_names.get(job, job) for job, end in record.finished.items() if end.edges)
     if 0 < len(record.selections) <= MOST_SELECTIONS and any(map(_is_coverable, guided)):
-        return " ".join(["fuzz coverage", *dict.fromkeys(map(_typed, record.selections))]) + home
+        return f"fuzz coverage {command_form(record.selections, with_settings)}{home}"
     return f"reports build{home}"
 
 
@@ -89,12 +103,6 @@ def _real_subjects(record: RunRecord) -> list[str]:
     ]
 
 
-def _typed(selection: str) -> str:
-    """Return a selection as the user has typed it, unless that took options."""
-    short = short_form(selection)
-    return shlex.quote(selection if " " in short else short.strip("'"))
-
-
 def _is_coverable(job: str) -> bool:
     """Return whether `fuzz coverage` accepts a job."""
     try:
@@ -102,17 +110,6 @@ def _is_coverable(job: str) -> bool:
         return not all(engine_of(it.check).not_coverable(it) for it in found)
     except FarmError:
         return False
-
-
-def shortcomings(record: RunRecord) -> Iterator[str]:
-    """Yield what was left out, the jobs that could not run, and those that tested nothing."""
-    yield from record.omissions.lines()
-    problems = {job.partition("#")[0]: it for job, it in record.not_tested.items()}
-    for job, message in sorted(record.refusals().items()):
-        if job not in problems:
-            yield f"{job}: did not run: {message}"
-    for job, problem in sorted(problems.items()):
-        yield f"{job}: did not test its subject: {problem.text}"
 
 
 def _last(run: RunFinished) -> str:

@@ -18,7 +18,7 @@ from collections.abc import Iterable, Sequence
 from typing import Final
 
 from fuzzfarm.reports.nightly.limits import is_native, margin_minutes
-from fuzzfarm.targets.discovery.own_code import selections_of, suite_of
+from fuzzfarm.targets.discovery.own_code import selections_of, suite_of, with_short_names
 from fuzzfarm.targets.discovery.patterns import parse
 from fuzzfarm.targets.discovery.project_code import Part, PartKind, named
 from fuzzfarm.targets.discovery.registry import Registry
@@ -67,8 +67,8 @@ class Job:
 
     @property
     def text(self) -> str:
-        """The selections, quoted for a shell."""
-        return shlex.join(self.select)
+        """The selections, as users write them."""
+        return with_short_names(shlex.join(self.select))
 
     @property
     def timeout_minutes(self) -> int:

@@ -11,6 +11,7 @@ import click
 
 from fuzzfarm.harness import completion
 from fuzzfarm.harness.commands import help_texts
+from fuzzfarm.harness.commands.corpus import names
 from fuzzfarm.harness.commands.sandbox_option import consent, no_sandbox
 from fuzzfarm.harness.home import Home, default_root, find_home
 
@@ -50,7 +51,7 @@ def command(selections: tuple[str, ...], home: pathlib.Path | None, as_json: boo
     for key, jobs in _jobs(store, selections).items():
         done.append(prune(store, key, jobs))
         if not as_json:
-            click.echo("\n".join(_lines(done[-1])))
+            click.echo("\n".join(_lines(done[-1], jobs)))
     if as_json:
         click.echo(json.dumps([dataclasses.asdict(pruned) for pruned in done], indent=2))
     elif not done:
@@ -65,7 +66,7 @@ def _jobs(store: Home, selections: tuple[str, ...]) -> dict[Key, list[Job]]:
     from fuzzfarm.harness.corpora.corpus_claims import Claims
     from fuzzfarm.harness.jobs.plan import make_jobs
     from fuzzfarm.harness.workers.corpus.corpus_backlog import FEW
-    from fuzzfarm.targets.discovery.own_code import selections_of
+    from fuzzfarm.targets.discovery.own_code import selections_of, short_form
     from fuzzfarm.targets.discovery.registry import discover
 
     registry = discover()
@@ -84,7 +85,8 @@ def _jobs(store: Home, selections: tuple[str, ...]) -> dict[Key, list[Job]]:
         if key not in large or not (selections or known):
             continue
         if job.engine.measure is None:
-            click.echo(f"left out: {job.name}: only checks that take bytes can be pruned", err=True)
+            name = short_form(job.name)
+            click.echo(f"left out: {name}: only checks that take bytes can be pruned", err=True)
             continue
         found.setdefault(key, []).append(job)
     return found
@@ -101,13 +103,15 @@ def _all_subjects(store: Home, registry: Registry, target: str) -> list[str]:
     return [f"{target}:*@*"] if is_selectable else []
 
 
-def _lines(pruned: Pruned) -> list[str]:
+def _lines(pruned: Pruned, jobs: list[Job]) -> list[str]:
+    name = names.of_corpus(pruned.target, pruned.check, (job.selected for job in jobs))
     return [
-        f"{pruned.target}:{pruned.check}: {pruned.inputs_before:,} inputs "
+        f"{name}: {pruned.inputs_before:,} inputs "
         f"({pruned.bytes_before:,} bytes) before, {pruned.inputs:,} inputs ({pruned.size_bytes:,} "
         "bytes) now",
         *(
-            f"  {proof.subject}: {proof.features_before:,} coverage features before, "
+            f"  {names.of_subject(pruned.target, proof.subject)}: "
+            f"{proof.features_before:,} coverage features before, "
             f"{proof.features:,} now, from {proof.needed:,} inputs"
             for proof in pruned.subjects
         ),

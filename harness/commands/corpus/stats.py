@@ -12,10 +12,12 @@ import click
 
 from fuzzfarm.harness import completion
 from fuzzfarm.harness.commands import help_texts
+from fuzzfarm.harness.commands.corpus import names
 from fuzzfarm.harness.home import default_root, find_home
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.archive.stats import Stats
+    from fuzzfarm.targets.discovery.selection import Selected
 
 
 @click.command("stats")
@@ -35,7 +37,8 @@ def command(selections: tuple[str, ...], home: pathlib.Path | None, as_json: boo
     For each subject, also show how many inputs add coverage, are not yet measured, or are excluded
     because they failed. Each SELECTION is as for `fuzz run`; the default is every corpus.
     """
-    from fuzzfarm.harness.archive import local_corpus, stats
+    from fuzzfarm.harness.archive import local_corpus, named_code, stats
+    from fuzzfarm.targets.discovery.registry import discover
 
     store = find_home(home or default_root())
     keys = local_corpus.keys(store)
@@ -52,7 +55,8 @@ def command(selections: tuple[str, ...], home: pathlib.Path | None, as_json: boo
             err=True,
         )
         return
-    click.echo("\n".join(line for item in found for line in _lines(item)))
+    known = named_code.selections_in(store, discover())
+    click.echo("\n".join(line for item in found for line in _lines(item, known)))
 
 
 def _corpora(selections: tuple[str, ...]) -> set[tuple[str, str]]:
@@ -65,8 +69,8 @@ def _corpora(selections: tuple[str, ...]) -> set[tuple[str, str]]:
     return {(item.found.name, item.corpus) for item in select(texts, discover())}
 
 
-def _lines(item: Stats) -> list[str]:
-    name = f"{item.target}:{item.check}"
+def _lines(item: Stats, known: list[Selected]) -> list[str]:
+    name = names.of_corpus(item.target, item.check, known)
     if item.first_s is None or item.last_s is None:
         return [f"{name}: no inputs"]
     damaged = f"; {item.damaged:,} damaged files set aside" if item.damaged else ""
@@ -77,8 +81,9 @@ def _lines(item: Stats) -> list[str]:
     return [
         head,
         *(
-            f"  {subject}: {needed:,} inputs add coverage, {item.unmeasured[subject]:,} not yet "
-            f"measured, {item.spent[subject]:,} excluded after failing"
+            f"  {names.of_subject(item.target, subject)}: {needed:,} inputs add coverage, "
+            f"{item.unmeasured[subject]:,} not yet measured, "
+            f"{item.spent[subject]:,} excluded after failing"
             for subject, needed in item.needed.items()
         ),
     ]

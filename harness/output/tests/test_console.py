@@ -54,7 +54,7 @@ Ids = tuple[str, ...]
 def finished(
     reason: str = "budget", new: Ids = (), known: Ids = (), flaky: Ids = ()
 ) -> RunFinished:
-    return RunFinished(reason, 0, new, known, flaky, 61.04)
+    return RunFinished(reason, 1 if new else 0, new, known, flaky, 61.04)
 
 
 def crash(name: str, *, new: bool = True, state: str = "confirmed") -> CrashFound:

@@ -10,8 +10,8 @@ from fuzzfarm.harness.events.events import DifferenceFound, DiffFinished, Envelo
 from fuzzfarm.harness.events.records import Item
 from fuzzfarm.harness.output import account_lines
 from fuzzfarm.harness.output.console import Console
+from fuzzfarm.harness.output.job_lines import shortcomings
 from fuzzfarm.harness.output.run_record import RunRecord
-from fuzzfarm.harness.output.summary import shortcomings
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.harness.revisions.diff.removals import REMOVED
 from fuzzfarm.targets.support.escaping import for_terminal
@@ -54,7 +54,8 @@ class DiffConsole:
     def _advice(self) -> Iterator[str]:
         if first := next((group for group in self._found if group.status == "new"), None):
             name = f"{first.difference}{self._options}"
-            yield f"`fuzz diff --accept {name}` accepts a difference; --export writes it as a test"
+            yield f"`fuzz diff --accept {name}` accepts a difference"
+            yield f"`fuzz diff --export {name}` prints it as a test"
 
 
 def lines(

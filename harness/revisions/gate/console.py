@@ -17,7 +17,7 @@ from fuzzfarm.harness.events.events import (
 )
 from fuzzfarm.harness.events.records import Item
 from fuzzfarm.harness.exit_status import INTERRUPTED
-from fuzzfarm.harness.output import account_lines, fitting
+from fuzzfarm.harness.output import account_lines, fitting, job_lines, job_rows, open_crashes
 from fuzzfarm.harness.output.findings import (
     Layout,
     blocked_attempts,
@@ -25,11 +25,9 @@ from fuzzfarm.harness.output.findings import (
     crashes,
     triage_options,
 )
-from fuzzfarm.harness.output.job_names import shortened
 from fuzzfarm.harness.output.run_record import RunRecord
-from fuzzfarm.harness.output.summary import shortcomings
 from fuzzfarm.harness.output.wording import counted
-from fuzzfarm.targets.discovery.own_code import short_form
+from fuzzfarm.targets.discovery.own_code import with_short_names
 
 _ENDS: Final = {
     "interrupted": "no verdict: the gate was interrupted",
@@ -41,14 +39,14 @@ _ENDS: Final = {
 class GateConsole:
     """The gate's event sink. Decisions, crashes and the result go to stdout, the rest to stderr."""
 
-    def __init__(self) -> None:
-        self._record = RunRecord()
+    def __init__(self, *, is_verbose: bool = False) -> None:
+        self._record, self._is_verbose = RunRecord(), is_verbose
 
     def receive(self, envelope: Envelope) -> None:
         """Show one event."""
         job = envelope.job or ""
         self._record.note(job, envelope.event)
-        job = short_form(job) if job else ""
+        job = self._record.name_of(job)
         match envelope.event:
             case Compared() as compared:
                 print(_compared(compared), flush=True)
@@ -57,9 +55,9 @@ class GateConsole:
             case WorkerDied(cause=cause):
                 _print_stderr(f"{job}: the worker ended ({cause}); restarted")
             case Noticed(message=message):
-                _print_stderr(f"{job}: {message}" if job else message)
+                _print_stderr(with_short_names(f"{job}: {message}" if job else message))
             case JobRefused(message=message):
-                _print_stderr(f"{job}: cannot run: {message}")
+                _print_stderr(f"{job}: cannot run: {with_short_names(message)}")
             case RunFinished() as finished:
                 self._end(finished)
             case _:
@@ -72,22 +70,25 @@ class GateConsole:
             reason = "flaky, so it does not fail the gate" if is_flaky else "not replayed in time"
             _print_stderr(f"{reason}: {crash_line(found)}")
         width = fitting.columns()
-        lines = [*crashes(record, run._replace(flaky_crashes=()), Layout(terminal=width))]
+        layout = Layout(is_verbose=self._is_verbose, terminal=width)
+        lines = [*crashes(record, run._replace(flaky_crashes=()), layout)]
         if first := next(filter(None, map(record.found.get, run.possible_crashes)), None):
             listing = f"triage list{triage_options(first)}"
             count = counted(len(run.possible_crashes), "possible bug")
             lines.append(f"{count} with unusual input did not count; see `{listing}`")
         for line in blocked_attempts(record):
             _print_stderr(line)
-        names = shortened([*record.finished])
+        jobs = [] if self._is_verbose else [*job_lines.shared_lines(record)]
         for job, end in sorted(record.finished.items()):
-            lines.append(f"{names[job]}: {counted(end.executions, 'execution')}")
-        lines += shortcomings(record)
-        lines += account_lines.lines(record.items, record.omissions.reasons)
-        lines += account_lines.unexecuted(record.items)
-        for line in fitting.fitted(lines, width):
-            print(line)
-        print(_verdict(run, record.items), flush=True)
+            if self._is_verbose or job not in record.rows:
+                jobs.append(f"{job}: {counted(end.executions, 'execution')}")
+        jobs += job_lines.shortcomings(record, is_verbose=self._is_verbose)
+        jobs += account_lines.lines(record.items, record.omissions.reasons)
+        jobs += account_lines.unexecuted(record.items)
+        parts = (lines, jobs, open_crashes.of_gate(record, run))
+        lines, jobs, ending = ([*fitting.fitted(part, width)] for part in parts)
+        for line in job_rows.arranged(lines, jobs, [*ending, _verdict(run, record.items)]):
+            print(line, flush=True)
         _print_stderr(f"{run.wall_s:.1f} s")
 
 

@@ -45,6 +45,8 @@ class Base:
     deadline_s: float
     strict: Collection[str]
     """The jobs whose new crashes fail the gate even if the base has them too."""
+    fails_on_known: bool = False
+    """Whether every likely bug fails the gate, whatever the base does."""
 
     def compare(self, crashes: Sequence[Failing]) -> Comparison:
         """Return the old crashes, and the known or possible ones that the change has brought."""
@@ -76,6 +78,8 @@ class Base:
     def _is_in_question(self, crash: Failing) -> bool:
         """Return whether the base's answer can change the verdict on a crash."""
         if not crash.is_possible:
+            if self.fails_on_known:
+                return False
             return crash.is_known or crash.job.name not in self.strict
         stored = store.load(self.home, crash.crash)
         failure, rules = stored.example.failure, grounds_of(stored.data, "").rules
