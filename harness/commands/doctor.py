@@ -45,7 +45,6 @@ def command(
     from fuzzfarm.harness.home import default_root
     from fuzzfarm.targets.discovery import registry, requirements
     from fuzzfarm.targets.support.escaping import for_terminal
-    from fuzzfarm.targets.toolkit import front_ends
 
     is_strict = os.environ.get(requirements.EVERYTHING) == "all"
     everything = everything or as_json or is_strict
@@ -54,14 +53,7 @@ def command(
     if as_json:
         click.echo(json.dumps([dataclasses.asdict(item) for item in findings], indent=2))
     else:
-        # Users name their own code instead of these subjects, which have nothing to install.
-        findings = [
-            item
-            for item in findings
-            if item.state != "ok"
-            or "@" not in item.what
-            or not front_ends.named(item.what.partition("@")[0]).is_internal
-        ]
+        findings = [dataclasses.replace(item, what=_shown(item.what)) for item in findings]
         # The long name of a broken harness must not push all other lines off the screen.
         width = max(len(item.what) for item in findings if everything or item.state == "ok")
         for item in findings:
@@ -74,3 +66,16 @@ def command(
         click.echo(f"\n{for_terminal(verdict)} `fuzz doctor --all` lists the rest.")
     if lacking:
         context.exit(3)
+
+
+def _shown(what: str) -> str:
+    """Return the label of a line. The user's own code is shown as they type it."""
+    from fuzzfarm.targets.discovery.own_code import short_form
+    from fuzzfarm.targets.discovery.registry import discover
+    from fuzzfarm.targets.toolkit import front_ends
+
+    target, _, name = what.partition("@")
+    if not front_ends.named(target).is_internal:
+        return what
+    subject = discover(names=[target]).found[target].target.subjects.get(name)
+    return f"{target} ({short_form(f'{what}://{subject.argument}')})" if subject else what

@@ -168,6 +168,7 @@ class Page:
         """Reload the event logs and render the sections that follow the bugs."""
         self._runs = [it for it in self._facts.runs() if self._wanted.run in (None, it.name)]
         jobs, most = runs.latest(self._runs), 32
+        ends = [job.finished for run in self._runs for job in run.jobs.values()]
         days = runs.days(self._runs, [bug.crash for bug in self._bugs])
         parts = {
             "targets": runs.targets(jobs),
@@ -177,6 +178,7 @@ class Page:
             "days": days,
             "history": [*runs.history(days)] if len(days) > 1 else [],
             "runs": self._runs,
+            "has_only_clusters": {end.unit for end in ends if end} == {"schedule"},
             "measurements": [(it, self._discloses(it)) for it in self._facts.measurements()],
             "wanted": self._wanted,
         }

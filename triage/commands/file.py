@@ -427,7 +427,8 @@ class _Output:
         if not at_end and not counts:
             return
         summary = ", ".join(f"{count} {what}" for what, count in counts.items()) or "nothing to do"
-        dry = "" if self._request.yes else "dry run, nothing was changed (add --yes to apply): "
+        how = "use --yes instead of --show" if self._request.show else "add --yes"
+        dry = "" if self._request.yes else f"dry run, nothing was changed ({how} to apply): "
         if dry and not self._request.show and counts.keys() - {"skip", "postpone", "private"}:
             click.echo("add --show to see the text that would be sent", err=True)
         click.echo(f"{dry}{summary}", err=True)
