@@ -14,7 +14,8 @@ ENGINE_COLUMNS = {"minimize", "keep", "export_pytest", "coverage", "corpus", "ga
 VARIANT_ROWS = {"class", "application"}
 """The rows that have the engine of `package` and of `api`, and are only selected in another way."""
 SLOW_CELLS = {("gate", "wire")} | {
-    (column, "portable-package") for column in ("bisect", "export", "file", "reports")
+    (column, "portable-package")
+    for column in ("listed_commands", "bisect", "export", "file", "reports")
 }
 
 
@@ -31,6 +32,8 @@ def is_in_ci(column, row):
 
 
 def pytest_itemcollected(item):
+    if item.path.name != "test_journey.py":
+        return
     column, row = item.originalname.removeprefix("test_"), item.callspec.id
     if not is_in_ci(column, row):
         item.add_marker(pytest.mark.nightly)

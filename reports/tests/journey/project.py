@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import functools
 import json
@@ -9,24 +10,26 @@ import os
 import pathlib
 import re
 import shlex
+import shutil
 import subprocess
 import sys
 import time
+from collections.abc import Iterator
 
 from fuzzfarm.harness.tests import farm, portable
 from fuzzfarm.harness.tests.farm import Done, git
 from fuzzfarm.harness.tests.lean import FEW_PLUGINS
+from fuzzfarm.reports.tests.journey.advice import advice_in, internal_names
 from fuzzfarm.reports.tests.journey.rows import Row
-from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import commit, repository
+from fuzzfarm.reports.tests.journey.servers import running
+from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import commit, repository, require
 
 IGNORED = ".fuzz\n.hypothesis\n.pytest_cache\n__pycache__\nbuild\ntarget\nfuzz/Cargo.lock\n"
 IGNORED += "local.json\ndev.db\n"
-_PROGRAM = r"(?:fuzz|triage|reports) [a-z]+"
-_RECOMMENDED = re.compile(
-    rf"`({_PROGRAM}[^`\n\\]*)\\?`|'({_PROGRAM}[^'\n]*)'"
-    rf"|(?:^|  |: )({_PROGRAM} crash-[^\n`|<]*|(?<=^next: ){_PROGRAM}.*)",
-    re.MULTILINE,
-)
+_READS_ONLY = re.compile(r"(?:fuzz (?:replay|list)|triage (?:show|list))\b")
+_FOR_PROGRAMS = re.compile(r"--json|--format json|--verbose")
+# MERGE: remove this exclusion once `triage` and `reports` show no internal names.
+_NOT_YET_CHECKED = ("triage ", "reports ")
 _TOOLS = ("HOME", "CARGO_HOME", "RUSTUP_HOME", "GOCACHE", "GOROOT", "SSL_CERT_FILE")
 
 
@@ -38,8 +41,8 @@ class Project:
     folder: pathlib.Path
     good: str = ""
     bad: str = ""
-    followed: set[str] = dataclasses.field(default_factory=set)
-    """The recommended commands that have been run."""
+    followed: dict[str, Done] = dataclasses.field(default_factory=dict)
+    """The result of each suggested command, by its text without IDs and budgets."""
 
     @classmethod
     def create(cls, row: Row, parent: pathlib.Path) -> Project:
@@ -65,7 +68,11 @@ class Project:
         text = row.files[row.source]
         assert text.count(row.correct) == 1
         new = text.replace(row.correct, row.bug) if is_present else text
-        (self.folder / row.source).write_text(new)
+        file = self.folder / row.source
+        before_s = file.stat().st_mtime
+        file.write_text(new)
+        if file.suffix == ".py":  # Python keeps its bytecode for the same size and the same second
+            os.utime(file, (time.time(), max(time.time(), before_s + 1)))
 
     @property
     def line(self) -> int:
@@ -73,7 +80,7 @@ class Project:
         return self.row.files[self.row.source].partition(self.row.correct)[0].count("\n") + 1
 
     def shell(self, command: str, **variables: str) -> Done:
-        """Run a command line in the project."""
+        """Run a command line in the project. Its output must have no internal names."""
         path = f"{pathlib.Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
         inherited = {name: os.environ[name] for name in _TOOLS if name in os.environ}
         scratch = self.folder.parent
@@ -92,35 +99,81 @@ class Project:
         done = farm.finish(process, time.monotonic())
         print(f"$ {command}\n{done.stderr}{done.stdout[:5000]}[exit code {done.code}]")
         assert portable.linux_calls(scratch) == []
+        for output in (done.stdout, done.stderr):
+            self.check_names(command, output)
         return done
 
     def type(self, command: str, *codes: int, **variables: str) -> Done:
         """Run a command that must end with one of the codes, and all that it recommends."""
         done = self.shell(command, **variables)
         assert done.code in (codes or (0,))
-        self.follow(done.stdout + done.stderr)
+        self.follow(command, done.stdout, done.stderr, **variables)
         return done
 
-    def follow(self, output: str) -> None:
-        """Run each command that an output recommends, once. None of them may be rejected."""
-        for match in _RECOMMENDED.finditer(output):
-            command = (match[1] or match[2] or match[3]).strip()
-            if command.split()[:2] == ["fuzz", "run"]:  # it must not add a run to this project
-                command += f" --executions {min(self.row.executions, 50)} --home ../recommended"
-            if command not in self.followed:
-                self.followed.add(command)
-                assert self.shell(command).code in (0, 1), f"{command} was recommended"
+    def check_names(self, command: str, output: str) -> None:
+        if not (_FOR_PROGRAMS.search(command) or command.startswith(_NOT_YET_CHECKED)):
+            assert internal_names(output) == [], command
+
+    def follow(self, command: str, *outputs: str, **variables: str) -> None:
+        """Run all that a command's outputs suggest, and all that those suggest in turn, once."""
+        if command == "fuzz list --verbose":
+            return  # it describes each kind of target with an example from an imaginary project
+        for advice in map(advice_in, outputs):
+            for suggested in advice.commands:
+                self._try(suggested, variables)
+            for option, replaced in advice.options:
+                if option not in command:
+                    self._try(f"{command.replace(replaced, '')} {option}", variables)
+
+    def _try(self, command: str, variables: dict[str, str]) -> None:
+        """Run a suggested command, which must not be rejected, and undo its effects."""
+        command = command.replace("SELECTION", shlex.quote(self.row.selection))
+        if "CRASH-ID" in command:
+            command = command.replace("CRASH-ID", self.crash)
+        key = " ".join(re.sub(r"-?[0-9a-f]{12,}|--(executions|seed|jobs) \d+", "", command).split())
+        if key in self.followed:
+            return
+        if command.startswith("curl "):
+            self.followed[key] = self._request(command, variables)
+            return
+        if re.match(r"fuzz (run|gate)\b", command) and "--executions" not in command:
+            command += f" --executions {min(self.row.executions, 50)} --jobs 1"
+        with contextlib.nullcontext() if _READS_ONLY.match(command) else self._restored():
+            done = self.followed[key] = self.shell(command, **variables)
+            assert done.code in (0, 1), f"{command} was suggested"
+            self.follow(command, done.stdout, done.stderr, **variables)
+
+    def _request(self, command: str, variables: dict[str, str]) -> Done:
+        """Send a suggested request to the row's server, in which it must trigger the bug."""
+        require("curl")
+        with self._restored(), running(self.row.server, self.folder, variables) as server:
+            done = self.shell(f"{command} --connect-to ::127.0.0.1:{server.port} --max-time 60")
+        assert self.row.title in server.log, f"{command} was suggested"
+        return done
+
+    @contextlib.contextmanager
+    def _restored(self) -> Iterator[None]:
+        """Restore the project after the block. A copy elsewhere would have to be built again."""
+        saved = self.folder.with_name(f"saved-{len(self.followed)}")
+        shutil.copytree(self.folder, saved, symlinks=True)
+        try:
+            yield
+        finally:
+            shutil.rmtree(self.folder)
+            saved.rename(self.folder)
 
     def json(self, command: str, *codes: int):
-        done = self.shell(command)
-        assert done.code in (codes or (0,))
-        return json.loads(done.stdout)
+        return json.loads(self.type(command, *codes).stdout)
+
+    @property
+    def first_command(self) -> str:
+        """Return the run that finds the bug. It names no selection unless the row requires one."""
+        named = shlex.quote(self.row.selection) if "bare_run" in self.row.exceptions else ""
+        return f"fuzz run {named} {self.budget}"
 
     @functools.cached_property
     def first_run(self) -> Done:
-        """Return the run that finds the bug. It names no selection unless the row requires one."""
-        named = shlex.quote(self.row.selection) if "bare_run" in self.row.exceptions else ""
-        return self.shell(f"fuzz run {named} {self.budget}")
+        return self.shell(self.first_command)
 
     @property
     def budget(self) -> str:

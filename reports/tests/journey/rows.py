@@ -6,6 +6,7 @@ import dataclasses
 import json
 
 from fuzzfarm.reports.tests.journey.servers import (
+    APPLICATION_SERVER,
     DOCUMENT,
     LINE_SERVER,
     SERVER,
@@ -37,6 +38,8 @@ class Row:
     packages: tuple[str, ...] = ()
     exceptions: dict[str, str] = dataclasses.field(default_factory=dict)
     """The columns that cannot apply, each with the reason that the command gives in one line."""
+    server: tuple[str, ...] = ()
+    """The arguments of Python, apart from a port, that start a server for suggested requests."""
     is_portable: bool = False
     """Whether the commands run without atheris and without the features of Linux."""
 
@@ -237,7 +240,7 @@ ROWS = {
             "fuzz_pairs/corpus/seeds/three": "key:value:more",
         },
         "fuzz_pairs",
-        "parsing raises nothing",
+        "fuzz_pairs",
     ),
     "libfuzzer": Row(
         {"pyproject.toml": C_SETTINGS, "Makefile": MAKEFILE, "pairs.c": C_SOURCE},
@@ -298,6 +301,7 @@ ROWS = {
         executions=30,
         minimal_bytes=100,
         packages=("schemathesis",),
+        server=("server.py",),
     ),
     "application": Row(
         {
@@ -311,6 +315,7 @@ ROWS = {
         executions=30,
         minimal_bytes=100,
         packages=("schemathesis",),
+        server=("-c", APPLICATION_SERVER),
     ),
     "cluster": Row(
         {
@@ -340,7 +345,10 @@ ROWS = {
         "path",
         "IndexError",
         minimal_bytes=40,
-        exceptions={"bare_run": ""},  # it would fuzz the module as a package
+        exceptions={
+            "bare_run": "",  # it would fuzz the module as a package
+            "listed_commands": "check `schema`",  # only a run can see that it has no OpenAPI
+        },
     ),
 }
 ROWS |= {

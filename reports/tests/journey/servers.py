@@ -1,6 +1,13 @@
 """The servers and web applications of the journey's rows."""
 
+import contextlib
+import socket
+import subprocess
 import sys
+import time
+import types
+
+from fuzzfarm.harness.tests.farm import pause
 
 LINE_SERVER = """\
 import socket
@@ -76,3 +83,34 @@ SERVER = f"""\
 command = ["{sys.executable}", "server.py", "{{port}}"]
 late_seconds = 0.1
 """
+APPLICATION_SERVER = """\
+import sys, web, wsgiref.simple_server
+wsgiref.simple_server.make_server("127.0.0.1", int(sys.argv[1]), web.app).serve_forever()
+"""
+
+
+@contextlib.contextmanager
+def running(arguments, folder, variables):
+    """Run a server in Python on a free `port`. After the block, the result also has its `log`."""
+    assert arguments, "the row has no server"
+    with socket.create_server(("127.0.0.1", 0)) as free:
+        server = types.SimpleNamespace(port=free.getsockname()[1])
+    command = [sys.executable, "-B", *arguments, str(server.port)]
+    with subprocess.Popen(
+        command, cwd=folder, env=variables, stderr=subprocess.PIPE, text=True
+    ) as process:
+        try:
+            deadline_s = time.monotonic() + 60
+            while not _is_listening(server.port):
+                assert process.poll() is None, process.stderr.read()
+                assert time.monotonic() < deadline_s
+                pause(0.02)
+            yield server
+        finally:
+            process.kill()
+        server.log = process.stderr.read()
+
+
+def _is_listening(port):
+    with socket.socket() as client:
+        return client.connect_ex(("127.0.0.1", port)) == 0

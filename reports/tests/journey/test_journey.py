@@ -17,9 +17,11 @@ import pytest
 
 from fuzzfarm.harness.tests.farm import git
 from fuzzfarm.harness.tests.local_redis import local_redis
+from fuzzfarm.reports.tests.journey.advice import advice_in
 from fuzzfarm.reports.tests.journey.local_data import EDIT, ISOLATED_ROWS, MARKS, careless_project
 from fuzzfarm.reports.tests.journey.project import Project
 from fuzzfarm.reports.tests.journey.rows import ROWS
+from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import require
 from fuzzfarm.triage.tests.github_server import REPO, TOKEN, serving
 
@@ -53,11 +55,23 @@ def is_rejected(project, column, command):
 
 
 def test_list(project):
-    # The description of each kind of target has an example, which is no advice for this project.
-    assert project.row.listed in project.shell("fuzz list").stdout
+    overview = project.shell("fuzz list").stdout
+    assert overview.startswith("your project\n")
+    assert project.row.listed in overview
+    assert len(overview.splitlines()) <= 24
+    assert max(map(len, overview.splitlines())) <= 80
     selected = project.shell(f"fuzz list {shlex.quote(project.row.selection)}").stdout
     assert project.row.listed in selected
     assert len(selected.splitlines()) < 20
+
+
+def test_listed_commands(project):
+    if reason := project.row.exceptions.get("listed_commands"):
+        done = project.shell(advice_in(project.shell("fuzz list").stdout).commands[0])
+        assert (done.code, reason in done.stdout) == (2, True)
+        return
+    project.type("fuzz list")
+    assert any(command.startswith("fuzz run ") for command in project.followed)
 
 
 def test_doctor(project):
@@ -77,7 +91,7 @@ def test_bare_run(project):
     assert advice == f"next: triage show {project.crash}"
     assert max(map(len, done.stdout.splitlines())) <= 100
     assert git(project.folder, "status", "--porcelain") == ""
-    project.follow(done.stdout + done.stderr)
+    project.follow(project.first_command, done.stdout, done.stderr)
 
 
 def test_replay(project):
@@ -85,7 +99,7 @@ def test_replay(project):
     folder = project.folder.with_name("inputs")
     folder.mkdir(exist_ok=True)
     (folder / "failing").write_bytes(project.data)
-    selection = shlex.quote(project.stored["example"]["selection"].partition("==")[0])
+    selection = short_form(project.stored["example"]["selection"].partition("==")[0])
     for path in ("../inputs/failing", "../inputs"):
         assert project.row.title in project.type(f"fuzz replay {path} {selection}", 1).stdout
 
@@ -151,16 +165,21 @@ def test_file(project):
     with serving(private=True) as hub:
         options = f"--repo {REPO} --api {hub.url} --pace 0 --private-ok"
         command = f"triage file {project.crash} {options}"
-        shown = project.type(f"{command} --show", GITHUB_TOKEN=TOKEN).stdout
+        preview = project.shell(f"{command} --show", GITHUB_TOKEN=TOKEN)
+        shown = preview.stdout
+        assert preview.code == 0
         assert not hub.writes
         project.type(f"{command} --yes", GITHUB_TOKEN=TOKEN)
         project.type(f"{command} --yes", GITHUB_TOKEN=TOKEN)
+        project.follow(f"{command} --show", shown, preview.stderr, GITHUB_TOKEN=TOKEN)
     (issue,) = hub.issues.values()
     assert project.row.title in issue["title"]
     assert project.crash in issue["body"]
     assert all(line.strip() in shown for line in issue["body"].splitlines())
     assert str(project.folder) not in issue["body"]
     assert project.stored["state"] == "filed"
+    project.check_names(command, issue["body"])
+    project.follow(command, issue["body"])
     (commands,) = re.findall(r"```sh\n(echo .*\n.*)", issue["body"])
     assert project.row.title in project.clone("reader").type(commands, 1).stdout
 
@@ -188,6 +207,7 @@ def test_corpus(project):
         assert reason in pushed.line
         return
     assert ours
+    assert " inputs, " in project.type("fuzz corpus stats").stdout
     project.type("fuzz corpus pull ../remote --home ../pulled")
     assert inputs_in(project.folder.with_name("pulled")) == ours
 
@@ -201,7 +221,7 @@ def test_reports(project):
     assert (report["problems"], list(report["crashes"])) == ([], [project.crash])
     assert {name: job["finished"]["executions"] for name, job in report["jobs"].items()} == counts
     markdown = project.type("reports build").stdout
-    page = project.shell("reports build --format html").stdout
+    page = project.type("reports build --format html").stdout
     for text in (markdown, page):
         assert project.crash in text
         assert all(f"{count:,}" in text for count in counts.values())
@@ -226,6 +246,8 @@ def test_gate_with_an_old_bug(project, tmp_path):
     named = shlex.quote(row.selection) if "bare_run" in row.exceptions else ""
     passed = other.type(f"fuzz gate {named} --base {other.bad} --executions {row.executions}")
     assert "passed: 0 new crashes, 1 known, 1 of them old" in passed.stdout
+    strict = [done.code for command, done in other.followed.items() if "--fail-on" in command]
+    assert strict == [1]
 
 
 def published(project):
@@ -249,15 +271,17 @@ def test_local_data(project, tmp_path, request):
     selection = shlex.quote(project.row.selection)
     careless = careless_project(project.row, tmp_path)
     with local_redis(tmp_path) as (port, store):
-        done = careless.shell(
-            f"fuzz run {selection} {project.budget} --fail-on new,possible",
-            PAIRS_FOLDER=str(careless.folder),
-            PAIRS_PORT=str(port),
-            PAIRS_TOKEN=MARKS["environment"],
-        )
+        command = f"fuzz run {selection} {project.budget} --fail-on new,possible"
+        variables = {
+            "PAIRS_FOLDER": str(careless.folder),
+            "PAIRS_PORT": str(port),
+            "PAIRS_TOKEN": MARKS["environment"],
+        }
+        done = careless.shell(command, **variables)
         assert done.code == 1
         # Damage where the table allows it shows that the code has tried. A cluster has no code.
         assert store.exists("precious") == (name in {*ISOLATED_ROWS, "cluster"})
+        careless.follow(command, done.stdout, done.stderr, **variables)
     assert (f"connect to 127.0.0.1:{port}" in done.stdout) == (name in ISOLATED_ROWS)
     assert ((careless.folder / "README.md").read_text() == EDIT) == (name != "hypothesis")
     leaks = [
