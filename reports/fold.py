@@ -42,7 +42,6 @@ from fuzzfarm.harness.events.events import (
 )
 from fuzzfarm.harness.events.records import Item
 from fuzzfarm.harness.output import node_counts
-from fuzzfarm.harness.output.job_names import full_name
 from fuzzfarm.harness.output.omissions import line_of
 from fuzzfarm.harness.sandbox.attempts import BLOCKED, remedy
 
@@ -190,7 +189,7 @@ def _note_crash(run: Run, job: str | None, event: CrashFound | CrashTold) -> Non
 
 
 def _notice(run: Run, job: str | None, message: str) -> None:
-    text = f"{full_name(job)}: {message}" if job else message
+    text = f"{job}: {message}" if job else message
     run.notices[text] = run.notices.get(text, 0) + 1
 
 

@@ -23,7 +23,7 @@ from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.harness.planning.options import ENDLESS_S
 from fuzzfarm.harness.revisions.diff import report as diff_report
 from fuzzfarm.reports.fold import Job, Run
-from fuzzfarm.targets.discovery.own_code import short_form
+from fuzzfarm.targets.discovery.own_code import short_form, with_short_names
 from fuzzfarm.triage.markup import code, fence, group_items, inline
 
 NOTICES_SHOWN = 20
@@ -71,7 +71,7 @@ def _lines(
         yield "## Notices"
         yield ""
         for text, count in list(run.notices.items())[:NOTICES_SHOWN]:
-            yield f"- {inline(text)}" + (f" ({count} times)" if count > 1 else "")
+            yield f"- {inline(with_short_names(text))}" + (f" ({count} times)" if count > 1 else "")
         if len(run.notices) > NOTICES_SHOWN:
             yield f"- and {len(run.notices) - NOTICES_SHOWN} others"
 

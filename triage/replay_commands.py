@@ -10,6 +10,7 @@ from typing import Final
 
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.provenance import Provenance
+from fuzzfarm.targets.discovery.own_code import replay_form
 from fuzzfarm.targets.support.user_code import project_root
 from fuzzfarm.triage.text import direct_command
 
@@ -31,10 +32,10 @@ def with_input(crash: Crash) -> list[str]:
         return []
     root = project_root()
     file = f"{crash.id}.input" if (root / "input").exists() else "input"
-    replay = ["fuzz", "replay", file, example.replay_selection]
+    replay = f"fuzz replay {file} {replay_form(example.replay_selection, example.data)}"
     for requirement in example.requirements:
-        replay += ["--with", requirement]
-    lines = [f"echo {base64.b64encode(data).decode()} | {decode} > {file}", shlex.join(replay)]
+        replay += f" --with {shlex.quote(requirement)}"
+    lines = [f"echo {base64.b64encode(data).decode()} | {decode} > {file}", replay]
     if command := direct_command(crash, pathlib.Path(file), root):
         lines += ["# or, without fuzzfarm:", command]
     return lines

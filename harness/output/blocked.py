@@ -14,7 +14,10 @@ from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.output.crash_description import preview
 from fuzzfarm.harness.sandbox import advice, drivers
 from fuzzfarm.harness.sandbox.attempts import BLOCKED, TABLE, Attempt, remedy
-from fuzzfarm.targets.discovery.own_code import Options, command_form, selection_of, short_form
+from fuzzfarm.targets.discovery.own_code import (
+    replay_form,
+    short_form,
+)
 from fuzzfarm.targets.discovery.server_subjects import entry_of
 
 MAX_NAMES = 8
@@ -49,11 +52,7 @@ def replay_command(path: pathlib.Path, job: str) -> str:
     """Return the command that runs a job on the input in a file."""
     here = pathlib.Path.cwd()
     shown = path.relative_to(here) if path.is_relative_to(here) else path
-
-    def resolve(text: str, options: Options) -> list[str]:
-        return [selection_of(text, options=options, data=input_files.read(path).data)]
-
-    return f"fuzz replay {shlex.quote(str(shown))} {command_form([job], resolve)}"
+    return f"fuzz replay {shlex.quote(str(shown))} {replay_form(job, input_files.read(path).data)}"
 
 
 def unconfined(jobs: Sequence[Job]) -> Iterator[Noticed]:

@@ -30,7 +30,7 @@ from fuzzfarm.reports.fold import Run
 from fuzzfarm.reports.pages import charts, runs
 from fuzzfarm.reports.pages.bugs import URGENCY, Bug, Membership, place
 from fuzzfarm.reports.pages.facts import Facts
-from fuzzfarm.targets.discovery.own_code import short_form
+from fuzzfarm.targets.discovery.own_code import short_form, with_short_names
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.escaping import without_commands
@@ -72,7 +72,7 @@ _TEMPLATES: Final = jinja2.Environment(
     finalize=lambda value: cut(value) if type(value) is str else value,
 )
 _TEMPLATES.filters.update(cut=cut, moment=moment, place=place, preview=preview, counted=counted)
-_TEMPLATES.filters.update(short_form=short_form, whole=whole)
+_TEMPLATES.filters.update(short_form=short_form, with_short_names=with_short_names, whole=whole)
 _TEMPLATES.filters.update(short=charts.short, number="{:,.0f}".format, percent="{:.0%}".format)
 
 

@@ -151,7 +151,9 @@ def test_every_output_has_the_whole_finding_and_no_internal_name(home, kind):
     for name, text in outputs(home, crash).items():
         for part in (crash.id, "IndexError", "shop/cart.py:7", kind.shown):
             assert part in text, name
-        assert re.findall(r".*(?:@\w+://|pyfunction|pyharness|gofuzz).*", text) == [], name
+        # Without the project's files, only the full name is sure to select the job.
+        prose = re.sub(r"fuzz replay input .*", "", text)
+        assert re.findall(r".*(?:@\w+://|pyfunction|pyharness|gofuzz).*", prose) == [], name
 
 
 def test_every_output_marks_a_possible_bug(home):

@@ -183,6 +183,13 @@ def with_short_names(message: str) -> str:
     return _CONFIGURED.sub("@", shortened)
 
 
+def replay_form(selection: str, data: bytes) -> str:
+    """Return the shell words with which `fuzz replay FILE` runs this input on exactly this job."""
+    return command_form(
+        [selection], lambda text, options: [selection_of(text, options=options, data=data)]
+    )
+
+
 def command_form(selections: Sequence[str], resolve: Recognizer) -> str:
     """Return the shell words with which a command selects exactly these jobs from here.
 

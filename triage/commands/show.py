@@ -22,7 +22,7 @@ from fuzzfarm.harness.output.findings import evidence_lines
 from fuzzfarm.harness.output.group_description import described
 from fuzzfarm.harness.output.presentation import layout, presenting, stacks
 from fuzzfarm.harness.output.wording import counted
-from fuzzfarm.targets.discovery.own_code import short_form
+from fuzzfarm.targets.discovery.own_code import replay_form, short_form
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.toolkit import front_ends
 from fuzzfarm.triage import damaged_folders
@@ -193,4 +193,5 @@ def _sample_lines(crash: Crash, folder: pathlib.Path) -> Iterator[str]:
 
 def _replay(crash: Crash, sample: samples.Sample, folder: pathlib.Path) -> str:
     file = os.path.relpath(folder / samples.FOLDER / sample.name)
-    return shlex.join(["fuzz", "replay", file, crash.example.replay_selection])
+    selection = replay_form(crash.example.replay_selection, sample.data)
+    return f"fuzz replay {shlex.quote(file)} {selection}"

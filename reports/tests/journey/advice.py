@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import base64
 import contextlib
 import html
 import json
 import re
+import zlib
 from collections.abc import Iterator
 from typing import NamedTuple
 
@@ -48,6 +50,8 @@ def readable(output: str) -> str:
     with contextlib.suppress(ValueError):
         return "\n".join(_messages(json.loads(output)))
     if output.lstrip().lower().startswith(("<!doctype", "<?xml", "<testsuite")):
+        if details := re.search(r'"folds": "(.*?)"', output):  # the page unfolds them on a click
+            output += "".join(json.loads(zlib.decompress(base64.b64decode(details[1]))))
         output = re.sub(r"(?s)<(style|script)\b.*?</\1>|<wbr>", "", output)
         return html.unescape(re.sub(r"<[^>]*>", "\n", output))
     return re.sub(r"(?s)<!--.*?-->", "", output).replace("\\\n", "")

@@ -28,8 +28,6 @@ IGNORED = ".fuzz\n.hypothesis\n.pytest_cache\n__pycache__\nbuild\ntarget\nfuzz/C
 IGNORED += "local.json\ndev.db\n"
 _READS_ONLY = re.compile(r"(?:fuzz (?:replay|list)|triage (?:show|list))\b")
 _FOR_PROGRAMS = re.compile(r"--json|--format json|--verbose")
-# MERGE: remove this exclusion once `triage` and `reports` show no internal names.
-_NOT_YET_CHECKED = ("triage ", "reports ")
 _TOOLS = ("HOME", "CARGO_HOME", "RUSTUP_HOME", "GOCACHE", "GOROOT", "SSL_CERT_FILE")
 
 
@@ -111,7 +109,7 @@ class Project:
         return done
 
     def check_names(self, command: str, output: str) -> None:
-        if not (_FOR_PROGRAMS.search(command) or command.startswith(_NOT_YET_CHECKED)):
+        if not _FOR_PROGRAMS.search(command):
             assert internal_names(output) == [], command
 
     def follow(self, command: str, *outputs: str, **variables: str) -> None:

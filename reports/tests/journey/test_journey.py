@@ -15,9 +15,12 @@ import xml.etree.ElementTree as ET
 
 import pytest
 
+from fuzzfarm.harness.crashes import store
+from fuzzfarm.harness.home import find_home
+from fuzzfarm.harness.output.presentation import layout, presenting
 from fuzzfarm.harness.tests.farm import git
 from fuzzfarm.harness.tests.local_redis import local_redis
-from fuzzfarm.reports.tests.journey.advice import advice_in
+from fuzzfarm.reports.tests.journey.advice import advice_in, readable
 from fuzzfarm.reports.tests.journey.local_data import EDIT, ISOLATED_ROWS, MARKS, careless_project
 from fuzzfarm.reports.tests.journey.project import Project
 from fuzzfarm.reports.tests.journey.rows import ROWS
@@ -222,8 +225,13 @@ def test_reports(project):
     assert {name: job["finished"]["executions"] for name, job in report["jobs"].items()} == counts
     markdown = project.type("reports build").stdout
     page = project.type("reports build --format html").stdout
+    with contextlib.chdir(project.folder):
+        finding = presenting.of_crash(
+            store.load(find_home(project.folder / ".fuzz"), project.crash)
+        )
     for text in (markdown, page):
         assert project.crash in text
+        assert [line for line in layout.report(finding) if line not in readable(text)] == []
         assert all(f"{count:,}" in text for count in counts.values())
         assert not re.search("not a valid event|did not finish|damaged", text)
 
@@ -270,7 +278,7 @@ def test_local_data(project, tmp_path, request):
     name = request.node.callspec.id.removeprefix("portable-")
     selection = shlex.quote(project.row.selection)
     careless = careless_project(project.row, tmp_path)
-    with local_redis(tmp_path) as (port, store):
+    with local_redis(tmp_path) as (port, redis):
         command = f"fuzz run {selection} {project.budget} --fail-on new,possible"
         variables = {
             "PAIRS_FOLDER": str(careless.folder),
@@ -280,7 +288,7 @@ def test_local_data(project, tmp_path, request):
         done = careless.shell(command, **variables)
         assert done.code == 1
         # Damage where the table allows it shows that the code has tried. A cluster has no code.
-        assert store.exists("precious") == (name in {*ISOLATED_ROWS, "cluster"})
+        assert redis.exists("precious") == (name in {*ISOLATED_ROWS, "cluster"})
         careless.follow(command, done.stdout, done.stderr, **variables)
     assert (f"connect to 127.0.0.1:{port}" in done.stdout) == (name in ISOLATED_ROWS)
     assert ((careless.folder / "README.md").read_text() == EDIT) == (name != "hypothesis")
