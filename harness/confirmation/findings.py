@@ -14,6 +14,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 
 from fuzzfarm.harness.confirmation import preceding_inputs, rechecks
 from fuzzfarm.harness.confirmation.earlier_inputs import UNSEEN, EarlierInputs
+from fuzzfarm.harness.confirmation.known_failures import Known
 from fuzzfarm.harness.confirmation.reproduction import Suspect, Trials, Verdict
 from fuzzfarm.harness.corpora import corpus_secrets
 from fuzzfarm.harness.crashes import dismissal, rulings, withheld
@@ -21,7 +22,6 @@ from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.examples import with_sample
 from fuzzfarm.harness.crashes.rulings import Rulings
-from fuzzfarm.harness.crashes.samples import MAX_EXAMPLES
 from fuzzfarm.harness.crashes.store import Occurrence
 from fuzzfarm.harness.crashes.succession import shared_ids
 from fuzzfarm.harness.events.events import CrashFound, CrashTold, Evidence, Noticed
@@ -36,66 +36,15 @@ from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.output import failing_cases
 from fuzzfarm.harness.output.crash_description import describe, replay_command
 from fuzzfarm.harness.planning.options import Options
-from fuzzfarm.harness.workers.failure_recorder import is_worth_it
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import doubts
 
-IMPROVEMENTS = 3
-"""The number of slightly smaller inputs of a crash that are replayed in one run."""
-OTHERS = 20
-"""The number of further inputs that are replayed while replays show a different fingerprint."""
 EXAMPLES = 8
 """The number of inputs of one fingerprint that are remembered without having been replayed."""
 
 _LOCATION = re.compile(r" in \S+?(?=: |$)")
 TRIED_OUT = "-"
 """The placeholder crash ID of a replayed input that belongs to no crash."""
-
-
-@dataclasses.dataclass(slots=True)
-class _Known:
-    """The state of one fingerprint of one job in this run."""
-
-    smallest_bytes: int
-    crash: str | None = None
-    settled: bool = False
-    improvements: int = 0
-    unrecorded: int = 0
-    differs: bool = False
-    """Whether clean processes showed a different fingerprint than the worker.
-
-    The worker's fingerprint may then cover a second bug, as with crashes in C code that has no
-    stack frames.
-    """
-    others: int = 0
-    inputs: set[bytes] = dataclasses.field(default_factory=set)
-    """The inputs that have failed in this way."""
-    examples: set[tuple[str | None, bytes, object]] = dataclasses.field(default_factory=set)
-    """The failing tests, and the shrunk test cases with their causes, that were replayed."""
-
-    def admits_input(self, size: int, *, is_sample: bool) -> bool:
-        """Note a further input of this size, and return whether it is worth a replay."""
-        if is_sample:
-            self.smallest_bytes = min(self.smallest_bytes, size)
-        elif self.differs and self.others < OTHERS:
-            self.others += 1
-        elif is_worth_it(size, self.smallest_bytes, self.improvements < IMPROVEMENTS):
-            self.smallest_bytes = size
-            self.improvements += 1
-        else:
-            return False
-        return True
-
-    def admits_example(self, job: Job, failure: Failure, data: bytes) -> bool:
-        """Note a test case, and return whether it is its test's first or a new shrunk one."""
-        name_of = job.usual_engine.inputs.test_name
-        test = name_of(data) if name_of else None
-        cause = failure.case.cause if failure.case else None
-        key = (test, data, (cause.key, cause.is_provisional)) if cause else (test, b"", None)
-        if not (test or cause) or key in self.examples or len(self.examples) >= 4 * MAX_EXAMPLES:
-            return False
-        self.examples.add(key)
-        return True
 
 
 class Findings:
@@ -106,7 +55,7 @@ class Findings:
         self._run = run
         self._trials = trials
         self._suffix = suffix
-        self._known: dict[tuple[str, str], _Known] = {}
+        self._known: dict[tuple[str, str], Known] = {}
         self._occurrences: dict[str, Occurrence] = {}
         self._provisional: dict[tuple[str, str], Verdict] = {}
         self._unrepeated: set[tuple[str, str]] = set()
@@ -153,7 +102,7 @@ class Findings:
         known, is_sample = self._known.get(key), self._variety.admits(key, failure, data)
         if known is not None and len(known.inputs) < EXAMPLES:
             known.inputs.add(data)
-        is_example = self._known.setdefault(key, _Known(size)).admits_example(job, failure, data)
+        is_example = self._known.setdefault(key, Known(size)).admits_example(job, failure, data)
         if known is not None and not known.admits_input(size, is_sample=is_sample or is_example):
             return
         corpus = self._home.corpus(job.selected.found.name, job.corpus)
@@ -161,15 +110,16 @@ class Findings:
             preceding_inputs.inputs, corpus, recent, job.selected.check.keeps_data
         )
         can_wait = known is not None and not (is_example and failure.kind == "exception")
-        self._trials.add(
-            Suspect(job, fingerprint, failure, data, earlier=before, can_wait=can_wait)
-        )
+        suspect = Suspect(job, fingerprint, failure, data, earlier=before, can_wait=can_wait)
+        if known is not None and not (is_sample or is_example):
+            suspect = dataclasses.replace(suspect, is_spare=known.fails_alone)
+        self._trials.add(suspect)
 
     def _trust(self, job: Job, fingerprint: str, failure: Failure) -> None:
         """Store an occurrence without a replay, if the store has its crash as a confirmed one."""
         crash = replay_cases.occurrence(job, failure, b"", self._run, 0.0).crash
         if stored := rechecks.confirmed(self._home, job, crash):
-            known = self._known[job.selected.name, fingerprint] = _Known(doubts.size(stored.data))
+            known = self._known[job.selected.name, fingerprint] = Known(doubts.size(stored.data))
             suspect = Suspect(job, fingerprint, stored.example.failure, stored.data)
             if event := self._store(Verdict(suspect, suspect.failure, fingerprint, 0, 0), known):
                 self._trusted.append((job, event))
@@ -183,7 +133,7 @@ class Findings:
         suspect = verdict.suspect
         key = (suspect.job.selected.name, suspect.fingerprint)
         is_first = key not in self._known
-        known = self._known.setdefault(key, _Known(doubts.size(suspect.data)))
+        known = self._known.setdefault(key, Known(doubts.size(suspect.data)))
         self._provisional.pop(key, None)
         is_repeated = key in self._unrepeated and verdict.tries > 0
         (self._unrepeated.discard if is_final or verdict.tries else self._unrepeated.add)(key)
@@ -318,10 +268,15 @@ class Findings:
             if suspect.regression and not verdict.failed and not is_open:
                 continue
             key = (suspect.job.selected.name, suspect.fingerprint or verdict.fingerprint)
-            known = self._known.setdefault(key, _Known(doubts.size(suspect.data)))
+            known = self._known.setdefault(key, Known(doubts.size(suspect.data)))
             event = self._store(verdict, known)
             if event is not None:
                 yield suspect.job, event
+            if verdict.is_cut_short and known.crash:
+                self._notice(
+                    f"{known.crash} may need fewer of the inputs that ran before it; "
+                    f"`triage minimize {known.crash}{self._suffix}` removes the others"
+                )
             for text in [text for text, is_reported in self._notices.items() if not is_reported]:
                 self._notices[text] = True
                 yield suspect.job, Noticed(text)
@@ -365,7 +320,7 @@ class Findings:
         self._notices.setdefault(text, False)
 
     def _store(
-        self, verdict: Verdict, known: _Known, *, replaces: bool = False
+        self, verdict: Verdict, known: Known, *, replaces: bool = False
     ) -> CrashFound | None:
         suspect = verdict.suspect
         if not verdict.failed and suspect.failure.type in EXTERNAL:
@@ -377,6 +332,7 @@ class Findings:
             replay_cases.occurrence(job, failure, suspect.data, self._run, time.time()),
             failed=verdict.failed,
             tries=verdict.tries,
+            count=0 if verdict.is_shortened else 1,
             taken_ids=self._earlier.kept.get(job.selected.name, ()),
         )
         decided = self._decided(job)
@@ -387,16 +343,13 @@ class Findings:
         if is_sample and suspect.stored and suspect.regression == occurrence.crash:
             crashes.add(self._home, occurrence.crash, lambda it: with_sample(it, suspect.data))
         crash, new = self._record(occurrence, decided)
-        new = new and not withheld.has(self._home, crash)
+        new = (new or self._continues_new_crash(crash)) and not withheld.has(self._home, crash)
         for warning in corpus_secrets.warnings(crash, self._home.crash(crash.id)):
             self._notice(warning)
         if not {crash.id, suspect.regression}.isdisjoint(occurrence.taken_ids):
             self.kept.add(crash.id)
         accepted = decided.acceptance(crash)
-        known.inputs.add(suspect.data)
-        known.unrecorded = max(known.unrecorded - 1, 0)
-        known.crash, known.settled = crash.id, verdict.failed > 0
-        known.differs = verdict.failed > 0 and not verdict.same and not suspect.regression
+        known.note(verdict, crash, occurrence.count)
         self._occurrences[crash.id] = occurrence
         self._jobs.setdefault(crash.id, job)
         before = self.found.get(crash.id)
@@ -426,6 +379,11 @@ class Findings:
         )
         self.found[crash.id] = event
         return event
+
+    def _continues_new_crash(self, crash: Crash) -> bool:
+        """Return whether only this run has stored the crash, under an ID that is now an alias."""
+        earlier = [self.found[alias] for alias in crash.aliases if alias in self.found]
+        return any(event.new for event in earlier) and crash.runs.keys() == {self._run}
 
     def _decided(self, job: Job) -> Rulings:
         found = job.selected.found

@@ -15,6 +15,8 @@ RESERVE_S: Final = 1.0
 """The time for waiting replays at the end of the budget, and after an interruption."""
 GRACE_S: Final = 0.3
 """The time after the budget for replays that only make a known crash smaller."""
+SHORTENING_S: Final = 2.5
+"""The longer time for a crash that is stored with all the inputs that ran before it."""
 OVERTIME_S = 120.0
 """The time after the budget for the replays that decide the result of the run."""
 QUIET_S: Final = 3.0
@@ -29,16 +31,17 @@ class Overtime:
 
     def __init__(self, left_s: float, is_bounded: bool) -> None:
         now_s = time.monotonic()
-        self._optional_end_s = now_s + left_s + GRACE_S
-        self._end_s = self._optional_end_s if is_bounded else now_s + max(left_s, 0) + OVERTIME_S
+        self._budget_end_s = now_s + left_s
+        self._end_s = now_s + (left_s + GRACE_S if is_bounded else max(left_s, 0) + OVERTIME_S)
         self._notice_s: float | None = now_s + max(left_s, 0) + QUIET_S
 
-    def is_over(self, urgent: int, *, is_interrupted: bool) -> bool:
+    def is_over(self, urgent: int, *, is_shortening: bool, is_interrupted: bool) -> bool:
         """Return whether to give up the remaining replays, of which `urgent` decide the result."""
         now_s = time.monotonic()
         if is_interrupted:
             self._end_s = min(self._end_s, now_s + RESERVE_S)
-        return now_s >= self._end_s or (not urgent and now_s >= self._optional_end_s)
+        grace_s = SHORTENING_S if is_shortening else GRACE_S
+        return now_s >= self._end_s or (not urgent and now_s >= self._budget_end_s + grace_s)
 
     def notices(self, urgent: int) -> Iterator[Noticed]:
         """Yield one explanation, once the run has lasted noticeably longer than its budget."""

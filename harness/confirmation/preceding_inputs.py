@@ -21,7 +21,18 @@ MOST_TRIES: Final = 100
 LIKELY: Final = 2
 """The number of latest inputs that are first tried alone as the cause of a server's failure."""
 SURE: Final = 2
-"""The number of further replays in which the shortest sequence must also fail."""
+"""The number of further replays in which a sequence must also fail."""
+WINDOWS: Final = (8, 64)
+"""The numbers of latest inputs that are tried before all of them, if the subject keeps data.
+
+Replaying all of them takes as long as the worker has run.
+"""
+
+Search = Generator[bytes, bool, bytes | None]
+"""A generator that yields inputs to replay, and is sent whether each one failed.
+
+It returns the last one that failed, or None if it has no result.
+"""
 
 
 def inputs(
@@ -50,36 +61,56 @@ def inputs(
     return found
 
 
-def culprit(earlier: Sequence[bytes], data: bytes) -> Generator[bytes, bool, bytes | None]:
-    """Search like `shortest` for the cause of a server's failure, which need not involve `data`."""
-    for one in reversed(earlier[-LIKELY:]):
-        if (yield one):
-            return one
-    whole = yield from shortest(earlier, data)
-    if whole is None:
-        return None
-    without = input_sequences.joined(input_sequences.split(whole)[:-1])
-    return without if (yield without) else whole
+def sufficient(
+    earlier: Sequence[bytes],
+    data: bytes,
+    *,
+    repeats: int = SURE,
+    of_server: bool = False,
+    keeps_data: bool = False,
+) -> Search:
+    """Search for `earlier` inputs after which `data` fails, and fails in `repeats` more replays.
 
-
-def shortest(earlier: Sequence[bytes], data: bytes) -> Generator[bytes, bool, bytes | None]:
-    """Search for the shortest sequence of `earlier` inputs after which `data` fails.
-
-    The generator yields candidate sequences and is sent whether each one failed. It returns the
-    shortest one, or None if `data` fails on its own or does not fail every time.
+    A server may fail long after the cause, so its failure need not involve `data`.
     """
-    if not earlier or not (yield input_sequences.joined([*earlier, data])):
+    if not earlier:
         return None
+    if of_server:
+        for one in reversed(earlier[-LIKELY:]):
+            if (yield one):
+                return one
+    windows = [size for size in WINDOWS if keeps_data and 2 * size < len(earlier)]
+    for size in (*windows, len(earlier)):
+        sequence = input_sequences.joined([*earlier[-size:], data])
+        if (yield sequence) and (yield from _fails_again(sequence, repeats)):
+            # If the input now fails on its own, something else than the sequence has changed.
+            return None if (yield data) else sequence
+    return None
+
+
+def shortened(sequence: bytes, *, of_server: bool = False) -> Search:
+    """Search for the shortest part of a failing sequence that still fails every time."""
+    *earlier, data = input_sequences.split(sequence)
     kept = list(reversed(earlier))  # the oldest inputs are removed first
     size, tries = -(-len(kept) // 2), MOST_TRIES
     while size:
         for fewer in itertools.islice(without_chunks(kept, starts_of(kept, size)), tries):
             tries -= 1
-            if (yield input_sequences.joined([*reversed(fewer), data])):
+            # The last input is known to pass on its own.
+            if fewer and (yield input_sequences.joined([*reversed(fewer), data])):
                 kept[:] = fewer
         size //= 2
-    whole = input_sequences.joined([*reversed(kept), data])
-    for _ in range(SURE):
-        if not kept or not (yield whole):
-            return None
-    return whole
+    shortest = input_sequences.joined([*reversed(kept), data])
+    if not kept or not (shortest == sequence or (yield from _fails_again(shortest, SURE))):
+        return None
+    without_last = input_sequences.joined(kept[::-1])
+    if of_server and (yield without_last):
+        return without_last
+    return shortest
+
+
+def _fails_again(sequence: bytes, repeats: int) -> Generator[bytes, bool, bool]:
+    for _ in range(repeats):
+        if not (yield sequence):
+            return False
+    return True

@@ -1,11 +1,18 @@
-"""Replays failing inputs in clean processes, a few at a time, to confirm their crashes."""
+"""Replays failing inputs in clean processes, a few at a time, to confirm their crashes.
+
+A verdict may need one replay or a hundred, and a replay may take a whole time limit. To keep one
+crash from delaying the others, a trial returns to the queue after each replay, and a slow replay
+lets the next one start in a further process.
+"""
 
 from __future__ import annotations
 
-import collections
 import dataclasses
+import enum
+import itertools
 import pathlib
-from collections.abc import Callable, Generator, Hashable, Iterator, Sequence
+import time
+from collections.abc import Callable, Hashable, Iterator, Sequence
 
 from fuzzfarm.harness.confirmation import preceding_inputs
 from fuzzfarm.harness.engines.interface import PASSES_FOR_A_FIX
@@ -25,6 +32,10 @@ SURE_HANG = 3
 """The lower number of attempts for a hang, each of which takes the whole time limit."""
 MANY = 3
 """The number of waiting replays above which it pays to import a subject in more processes."""
+SLOW_S = 1.0
+"""The wall-clock seconds after which a replay no longer keeps new failures waiting."""
+MOST_SLOW = 2
+"""The number of such replays that may run in addition to the usual number."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -45,6 +56,8 @@ class Suspect:
     """A function that returns whether the replay is still needed when it is about to start."""
     can_wait: bool = False
     """Whether it runs after all others, which suits a smaller input of a known crash."""
+    is_spare: Callable[[], bool] = lambda: False
+    """A function that returns whether another input shows the crash, so that one try is enough."""
 
     @property
     def most_tries(self) -> int:
@@ -81,6 +94,10 @@ class Verdict:
     tries: int
     outcome: Outcome | None = None
     """The outcome of the last replay if none failed, or None if the replays did not finish."""
+    is_shortened: bool = False
+    """Whether this follows a verdict on the same occurrence, and only has fewer earlier inputs."""
+    is_cut_short: bool = False
+    """Whether the run ended before it had removed all needless earlier inputs."""
 
     @property
     def same(self) -> bool:
@@ -95,19 +112,40 @@ class Verdict:
         return "confirmed" if self.failed == self.tries else "flaky"
 
 
-@dataclasses.dataclass(slots=True)
+class _Stage(enum.IntEnum):
+    """The purpose of a trial's next replay, with the most urgent first."""
+
+    FIRST = enum.auto()
+    FURTHER = enum.auto()
+    """Another attempt, or the search for earlier inputs that make the input fail."""
+    SHORTENING = enum.auto()
+    """The removal of earlier inputs from a crash that has been confirmed."""
+    OPTIONAL = enum.auto()
+
+
+@dataclasses.dataclass(slots=True, eq=False)
 class _Trial:
     suspect: Suspect
-    replayer: Replayer
-    tries: int
-    search: Generator[bytes, bool, bytes | None] | None = None
+    data: bytes
+    """The input of the current or next replay."""
+    stage: _Stage
+    turn: int
+    """The position in the queue, among the trials of one stage."""
+    submitted_s: float = 0.0
+    began_s: float = 0.0
+    """The time at which the current replay began, after any import of the subject."""
+    tries: int = 0
+    search: preceding_inputs.Search | None = None
     """The search for required earlier inputs, which starts once the input has passed on its own."""
     failed: int = 0
     """The number of attempts that failed."""
     last: Verdict | None = None
     """The provisional verdict after the latest failure."""
-    shown: Outcome | None = None
-    """The outcome that the input showed after earlier inputs, or None if it has not failed yet."""
+
+    @property
+    def is_urgent(self) -> bool:
+        """Whether the result of the run depends on the verdict."""
+        return self.stage < _Stage.SHORTENING
 
 
 class Trials:
@@ -122,33 +160,47 @@ class Trials:
         self._deterministic = deterministic
         self._folder = folder
         self._at_once = at_once
-        self._waiting: collections.deque[Suspect] = collections.deque()
-        self._later: collections.deque[Suspect] = collections.deque()
-        self._running: list[_Trial] = []
+        self._turns = itertools.count()
+        self._is_hurried = False
+        self._waiting: list[_Trial] = []
+        self._running: dict[_Trial, Replayer] = {}
         self._replayers: dict[Hashable, Replayer] = {}
+        self._import_s: dict[Replayer, float] = {}
+        """The seconds for which the first input of each replayer has waited for the subject."""
 
     def add(self, suspect: Suspect) -> None:
         """Append an unconfirmed crash to the queue."""
-        (self._later if suspect.can_wait else self._waiting).append(suspect)
+        stage = _Stage.OPTIONAL if suspect.can_wait else _Stage.FIRST
+        self._waiting.append(_Trial(suspect, suspect.data, stage, next(self._turns)))
 
     def hurry(self, at_once: int) -> None:
         """Replay new failures before earlier crashes, in up to `at_once` processes."""
-        self._at_once = max(self._at_once, at_once if len(self._waiting) > MANY else 0)
-        self._waiting = collections.deque(sorted(self._waiting, key=lambda it: it.stored))
+        if self.urgent - len(self._running) > MANY:
+            self._at_once = max(self._at_once, at_once)
+        self._is_hurried = True
 
     def expect(self, job: Job) -> None:
         """Import the job's subject now, so that its first replay does not have to wait for that."""
         self._free_replayer(job).prepare()
 
     @property
+    def _open_trials(self) -> list[_Trial]:
+        return [*self._running, *self._waiting]
+
+    @property
     def pending(self) -> int:
-        """The number of unconfirmed crashes that have no verdict yet."""
-        return len(self._waiting) + len(self._later) + len(self._running)
+        """The number of inputs that have no final verdict yet."""
+        return len(self._waiting) + len(self._running)
 
     @property
     def urgent(self) -> int:
         """The number of pending inputs without those that can wait, which no result depends on."""
-        return len(self._waiting) + sum(not trial.suspect.can_wait for trial in self._running)
+        return sum(trial.is_urgent for trial in self._open_trials)
+
+    @property
+    def is_shortening(self) -> bool:
+        """Whether a confirmed crash may still have many needless earlier inputs."""
+        return any(trial.stage is _Stage.SHORTENING for trial in self._open_trials)
 
     @property
     def running(self) -> int:
@@ -158,66 +210,103 @@ class Trials:
     @property
     def fds(self) -> list[int]:
         """Descriptors to wait on."""
-        return [fd for trial in self._running for fd in trial.replayer.fds]
+        return [fd for replayer in self._running.values() for fd in replayer.fds]
 
     def poll(self) -> list[Verdict]:
-        """Return the finished verdicts and start waiting replays, without blocking."""
+        """Return the new verdicts and start waiting replays, without blocking."""
         verdicts: list[Verdict] = []
-        for trial in list(self._running):
-            outcome = trial.replayer.poll()
+        for trial, replayer in list(self._running.items()):
+            if replayer.is_starting:
+                trial.began_s = time.monotonic()
+            outcome = replayer.poll()
+            if not replayer.is_starting:
+                self._import_s.setdefault(replayer, trial.began_s - trial.submitted_s)
             if outcome is None:
                 continue
-            if trial.search is not None:
-                verdicts += self._continue_search(trial, outcome)
-                continue
-            verdicts += self._handle_outcome(trial, outcome)
-        # A leak verdict may make low-priority replays unnecessary, so return it before they start.
-        while (self._waiting or self._later) and len(self._running) < self._at_once:
-            if not self._waiting and any(it.failure.kind == "leak" for it in verdicts):
-                break
-            suspect = (self._waiting or self._later).popleft()
-            if not suspect.is_needed():
-                continue
-            if suspect.most_tries:
-                self._running.append(self._start(suspect, 1))
+            del self._running[trial]
+            if trial.search is None:
+                verdicts += self._handle_outcome(trial, outcome)
             else:
-                verdicts.append(_as_it_is(suspect))
+                verdicts += self._continue_search(trial, outcome)
+        while self._waiting:
+            trial = min(self._waiting, key=self._position)
+            # A leak verdict may make optional replays unnecessary, so return it before they start.
+            has_leak = any(verdict.failure.kind == "leak" for verdict in verdicts)
+            if not self._has_room(trial) or (has_leak and trial.stage is _Stage.OPTIONAL):
+                break
+            self._waiting.remove(trial)
+            if not trial.suspect.is_needed():
+                continue
+            if trial.suspect.most_tries:
+                self._start(trial)
+            else:
+                verdicts.append(_as_it_is(trial.suspect))
         return verdicts
 
+    def _position(self, trial: _Trial) -> tuple[int, ...]:
+        """Return a sort key that puts the trial to run next first."""
+        if self._deterministic and trial.tries:
+            return ()  # its verdict must come before the next trial begins
+        if not trial.is_urgent:
+            return _Stage.OPTIONAL, trial.turn
+        if self._is_hurried and trial.suspect.stored:
+            return _Stage.SHORTENING, trial.turn
+        return trial.stage, trial.turn
+
+    def _has_room(self, trial: _Trial) -> bool:
+        """Return whether a replay may start. The last further process is kept for new failures."""
+        further = 0
+        if trial.is_urgent and not self._deterministic:
+            most = MOST_SLOW if trial.stage is _Stage.FIRST else MOST_SLOW - 1
+            further = min(sum(map(self._is_slow, self._running)), most)
+        return len(self._running) < self._at_once + further
+
+    def _is_slow(self, trial: _Trial) -> bool:
+        """Return whether a replay has taken longer than it would to start a further process."""
+        patience_s = max(SLOW_S, self._import_s.get(self._running[trial], 0.0))
+        return trial.suspect.job.runs_in_parallel and time.monotonic() - trial.began_s > patience_s
+
+    def _queue_again(self, trial: _Trial, data: bytes) -> None:
+        trial.data, trial.turn = data, next(self._turns)
+        trial.stage = max(trial.stage, _Stage.FURTHER)
+        self._waiting.append(trial)
+
     def _handle_outcome(self, trial: _Trial, outcome: Outcome) -> Iterator[Verdict]:
-        """Handle the outcome of one replay: yield the verdict, or start the next attempt."""
-        self._running.remove(trial)
+        """Handle the outcome of one replay: yield the verdict, or queue the next attempt."""
+        trial.tries += 1
+        suspect = trial.suspect
+        may_go_on = outcome.refused is None and not suspect.is_spare()
         if outcome.failure is not None and outcome.fingerprint is not None:
             trial.failed += 1
             if outcome.smaller:
-                trial.suspect = dataclasses.replace(trial.suspect, data=outcome.smaller)
+                suspect = trial.suspect = dataclasses.replace(suspect, data=outcome.smaller)
             trial.last = Verdict(
-                *(trial.suspect, outcome.failure, outcome.fingerprint),
-                *(trial.failed, trial.tries),
+                suspect, outcome.failure, outcome.fingerprint, trial.failed, trial.tries
             )
             if self._is_to_fail_again(trial.last):
-                trial.tries += 1
-                trial.replayer.submit(trial.suspect.data)
-                self._running.append(trial)
+                self._queue_again(trial, suspect.data)
             else:
                 yield trial.last
         elif trial.last is not None:
             yield dataclasses.replace(trial.last, tries=trial.tries)
-        elif outcome.is_blocked and not trial.suspect.regression:
-            self._dismiss(trial.suspect)
-        elif trial.tries < trial.suspect.most_tries and outcome.refused is None:
-            self._running.append(self._start(trial.suspect, trial.tries + 1))
-        elif outcome.refused is None and trial.suspect.may_be_left_behind:
-            is_server = trial.suspect.failure.server
-            search = preceding_inputs.culprit if is_server else preceding_inputs.shortest
-            trial.search = search(trial.suspect.earlier(), trial.suspect.data)
-            self._running.append(trial)
+        elif outcome.is_blocked and not suspect.regression:
+            self._dismiss(suspect)
+        elif may_go_on and trial.tries < suspect.most_tries:
+            self._queue_again(trial, suspect.data)
+        elif may_go_on and suspect.may_be_left_behind:
+            trial.search = preceding_inputs.sufficient(
+                suspect.earlier(),
+                suspect.data,
+                repeats=SURE - 1 if self._deterministic else preceding_inputs.SURE,
+                of_server=bool(suspect.failure.server),
+                keeps_data=suspect.job.selected.check.keeps_data,
+            )
             yield from self._continue_search(trial, None)
         else:
             tries = trial.tries if outcome.refused is None else trial.tries - 1
-            if trial.suspect.stored and outcome.refused is not None:
+            if suspect.stored and outcome.refused is not None:
                 tries = 0  # too few replays have passed to count as a fix
-            yield dataclasses.replace(_not_again(trial.suspect, tries), outcome=outcome)
+            yield dataclasses.replace(_not_again(suspect, tries), outcome=outcome)
 
     def _dismiss(self, suspect: Suspect) -> None:
         """Handle a failure that the sandbox caused. It gets no verdict, because it is no crash."""
@@ -228,47 +317,61 @@ class Trials:
         return self._deterministic and last.failed == last.tries < enough
 
     def _continue_search(self, trial: _Trial, outcome: Outcome | None) -> Iterator[Verdict]:
-        """Continue the search for earlier inputs, and yield the verdict when it ends."""
-        suspect, search = trial.suspect, trial.search
+        """Continue the search for earlier inputs, and yield any verdict when it ends."""
+        search = trial.search
         assert search is not None, "the search for earlier inputs must have started"
-        same = outcome is not None and _is_same(suspect, outcome)
-        if outcome is not None and same:
-            trial.shown = outcome
+        same = outcome is not None and _is_same(trial.suspect, outcome)
+        if same and outcome is not None and outcome.failure is not None:
+            sequence = dataclasses.replace(trial.suspect, data=trial.data)
+            trial.last = Verdict(sequence, outcome.failure, outcome.fingerprint or "", 1, 1)
         try:
-            trial.replayer.submit(next(search) if outcome is None else search.send(same))
+            self._queue_again(trial, next(search) if outcome is None else search.send(same))
         except StopIteration as end:
-            self._running.remove(trial)
-            if end.value is None or trial.shown is None or trial.shown.failure is None:
-                yield _not_again(suspect, trial.tries)
-            else:
-                sequence = dataclasses.replace(suspect, data=end.value)
-                yield Verdict(sequence, trial.shown.failure, trial.shown.fingerprint or "", 1, 1)
+            yield from self._end_search(trial, trial.last if end.value is not None else None)
+
+    def _end_search(self, trial: _Trial, found: Verdict | None) -> Iterator[Verdict]:
+        """Yield the result of a search, and begin to shorten a sequence that it has confirmed."""
+        if trial.stage is _Stage.SHORTENING:
+            if found is not None:
+                yield dataclasses.replace(found, is_shortened=True)
+            return
+        if found is None:
+            yield _not_again(trial.suspect, trial.tries)
+            return
+        yield found
+        trial.stage = _Stage.SHORTENING
+        trial.search = preceding_inputs.shortened(
+            found.suspect.data, of_server=bool(found.failure.server)
+        )
+        yield from self._continue_search(trial, None)
 
     def abandon(self) -> list[Verdict]:
-        """Abort all replays, and return verdicts for the crashes that were not confirmed."""
-        passed = [trial for trial in self._running if trial.search is not None]
-        tried = [_not_again(trial.suspect, trial.tries) for trial in passed]
-        rest = [trial.suspect for trial in self._running if trial.search is None]
-        rest += (*self._waiting, *self._later)
+        """Abort all replays, and return what is known about their inputs."""
+        verdicts = []
+        for trial in sorted(self._open_trials, key=lambda trial: (not trial.search, trial.stage)):
+            if trial.stage is _Stage.SHORTENING and trial.last is not None:
+                verdict = dataclasses.replace(trial.last, is_shortened=True, is_cut_short=True)
+            else:
+                verdict = _not_again(trial.suspect, trial.tries if trial.search else 0)
+            verdicts.append(verdict)
         for replayer in self._replayers.values():
             replayer.close()
         self._replayers.clear()
         self._running.clear()
         self._waiting.clear()
-        self._later.clear()
-        return tried + [_not_again(suspect, 0) for suspect in rest]
+        return verdicts
 
-    def _start(self, suspect: Suspect, tries: int) -> _Trial:
-        replayer = self._free_replayer(suspect.job)
-        replayer.submit(suspect.data)
-        return _Trial(suspect, replayer, tries)
+    def _start(self, trial: _Trial) -> None:
+        replayer = self._running[trial] = self._free_replayer(trial.suspect.job)
+        trial.submitted_s = trial.began_s = time.monotonic()
+        replayer.submit(trial.data)
 
     def _free_replayer(self, job: Job) -> Replayer:
         """Return an idle replayer for the job.
 
         Checks share replayers as they share fork servers.
         """
-        for number in range(self._at_once):
+        for number in range(self._at_once + MOST_SLOW):
             key = (subject_of(job), job.selected.name if self._deterministic else "", number)
             if key not in self._replayers:
                 folder = self._folder / f"replayer-{len(self._replayers)}"
@@ -276,7 +379,7 @@ class Trials:
             if not self._replayers[key].busy:
                 self._replayers[key].turn_to(job)
                 return self._replayers[key]
-        raise AssertionError("more trials at once than replayers")  # at_once bounds both
+        raise AssertionError("more trials at once than replayers")  # `_has_room` bounds both
 
 
 def _is_same(suspect: Suspect, outcome: Outcome) -> bool:

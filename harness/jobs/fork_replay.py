@@ -104,6 +104,11 @@ class ForkReplayer(Replayer):
         self._loaded_s = 0.0
         """CPU seconds that the execution had used when it last imported or compiled code."""
 
+    @property
+    def is_starting(self) -> bool:
+        """Whether a submitted input still waits for the import of the subject."""
+        return self._pid is None
+
     def turn_to(self, job: Job) -> None:
         """Run later inputs through the check of this job, which has the same subject."""
         super().turn_to(job)

@@ -48,6 +48,11 @@ class RehearsingReplayer(Replayer):
         """The descriptors to wait on."""
         return self._active.fds
 
+    @property
+    def is_starting(self) -> bool:
+        """Whether a submitted input still waits for the import of the subject."""
+        return self._active.is_starting
+
     def turn_to(self, job: Job) -> None:
         """Run later inputs through the check of this job, which has the same subject."""
         super().turn_to(job)

@@ -77,6 +77,11 @@ class Replayer(abc.ABC):
         """The descriptors to wait on."""
         return self._worker.fds if self._worker is not None else ()
 
+    @property
+    def is_starting(self) -> bool:
+        """Whether a submitted input still waits for the import of the subject."""
+        return False
+
     def turn_to(self, job: Job) -> None:
         """Run later inputs through the check of this job, which has the same subject."""
         self._job = job

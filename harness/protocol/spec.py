@@ -71,6 +71,8 @@ class Spec:
     """The SHA-256 hashes of inputs that are known to kill the process. The worker skips them."""
     fatal_inputs: tuple[str, ...] = ()
     """The latest short inputs among those, in hexadecimal. The worker avoids similar ones."""
+    hung_inputs: tuple[str, ...] = ()
+    """The inputs like those in `fatal_inputs` whose worker had to be killed because it hung."""
     known_hangs: tuple[str, ...] = ()
     """The call paths of the hangs for which earlier workers of the job have waited a full
     timeout."""

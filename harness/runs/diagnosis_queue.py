@@ -86,14 +86,14 @@ class DiagnosingTrials(Trials):
 
     def has_doubts(self, job: Job) -> bool:
         """Return whether a failure of the job may still be attributed to instrumentation."""
-        suspects = (*self._waiting, *(trial.suspect for trial in self._running))
+        suspects = [trial.suspect for trial in self._running]
+        suspects += (trial.suspect for trial in self._waiting if not trial.suspect.can_wait)
         names = {suspect.job.selected.name for suspect in suspects if not suspect.regression}
         return job.selected.name in names | {name for name, _, _ in self._cases}
 
     def is_busy_with(self, name: str) -> bool:
         """Return whether a replay or a diagnosis is open for the job with this name."""
-        suspects = (*self._waiting, *self._later, *(trial.suspect for trial in self._running))
-        names = {suspect.job.selected.name for suspect in suspects}
+        names = {trial.suspect.job.selected.name for trial in self._open_trials}
         return name in names or any(name == key[0] for key in self._cases)
 
     def add_refusal(self, job: Job, message: str) -> bool:

@@ -118,6 +118,7 @@ class RunningJob:
         self._startup_crashes = 0
         self._deadly: dict[str, None] = {}
         self._fatal: tuple[str, ...] = ()
+        self._hung: tuple[str, ...] = ()
         self._known_hangs: tuple[str, ...] = ()
         self._died: tuple[int, int] | None = None
         """The exit code and PID of a crashed fork, while the worker waits to be restarted."""
@@ -173,6 +174,7 @@ class RunningJob:
             farm=(sys.executable, ROOT, *job.selected.found.sys_path),
             deadly=tuple(self._deadly),
             fatal_inputs=self._fatal,
+            hung_inputs=self._hung,
             known_hangs=self._known_hangs,
             known_failures=self._known_failures(),
             budget_s=self._options.budget_s,
@@ -206,7 +208,7 @@ class RunningJob:
         self._before = self.totals.executions
         self.refused, self.over, self.ready, self.is_suspicious = None, self.rests, False, False
         self._deadly, self._known_hangs, self._startup_crashes = {}, (), 0
-        self._fatal = ()
+        self._fatal = self._hung = ()
 
     def _found_folder(self) -> str:
         """Return the folder for the worker's new inputs.
@@ -229,6 +231,7 @@ class RunningJob:
                 "seed": self._next_seed(),
                 "deadly": list(self._deadly),
                 "fatal_inputs": self._fatal,
+                "hung_inputs": self._hung,
                 "known_hangs": self._known_hangs,
                 "inputs": [],
                 "executions": self._left(),
@@ -395,12 +398,14 @@ class RunningJob:
             self.worker, self.is_retiring = None, False
             self._before = self.totals.executions
 
-    def avoid(self, data: bytes) -> str:
+    def avoid(self, data: bytes, *, has_hung: bool) -> str:
         """Skip this input from now on, because it crashes the process. Return its SHA-256."""
         sha256 = hashlib.sha256(data).hexdigest()
         self._deadly[sha256] = None
         if len(data) <= FATAL_BYTES:
             self._fatal = (*self._fatal[1 - FATAL_INPUTS :], data.hex())
+            if has_hung:
+                self._hung = (*self._hung[1 - FATAL_INPUTS :], data.hex())
         return sha256
 
     def rate(self) -> float:

@@ -333,7 +333,7 @@ class Supervisor:
         if death.data is not None:
             if notice := self._intake.add_death(running, death, death.data):
                 yield self._envelope(notice, running.job)
-            sha256 = running.avoid(death.data)
+            sha256 = running.avoid(death.data, has_hung=death.failure.kind == "hang")
             if not self._options.deterministic:
                 self._fallback.judge(running, {sha256: SPENT})
         yield self._envelope(WorkerDied(death.pid, death.cause, sha256), running.job)
@@ -394,7 +394,11 @@ class Supervisor:
         self._trials.hurry(self._options.parallel)
         while self._trials.pending or repeating:
             urgent = self._trials.urgent + len(repeating)
-            if extra.is_over(urgent, is_interrupted=self._stop.requested):
+            if extra.is_over(
+                urgent,
+                is_shortening=self._trials.is_shortening,
+                is_interrupted=self._stop.requested,
+            ):
                 break
             yield from map(self._envelope, extra.notices(urgent))
             self._wait(POLL_S if repeating else 0.005)

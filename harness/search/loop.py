@@ -61,11 +61,14 @@ class Outcome(enum.Enum):
     NEW_FAILURE = enum.auto()
 
 
+Execute = Callable[[bytes], Outcome | None]
+
+
 @dataclasses.dataclass(frozen=True, slots=True, kw_only=True)
 class Subject:
     """The code under test, as the search sees it."""
 
-    execute: Callable[[bytes], Outcome | None]
+    execute: Execute
     executions: Callable[[], int]
     counters: Counters
     split: Callable[[bytes, Callable[[bytes], object]], Sequence[Field]] = lambda *_: ()
@@ -104,7 +107,7 @@ class Search:
         self.found_at = 0
         """The number of the latest execution that was kept."""
         self._counters, self._repeats = subject.counters, repeats
-        self._execute = subject.execute
+        self._execute = self._execute_new = subject.execute
         self._account = Account("")
         self._seen = 0
         """The branches of all entries, including those that do not pass."""
@@ -127,6 +130,10 @@ class Search:
         quiet_s, elapsed_s = clock.now_s() - self._branch_at_s, self.elapsed_s
         return quiet_s > max(QUIET_S, QUIET_SHARE * elapsed_s) or elapsed_s > PATIENT_S
 
+    def guard(self, guarded: Callable[[Execute], Execute]) -> None:
+        """Wrap the execution of the inputs that the search makes, but not that of stored ones."""
+        self._execute = self._execute_new = guarded(self.subject.execute)
+
     def step(self, scheduler: Scheduler) -> None:
         """Run one batch of the strategy whose turn it is."""
         if not self.pool.entries:
@@ -144,7 +151,7 @@ class Search:
         self._is_counting = self._credit >= 1
         self._credit -= self._is_counting
         self._switch()
-        self._execute = self._repeats.guarded(self.subject.execute)
+        self._execute = self._repeats.guarded(self._execute_new)
         began_s = clock.searching_s()
         # The first batches are short, so that even a very short run uses every strategy.
         self._budget_s = min(BATCH_S, self.execution_s + (began_s - self._searched_s) / 40)
@@ -156,7 +163,7 @@ class Search:
             self.execution_s += (min(cost_s / executions, BATCH_S) - self.execution_s) / 8
         turn.account.executions += executions
         scheduler.charge(turn, cost_s, self._finds)
-        self._account, self._execute = Account(""), self.subject.execute
+        self._account, self._execute = Account(""), self._execute_new
 
     def _switch(self) -> None:
         if self._is_counting:

@@ -7,7 +7,7 @@ import sys
 
 import pytest
 
-from fuzzfarm.harness.confirmation.preceding_inputs import MOST_TRIES, inputs, shortest
+from fuzzfarm.harness.confirmation.preceding_inputs import MOST_TRIES, inputs, shortened, sufficient
 from fuzzfarm.harness.tests.farm import Example, Farm, write_project
 from fuzzfarm.targets.toolkit import input_sequences
 
@@ -44,6 +44,11 @@ def python(folder: pathlib.Path, *arguments: str) -> "subprocess.CompletedProces
     return subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False)
 
 
+def shortest(earlier, data):
+    sequence = yield from sufficient(earlier, data)
+    return sequence and (yield from shortened(sequence))
+
+
 def ask(needed: set[bytes], earlier: list[bytes], data: bytes) -> tuple[bytes | None, int]:
     """Return the result of `shortest` when just these inputs are needed, and its trial count."""
     search, trials = shortest(earlier, data), 0
@@ -68,6 +73,23 @@ def test_a_sequence_of_inputs_is_minimized() -> None:
     assert ask({b"other"}, many, b"x") == (None, 1)
     assert ask(set(), many, b"x")[0] is None
     assert ask(set(), [], b"x") == (None, 0)
+
+
+@pytest.mark.parametrize(
+    ("failures", "sizes", "is_found"),
+    [
+        ([True, True, True, False], [9, 9, 9, 1], True),
+        ([False, False, True, True, True, False], [9, 65, 201, 201, 201, 1], True),
+        ([True, True, False, True, False, False], [9, 9, 9, 65, 65, 201], False),
+    ],
+)
+def test_the_latest_requests_come_first_and_must_fail_every_time(failures, sizes, is_found):
+    search = sufficient([b"request"] * 200, b"x", keeps_data=True)
+    asked = [next(search), *map(search.send, failures[:-1])]
+    with pytest.raises(StopIteration) as end:
+        search.send(failures[-1])
+    assert [len(input_sequences.split(sequence)) for sequence in asked] == sizes
+    assert end.value.value == (asked[-2] if is_found else None)
 
 
 def test_a_sequence_is_text_and_a_damaged_one_is_a_single_input() -> None:

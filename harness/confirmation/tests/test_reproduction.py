@@ -1,7 +1,10 @@
 """The order in which unconfirmed crashes are replayed, and which of their inputs are used."""
 
+import math
+
 import pytest
 
+from fuzzfarm.harness.confirmation import reproduction
 from fuzzfarm.harness.confirmation.findings import Findings
 from fuzzfarm.harness.confirmation.reproduction import Suspect, Trials
 from fuzzfarm.harness.failures.failure import Failure
@@ -10,6 +13,11 @@ from fuzzfarm.harness.jobs.plan import make_jobs
 from fuzzfarm.harness.jobs.replay_cases import replaying
 from fuzzfarm.harness.tests.farm import pause
 from fuzzfarm.targets.discovery.registry import discover
+
+
+@pytest.fixture(autouse=True)
+def _no_replay_is_slow(monkeypatch):
+    monkeypatch.setattr(reproduction, "SLOW_S", math.inf)
 
 
 def verdicts_of(trials):
@@ -41,7 +49,8 @@ def test_checks_of_one_subject_are_tried_by_one_process_each_with_its_own_verdic
             alone.append(replays.run(data).fingerprint or "passed")
     for job in jobs * 2:
         trials.add(Suspect(job, "passed", Failure("exception", "Error"), data))
-    assert [one.fingerprint for one in verdicts_of(trials)] == alone * 2
+    verdicts = [(one.suspect.job.name, one.fingerprint) for one in verdicts_of(trials)]
+    assert sorted(verdicts) == sorted([*zip((job.name for job in jobs), alone, strict=True)] * 2)
     assert alone[0] != alone[1]
     assert len(list((tmp_path / "trials").iterdir())) == 1
 

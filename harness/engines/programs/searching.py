@@ -14,6 +14,7 @@ from typing import Any
 from fuzzfarm.harness.engines.atheris.worker import AtherisWorker
 from fuzzfarm.harness.engines.programs.evidence import CallEvidence
 from fuzzfarm.harness.engines.programs.search.interruptions import Interrupted
+from fuzzfarm.harness.engines.programs.search.rests import Rests
 from fuzzfarm.harness.engines.programs.search.session import Session
 from fuzzfarm.harness.engines.programs.search.strategies import CallSearch
 from fuzzfarm.harness.failures.failure import Hang
@@ -42,6 +43,12 @@ class ProgramsWorker(AtherisWorker):
         self._programs = CallSearch(self._search, session, self._calls)
         self._public = {member.name for member in self._calls.targets}
         self._evidence = CallEvidence(self._calls, session, self._channel.send)
+        # The gate and `fuzz diff` must keep calling changed code, whose hang may be an old one.
+        is_focused = self._calls.is_single or self._spec.deterministic or self._spec.comparison
+        hung_inputs = () if is_focused else self._spec.hung_inputs
+        self._rests = Rests(map(bytes.fromhex, hung_inputs), self._calls.runner.forget)
+        if self._rests:
+            self._search.guard(self._rests.guarded)
         confinement.also_on_block(session.blocked)
 
     def _new_session(self, context: WorkerContext, rng: random.Random) -> Session:
@@ -109,7 +116,7 @@ class ProgramsWorker(AtherisWorker):
     def _after_batch(self) -> None:
         self._programs.after_batch()
         super()._after_batch()
-        if self._evidence.is_exhausted():
+        if not self._rests and self._evidence.is_exhausted():
             self._give_up()
 
     def _give_up(self) -> None:

@@ -1,0 +1,78 @@
+"""Decides which further inputs of a failure are worth a replay."""
+
+from __future__ import annotations
+
+import dataclasses
+
+from fuzzfarm.harness.confirmation.reproduction import Verdict
+from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.crashes.samples import MAX_EXAMPLES
+from fuzzfarm.harness.failures.failure import Failure
+from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.workers.failure_recorder import is_worth_it
+from fuzzfarm.targets.toolkit import input_sequences
+
+IMPROVEMENTS = 3
+"""The number of slightly smaller inputs of a crash that are replayed in one run."""
+OTHERS = 20
+"""The number of further inputs that are replayed while replays show a different fingerprint."""
+
+
+@dataclasses.dataclass(slots=True)
+class Known:
+    """The state of one fingerprint of one job in this run."""
+
+    smallest_bytes: int
+    crash: str | None = None
+    settled: bool = False
+    improvements: int = 0
+    unrecorded: int = 0
+    differs: bool = False
+    """Whether clean processes showed a different fingerprint than the worker.
+
+    The worker's fingerprint may then cover a second bug, as with crashes in C code that has no
+    stack frames.
+    """
+    is_sequence: bool = False
+    """Whether the crash is stored with inputs that must run before the failing one."""
+    others: int = 0
+    inputs: set[bytes] = dataclasses.field(default_factory=set)
+    """The inputs that have failed in this way."""
+    examples: set[tuple[str | None, bytes, object]] = dataclasses.field(default_factory=set)
+    """The failing tests, and the shrunk test cases with their causes, that were replayed."""
+
+    def note(self, verdict: Verdict, crash: Crash, count: int) -> None:
+        """Record that a verdict has been stored, as `count` occurrences of a crash."""
+        self.inputs.add(verdict.suspect.data)
+        self.unrecorded = max(self.unrecorded - count, 0)
+        self.crash, self.settled = crash.id, verdict.failed > 0
+        self.differs = verdict.failed > 0 and not verdict.same and not verdict.suspect.regression
+        self.is_sequence = len(input_sequences.split(crash.data)) > 1
+
+    def fails_alone(self) -> bool:
+        """Return whether the replay of a single input has shown the worker's very failure."""
+        return self.settled and not (self.differs or self.is_sequence)
+
+    def admits_input(self, size: int, *, is_sample: bool) -> bool:
+        """Note a further input of this size, and return whether it is worth a replay."""
+        if is_sample:
+            self.smallest_bytes = min(self.smallest_bytes, size)
+        elif self.differs and self.others < OTHERS:
+            self.others += 1
+        elif is_worth_it(size, self.smallest_bytes, self.improvements < IMPROVEMENTS):
+            self.smallest_bytes = size
+            self.improvements += 1
+        else:
+            return False
+        return True
+
+    def admits_example(self, job: Job, failure: Failure, data: bytes) -> bool:
+        """Note a test case, and return whether it is its test's first or a new shrunk one."""
+        name_of = job.usual_engine.inputs.test_name
+        test = name_of(data) if name_of else None
+        cause = failure.case.cause if failure.case else None
+        key = (test, data, (cause.key, cause.is_provisional)) if cause else (test, b"", None)
+        if not (test or cause) or key in self.examples or len(self.examples) >= 4 * MAX_EXAMPLES:
+            return False
+        self.examples.add(key)
+        return True
