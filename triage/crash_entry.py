@@ -11,6 +11,7 @@ from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.rulings import NONE, Accepted, Rulings, place, read
 from fuzzfarm.harness.failures.failure import NATIVE, Frame
 from fuzzfarm.harness.failures.fingerprint import blamed
+from fuzzfarm.harness.failures.origin import replaced_error
 from fuzzfarm.targets.discovery.patterns import parse
 from fuzzfarm.targets.discovery.registry import Registry
 
@@ -36,6 +37,8 @@ class Entry:
         """The subject's innermost frame, or else any innermost frame; None without a stack."""
         failure, own = self.crash.example.failure, self.crash.example.own
         frames = [frame for link in (failure, *failure.chain) for frame in reversed(link.frames)]
+        if failure.application or replaced_error(failure):
+            return blamed(failure, own)
         if failure.tool or failure.members or any(frame.project for frame in frames):
             return blamed(failure, own) or next(iter(frames), None)
         inside = [frame for frame in frames if _is_below(frame.module, own)]

@@ -17,7 +17,7 @@ from fuzzfarm.harness.home import Home
 
 
 def shared_ids(occurrence: Occurrence) -> tuple[str, ...]:
-    """Return the IDs that fingerprint version 9 or 10 gave this bug, and perhaps other bugs too."""
+    """Return the IDs that versions 9 to 11 gave this bug, and perhaps other bugs too."""
     lines = fingerprint.ninth(occurrence.failure, occurrence.own)
     return tuple(
         fingerprint.crash_id(occurrence.target, occurrence.package, line) for line in lines
@@ -75,11 +75,19 @@ def _continues(occurrence: Occurrence, crash: Crash) -> bool:
         return False  # a user has chosen its ID
     if crash.kind == "oracle" and _is_logged(new):  # the log explains a wrong reply
         return crash.data == occurrence.data
+    if new.application and not old.application and crash.id in shared_ids(occurrence):
+        return crash.data == occurrence.data or _has_failing_line(old, occurrence)
     if not is_outdated(crash):
         return crash.data == occurrence.data and is_edited(old, new)
     if crash.id not in shared_ids(occurrence):
         return False
     return crash.data == occurrence.data or _ends_alike(old, new)
+
+
+def _has_failing_line(old: Failure, occurrence: Occurrence) -> bool:
+    """Return whether a stored traceback passes through the line in which an occurrence failed."""
+    frame = fingerprint.where(occurrence.failure, occurrence.own)
+    return frame is not None and bool(frame.source) and frame.source in old.text
 
 
 def is_edited(old: Failure, new: Failure) -> bool:

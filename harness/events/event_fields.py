@@ -51,9 +51,16 @@ def _converter(hint: Any) -> _Convert:
 
 
 def _whole(kind: type, value: Any) -> dict[str, Any]:
-    if _of(value, dict).keys() != _converters(kind).keys():
+    if not _of(value, dict).keys() >= _required(kind):
         raise ValueError
     return converted(kind, value)
+
+
+@functools.cache
+def _required(kind: type) -> set[str]:
+    """Return the keys of a typed dictionary, without those that older event logs lack."""
+    hints = typing.get_type_hints(kind, include_extras=True)
+    return {name for name in hints if typing.get_origin(hints[name]) is not typing.NotRequired}
 
 
 def _of(value: Any, *kinds: type) -> Any:

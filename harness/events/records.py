@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TypedDict
+from typing import NotRequired, TypedDict
 
 
 class RejectionCount(TypedDict):
@@ -85,3 +85,5 @@ class Item(TypedDict):
     """The evidence that it was tested, or the reason why it was not."""
     exit_code: int
     """The exit code that it asks for, which is 0 if it was tested or is only listed."""
+    never_succeeded: NotRequired[str]
+    """For an operation that was sent but never had status 2xx or 3xx, its most common answer."""

@@ -55,6 +55,17 @@ The check's frames are among them.
 """
 MAX_STATEMENTS = 40
 """The number of innermost frames of an exception whose statements are stored."""
+_OPTIONAL = (
+    "tool",
+    "server",
+    "culprit",
+    "former",
+    "is_split_off",
+    "evidence",
+    "case",
+    "application",
+)
+"""The fields that a record lacks if they are empty."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -97,6 +108,8 @@ class Failure:
     - `is_split_off`: whether the IDs of older versions belong to another crash.
     - `evidence`: the facts of a cluster's failed trial, which `text` ends with.
     - `case`: the test and the test case, once a failure of a Hypothesis test has been replayed.
+    - `application`: the modules of the web application that has failed. They count as the
+      subject's, even if they are installed.
     """
 
     kind: str
@@ -117,6 +130,7 @@ class Failure:
     is_split_off: bool = False
     evidence: trial_evidence.Evidence | None = None
     case: case_report.CaseReport | None = None
+    application: tuple[str, ...] = ()
 
     @property
     def short_text(self) -> str:
@@ -139,7 +153,7 @@ def to_record(failure: Failure) -> dict[str, Any]:
     record["culprit"] = failure.culprit and plain(failure.culprit)
     record["evidence"] = failure.evidence and failure.evidence.to_record()
     record["case"] = failure.case and case_report.to_record(failure.case)
-    for name in ("tool", "server", "culprit", "former", "is_split_off", "evidence", "case"):
+    for name in _OPTIONAL:
         if not record[name]:
             del record[name]
     return record
@@ -177,6 +191,7 @@ def from_record(record: dict[str, Any]) -> Failure:
         is_split_off=bool(record.get("is_split_off", False)),
         evidence=trial_evidence.from_record(record["evidence"]) if "evidence" in record else None,
         case=case_report.from_record(record["case"]) if "case" in record else None,
+        application=tuple(map(str, record.get("application", ()))),
     )
 
 

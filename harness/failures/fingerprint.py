@@ -35,7 +35,14 @@ from fuzzfarm.harness.failures.frames import (
     qualified_place,
     test_of,
 )
-from fuzzfarm.harness.failures.origin import causes, links, origin, resolved, with_group_calls
+from fuzzfarm.harness.failures.origin import (
+    causes,
+    links,
+    origin,
+    replaced_error,
+    resolved,
+    with_group_calls,
+)
 from fuzzfarm.harness.failures.statement import (
     first_choice,
     literal,
@@ -108,8 +115,10 @@ def former(failure: Failure, own: tuple[str, ...]) -> tuple[str, ...]:
 
 
 def ninth(failure: Failure, own: tuple[str, ...]) -> tuple[str, ...]:
-    """Return the other fingerprints that versions 9 and 10 may have given this failure."""
+    """Return the other fingerprints that versions 9 to 11 may have given this failure."""
     lines = [failure.former or ("" if failure.tool else fingerprint(failure, own, 9))]
+    if failure.application and (failure.server or not failure.former):
+        lines.append(fingerprint(dataclasses.replace(failure, application=()), own))
     if not own and not failure.tool:
         lines.append(fingerprint(failure, own, 10))
     if failure.culprit and failure.culprit.file.endswith(".rs"):
@@ -405,8 +414,11 @@ def blamed(failure: Failure, own: tuple[str, ...]) -> Frame | None:
     """Return the frame to show as the location of a bug, or None.
 
     Unlike `where`, this returns None if the subject is a separate program and the farm's code only
-    detected the violation.
+    detected the violation. For a violation that stands for an exception, it locates the exception.
     """
+    if error := replaced_error(failure):
+        call = where(error, own)
+        return None if call is None or call.module.startswith(OURS) else call
     call = where(failure, own)
     if call and failure.kind == "oracle" and not own and call.module.startswith(OURS):
         return None
@@ -431,7 +443,7 @@ def title(failure: Failure, own: tuple[str, ...]) -> str:
     >>> title(Failure("death", "SIGSEGV", frames=(Frame("native", "load", 3),)), ("native",))
     'SIGSEGV in native.load'
     """
-    call = blamed(failure, own)
+    call = None if replaced_error(failure) else blamed(failure, own)
     failure = _shown(failure, Sieve(failure, own))
     message = failure.message
     if failure.kind == "hang":

@@ -94,7 +94,7 @@ class Sieve:
 
         Older fingerprint versions switch off the rules that they lacked.
         """
-        self._own = own
+        own = self._own = (*own, *failure.application)
         self._asserters = asserters
         self._libraries = libraries
         self._skips_databases = databases

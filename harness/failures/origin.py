@@ -7,11 +7,14 @@ identifies it. An independent error that occurs while another one is handled is 
 from __future__ import annotations
 
 import dataclasses
+import re
 from collections.abc import Iterator, Sequence
 
 from fuzzfarm.harness.failures.failure import Failure, Frame, is_remote
 from fuzzfarm.harness.failures.frames import Sieve
 from fuzzfarm.harness.failures.statement import raises
+
+_OF_OPERATION = re.compile(r"[A-Z]+ /.*: (\w+)")
 
 
 def links(failure: Failure) -> Iterator[Failure]:
@@ -46,6 +49,19 @@ def origin(failure: Failure, sieve: Sieve) -> Failure:
     if limits:
         return max(limits, key=lambda link: len(link.frames))
     return _furthest(failure, sieve)
+
+
+def replaced_error(failure: Failure) -> Failure | None:
+    """Return the exception behind a violation with the key `METHOD /PATH: TYPE`, or None.
+
+    A web application has such a crash for each operation in which only libraries have failed.
+    """
+    found = _OF_OPERATION.fullmatch(failure.about)
+    if found is None or not failure.chain:
+        return None
+    error = dataclasses.replace(failure.chain[0], chain=failure.chain[1:], via="")
+    types = (link.type.rpartition(".")[2] for link in links(error))
+    return error if found[1] in types else None
 
 
 def with_group_calls(failure: Failure, member: Failure) -> Failure:

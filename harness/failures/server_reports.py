@@ -14,8 +14,10 @@ from fuzzfarm.harness.failures.native import report
 from fuzzfarm.harness.failures.native.blame import blamed
 from fuzzfarm.harness.failures.native.traces import last_trace
 from fuzzfarm.harness.failures.origin import links
+from fuzzfarm.harness.failures.ownership import is_under_test
 from fuzzfarm.harness.failures.tracebacks.text import parsed
 from fuzzfarm.harness.failures.unnamed import is_unnamed
+from fuzzfarm.targets.support.web_applications import attribution_of
 from fuzzfarm.targets.toolkit.oracles import KEY_NOTE
 from fuzzfarm.targets.toolkit.servers import failures, reports
 from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
@@ -71,15 +73,26 @@ def _of_output(error: ServerFailure) -> Failure:
         is_signal = error.code is not None and error.code < 0
         trace = None if is_signal else last_trace(output)
         found = trace or (found if found and found.tool != TOOL else _last_words(error, output))
-    found = blamed(found) if found.tool else _with_own_code(found)
+    found = blamed(found) if found.tool else _with_own_code(found, attribution_of(error).packages)
     return dataclasses.replace(found, former=fingerprint(before, (), 9))
 
 
-def _with_own_code(failure: Failure) -> Failure:
-    """Mark the frames of a Python server that are not in libraries, unless they only start it."""
+def _with_own_code(failure: Failure, packages: tuple[str, ...]) -> Failure:
+    """Mark the frames of a Python server that are not in libraries, unless they only start it.
+
+    `packages` are the server's own, even if they are installed.
+    """
     marked = with_project(failure)
-    own = (frame for link in links(marked) for frame in link.frames if frame.project)
-    return marked if any(it.function not in _STARTERS for it in own) else failure
+    calls = (frame for link in links(marked) for frame in link.frames)
+    frames = [frame for frame in calls if frame.function not in _STARTERS]
+    own = [frame.module for frame in frames if frame.project]
+    if own:
+        failure = marked
+    if any(
+        not frame.project and is_under_test(frame.module, frame.file, packages) for frame in frames
+    ):
+        return dataclasses.replace(failure, application=tuple(dict.fromkeys((*packages, *own))))
+    return failure
 
 
 def _own_report(output: str) -> Failure | None:

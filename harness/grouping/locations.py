@@ -11,7 +11,8 @@ from fuzzfarm.harness.failures import databases
 from fuzzfarm.harness.failures.failure import NATIVE, Frame
 from fuzzfarm.harness.failures.fingerprint import blamed, template
 from fuzzfarm.harness.failures.frames import Sieve, is_test_code, qualified_place
-from fuzzfarm.harness.failures.origin import origin, resolved
+from fuzzfarm.harness.failures.origin import origin, replaced_error, resolved
+from fuzzfarm.harness.failures.statement import raises
 from fuzzfarm.harness.grouping.clues import Clue, ids, sharing
 
 NEAR: Final = 5
@@ -47,6 +48,10 @@ class Site(NamedTuple):
 def site_of(crash: Crash) -> Site | None:
     """Return where a crash began. A violation is raised by its check, so it has no site."""
     failure, own = resolved(crash.example.failure), crash.example.own
+    if error := replaced_error(failure):
+        frame = blamed(failure, own)
+        # A framework rejects the different mistakes of all handlers in one `raise`.
+        return Site(frame, error.type, "") if frame and not raises(frame.source) else None
     if crash.kind == "oracle":
         return None
     if crash.kind != "exception" or failure.tool:
@@ -64,6 +69,7 @@ def site_of(crash: Crash) -> Site | None:
 def same_location(crashes: Sequence[Crash]) -> Iterator[Clue]:
     """Yield the clues from the stacks of crashes."""
     sites = {crash.id: site for crash in crashes if (site := site_of(crash))}
+    inexact = {crash.id for crash in crashes if not _is_of_request(crash)}
 
     def facts(crash: Crash) -> Iterator[tuple[str, float]]:
         site = sites[crash.id]
@@ -71,7 +77,7 @@ def same_location(crashes: Sequence[Crash]) -> Iterator[Clue]:
             yield f"begin in the line `{site.frame.source}` of {site.place}", 3.0
         elif site.frame.line:
             yield f"begin in line {site.frame.line} of {site.place}", 3.0
-        if site.message and site.type != "AssertionError":
+        if crash.id in inexact and site.message and site.type != "AssertionError":
             yield f'raise {site.type} "{site.message}" in {site.place}', 2.0
         if crash.kind == "exception" and site.type != "AssertionError":
             # One function often has several bugs, so this only supports other evidence.
@@ -80,7 +86,17 @@ def same_location(crashes: Sequence[Crash]) -> Iterator[Clue]:
     located = [crash for crash in crashes if crash.id in sites]
     for (fact, weight), members in sharing(located, facts):
         yield Clue(ids(members), fact, weight)
-    yield from _near(sites)
+    yield from _near({crash: site for crash, site in sites.items() if crash in inexact})
+
+
+def _is_of_request(crash: Crash) -> bool:
+    """Return whether a server or a web application has raised an exception for a request.
+
+    Only the very same line joins such crashes, because one function may serve many operations.
+    """
+    failure = crash.example.failure
+    is_logged = failure.server and crash.kind == "exception"
+    return bool(is_logged or failure.application or replaced_error(failure))
 
 
 def _near(sites: dict[str, Site]) -> Iterator[Clue]:

@@ -62,7 +62,11 @@ class Case:
         failure = outcome.failure
         if failure and self.crash and is_edited(self.crash.example.failure, failure):
             return True
-        older = former(failure, ()) if failure and (failure.server or failure.tool) else ()
+        older: tuple[str, ...] = ()
+        if failure and (failure.server or failure.tool):
+            older = former(failure, ())
+        elif failure and failure.application and self.crash:
+            older = former(failure, self.crash.example.own)
         # A fingerprint may contain a secret that only the replay has made known.
         exact = self.crash and exact_fingerprint(self.crash)
         lines = (outcome.fingerprint, *older)

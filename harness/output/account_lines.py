@@ -12,6 +12,7 @@ from fuzzfarm.harness.protocol.evidence import Owed
 from fuzzfarm.targets.discovery.own_code import short_form
 
 MOST_NAMES, MOST_REASONS, MOST_STATEMENTS = 4, 6, 16
+MOST_OPERATIONS: Final = 12
 _COUNTED: Final = (Owed.JOB, Owed.KEPT_INPUT, Owed.FILE, Owed.MODULE, Owed.OPERATION)
 
 
@@ -20,6 +21,7 @@ def lines(items: Sequence[Item], shown: Collection[str] = ()) -> Iterator[str]:
     if any(item["kind"] != Owed.JOB or not item["tested"] for item in items):
         yield from totals(items)
     yield from gaps([item for item in items if item["detail"] not in shown])
+    yield from _without_success(items)
 
 
 def totals(items: Sequence[Item]) -> Iterator[str]:
@@ -46,6 +48,16 @@ def gaps(items: Sequence[Item]) -> Iterator[str]:
         yield "  --json lists all that was not tested"
 
 
+def _without_success(items: Sequence[Item]) -> Iterator[str]:
+    """Yield the operations that never succeeded, on one line for each most common answer."""
+    names: dict[str, list[str]] = collections.defaultdict(list)
+    for item in items:
+        if answer := item.get("never_succeeded"):
+            names[answer].append(item["name"])
+    for answer in sorted(names):
+        yield f"  never succeeded (mostly {answer}): {_some(names[answer], MOST_OPERATIONS)}"
+
+
 def unexecuted(items: Sequence[Item]) -> Iterator[str]:
     """Yield the locations of the changed statements that nothing has executed."""
     names = [it["name"] for it in items if it["kind"] == Owed.STATEMENT and not it["tested"]]
@@ -62,6 +74,6 @@ def broken_modules(items: Sequence[Item]) -> str:
     return f"{counted(count, 'module')} cannot be imported" if count else ""
 
 
-def _some(names: Sequence[str]) -> str:
-    more = f" and {len(names) - MOST_NAMES:,} more" if len(names) > MOST_NAMES else ""
-    return ", ".join(names[:MOST_NAMES]) + more
+def _some(names: Sequence[str], most: int = MOST_NAMES) -> str:
+    more = f" and {len(names) - most:,} more" if len(names) > most else ""
+    return ", ".join(names[:most]) + more

@@ -21,3 +21,5 @@ class Owed(enum.StrEnum):
     MODULE = "public module"
     OPERATION = "operation"
     """An operation of an HTTP API, such as `GET /notes/{id}`."""
+    SUCCESS = "success"
+    """A response with status 2xx or 3xx. The account adds its absence to the operation's item."""

@@ -128,6 +128,9 @@ class Account:
             if kind == Owed.FINDING and not item["tested"]:
                 yield not_tested(kind, name, item["detail"], code, job)
             elif kind in (Owed.MODULE, Owed.OPERATION) and (kind, name) not in replaced:
+                success = self._reports.get((Owed.SUCCESS, job, name))
+                if success is not None and not success["tested"]:
+                    item["never_succeeded"] = success["detail"]
                 yield item
         yield from (*self._plan.omitted, *concluded)
 

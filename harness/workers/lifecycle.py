@@ -86,6 +86,9 @@ def work(drive: Drive, spec: Spec, channel: Channel, loaded: Loaded) -> int:
     omissions.connect(channel)
     import_time.connect(channel)
     operation_reports.listeners.append(lambda *report: send_soon(Evidence(Owed.OPERATION, *report)))
+    operation_reports.success_listeners.append(
+        lambda *report: send_soon(Evidence(Owed.SUCCESS, *report))
+    )
     expect_imports(spec)
     write_faults(spec)
     try:

@@ -5,10 +5,13 @@ Most workers have no server, so the modules for servers are used only if a targe
 
 from __future__ import annotations
 
+import dataclasses
 import sys
 from typing import TYPE_CHECKING, Final, TypeGuard
 
 from fuzzfarm.harness.failures.failure import Failure, from_exception
+from fuzzfarm.harness.failures.fingerprint import fingerprint
+from fuzzfarm.targets.support.web_applications import attribution_of
 
 if TYPE_CHECKING:
     from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
@@ -46,10 +49,19 @@ def failure_of(error: BaseException) -> Failure:
     """Return the failure for an exception. A server's is named by the server's own report."""
     plain = from_exception(error)
     if not is_failure(error):
-        return plain
+        return _attributed(plain, error)
     from fuzzfarm.harness.failures.server_reports import named  # the parsers are slow to import
 
     return named(error, plain)
+
+
+def _attributed(failure: Failure, error: BaseException) -> Failure:
+    """Add what the check knows about the web application that has raised an error, if any."""
+    packages, former_key = attribution_of(error)
+    if former_key:
+        former = fingerprint(Failure("oracle", "Violation", about=former_key), ())
+        failure = dataclasses.replace(failure, former=former)
+    return dataclasses.replace(failure, application=packages) if packages else failure
 
 
 def late_failure(*, waits: bool = True) -> Exception | None:

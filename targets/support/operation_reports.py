@@ -9,6 +9,7 @@ FIX: Final = "; "
 """The separator before the fix, in the reason for an operation that the server has turned away."""
 
 listeners: Final[list[Callable[[tuple[str, ...], bool, str], object]]] = []
+success_listeners: Final[list[Callable[[tuple[str, ...], bool, str], object]]] = []
 
 
 def report(labels: Iterable[str], detail: str, *, is_tested: bool = False) -> None:
@@ -16,3 +17,9 @@ def report(labels: Iterable[str], detail: str, *, is_tested: bool = False) -> No
     if names := tuple(sorted(labels)):
         for listener in listeners:
             listener(names, is_tested, detail)
+
+
+def report_success(label: str, answer: str, *, has_succeeded: bool) -> None:
+    """Report an operation's first success, or its most common answer while it has had none."""
+    for listener in success_listeners:
+        listener((label,), has_succeeded, answer)

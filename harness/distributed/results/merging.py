@@ -198,7 +198,9 @@ class Merger:
             case events.LeftOut(kind=kind, names=names, reason=reason):
                 if (new := self._omissions.add(kind, names, reason)) is not None:
                     yield from self._once(new, job, new)
-            case events.Evidence(kind=Owed.KEPT_INPUT | Owed.MODULE | Owed.OPERATION) if job:
+            case events.Evidence(
+                kind=Owed.KEPT_INPUT | Owed.MODULE | Owed.OPERATION | Owed.SUCCESS
+            ) if job:
                 yield job, event
             case events.AttemptBlocked():
                 key = (job, event.action, _VARYING.sub("", event.resource))

@@ -4,7 +4,9 @@ import pytest
 
 from fuzzfarm.harness.crashes import input_records, regressions
 from fuzzfarm.harness.crashes.needs import Need
+from fuzzfarm.harness.events.event_fields import converted
 from fuzzfarm.harness.events.events import (
+    Accounted,
     Envelope,
     Evidence,
     JobFinished,
@@ -93,6 +95,22 @@ def test_the_summary_gives_the_totals_and_the_reasons(tmp_path):
         "tested 2 of 2 jobs, 0 of 1 kept input",
         "  not tested: crash-1: its function is gone",
     ]
+
+
+def test_the_summary_names_the_operations_that_no_worker_saw_succeed(tmp_path):
+    labels = ("GET /a", "GET /b", "GET /c")
+    reports = [
+        (ONE, Evidence("operation", labels, True, "answered with status 409")),
+        (f"{ONE}#2", Evidence("success", labels[:1], True, "status 200")),
+        (ONE, Evidence("success", labels, False, "status 409")),
+    ]
+    items, code = settle(tmp_path, [*BOTH, *reports], {})
+    assert code == 0
+    assert [*account_lines.lines(items)] == [
+        "tested 2 of 2 jobs, 3 of 3 operations",
+        "  never succeeded (mostly status 409): GET /b, GET /c",
+    ]
+    assert converted(Accounted, {"items": [*items]}) == {"items": items}
 
 
 @pytest.mark.parametrize(("replayed_by", "expected"), [(ONE, 0), (TWO, 3)])

@@ -3,23 +3,15 @@
 from __future__ import annotations
 
 import functools
-import itertools
 import os
-import pathlib
 import re
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from typing import Final
 
+from fuzzfarm.targets.support.web_applications import named_in
+
 _LIBRARY: Final = re.compile(r"/(?:site|dist)-packages/")
-_HOSTS: Final = frozenset(
-    {"daphne", "django", "fastapi", "flask", "granian", "gunicorn", "hypercorn", "litestar"}
-    | {"quart", "sanic", "uvicorn", "waitress", "coverage", "pip", "poetry", "uv", "fuzzfarm"}
-)
-"""The programs that run somebody else's application."""
-_APPLICATION: Final = re.compile(r"(?:--[\w-]+=)?([^\W\d][\w.]*):[^\W\d][\w.]*(?:\(.*\))?")
-_ENTRY_POINT: Final = re.compile(r"(?m)^from ([\w.]+) import [\w.]+\nif __name__")
-_SCRIPT_BYTES: Final = 1024
 
 
 class OwnCode:
@@ -30,7 +22,7 @@ class OwnCode:
         # A project may contain its environment, but the prefix /usr may contain the project.
         prefixes = {f"{os.path.realpath(it)}/" for it in (sys.prefix, sys.base_prefix)}
         self._environments = tuple(it for it in prefixes if not self._project.startswith(it))
-        self.modules = tuple(dict.fromkeys((*modules, *_named_in(command))))
+        self.modules = tuple(dict.fromkeys((*modules, *named_in(command))))
         paths = "|".join(re.escape(it.replace(".", "/")) for it in self.modules) or "(?!)"
         self._named = re.compile(rf"(?:{paths})(?:/|\.py$)")
 
@@ -44,23 +36,3 @@ class OwnCode:
             return True
         folders = (f"{os.path.realpath(it)}/" for it in sys.path)
         return any(file.startswith(it) and self._named.match(file, len(it)) for it in folders)
-
-
-def _named_in(command: Sequence[str]) -> Iterator[str]:
-    """Yield the packages of `-m MODULE`, of `MODULE:APP`, and of an installed script.
-
-    >>> [*_named_in(["python", "-m", "uvicorn", "shop.main:app", "--bind=localhost:80"])]
-    ['shop']
-    >>> [*_named_in(["python", "-m", "http.server"])]
-    ['http.server']
-    """
-    names = [after for before, after in itertools.pairwise(command) if before == "-m"][:1]
-    names += [found[1] for word in command if (found := _APPLICATION.fullmatch(word))]
-    for script in map(pathlib.Path, command[1:2]):
-        if script.parent.name == "bin" and os.access(script, os.R_OK) and script.is_file():
-            text = script.read_bytes()[:_SCRIPT_BYTES].decode(errors="replace")
-            names += _ENTRY_POINT.findall(text)
-    for name in names:
-        top = name.partition(".")[0]
-        if top not in _HOSTS:
-            yield name if top in sys.stdlib_module_names else top

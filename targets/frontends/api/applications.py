@@ -9,7 +9,7 @@ import sys
 from collections.abc import Callable
 from typing import Any, Final
 
-from fuzzfarm.targets.frontends.api import gateways
+from fuzzfarm.targets.frontends.api import attribution, gateways
 from fuzzfarm.targets.frontends.api.transport import Reply, Request
 from fuzzfarm.targets.support import temporary_folders
 from fuzzfarm.targets.support.errors import FarmError, MissingError
@@ -38,6 +38,9 @@ class Application(Server):
         folders = (settings.project, f"{settings.project}/src")  # an exported test lacks them
         sys.path += [it for it in folders if it not in sys.path]
         self._application = _imported(settings.app)
+        self._main = settings.app.partition(":")[0]
+        installed = attribution.installed_packages(self._application, self._main)
+        self._packages = (*settings.instrument, *installed)
         self._gateway: gateways.Asgi | gateways.Wsgi | None = None
         self._is_busy = False
         self._exit: Callable[[], object] | None = None
@@ -97,6 +100,10 @@ class Application(Server):
             self._is_busy = False
             if self._exit is not None:
                 self.wind_down(self._exit)
+
+    def named(self, error: BaseException, label: str) -> BaseException:
+        """Return the error to report for an exception of the operation `label`."""
+        return attribution.named(error, label, self._main, self._packages)
 
     def wind_down(self, exit_now: Callable[[], object]) -> None:
         """Run the shutdown and call `exit_now`, as soon as the current request has ended."""

@@ -114,7 +114,19 @@ class Asgi:
     async def _exchange(self, request: Request) -> Reply:
         conversation, before = _Conversation(request), asyncio.all_tasks()
         scope = _scope(request) | {"state": dict(self._state)}
-        limit = asyncio.timeout(transport.WAIT_S)
+        limit = asyncio.timeout(None)
+        timer: asyncio.Handle
+
+        def count_down(left_s: float) -> None:
+            # A paused worker loses only one slice, and so does not take its pause for a timeout.
+            nonlocal timer
+            if left_s > 0:
+                slice_s = min(left_s, transport.SLICE_S)
+                timer = self._loop.call_later(slice_s, count_down, left_s - slice_s)
+            else:
+                limit.reschedule(self._loop.time())
+
+        timer = self._loop.call_soon(count_down, transport.WAIT_S)
         try:
             async with limit:
                 await self._application(scope, conversation.receive, conversation.send)
@@ -123,6 +135,8 @@ class Asgi:
                 raise
             if not conversation.has_ended.is_set():
                 raise transport.LateError from None
+        finally:
+            timer.cancel()
         if started := asyncio.all_tasks() - before:
             await asyncio.wait(started, timeout=BACKGROUND_S)
             started.clear()  # asyncio reports a task's error when the last reference is gone

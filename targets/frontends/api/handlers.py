@@ -1,4 +1,4 @@
-"""Decides from the responses whether the handler of each operation was entered."""
+"""Decides from the responses whether the handler of each operation was entered, and succeeded."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from collections.abc import Collection, Mapping
 from typing import Final
 
 from fuzzfarm.targets.frontends.api.transport import Reply, Request
-from fuzzfarm.targets.support.operation_reports import FIX, report
+from fuzzfarm.targets.support.operation_reports import FIX, report, report_success
 
 _LOGIN: Final = "check `login`, `password` and `headers`"
 _PATHS: Final = "check `base_path`, and that the document belongs to this server"
@@ -42,6 +42,9 @@ class Handlers:
         """The operations with a better reason than their statuses for not being tested."""
         self._destinations: dict[str, tuple[str, str]] = {}
         """The host and the path of each operation's first redirect that may be its own."""
+        self._succeeded: set[str] = set()
+        self._answers = collections.defaultdict[str, collections.Counter[str]](collections.Counter)
+        """The answers of each operation before its first success."""
         report(documented, "never sent")
         for reason in dict.fromkeys(left_out.values()):
             report((label for label in left_out if left_out[label] == reason), reason)
@@ -52,6 +55,24 @@ class Handlers:
             self.entered.add(label)
             report([label], evidence, is_tested=True)
 
+    def fail(self, label: str, answer: str, evidence: str = "a request failed") -> None:
+        """Note that the handler of an operation was entered, but has given no response."""
+        self.enter(label, evidence)
+        self._count(label, answer)
+
+    def _count(self, label: str, answer: str) -> None:
+        """Count an answer that is no success, and report the operation's most common one."""
+        if label in self._succeeded:
+            return
+        answers = self._answers[label]
+        highest = max(answers.values(), default=0)
+        was_leading = [name for name in answers if answers[name] == highest] == [answer]
+        answers[answer] += 1
+        # The latest report counts, and a repetition replaces that of a worker with few requests.
+        is_due = not was_leading or answers[answer].bit_count() == 1
+        if answers[answer] > highest and is_due:
+            report_success(label, answer, has_succeeded=False)
+
     def hold_back(self, label: str, cause: str) -> None:
         """Note that the sandbox has kept the handler of an operation from its work."""
         if label not in self.entered and label not in self._explained:
@@ -61,6 +82,11 @@ class Handlers:
     def observe(self, label: str, request: Request, reply: Reply) -> None:
         """Report what a response shows about its operation, if that is new."""
         status = reply.status
+        if status < 400 and label not in self._succeeded:
+            self._succeeded.add(label)
+            report_success(label, f"status {status}", has_succeeded=True)
+        elif not request.is_anonymous:  # such a request is meant to be rejected
+            self._count(label, f"status {status}")
         if label in self.entered:
             return
         is_redirect = 300 <= status < 400 and status != 304

@@ -6,9 +6,7 @@ import dataclasses
 import functools
 import http.client
 import re
-import traceback
 import urllib.parse
-from types import FrameType
 from typing import Final
 
 from fuzzfarm.targets.frontends.api import access, slots, steps, transcripts, transport
@@ -19,14 +17,15 @@ from fuzzfarm.targets.frontends.api.steps import Step
 from fuzzfarm.targets.frontends.api.subjects import Api
 from fuzzfarm.targets.frontends.api.transport import Reply, Request
 from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.support.web_applications import Attribution, attribute, named_in
 from fuzzfarm.targets.toolkit import blocked_calls, custom_coverage, notes, remarks
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
 from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
 
 NEARLY_ALL: Final = 0.9
 ENOUGH: Final = 10
 """The number of rejections before which their share means nothing."""
-_LIBRARY: Final = re.compile(r"/(?:site|dist)-packages/|/lib/python3[\d.t]*/|^<")
 
 
 def check(data: bytes, api: Api) -> None:
@@ -117,6 +116,10 @@ def _exchange(api: Api, step: Step) -> Exchange | None:
             remarks.remark(f"responses {reply.status // 100}xx")
             if error is not None:
                 raise error
+    except ServerFailure as failure:
+        packages = (*api.settings.instrument, *named_in(api.settings.command))
+        attribute(failure, Attribution(packages))
+        raise
     finally:
         if label in api.stalled:
             api.server.stop()  # it may still be busy, and the next request would get the blame
@@ -126,7 +129,7 @@ def _exchange(api: Api, step: Step) -> Exchange | None:
 def _server_error(api: Api, label: str, reply: Reply) -> BaseException:
     """Return the exception that an application has logged for a 5xx status, or a violation."""
     if isinstance(api.server, Application) and api.server.logged:
-        return _named(api.server.logged[-1], label, api.settings.app)
+        return api.server.named(api.server.logged[-1], label)
     return Violation(f"{label}: server error", f"status {reply.status}", key=f"{label}: 5xx")
 
 
@@ -204,7 +207,7 @@ def _send(api: Api, label: str, request: Request) -> Reply:
         reply = api.send(request)
     except transport.LateError:
         api.stalled.add(label)
-        api.handlers.enter(label, "a request timed out")
+        api.handlers.fail(label, "no response", "a request timed out")
         remarks.remark(f"operation left out after a timeout ({label})")
         raise Violation(
             f"{label}: no complete response within {transport.WAIT_S:g} s", key=f"{label}: timeout"
@@ -214,9 +217,9 @@ def _send(api: Api, label: str, request: Request) -> Reply:
     except Exception as error:  # an application in this process may raise anything
         has_arrived = not isinstance(error, ConnectionRefusedError) or api.settings.app
         if has_arrived and not _is_blocked(api, label, error):
-            api.handlers.enter(label, "a request failed")
-        if api.settings.app:
-            named = _named(error, label, api.settings.app)
+            api.handlers.fail(label, "an exception" if api.settings.app else "no response")
+        if isinstance(api.server, Application):
+            named = api.server.named(error, label)
             raise named  # noqa: B904 - the application's own chain must stay
         if not isinstance(error, OSError | http.client.HTTPException):
             raise
@@ -224,35 +227,10 @@ def _send(api: Api, label: str, request: Request) -> Reply:
             f"{label}: no valid HTTP response", repr(error), key=f"{label}: no response"
         ) from None
     except BaseException:  # a hang, or a call that a detector has stopped
-        api.handlers.enter(label, "a request failed")
+        api.handlers.fail(label, "no response")
         raise
     entry.append(reply)
     return reply
-
-
-def _named(error: BaseException, label: str, application: str) -> BaseException:
-    """Return an application's error, or a violation for the operation if only libraries raised it.
-
-    The frames of a framework are the same for every operation, as when it rejects a response.
-    """
-    while isinstance(error, BaseExceptionGroup) and len(error.exceptions) == 1:
-        error = error.exceptions[0]
-    frames = (frame for frame, _ in traceback.walk_tb(error.__traceback__))
-    if any(_is_own(it, application.partition(":")[0]) for it in frames):
-        return error
-    summary = f"{label}: {type(error).__name__}"
-    violation = Violation(summary, " ".join(str(error).split())[:400])
-    violation.add_note("".join(traceback.format_exception(error, limit=-4)).rstrip()[-2000:])
-    return violation
-
-
-def _is_own(frame: FrameType, main: str) -> bool:
-    """Return whether a frame belongs to the application whose module is `main`."""
-    name = str(frame.f_globals.get("__name__"))
-    if name.startswith("fuzzfarm."):
-        return name == main
-    is_same_package = name.partition(".")[0] == main.partition(".")[0]
-    return is_same_package or not _LIBRARY.search(frame.f_code.co_filename)
 
 
 def _reason(api: Api, last: Exchange | None) -> str:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
 import dataclasses
 import json
@@ -15,9 +16,9 @@ import sys
 
 import pytest
 
-from fuzzfarm.harness.tests.farm import Farm, named
+from fuzzfarm.harness.tests.farm import Farm, named, pause
 from fuzzfarm.targets.discovery import own_code, requirements
-from fuzzfarm.targets.frontends.api import steps
+from fuzzfarm.targets.frontends.api import gateways, steps, transport
 from fuzzfarm.targets.frontends.api.steps import Step
 from fuzzfarm.targets.frontends.api.tests import shop
 from fuzzfarm.targets.frontends.api.transport import Request
@@ -111,6 +112,23 @@ def test_a_stop_during_a_request_waits_for_it_and_runs_the_shutdown(opened, monk
     monkeypatch.setattr(shop, "answer", stopped)
     api.send(Request("GET", "/openapi.json"))
     assert shop.events == ["lifespan.startup", "request", "lifespan.shutdown", "exit"]
+
+
+def test_a_pause_of_the_worker_is_no_timeout(monkeypatch):
+    async def application(scope, _receive, send):
+        await asyncio.sleep(0)
+        if scope["path"] == "/paused":
+            pause(0.2)  # the event loop stands still, as it does in a stopped process
+        for _ in range(4):
+            await asyncio.sleep(0 if scope["path"] == "/paused" else 100)
+        await send({"type": "http.response.start", "status": 204})
+
+    monkeypatch.setattr(transport, "WAIT_S", 0.1)
+    monkeypatch.setattr(transport, "SLICE_S", 0.01)
+    with contextlib.closing(gateways.Asgi(application, "test")) as gateway:
+        assert gateway.call(Request("GET", "/paused")).status == 204
+        with pytest.raises(transport.LateError):
+            gateway.call(Request("GET", "/endless"))
 
 
 LOGGED = """

@@ -55,6 +55,26 @@ def test_only_a_handlers_own_response_is_evidence(
     assert reason in detail
 
 
+@pytest.mark.parametrize(
+    ("statuses", "expected"),
+    [
+        ([500, 422, 422, 409, 409, 409, 500], (False, "status 409")),
+        ([500] + [422] * 100, (False, "status 422")),
+        ([422, 201, 422, 422], (True, "status 201")),
+        ([500, 303], (True, "status 303")),
+    ],
+)
+def test_the_most_common_status_is_reported_until_a_success(monkeypatch, statuses, expected):
+    reports = []
+    listeners = [lambda _labels, *report: reports.append(report)]
+    monkeypatch.setattr(operation_reports, "success_listeners", listeners)
+    handlers = Handlers({"POST /x": ["201"]}, {})
+    for status in statuses:
+        handlers.observe("POST /x", Request("POST", "/x"), Reply(status, [], b""))
+    assert reports[-1] == expected
+    assert len(reports) < 10
+
+
 APPLICATION = """
 import json
 
@@ -79,3 +99,14 @@ def test_an_api_that_only_redirects_to_its_login_is_not_tested(tmp_path):
     assert done.code == 3, done.stdout + done.stderr
     assert "GET /bill was only redirected with status 303 to /login" in done.stdout + done.stderr
     assert operations["DELETE /bill"] == "excluded by the settings"
+
+
+@pytest.mark.integration
+def test_the_summary_names_an_operation_that_never_succeeded(tmp_path):
+    if os.environ.get(requirements.EVERYTHING) != "all":
+        pytest.importorskip("schemathesis")
+    application = APPLICATION.replace("303 See Other", "409 Conflict").replace("integer", "object")
+    farm = repository(tmp_path, {"web.py": application, "pyproject.toml": SETTINGS})
+    done = farm.fuzz("run", *BRIEFLY, "20")
+    assert done.code == 0, done.stdout + done.stderr
+    assert "never succeeded (mostly status 409): GET /bill\n" in done.stdout
