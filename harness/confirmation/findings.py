@@ -109,8 +109,11 @@ class Findings:
         before = functools.partial(
             preceding_inputs.inputs, corpus, recent, job.selected.check.keeps_data
         )
+        writes = functools.partial(preceding_inputs.writes_before, recent)
         can_wait = known is not None and not (is_example and failure.kind == "exception")
-        suspect = Suspect(job, fingerprint, failure, data, earlier=before, can_wait=can_wait)
+        suspect = Suspect(
+            job, fingerprint, failure, data, earlier=before, writes=writes, can_wait=can_wait
+        )
         if known is not None and not (is_sample or is_example):
             suspect = dataclasses.replace(suspect, is_spare=known.fails_alone)
         self._trials.add(suspect)

@@ -8,7 +8,7 @@ import pathlib
 from collections.abc import Generator, Sequence
 from typing import Final
 
-from fuzzfarm.harness.workers.failure_recorder import MAX_RECENT_BYTES
+from fuzzfarm.harness.workers.failure_recorder import MAX_RECENT_BYTES, WRITES
 from fuzzfarm.targets.support.chunk_removal import starts_of, without_chunks
 from fuzzfarm.targets.toolkit import input_sequences
 
@@ -23,10 +23,7 @@ LIKELY: Final = 2
 SURE: Final = 2
 """The number of further replays in which a sequence must also fail."""
 WINDOWS: Final = (8, 64)
-"""The numbers of latest inputs that are tried before all of them, if the subject keeps data.
-
-Replaying all of them takes as long as the worker has run.
-"""
+"""The numbers of latest writes that are tried before all of them."""
 
 Search = Generator[bytes, bool, bytes | None]
 """A generator that yields inputs to replay, and is sent whether each one failed.
@@ -61,16 +58,25 @@ def inputs(
     return found
 
 
+def writes_before(recent: pathlib.Path | None) -> Sequence[bytes]:
+    """Return the earlier inputs that have changed the subject's data, if the worker knew them."""
+    if recent is not None:
+        with contextlib.suppress(OSError):
+            return input_sequences.split(recent.with_suffix(WRITES).read_bytes())
+    return ()
+
+
 def sufficient(
     earlier: Sequence[bytes],
     data: bytes,
     *,
     repeats: int = SURE,
     of_server: bool = False,
-    keeps_data: bool = False,
+    writes: Sequence[bytes] = (),
 ) -> Search:
     """Search for `earlier` inputs after which `data` fails, and fails in `repeats` more replays.
 
+    Replaying all of them takes as long as the worker has run, so `writes` are tried first.
     A server may fail long after the cause, so its failure need not involve `data`.
     """
     if not earlier:
@@ -79,9 +85,9 @@ def sufficient(
         for one in reversed(earlier[-LIKELY:]):
             if (yield one):
                 return one
-    windows = [size for size in WINDOWS if keeps_data and 2 * size < len(earlier)]
-    for size in (*windows, len(earlier)):
-        sequence = input_sequences.joined([*earlier[-size:], data])
+    windows = [writes[-size:] for size in WINDOWS if 2 * size < len(writes)]
+    for before in filter(None, (*windows, writes, earlier)):
+        sequence = input_sequences.joined([*before, data])
         if (yield sequence) and (yield from _fails_again(sequence, repeats)):
             # If the input now fails on its own, something else than the sequence has changed.
             return None if (yield data) else sequence

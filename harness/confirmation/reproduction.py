@@ -52,6 +52,8 @@ class Suspect:
     """Whether the crash is in the state directory, where a passing replay is recorded too."""
     earlier: Callable[[], Sequence[bytes]] = tuple
     """A function that returns the inputs that ran earlier in the same process."""
+    writes: Callable[[], Sequence[bytes]] = tuple
+    """A function that returns those of them that are known to have changed the subject's data."""
     is_needed: Callable[[], bool] = lambda: True
     """A function that returns whether the replay is still needed when it is about to start."""
     can_wait: bool = False
@@ -299,7 +301,7 @@ class Trials:
                 suspect.data,
                 repeats=SURE - 1 if self._deterministic else preceding_inputs.SURE,
                 of_server=bool(suspect.failure.server),
-                keeps_data=suspect.job.selected.check.keeps_data,
+                writes=suspect.writes(),
             )
             yield from self._continue_search(trial, None)
         else:

@@ -29,6 +29,8 @@ if TYPE_CHECKING:
 
 RECENT = ".recent"
 """The suffix of the file with the inputs that ran before a failing input."""
+WRITES = ".writes"
+"""The suffix of the file with only those of them that have changed the subject's data."""
 MAX_RECENT_BYTES = 1 << 18
 BLOCKED_PRECISION = 100
 """The count of blocked executions is sent whenever it grows by more than 1/`BLOCKED_PRECISION`."""
@@ -56,6 +58,8 @@ class FailureRecorder:
         `recent` holds the latest inputs of this process, with the failing input last.
         """
         self._recent = recent
+        self._writes: collections.deque[bytes] = collections.deque()
+        self._writes_bytes = 0
         self._leaks = leak_watch
         self._channel = channel
         self._folder = folder
@@ -94,6 +98,17 @@ class FailureRecorder:
             is_gone = servers.is_failure(error) and not error.has_survived
             if is_gone and isinstance(self._recent, collections.deque):
                 self._recent.clear()  # these inputs cannot cause the server's next failure
+                self._writes.clear()
+                self._writes_bytes = 0
+
+    def keep_write(self, data: bytes) -> None:
+        """Remember an input that has changed the subject's data, which a failure may need."""
+        if not self._recent:  # the server has not survived it
+            return
+        self._writes.append(data)
+        self._writes_bytes += len(data)
+        while self._writes_bytes > MAX_RECENT_BYTES:
+            self._writes_bytes -= len(self._writes.popleft())
 
     def _keep(self, error: BaseException, data: bytes, size: float) -> str | None:
         key = path_of(error)
@@ -182,6 +197,8 @@ class FailureRecorder:
         path.write_bytes(data)
         if len(self._recent) > 1:
             path.with_suffix(RECENT).write_bytes(input_sequences.joined(self._before()))
+        if self._writes:
+            path.with_suffix(WRITES).write_bytes(input_sequences.joined([*self._writes]))
         self._channel.send(Occurrence(fingerprint, to_record(failure), str(path)))
 
     def _before(self) -> list[bytes]:

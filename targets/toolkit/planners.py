@@ -41,3 +41,6 @@ class Planner(Protocol):
 
     def observe(self, outcome: Outcome) -> None:
         """Learn from the execution that has just ended, which may be that of a stored input."""
+
+    def has_written(self) -> bool:
+        """Return whether the latest execution has probably changed the subject's data."""

@@ -83,8 +83,8 @@ def test_a_sequence_of_inputs_is_minimized() -> None:
         ([True, True, False, True, False, False], [9, 9, 9, 65, 65, 201], False),
     ],
 )
-def test_the_latest_requests_come_first_and_must_fail_every_time(failures, sizes, is_found):
-    search = sufficient([b"request"] * 200, b"x", keeps_data=True)
+def test_the_latest_writes_come_first_and_must_fail_every_time(failures, sizes, is_found):
+    search = sufficient([b"request"] * 200, b"x", writes=[b"write"] * 64)
     asked = [next(search), *map(search.send, failures[:-1])]
     with pytest.raises(StopIteration) as end:
         search.send(failures[-1])

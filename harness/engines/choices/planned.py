@@ -38,7 +38,7 @@ class Planned:
         """Run the planner's next input, and return it if it has reached new coverage."""
         data, is_trial, is_shrunk = self._planner.propose()
         if is_trial:
-            self._planner.observe(Outcome(data, False, self._try(data)))
+            self._observe(Outcome(data, False, self._try(data)))
             return None
         return data if self.run(data, may_replace=is_shrunk) else None
 
@@ -51,8 +51,13 @@ class Planned:
         around.recorder.takes_smaller = may_replace
         is_new = self._explorer.replay(choices) is not None
         failure = around.recorder.latest if self._explorer.failed else None
-        self._planner.observe(Outcome(data, is_new, failure, self._operands))
+        self._observe(Outcome(data, is_new, failure, self._operands))
         return is_new
+
+    def _observe(self, outcome: Outcome) -> None:
+        if self._planner.has_written():
+            self._around.recorder.keep_write(outcome.data)
+        self._planner.observe(outcome)
 
     def _operands(self) -> list[tuple[Any, Any]]:
         guide = self._around.context.server

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import ast
 import inspect
+import pathlib
 import re
 import sys
 import traceback
@@ -10,8 +12,9 @@ from collections.abc import Iterator, Sequence
 from types import FrameType, FunctionType
 from typing import Any, Final
 
-from fuzzfarm.targets.support.web_applications import Attribution, attribute
+from fuzzfarm.targets.support.web_applications import Attribution, attribute, named_in
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
 
 _LIBRARY: Final = re.compile(r"/(?:site|dist)-packages/|/lib/python3[\d.t]*/|^<")
 _INSTALLED: Final = re.compile(r"/(?:site|dist)-packages/")
@@ -47,6 +50,29 @@ def _is_in_project(frame: FrameType, main: str) -> bool:
         return name == main
     is_same_package = name.partition(".")[0] == main.partition(".")[0]
     return is_same_package or not _LIBRARY.search(frame.f_code.co_filename)
+
+
+def of_server(settings: ServerSettings) -> Attribution:
+    """Return the packages that an entry names, and any that `MODULE:APP` imports it from."""
+    packages = [*settings.instrument, *named_in(settings.command)]
+    for word in settings.command:
+        if found := re.fullmatch(r"([\w.]+):(\w+)(?:\(.*\))?", word):
+            file = pathlib.Path(settings.project, f"{found[1].replace('.', '/')}.py")
+            packages += _imported_from(file, found[2])
+    return Attribution(tuple(dict.fromkeys(packages)))
+
+
+def _imported_from(file: pathlib.Path, name: str) -> Iterator[str]:
+    """Yield the package from which a source file imports a name."""
+    try:
+        statements = ast.parse(file.read_bytes()).body
+    except (OSError, SyntaxError, ValueError):  # it is installed, or for another Python
+        return
+    for statement in statements:
+        if isinstance(statement, ast.ImportFrom) and statement.module and not statement.level:
+            names = [alias.asname or alias.name for alias in statement.names]
+            if name in names:
+                yield statement.module.partition(".")[0]
 
 
 def installed_packages(application: Any, main: str) -> list[str]:

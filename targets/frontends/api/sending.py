@@ -17,7 +17,7 @@ from fuzzfarm.targets.frontends.api.steps import Step
 from fuzzfarm.targets.frontends.api.subjects import Api
 from fuzzfarm.targets.frontends.api.transport import Reply, Request
 from fuzzfarm.targets.support.errors import FarmError, MissingError
-from fuzzfarm.targets.support.web_applications import Attribution, attribute, named_in
+from fuzzfarm.targets.support.web_applications import attribute
 from fuzzfarm.targets.toolkit import blocked_calls, custom_coverage, notes, remarks
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
@@ -117,8 +117,7 @@ def _exchange(api: Api, step: Step) -> Exchange | None:
             if error is not None:
                 raise error
     except ServerFailure as failure:
-        packages = (*api.settings.instrument, *named_in(api.settings.command))
-        attribute(failure, Attribution(packages))
+        attribute(failure, api.attribution)
         raise
     finally:
         if label in api.stalled:

@@ -12,7 +12,7 @@ import sys
 from collections.abc import Callable, Mapping
 from typing import Any, Final
 
-from fuzzfarm.targets.frontends.api import documents, logins, transport
+from fuzzfarm.targets.frontends.api import attribution, documents, logins, transport
 from fuzzfarm.targets.frontends.api.applications import Application
 from fuzzfarm.targets.frontends.api.handlers import Handlers
 from fuzzfarm.targets.frontends.api.operations import Operations
@@ -36,6 +36,7 @@ class Api(Running, Witness):
 
     def __init__(self, settings: ServerSettings) -> None:
         self.settings = settings
+        self.attribution = attribution.of_server(settings)
         self.client = transport.Client(settings)
         self.server = Application(settings) if settings.app else open_server(settings)
         login = logins.login_of(settings)

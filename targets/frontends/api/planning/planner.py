@@ -153,6 +153,10 @@ class Planner:
             self._sent |= sent if is_novel else set()
             self._waiting.appendleft(self._stages.match_operands(sequence, outcome.operands()))
 
+    def has_written(self) -> bool:
+        """Return whether the latest input had a successful request that is no read."""
+        return any(done.reply.status < 400 and not done.step.is_read for done in self._api.history)
+
     def _repeat_if_unknown(self, sequence: Steps, failure: str) -> Task:
         """Run a trial again as an ordinary input, so that a new failure is shrunk."""
         if not self._failures[failure]:

@@ -23,6 +23,7 @@ from fuzzfarm.targets.frontends.api.steps import Step
 from fuzzfarm.targets.frontends.api.tests import shop
 from fuzzfarm.targets.frontends.api.transport import Request
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit import input_sequences
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.planners import Outcome
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
@@ -328,3 +329,33 @@ def test_a_run_finds_each_bug_and_each_replays_and_exports(tmp_path, start):
         result = subprocess.run(test, cwd=tmp_path, capture_output=True, text=True, check=False)
         assert "1 failed" in result.stdout
         assert "curl" in result.stdout
+
+
+FILLING = """
+import json
+
+ANY = {"responses": {"200": {"description": "fine"}}}
+PATHS = {"/rows": {"get": ANY, "post": ANY}}
+DOCUMENT = {"openapi": "3.0.3", "info": {"title": "rows", "version": "1"}, "paths": PATHS}
+rows = []
+
+def app(environ, start_response):
+    if environ["REQUEST_METHOD"] == "POST":
+        rows.append(1)
+    elif len(rows) > 33:  # more requests than one input can have
+        raise OverflowError
+    start_response("200 OK", [])
+    return [json.dumps(DOCUMENT).encode()]
+"""
+
+
+@pytest.mark.nightly
+def test_a_crash_that_needs_earlier_inputs_is_confirmed_with_their_writes(tmp_path):
+    (tmp_path / "rows.py").write_text(FILLING)
+    farm = Farm(tmp_path / "home", tmp_path)
+    assert farm.fuzz("run", "rows:app", "--executions", "120", "--jobs", "1").code == 1
+    assert [found["state"] for found in farm.said("CrashFound")] == ["confirmed"]
+    file = next(farm.home.glob("runs/*/jobs/*/*/*.writes"))
+    writes = input_sequences.split(file.read_bytes())
+    assert all(b"POST /rows" in data for data in writes)
+    assert len(writes) < len(input_sequences.split(file.with_suffix(".recent").read_bytes()))

@@ -119,8 +119,10 @@ def test_each_line_of_an_installed_application_is_one_group(record, tmp_path, si
 
 
 @pytest.mark.integration
-def test_each_line_of_an_installed_server_is_one_group(record, tmp_path):
-    record(command=(sys.executable, "-m", "gunicorn", "-b", "127.0.0.1:{port}", "weather:wsgi"))
+@pytest.mark.parametrize("name", ["weather:wsgi", "serving:app"])
+def test_each_line_of_an_installed_server_is_one_group(record, tmp_path, name):
+    (tmp_path / "serving.py").write_text("from weather import wsgi as app")
+    record(command=(sys.executable, "-m", "gunicorn", "-b", "127.0.0.1:{port}", name))
     assert lines_of_groups(tmp_path) == LINES
 
 
