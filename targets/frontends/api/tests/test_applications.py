@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
 import dataclasses
 import json
@@ -15,13 +16,14 @@ import sys
 
 import pytest
 
-from fuzzfarm.harness.tests.farm import Farm, named
+from fuzzfarm.harness.tests.farm import Farm, named, pause
 from fuzzfarm.targets.discovery import own_code, requirements
-from fuzzfarm.targets.frontends.api import steps
+from fuzzfarm.targets.frontends.api import gateways, steps, transport
 from fuzzfarm.targets.frontends.api.steps import Step
 from fuzzfarm.targets.frontends.api.tests import shop
 from fuzzfarm.targets.frontends.api.transport import Request
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit import input_sequences
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.planners import Outcome
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
@@ -111,6 +113,23 @@ def test_a_stop_during_a_request_waits_for_it_and_runs_the_shutdown(opened, monk
     monkeypatch.setattr(shop, "answer", stopped)
     api.send(Request("GET", "/openapi.json"))
     assert shop.events == ["lifespan.startup", "request", "lifespan.shutdown", "exit"]
+
+
+def test_a_pause_of_the_worker_is_no_timeout(monkeypatch):
+    async def application(scope, _receive, send):
+        await asyncio.sleep(0)
+        if scope["path"] == "/paused":
+            pause(0.2)  # the event loop stands still, as it does in a stopped process
+        for _ in range(4):
+            await asyncio.sleep(0 if scope["path"] == "/paused" else 100)
+        await send({"type": "http.response.start", "status": 204})
+
+    monkeypatch.setattr(transport, "WAIT_S", 0.1)
+    monkeypatch.setattr(transport, "SLICE_S", 0.01)
+    with contextlib.closing(gateways.Asgi(application, "test")) as gateway:
+        assert gateway.call(Request("GET", "/paused")).status == 204
+        with pytest.raises(transport.LateError):
+            gateway.call(Request("GET", "/endless"))
 
 
 LOGGED = """
@@ -310,3 +329,33 @@ def test_a_run_finds_each_bug_and_each_replays_and_exports(tmp_path, start):
         result = subprocess.run(test, cwd=tmp_path, capture_output=True, text=True, check=False)
         assert "1 failed" in result.stdout
         assert "curl" in result.stdout
+
+
+FILLING = """
+import json
+
+ANY = {"responses": {"200": {"description": "fine"}}}
+PATHS = {"/rows": {"get": ANY, "post": ANY}}
+DOCUMENT = {"openapi": "3.0.3", "info": {"title": "rows", "version": "1"}, "paths": PATHS}
+rows = []
+
+def app(environ, start_response):
+    if environ["REQUEST_METHOD"] == "POST":
+        rows.append(1)
+    elif len(rows) > 33:  # more requests than one input can have
+        raise OverflowError
+    start_response("200 OK", [])
+    return [json.dumps(DOCUMENT).encode()]
+"""
+
+
+@pytest.mark.nightly
+def test_a_crash_that_needs_earlier_inputs_is_confirmed_with_their_writes(tmp_path):
+    (tmp_path / "rows.py").write_text(FILLING)
+    farm = Farm(tmp_path / "home", tmp_path)
+    assert farm.fuzz("run", "rows:app", "--executions", "120", "--jobs", "1").code == 1
+    assert [found["state"] for found in farm.said("CrashFound")] == ["confirmed"]
+    file = next(farm.home.glob("runs/*/jobs/*/*/*.writes"))
+    writes = input_sequences.split(file.read_bytes())
+    assert all(b"POST /rows" in data for data in writes)
+    assert len(writes) < len(input_sequences.split(file.with_suffix(".recent").read_bytes()))
