@@ -108,8 +108,8 @@ def command(**given: Any) -> int:
       fuzz gate --base v1.4  # fuzz what has changed since a tag
 
     The gate replays the regression inputs of all selected targets. Targets that the change affects
-    then run their seeds, their corpus and a fixed number of new executions. The same files give the
-    same result on any machine.
+    then run their seeds, their corpus and a fixed number of new executions. For deterministic code,
+    the same files, corpus and stored crashes give the same result.
 
     Each SELECTION is TARGET[:CHECK][@SUBJECT[==VERSION]], a path or a function, as for `fuzz run`.
     The default is all that `fuzz list` shows of the project.

@@ -94,6 +94,11 @@ def test_a_late_death_is_blamed_on_its_input_and_minimized(shop):
     assert store.load(open_home(shop.home), crash.id).data == b"later"
 
 
+@pytest.mark.integration
+def test_a_death_after_the_last_execution_fails_the_run(shop):
+    assert found(shop, b"later", executions=2)["unnamed"].data == b"later"
+
+
 def test_the_servers_of_a_project_are_listed(shop):
     assert "server    fuzz run lines@shop" in shop.fuzz("list").stdout
 

@@ -99,6 +99,8 @@ class Executions:
 
     def end(self) -> None:
         """Report that nothing is left to run, and exit the process."""
+        if not self.scenario:  # a scenario ends its servers itself
+            self._recorder.await_servers()
         self.report()
         self._channel.send(Over())
         os._exit(0)

@@ -32,6 +32,8 @@ RECENT = ".recent"
 WRITES = ".writes"
 """The suffix of the file with only those of them that have changed the subject's data."""
 MAX_RECENT_BYTES = 1 << 18
+LAST_WAIT_S = 2.0
+"""The longest wait for a delayed failure. A longer silence could look like a hang of the worker."""
 BLOCKED_PRECISION = 100
 """The count of blocked executions is sent whenever it grows by more than 1/`BLOCKED_PRECISION`."""
 IMPROVEMENTS = 8
@@ -100,6 +102,11 @@ class FailureRecorder:
                 self._recent.clear()  # these inputs cannot cause the server's next failure
                 self._writes.clear()
                 self._writes_bytes = 0
+
+    def await_servers(self) -> None:
+        """Record a delayed failure after the last input, which no further input would notice."""
+        if self._recent and servers.is_failure(error := servers.failure_within(LAST_WAIT_S)):
+            self.keep(error, self._recent[-1])
 
     def keep_write(self, data: bytes) -> None:
         """Remember an input that has changed the subject's data, which a failure may need."""

@@ -6,6 +6,7 @@ Most workers have no server, so the modules for servers are used only if a targe
 from __future__ import annotations
 
 import dataclasses
+import math
 import sys
 from typing import TYPE_CHECKING, Final, TypeGuard
 
@@ -64,15 +65,22 @@ def _attributed(failure: Failure, error: BaseException) -> Failure:
     return dataclasses.replace(failure, application=packages) if packages else failure
 
 
+def failure_within(most_s: float) -> Exception | None:
+    """Return the failure of an idle server within its `late_seconds` and `most_s`, or None."""
+    try:
+        if _LAUNCHER in sys.modules:
+            sys.modules[_LAUNCHER].settle(most_s)
+    except Exception as error:  # the caller treats it like an exception of the check
+        return error
+    return None
+
+
 def late_failure(*, waits: bool = True) -> Exception | None:
     """Return the failure that a server shows after an input has passed, or None.
 
     With `waits`, an idle server gets its `late_seconds` to fail, and unread logs become caveats.
     """
-    try:
-        if _LAUNCHER in sys.modules:
-            sys.modules[_LAUNCHER].settle(waits=waits)
-    except Exception as error:  # the caller treats it like an exception of the check
+    if (error := failure_within(math.inf if waits else 0.0)) is not None:
         return error
     if waits and are_used():
         from fuzzfarm.targets.toolkit.servers import unread_logs

@@ -229,6 +229,7 @@ class AtherisWorker:
         return min(doubled, self._limit + 1) if self._limit >= 0 else doubled
 
     def _reach_limit(self) -> None:
+        self._executor.recorder.await_servers()
         self._leave(signal.SIGTERM, None)
 
     def _on_tick(self) -> None:

@@ -139,6 +139,7 @@ class ChoicesWorker:
                 search.shrink(self._used_s(), self._used_s)
             if sum(map(self._take, shelf.portion())):
                 self._report_coverage(IMPORTED)
+        self._recorder.await_servers()
         self.report()
         self._loaded.wind_down(lambda: os._exit(0))
 

@@ -394,13 +394,13 @@ def can_fork() -> bool:
     return all(server.can_fork for server in _servers)
 
 
-def settle(*, waits: bool) -> None:
+def settle(most_s: float) -> None:
     """Raise the first failure that a server of this process shows after an input has passed.
 
-    With `waits`, an idle server gets its `late_seconds` to fail.
+    An idle server gets its `late_seconds` to fail, but no more than `most_s`.
     """
     for server in list(_servers):
-        server.linger(server.settings.late_seconds if waits else 0.0)
+        server.linger(min(server.settings.late_seconds, most_s))
 
 
 def _log_path(settings: ServerSettings, values: Mapping[str, object]) -> str:
