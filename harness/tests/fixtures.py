@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import pathlib
 from collections.abc import Iterator
 
@@ -23,3 +24,9 @@ def farm(tmp_path: pathlib.Path, project: pathlib.Path) -> Iterator[Farm]:
     farm = Farm(tmp_path / "home", project)
     yield farm
     assert farm.wait_until_alone(2.0) == []
+
+
+@pytest.fixture(autouse=True)
+def _no_terminal_width():
+    """Remove the width that readline exports to the processes of pytest-xdist."""
+    os.environ.pop("COLUMNS", None)
