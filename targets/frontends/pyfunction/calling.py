@@ -99,7 +99,7 @@ class Prepared:
         if self.intercept is not None:
             self.intercept(arguments, False)
             return
-        self._note(arguments)
+        self._note(arguments, self.round_trip)
         has_oracle = self.round_trip is not None or self.agreement is not None
         given = _copied(arguments) if has_oracle else arguments
         outcome = self.function.outcome(given)
@@ -139,10 +139,16 @@ class Prepared:
             self._note(largest)
             raise
 
-    def _note(self, arguments: Arguments) -> None:
+    def _note(self, arguments: Arguments, trip: RoundTrip | None = None) -> None:
         def source() -> Code:
             writer = Writer()
-            return Code(writer.line(writer.call(self.function.callee, arguments)))
+            call = writer.call(self.function.callee, arguments)
+            if trip is not None:  # the failure may be that of the inverse
+                file = trip.file and Code(f"{writer.name('io', trip.file_class.__name__)}()")
+                call = writer.call(
+                    trip.inverse, trip.inverse_arguments(arguments, Code(call), file)
+                )
+            return Code(writer.line(call))
 
         note("call", source)
 

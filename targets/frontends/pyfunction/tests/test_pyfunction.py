@@ -156,6 +156,22 @@ def test_an_input_becomes_a_call_that_can_be_pasted(name, data, expected):
     assert eval(expression, namespace) == expected
 
 
+@pytest.mark.parametrize(
+    ("inverse", "call"),
+    [("json:dumps", "dumps(loads('[1]'))"), ("json:dump", "dump(loads('[1]'), StringIO())")],
+)
+def test_the_call_of_a_round_trip_includes_the_inverse(inverse, call):
+    lines = []
+    subject = prepare("json:loads", inverse=inverse)
+    notes.record_with(lines.append)
+    try:
+        calling.check(b"[1]", subject)
+    finally:
+        notes.record_with(None)
+    assert lines[0].endswith(f"; {call}")
+    exec(lines[0].removeprefix("call: "), {})
+
+
 def test_a_further_argument_of_another_type_is_decoded_by_hypothesis():
     label, span = result("labelled", b"a" + FIELD + b"12345678")
     assert (label, type(span)) == ("a", Span)
