@@ -24,6 +24,14 @@ def lines(items: Sequence[Item], shown: Collection[str] = ()) -> Iterator[str]:
     yield from _without_success(items)
 
 
+def never_planned(items: Sequence[Item], shown: Collection[str]) -> Iterator[str]:
+    """Yield what counts as an untested job, but was left out before the run began."""
+    for item in items:
+        is_omitted = item["kind"] == Owed.JOB and not (item["job"] or item["exit_code"])
+        if is_omitted and not item["tested"] and item["detail"] not in shown:
+            yield f"left out at the start: {short_form(item['name'])}"
+
+
 def totals(items: Sequence[Item]) -> Iterator[str]:
     """Yield one line with the numbers of tested items, unless there are no items."""
     parts = []

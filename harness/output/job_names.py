@@ -74,4 +74,6 @@ def target_name(selection: str) -> str:
     >>> target_name("resp:parse@redis-py"), target_name("pyfunction:call@name://lib:loads")
     ('resp', 'lib')
     """
-    return re.split(r"[:@]| [-(#]|#", short_form(selection))[0].strip("'")
+    name = re.split(r"@| [-(#]|#", short_form(selection))[0].strip("'")
+    # The folder of a Go or Rust target, such as `.`, does not identify it.
+    return name if front_ends.of(selection).is_compiled else name.partition(":")[0]

@@ -43,6 +43,7 @@ def summary(
     lines = [*findings.blocked_attempts(record)]
     lines += job_lines.verbose(record) if layout.is_verbose else job_lines.brief(record)
     lines += job_lines.shortcomings(record, is_verbose=layout.is_verbose)
+    lines += account_lines.never_planned(record.items, record.omissions.reasons)
     lines += [*remarks, *_references(record, layout)]
     ending = [*account_lines.lines(record.items, record.omissions.reasons)]
     ending += [*open_crashes.of_run(record, run), _last(run)]

@@ -205,3 +205,10 @@ def test_the_list_has_a_header_and_fits_the_terminal(home, monkeypatch, width):
 def test_prose_is_not_wrapped_inside_a_command():
     lines = fitting.fitted(["there are more, and `triage list --all` lists them"], 30)
     assert [*lines] == ["there are more, and", "  `triage list --all` lists", "  them"]
+
+
+def test_a_long_value_is_cut_but_its_label_is_not(home):
+    label = "reply that a client with the default settings has received from the server"
+    crash = stored(home, KINDS["notes"]._replace(text=noted(f"{label}: {WORDS}")))
+    (line,) = layout.reproducer_lines(presenting.of_crash(crash), layout.BRIEF)
+    assert re.fullmatch(rf"{label}: w0 .*….* w109", line)

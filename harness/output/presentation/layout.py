@@ -144,7 +144,9 @@ def script(finding: Finding) -> str:
 
 def _text(line: Line, finding: Finding, limits: Limits) -> str:
     if not line.role.is_runnable:
-        return _limited(str(line), limits)
+        room = max(limits.value - len(line.label) - 2, fitting.LEAST_VALUE)
+        shortened = dataclasses.replace(line, text=fitting.without_middle(line.text, room))
+        return _limited(str(shortened), limits)
     if len(line.text) <= limits.command:
         return fitting.Whole(line)
     command = f"triage show {finding.crash}{finding.command.partition(finding.crash)[2]}"

@@ -6,6 +6,7 @@ from fuzzfarm.harness.events import events
 from fuzzfarm.harness.output.console import Console
 from fuzzfarm.harness.output.findings import Layout
 from fuzzfarm.harness.output.tests.test_console import END, PROGRESS, STARTED, crash, finished
+from fuzzfarm.harness.planning.obligations import left_out
 from fuzzfarm.harness.revisions.gate.console import GateConsole
 
 JOBS = tuple(f"{target}:c{number}@x" for target in ("one", "two") for number in range(20))
@@ -126,3 +127,9 @@ def test_a_run_that_passes_names_the_option_for_its_open_crashes(show, options, 
         assert f"1 known crash is still open; --fail-on {suggested} fails on it\n" in out
     else:
         assert "still open" not in out
+
+
+def test_the_summary_names_what_was_left_out_before_the_run(show):
+    account = events.Accounted((left_out("left out: check wire needs a package: pip install it"),))
+    lines = show(JOBS, [*ran(JOBS), (None, account)]).out.splitlines()
+    assert "left out at the start: check wire needs a package" in lines
