@@ -88,7 +88,9 @@ def divided(failure: Failure, test: str = "") -> tuple[list[str], str]:
 
 
 def _without_marks(lines: Sequence[str]) -> list[str]:
-    return [line for line in lines if line not in _HEADINGS and not line.startswith("# at ")]
+    """Remove the marks of virtual time, and a heading that stands alone."""
+    steps = (line for line in lines if not line.startswith("# at "))
+    return [step for step in steps if step.removesuffix(" <state machine>") not in _HEADINGS]
 
 
 def _joined(steps: Sequence[str]) -> str:

@@ -111,6 +111,8 @@ def one_line(finding: Finding, limits: Limits = BRIEF) -> str:
         return short.label
     if finding.reproducer.test:  # the name stays whole, so that it can be passed to pytest
         return f"{short.label}: {fitting.without_middle(short.text, limits.value)}"
+    if short.role == Role.STEP:  # the last step is the one that failed
+        return fitting.without_middle(str(short), limits.value)
     return fitting.cut(str(short), limits.value)
 
 
