@@ -27,7 +27,7 @@ LISTED: Final = 15
 LISTED_TESTS: Final = 60
 """The value that replaces `LISTED` if tests of a suite fail, since each of them should be named."""
 BRIEF: Final = 3
-"""The number of sentences of evidence, and of suspicious lines, in a summary or a list."""
+"""The number of sentences of evidence, suspicious lines and calls of possible bugs to show."""
 
 
 class Layout(NamedTuple):
@@ -43,6 +43,11 @@ class Layout(NamedTuple):
     def width(self) -> int:
         """The number of columns for a finding."""
         return self.terminal or fitting.USUAL_COLUMNS
+
+    @property
+    def limits(self) -> text_layout.Limits:
+        """The limits for a reproducer of one line."""
+        return text_layout.BRIEF._replace(value=self.width - 2, command=3 * self.width)
 
 
 def crash_line(found: CrashFound, old: Collection[str] = ()) -> str:
@@ -101,6 +106,7 @@ def crashes(
         [[record.found[crash] for crash in group.crashes] for group in possible],
         possible_total,
         layout.width,
+        {} if groups else _short_reproducers(record, possible[:BRIEF], layout),
     )
     if len(shown) < (total if layout.is_verbose else len(groups)):
         first = record.found[groups[0].crashes[0]]
@@ -117,6 +123,14 @@ def crashes(
             break
         parts[number] = whole or parts[number]
     yield from (line for part in (*parts, ending) for line in part)
+
+
+def _short_reproducers(
+    record: RunRecord, groups: Sequence[CrashesGrouped], layout: Layout
+) -> dict[str, str]:
+    """Return one line that reproduces the first crash of each group, by crash."""
+    findings = filter(None, (_findings(record, group)[0] for group in groups))
+    return {finding.crash: text_layout.one_line(finding, layout.limits) for finding in findings}
 
 
 def _whole(
@@ -166,9 +180,7 @@ def _briefly(
         yield from fitting.fitted([heading], layout.width)
     if finding is None:
         return
-    limits = text_layout.BRIEF
-    if not finding.reproducer.test:
-        limits = limits._replace(value=layout.width - 2, command=3 * layout.width)
+    limits = text_layout.BRIEF if finding.reproducer.test else layout.limits
     lines = [text_layout.one_line(finding, limits), *text_layout.further_lines(further)]
     yield from fitting.indented(lines)
     if finding.certainty in (Certainty.LIKELY, Certainty.POSSIBLE):

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import collections
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from fuzzfarm.harness.events.events import CrashFound, JobFinished
 from fuzzfarm.harness.output import fitting
@@ -12,10 +12,13 @@ from fuzzfarm.harness.output.wording import counted
 MOST_POSSIBLE, MOST_NAMES, MOST_REASONS = 10, 4, 6
 
 
-def possible_bugs(groups: Sequence[Sequence[CrashFound]], total: int, width: int) -> Iterator[str]:
+def possible_bugs(
+    groups: Sequence[Sequence[CrashFound]], total: int, width: int, calls: Mapping[str, str]
+) -> Iterator[str]:
     """Yield a line for each of the first groups of possible bugs.
 
-    `total` also counts the possible bugs that belong to the group of a likely one.
+    `total` also counts the possible bugs that belong to the group of a likely one. `calls` has the
+    reproducers to show, by crash.
     """
     if not groups:
         return
@@ -31,6 +34,8 @@ def possible_bugs(groups: Sequence[Sequence[CrashFound]], total: int, width: int
     for first, *others in groups[:MOST_POSSIBLE]:
         more = f" (and {len(others)} more)" if others else ""
         yield fitting.cut(f"  {first.crash}  {first.title}", width - len(more)) + more
+        if call := calls.get(first.crash):
+            yield fitting.Whole(f"    {call}")
     if hidden := groups[MOST_POSSIBLE:]:
         yield f"  and {sum(map(len, hidden))} more in {counted(len(hidden), 'group')}"
     first = groups[0][0]

@@ -56,7 +56,9 @@ def test_possible_bugs(tmp_path):
         "1 possible bug"
         in project.type(f"fuzz gate --base {project.good} --executions 2000").stdout
     )
-    assert "1 possible bug" in project.type(f"fuzz run {project.budget}").stdout
+    summary = project.type(f"fuzz run {project.budget}").stdout
+    assert "1 possible bug" in summary
+    assert "    call: whole(float('nan'))\n" in summary
     assert codes_with(project, "possible")[-1] == 1
 
 
