@@ -69,7 +69,7 @@ def failure_within(most_s: float) -> Exception | None:
     """Return the failure of an idle server within its `late_seconds` and `most_s`, or None."""
     try:
         if _LAUNCHER in sys.modules:
-            sys.modules[_LAUNCHER].settle(most_s)
+            sys.modules[_LAUNCHER].settle(waits=True, most_s=most_s)
     except Exception as error:  # the caller treats it like an exception of the check
         return error
     return None

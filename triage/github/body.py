@@ -249,6 +249,7 @@ def _facts(crash: Crash) -> str:
         ("subjects", _listed(tuple(_subject(crash, name) for name in crash.subjects))),
         ("also installed", _listed(example.requirements)),
         ("reliability", _reliability(crash)),
+        ("reproducer", "" if example.original_bytes is None else "minimized"),
         ("seen", f"{_times(crash.count)} in {_many(len(crash.runs), 'run')}"),
         ("first seen", moment(crash.first_s)),
         ("last seen", moment(crash.last_s)),

@@ -172,7 +172,7 @@ def test_an_allowed_or_hidden_crash_is_not_fixed(tmp_path: pathlib.Path) -> None
     settings.write_text('[[tool.fuzzfarm.functions]]\nname = "shop:first"\nallow = "LookupError"')
     assert f"{crash} is allowed" in farm.fuzz("run", "shop:first", *BRIEFLY).stderr
     assert verify(farm, crash)[:2] == (0, "allowed")
-    assert farm.triage("list").stdout.split()[:2] == [crash, "allowed"]
+    assert farm.triage("list").stdout.splitlines()[1].split()[:2] == [crash, "allowed"]
     settings.write_text("")
     assert verify(farm, crash) == (0, "confirmed", "")
     edit(farm.project / "shop.py", "return text[0]", "text or 1 / 0\n    return text[0]")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import pathlib
+import re
 
 import pytest
 
@@ -39,7 +40,7 @@ def write(farm: Farm, code: str) -> None:
 
 def state(farm: Farm) -> str:
     """Return the state of the only crash, as `triage list` prints it."""
-    (line,) = farm.triage("list").stdout.splitlines()
+    (line,) = re.findall(r"(?m)^crash-.*", farm.triage("list").stdout)
     return line.split()[1]
 
 

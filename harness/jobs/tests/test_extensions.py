@@ -6,6 +6,7 @@ import hashlib
 import json
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 import sys
@@ -104,7 +105,7 @@ def only_seeds(farm: Farm, *seeds: bytes) -> str:
 
 def summaries(farm: Farm) -> list[str]:
     """Return the lines of `triage list`."""
-    return farm.triage("list").stdout.splitlines()
+    return re.findall(r"(?m)^crash-.*\n.*", farm.triage("list").stdout)
 
 
 def fix(farm: Farm) -> None:

@@ -39,7 +39,7 @@ def test_an_issue_is_enough_to_fix_the_bug_and_then_closes(repository):
     (issue,) = repository.github.issues.values()
     print(issue["title"], issue["body"], found.jobs["fuzz"].summary, sep="\n")
     assert f"- commit: {found.commit}\n- run: {found.url}\n" in issue["body"]
-    assert "minimized, sha256" in issue["body"]
+    assert "- reproducer: minimized\n" in issue["body"]
     assert "- failed in: `0.1.0`" in issue["body"]
     assert not re.search(r"inilite==|pip install.*inilite", issue["body"])
     for text in (issue["body"], found.jobs["fuzz"].summary):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import abc
 import dataclasses
+import math
 import os
 import pathlib
 import socket
@@ -394,13 +395,14 @@ def can_fork() -> bool:
     return all(server.can_fork for server in _servers)
 
 
-def settle(most_s: float) -> None:
+def settle(*, waits: bool, most_s: float = math.inf) -> None:
     """Raise the first failure that a server of this process shows after an input has passed.
 
-    An idle server gets its `late_seconds` to fail, but no more than `most_s`.
+    With `waits`, an idle server gets its `late_seconds` to fail, but no more than `most_s`.
+    Exported tests call this function, so its parameters must keep working.
     """
     for server in list(_servers):
-        server.linger(min(server.settings.late_seconds, most_s))
+        server.linger(min(server.settings.late_seconds, most_s) if waits else 0.0)
 
 
 def _log_path(settings: ServerSettings, values: Mapping[str, object]) -> str:
