@@ -347,6 +347,7 @@ ROWS = {
         minimal_bytes=40,
         exceptions={
             "bare_run": "",  # it would fuzz the module as a package
+            "doctor": "files has no public function",  # it checks the jobs of a bare run
             "listed_commands": "check `schema`",  # only a run can see that it has no OpenAPI
         },
     ),

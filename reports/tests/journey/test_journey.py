@@ -70,7 +70,8 @@ def test_list(project):
 
 def test_listed_commands(project):
     if reason := project.row.exceptions.get("listed_commands"):
-        done = project.shell(advice_in(project.shell("fuzz list").stdout).commands[0])
+        command = advice_in(project.shell("fuzz list").stdout).commands[0]
+        done = project.shell(f"{command} --home ../listed")
         assert (done.code, reason in done.stdout) == (2, True)
         return
     project.type("fuzz list")
@@ -78,6 +79,10 @@ def test_listed_commands(project):
 
 
 def test_doctor(project):
+    if reason := project.row.exceptions.get("doctor"):
+        done = project.shell("fuzz doctor")
+        assert (done.code, reason in done.stdout) == (3, True)
+        return
     lines = project.type("fuzz doctor").stdout.splitlines()
     assert 0 < len(lines) <= 24
     missing = [line.split()[1] for line in lines if line.startswith("missing")]
