@@ -175,13 +175,19 @@ def needed_ends() -> set[bytes]:
 
 
 def stored(count: int) -> list[bytes]:
-    """Return inputs that are not mutations of each other. Those in `NEEDS` add coverage."""
+    """Return inputs that are not mutations of each other. `NEEDS` of them add coverage.
+
+    Each has a hash in it, because the log cannot distinguish a mutation that equals a stored input
+    from a second execution of that input.
+    """
     each = count // NEEDS
-    return [
-        b"stored %x%s"
-        % (0x9E3779B1 * number, b"" if number % each else b" n%02d" % (number // each))
-        for number in range(count)
-    ]
+    inputs = []
+    for number in range(count):
+        data = b"stored " + name_of(b"%d" % number)[:16].encode()
+        if number % each == 0:
+            data += b" n%02d" % (number // each)
+        inputs.append(data)
+    return inputs
 
 
 def reach(process: subprocess.Popen[str], done: Callable[[], bool]) -> None:
