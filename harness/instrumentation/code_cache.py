@@ -16,6 +16,7 @@ import sys
 import time
 from typing import Any, Final
 
+from fuzzfarm.harness.instrumentation import stale_bytecode
 from fuzzfarm.targets.support.user_cache import SEEDS
 from fuzzfarm.targets.support.user_cache import folder as folder  # noqa: PLC0414 - a re-export
 from fuzzfarm.targets.support.user_cache import write as write  # noqa: PLC0414 - a re-export
@@ -44,6 +45,7 @@ def keep(*, always: bool = False) -> None:
 
     With `always`, new bytecode goes to the cache even if Python could write next to the sources.
     """
+    stale_bytecode.reject_on_import()
     has_prefix, brought = sys.pycache_prefix is not None, f"{sys.prefix}/{BRING}/"
     if not has_prefix:
         kept = None if not always and _python_keeps() else folder()
@@ -95,7 +97,7 @@ def _fits(kept: str, source: str) -> bool:
         status = os.stat(source)  # noqa: PTH116 - pathlib is slower
     except OSError:
         return False
-    if header[:4] != importlib.util.MAGIC_NUMBER:
+    if header[:4] != importlib.util.MAGIC_NUMBER or stale_bytecode.is_stale(kept, source):
         return False
     if header[4:8] != bytes(4):  # a hash-based .pyc, which Python validates itself
         return True

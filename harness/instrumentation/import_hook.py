@@ -37,8 +37,7 @@ def source_of(name: str, path: str, rewrite: Rewrite | None) -> Source:
         return usual.get_code(name) or rewritten()
 
     def rewritten() -> types.CodeType:
-        # Compile the source. Python's .pyc may be a second out of date, and `patch_cache` would
-        # keep the stale code for ever.
+        # Compile the source, because `patch_cache` would keep the code of a stale .pyc for ever.
         source = usual.get_data(path)
         tree = source if rewrite is None else rewrite(source, path)
         return compile(tree, path, "exec", dont_inherit=True)

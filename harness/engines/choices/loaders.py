@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, cast
 
 from fuzzfarm.harness.engines.choices import compatibility, guidance
 from fuzzfarm.harness.failures import ownership
-from fuzzfarm.harness.instrumentation import import_hook
+from fuzzfarm.harness.instrumentation import import_hook, stale_bytecode
 from fuzzfarm.harness.workers.loading import Describer, Loaded, LoadRequest
 
 if TYPE_CHECKING:
@@ -36,6 +36,7 @@ def load_suite(loaded: Loaded, request: LoadRequest) -> Loaded:
     compatibility.import_engine()
 
     def ready() -> None:
+        stale_bytecode.reject_in_pytest()
         ownership.current = ownership.Project(str(suite.root), suite.installed())
         # Hypothesis warns about test cases that run before its pytest plugin is loaded.
         if compatibility.problem(of_suite=True):

@@ -11,7 +11,7 @@ import time
 import pytest
 
 from fuzzfarm.harness.instrumentation import code_cache
-from fuzzfarm.harness.tests.farm import ROOT
+from fuzzfarm.harness.tests.farm import ROOT, Farm
 
 SCRIPT = """
 import sys
@@ -72,6 +72,57 @@ def test_bytecode_next_to_the_sources_is_read(source: pathlib.Path) -> None:
     assert word == "another"
     assert kept.is_relative_to(source.parent / "cache")
     assert place.read_bytes() == before
+
+
+@pytest.mark.parametrize(
+    ("first", "second"),
+    [("python", "python"), ("python", "farm"), ("farm", "farm"), ("prefix", "prefix")],
+)
+def test_an_edit_that_keeps_the_size_and_the_time_is_noticed(source, first, second):
+    caches = {
+        "python": {},
+        "farm": {"PYTHONDONTWRITEBYTECODE": "1"},
+        "prefix": {"PYTHONPYCACHEPREFIX": str(source.parent / "prefix")},
+    }
+    assert imported(source.parent, **caches[first])[1] == "one"
+    edit_unnoticed(source, "one", "two")
+    cached, word = imported(source.parent, **caches[second])
+    assert word == "two"
+    written_ns = cached.stat().st_mtime_ns
+    assert imported(source.parent, **caches[second]) == (cached, "two")
+    assert cached.stat().st_mtime_ns == written_ns
+
+
+def edit_unnoticed(file, old, new):
+    before = file.stat()
+    file.write_text(file.read_text().replace(old, new))
+    os.utime(file, ns=(before.st_atime_ns, before.st_mtime_ns))
+    assert file.stat().st_size == before.st_size
+
+
+PROPERTY = """
+from hypothesis import given, strategies as st
+import limits
+
+@given(st.booleans())
+def test_limit(flag):
+    assert limits.MOST < 5
+"""
+
+
+@pytest.mark.integration
+def test_a_replay_judges_the_edited_code_and_the_edited_test(tmp_path):
+    (tmp_path / "pyproject.toml").write_text('[project]\nname = "limits"\nversion = "1"\n')
+    code, test = tmp_path / "limits.py", tmp_path / "test_limits.py"
+    code.write_text("MOST = 7\n")
+    test.write_text(PROPERTY)
+    farm = Farm(tmp_path / ".fuzz", tmp_path)
+    assert farm.fuzz("run", test.name, "--executions", "20", "--jobs", "1").code == 1
+    (crash,) = farm.crashes
+    edit_unnoticed(code, "7", "3")
+    assert farm.fuzz("replay", crash).code == 0
+    edit_unnoticed(test, "< 5", "< 2")
+    assert farm.fuzz("replay", crash).code == 1
 
 
 def test_a_cache_folder_that_the_user_chose_is_used(source: pathlib.Path) -> None:

@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-import os
 import pathlib
 import shutil
 import textwrap
-import zlib
 
 from fuzzfarm.harness.tests.verdicts.project import (
     PACKAGE,
@@ -65,9 +63,6 @@ def write(project: Project, folder: pathlib.Path) -> None:
         file = pathlib.Path(*name.split(".")).with_suffix(".py")
         (folder / file.parent).mkdir(parents=True, exist_ok=True)
         (folder / file).write_text(source)
-        # Python would reuse the bytecode of a file of the same size from the same second.
-        modified_s = 10**9 + zlib.crc32(source.encode()) % 10**8
-        os.utime(folder / file, (modified_s, modified_s))
         for package in file.parents[:-1]:
             (folder / package / "__init__.py").touch()
     settings = f'[project]\nname = "{PACKAGE}"\nversion = "1"\n'

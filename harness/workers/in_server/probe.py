@@ -10,6 +10,7 @@ import sys
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from fuzzfarm.harness.instrumentation import stale_bytecode
 from fuzzfarm.harness.sandbox import audit
 from fuzzfarm.harness.workers.in_server.own_code import OwnCode
 from fuzzfarm.targets.toolkit.servers.coverage.python_channel import Channel
@@ -33,6 +34,7 @@ class _Lent:
 
 def start() -> None:
     """Do what the worker that has started this server asks for."""
+    stale_bytecode.reject_on_import()
     request: dict[str, Any] = json.loads(os.environ[VARIABLE])
     own = OwnCode(request["project"], request["modules"], sys.orig_argv)
     if request["lines"]:

@@ -69,7 +69,7 @@ class Project:
         file = self.folder / row.source
         before_s = file.stat().st_mtime
         file.write_text(new)
-        if file.suffix == ".py":  # Python keeps its bytecode for the same size and the same second
+        if file.suffix == ".py":  # plain pytest keeps its bytecode for the same size and second
             os.utime(file, (time.time(), max(time.time(), before_s + 1)))
 
     @property

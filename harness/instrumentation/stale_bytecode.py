@@ -1,0 +1,64 @@
+"""Keeps bytecode from standing in for a source file that has been edited since.
+
+Python and pytest compare only a source's size and the second of its modification time. They miss an
+edit of equal size within that second, or one that keeps the time, as `cp -p` and some archives do.
+A replay would then judge the old code. The time of a file's last status change cannot be set, so
+bytecode is used only if it was written after that time.
+"""
+
+from __future__ import annotations
+
+import importlib.machinery
+import os
+import pathlib
+import types
+from typing import Any, Final
+
+_STANDARD_LIBRARY: Final = os.__file__.removesuffix("os.py")
+
+
+def is_stale(bytecode: str, source: str) -> bool:
+    """Return whether a source file may have changed since its bytecode was written.
+
+    Installed code is exempt, because installers and container images change its status.
+    """
+    if "-packages/" in source or source.startswith(_STANDARD_LIBRARY):
+        return False
+    try:
+        return os.stat(source).st_ctime_ns >= os.stat(bytecode).st_mtime_ns  # noqa: PTH116 - speed
+    except OSError:  # the caller notices a missing file itself
+        return False
+
+
+def reject_on_import() -> None:
+    """Make later imports compile a source again if its bytecode is stale."""
+    loader: Any = importlib.machinery.SourceFileLoader
+    if "get_data" in vars(loader):
+        return
+    usual = loader.get_data
+
+    def get_data(self: importlib.machinery.SourceFileLoader, path: str) -> bytes:
+        if str(path).endswith(".pyc") and is_stale(path, self.path):
+            raise FileNotFoundError(path)
+        data: bytes = usual(self, path)
+        return data
+
+    loader.get_data = get_data
+
+
+def reject_in_pytest() -> None:
+    """Make pytest rewrite a test module again if the bytecode that it has cached is stale."""
+    from _pytest.assertion import rewrite
+
+    module: Any = rewrite
+    usual = getattr(module, "_read_pyc", None)
+    if usual is None:  # the function is private, so a later pytest may lack it
+        return
+
+    def read(source: pathlib.Path, bytecode: pathlib.Path, *more: Any) -> types.CodeType | None:
+        if is_stale(str(bytecode), str(source)):
+            return None
+        code: types.CodeType | None = usual(source, bytecode, *more)
+        return code
+
+    module._read_pyc = read
