@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import ast
 import fnmatch
 import json
 import os
@@ -26,9 +25,6 @@ from fuzzfarm.targets.discovery.registry import Found, Registry, discover
 from fuzzfarm.targets.frontends.project_parts import Parts
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.inventory.project_files import Inventory
-from fuzzfarm.targets.support.inventory.signs import is_gateway
-from fuzzfarm.targets.support.source import locating
-from fuzzfarm.targets.support.source.scopes import Function
 from fuzzfarm.targets.support.user_code import project_root
 from fuzzfarm.targets.toolkit import front_ends
 
@@ -129,7 +125,7 @@ def _sections(parts: Sequence[Part]) -> list[str]:
 
 def _overview(project: Parts) -> Iterator[str]:
     """Yield the commands for the parts of the project, and then the names of the other targets."""
-    parts = [part for part in project.of(*_OVERVIEW) if not _is_only_an_application(part)]
+    parts = project.of(*_OVERVIEW)
     yield "your project"
     yield from _project_lines(parts)
     listed = {part.name for part in parts if part.kind is PartKind.TARGET}
@@ -140,21 +136,6 @@ def _overview(project: Parts) -> Iterator[str]:
     width = fitting.columns() or COLUMNS
     yield from textwrap.wrap(", ".join(names), width, initial_indent="  ", subsequent_indent="  ")
     yield from ("", "`fuzz list resp` describes one target; `fuzz list --verbose` lists everything")
-
-
-def _is_only_an_application(part: Part) -> bool:
-    """Return whether a module offers only WSGI or ASGI functions, which no package run calls."""
-    if part.kind is not PartKind.PACKAGE:
-        return False
-    module = locating.find(part.name, locating.search_folders())
-    if module is None or module.locations or (tree := locating.syntax_of(module)) is None:
-        return False
-    definitions = (node for node in ast.walk(tree) if isinstance(node, Function | ast.ClassDef))
-    public = [node for node in definitions if not node.name.startswith("_")]
-    return bool(public) and all(
-        isinstance(node, Function) and is_gateway([arg.arg for arg in node.args.args])
-        for node in public
-    )
 
 
 def _project_lines(parts: Sequence[Part]) -> Iterator[str]:

@@ -8,6 +8,7 @@ import hashlib
 import os
 import pathlib
 import secrets
+import shlex
 import sys
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
@@ -25,6 +26,7 @@ from fuzzfarm.targets.discovery.own_code import Options as CodeOptions
 from fuzzfarm.targets.discovery.own_code import short_form, suite_of
 from fuzzfarm.targets.discovery.patterns import names_in, with_fault
 from fuzzfarm.targets.discovery.project_code import (
+    PartKind,
     buildable,
     is_discovered,
     with_settings,
@@ -243,6 +245,11 @@ def selected(
             for line in skipped:
                 warn(line)
     if not selections and not suites:
+        if applications := Parts().of(PartKind.APPLICATION):
+            raise NothingSelectedError(
+                "nothing is selected, and an application runs only if you name it or give it an "
+                f"entry in [tool.fuzzfarm.servers]: fuzz run {shlex.quote(applications[0].name)}"
+            )
         raise NothingSelectedError(
             "nothing is selected, and this project has no targets or packages: name a package "
             "(fuzz run mylib), a built-in target (fuzz run resp) or your Hypothesis tests (fuzz "

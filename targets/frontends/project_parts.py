@@ -79,10 +79,15 @@ class Parts:
 
     def _discovered(self, kind: PartKind) -> list[Part]:
         # These imports would delay the start of every run that has a selection.
-        from fuzzfarm.targets.frontends.api.naming import own_applications
+        from fuzzfarm.targets.frontends.api import naming as applications
         from fuzzfarm.targets.frontends.pyfunction.package_names import own_packages
 
-        found = own_packages(self.options) if kind is PartKind.PACKAGE else own_applications()
+        if kind is PartKind.APPLICATION:
+            found = applications.own_applications()
+        else:
+            found = own_packages(self.options)
+            for name in [*filter(applications.is_only_an_application, found)]:
+                del found[name]
         return [Part(name, kind, (text,), (name,)) for name, text in found.items()]
 
 

@@ -9,6 +9,7 @@ import pytest
 from click.testing import CliRunner
 
 from fuzzfarm.harness.commands.list import command
+from fuzzfarm.harness.planning import planning
 from fuzzfarm.targets.support.errors import FarmError
 
 
@@ -70,3 +71,31 @@ def test_the_overview_of_a_large_project_fits_on_a_screen(tmp_path, monkeypatch)
     assert len(lines) <= 24
     assert max(map(len, lines)) <= 80
     assert CliRunner().invoke(command, ["--verbose"]).stdout.count("fuzz run fuzz_") == 30
+
+
+WSGI = "def app(environ, start_response):\n    return []\n"
+ENTRY = '[tool.fuzzfarm.servers.mine]\napp = "shop:app"\n'
+
+
+@pytest.mark.parametrize(
+    ("source", "settings", "kinds"),
+    [
+        (WSGI, "", ["application"]),
+        ("from elsewhere import app\n", ENTRY, ["server"]),
+        (f"{WSGI}def price(text):\n    return 1\n", "", ["package", "application"]),
+        (f"{WSGI}from _shop import price\n", "", ["package", "application"]),
+        ("from _shop import price\n", "", ["package"]),
+    ],
+)
+def test_a_module_with_only_an_application_is_no_package(
+    tmp_path, monkeypatch, source, settings, kinds
+):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "pyproject.toml").write_text(f'[project]\nname = "shop"\nversion = "1"\n{settings}')
+    (tmp_path / "shop.py").write_text(source)
+    (tmp_path / "_shop.py").write_text("def price(text):\n    return 1\n")
+    listed = json.loads(CliRunner().invoke(command, ["--json"]).stdout)["project"]
+    assert [part["kind"] for part in listed] == kinds
+    if kinds == ["application"]:
+        with pytest.raises(FarmError, match=r"fuzz run shop:app$"):
+            planning.selected((), ())

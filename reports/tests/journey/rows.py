@@ -346,8 +346,7 @@ ROWS = {
         "IndexError",
         minimal_bytes=40,
         exceptions={
-            "bare_run": "",  # it would fuzz the module as a package
-            "doctor": "files has no public function",  # it checks the jobs of a bare run
+            "bare_run": "fuzz run files:application",
             "listed_commands": "check `schema`",  # only a run can see that it has no OpenAPI
         },
     ),

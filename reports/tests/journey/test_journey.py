@@ -79,10 +79,6 @@ def test_listed_commands(project):
 
 
 def test_doctor(project):
-    if reason := project.row.exceptions.get("doctor"):
-        done = project.shell("fuzz doctor")
-        assert (done.code, reason in done.stdout) == (3, True)
-        return
     lines = project.type("fuzz doctor").stdout.splitlines()
     assert 0 < len(lines) <= 24
     missing = [line.split()[1] for line in lines if line.startswith("missing")]

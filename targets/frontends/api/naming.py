@@ -86,6 +86,23 @@ def own_applications() -> dict[str, str]:
     return {name: _selection(name) for name in found if not is_ignored(name)}
 
 
+def is_only_an_application(name: str) -> bool:
+    """Return whether a module of one file offers an application, and nothing for a package run."""
+    folders = locating.search_folders()
+    module = locating.find(name, folders)
+    if module is None or module.locations or (tree := locating.syntax_of(module)) is None:
+        return False
+    definitions = (node for node in ast.walk(tree) if isinstance(node, Function | ast.ClassDef))
+    for node in definitions:
+        is_application = isinstance(node, Function) and is_gateway(_parameters(node))
+        if not (is_application or node.name.startswith("_")):
+            return False
+    if Inventory(project_root()).internals_of(name):  # it may offer what they define
+        return False
+    served = {entry.app.partition(":")[0] for entry in attached_servers.entries().values()}
+    return name in served or any(_defined_in(Sources(folders), module))
+
+
 def _selection(name: str) -> str:
     return f"api@{APPLICATION}://{name}"
 
