@@ -41,7 +41,7 @@ class Wsgi:
         chunks: list[bytes] = []
 
         def start_response(status: str, headers: Any, _error: object = None) -> Any:
-            started[:] = int(status[:3]), list(headers)
+            started[:] = _code_of(status), list(headers)
             return chunks.append
 
         result = self._application(_environ(request), start_response)
@@ -188,6 +188,14 @@ class _Conversation:
             raise ConnectionError("the application returned without a response")
         body = None if self._body is None else bytes(self._body)
         return Reply(int(self._start["status"]), self._headers, body)
+
+
+def _code_of(status: str) -> int:
+    """Return the number of a WSGI status. The error of `int` would seem to be the application's."""
+    try:
+        return int(status[:3])
+    except ValueError:
+        raise ValueError(f"the response has the invalid status {status!r}") from None
 
 
 def _is_endless(headers: list[tuple[str, str]], size: int) -> bool:

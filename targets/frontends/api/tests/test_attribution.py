@@ -131,6 +131,17 @@ def test_operations_that_fail_in_one_line_of_a_library_are_one_group(record, tmp
     assert lines_of_groups(tmp_path) == ["return int(text)"]
 
 
+def test_an_invalid_status_is_named_as_such(record):
+    site = """
+def app(environ, start_response):
+    if environ["PATH_INFO"] in PATHS:
+        start_response("1 UNKNOWN", [])
+    return wsgi(environ, start_response)
+"""
+    crash, _ = record(site)[0]
+    assert "invalid status '1 UNKNOWN'" in crash.example.failure.message
+
+
 @pytest.mark.parametrize(
     ("site", "news"), [("imported", [False] * 3), ("wrapped", [False, False, True])]
 )
