@@ -50,6 +50,7 @@ _INTERNAL: Final = f"(?:{_NAMED}|{_FOLDER}|{_SUITE.pattern}|{_APPLICATION.patter
 _IN_TEXT: Final = re.compile(
     rf"'({_INTERNAL}[^']+)'|\b({_INTERNAL}(?:[^\s`]*(?:\(\)|[^\s`,;:.()]))?)"
 )
+_COMMAND: Final = re.compile(r"(\bfuzz (?:run|replay|gate|coverage) (?:(?![:;] )[^`\n])*)")
 PARAMETRIZED_TEST: Final = re.compile(r"[^\s@']+\.py::[\w:]+\[.*\]")
 """The ID of a test with parameters, which may contain spaces and quotes."""
 
@@ -173,14 +174,19 @@ def short_form(selection: str) -> str:
 def with_short_names(message: str) -> str:
     """Return a message with the short form of each internal name in it.
 
+    A command stays as it is, because `command_form` gives it a full name only if it needs one.
+
     >>> with_short_names("pyfunction:package@name://shop: see wire:messages@server://mine")
     'shop: see wire:messages@mine'
     """
     names = {found[1] or found[2] for found in _IN_TEXT.finditer(message)}
     if len(set(map(short_form, names))) < len(names):
         return message  # only the full names distinguish these jobs
-    shortened = _IN_TEXT.sub(lambda found: short_form(found[1] or found[2]), message)
-    return _CONFIGURED.sub("@", shortened)
+    parts = _COMMAND.split(message)
+    for index in range(0, len(parts), 2):
+        shortened = _IN_TEXT.sub(lambda found: short_form(found[1] or found[2]), parts[index])
+        parts[index] = _CONFIGURED.sub("@", shortened)
+    return "".join(parts)
 
 
 def replay_form(selection: str, data: bytes) -> str:

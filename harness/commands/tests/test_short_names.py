@@ -79,6 +79,13 @@ def test_a_command_has_the_full_name_only_if_nothing_else_selects_the_job(select
     assert command_form(selections, with_settings) == words
 
 
+@pytest.mark.parametrize("form", ["`{}` shows it", "replay it with {}; ", "{}\n"])
+def test_a_command_in_a_message_keeps_the_full_name_that_it_needs(form):
+    job = "pyfunction:typed@name://rows_q:parse"
+    command = form.format(f"fuzz replay input {job}")
+    assert with_short_names(f"{job}: {command} {job}") == f"rows_q:parse: {command} rows_q:parse"
+
+
 def test_the_input_or_the_crash_decides_between_the_jobs_of_a_class():
     constructor, methods = selections_of("rows_q:Reader")
     program = HEAD + b'"steps":[["call","rows_q:Reader",["a"],{}]]}'
