@@ -45,6 +45,8 @@ class RunStarted(NamedTuple):
     """Whether nodes do the work. The budget then counts from the first `NodeJoined`."""
     plateau_s: float | None = None
     """The fuzzing time without anything new after which a job stops, or None."""
+    fail_on: tuple[str, ...] | None = None
+    """The kinds of crashes that fail the run, or None in an older event log."""
 
 
 class NodeJoined(NamedTuple):

@@ -2,21 +2,19 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
-from typing import Final
 
 from fuzzfarm.harness.events.events import RunFinished
 from fuzzfarm.harness.output.run_record import RunRecord
 from fuzzfarm.harness.output.wording import counted
-from fuzzfarm.harness.planning.request import CRASH_KINDS, POSSIBLE, USUAL_KINDS
-
-_FAIL_ON: Final = re.compile(r" '?--fail-on[ =]('[^']*'|[a-z, ]+'(?!\S)|\S+)")
+from fuzzfarm.harness.planning.request import POSSIBLE, USUAL_KINDS
 
 
 def of_run(record: RunRecord, run: RunFinished) -> Iterator[str]:
     """Yield the line for `fuzz run`. Its option keeps the kinds that the user has chosen."""
-    kinds = failing_kinds(record.command)
+    kinds = record.fail_on
+    if kinds == (POSSIBLE,):  # by itself, it adds to the usual kinds
+        kinds = (*USUAL_KINDS, POSSIBLE)
     if "known" not in kinds:
         option = f"--fail-on {','.join((*kinds, 'known'))}"
         yield from _line(record, run, option, counts_possible=POSSIBLE in kinds)
@@ -25,19 +23,6 @@ def of_run(record: RunRecord, run: RunFinished) -> Iterator[str]:
 def of_gate(record: RunRecord, run: RunFinished) -> Iterator[str]:
     """Yield the line for `fuzz gate`."""
     return _line(record, run, "--fail-on-known", counts_possible=False)
-
-
-def failing_kinds(command: str) -> tuple[str, ...]:
-    """Return the kinds of crashes on which a command line of `fuzz run` fails.
-
-    >>> failing_kinds("fuzz run mylib --fail-on=possible")
-    ('new', 'regressed', 'possible')
-    """
-    values = _FAIL_ON.findall(command.partition(" -- ")[0])
-    if not values:
-        return USUAL_KINDS
-    kinds = tuple(kind for kind in (*CRASH_KINDS, POSSIBLE) if kind in values[-1])
-    return (*USUAL_KINDS, POSSIBLE) if kinds == (POSSIBLE,) else kinds
 
 
 def _line(

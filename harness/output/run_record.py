@@ -24,6 +24,7 @@ from fuzzfarm.harness.events.records import Item
 from fuzzfarm.harness.output.job_names import shortened
 from fuzzfarm.harness.output.job_rows import shared_rows
 from fuzzfarm.harness.output.omissions import Omissions
+from fuzzfarm.harness.planning.request import USUAL_KINDS
 from fuzzfarm.targets.discovery.own_code import short_form
 
 
@@ -33,6 +34,7 @@ class RunRecord:
 
     selections: tuple[str, ...] = ()
     command: str = ""
+    fail_on: tuple[str, ...] = USUAL_KINDS
     finished: dict[str, JobFinished] = dataclasses.field(default_factory=dict)
     found: dict[str, CrashFound] = dataclasses.field(default_factory=dict)
     crashes: Counter[str] = dataclasses.field(default_factory=Counter)
@@ -69,10 +71,7 @@ class RunRecord:
         job = self.name_of(job)
         match event:
             case RunStarted() as started:
-                self.selections, self.command = started.selections, started.command
-                self.short_names = shortened(started.jobs)
-                self.full_names = {short: full for full, short in self.short_names.items()}
-                self.rows = shared_rows(self.full_names)
+                self._begin(started)
             case JobStarted(reference=True):
                 self.references.add(job)
             case CrashFound() as found:
@@ -98,6 +97,14 @@ class RunRecord:
                 self.items = items
             case JobFinished() as finished:
                 self.finished[job] = finished
+
+    def _begin(self, started: RunStarted) -> None:
+        self.selections, self.command = started.selections, started.command
+        if started.fail_on is not None:
+            self.fail_on = started.fail_on
+        self.short_names = shortened(started.jobs)
+        self.full_names = {short: full for full, short in self.short_names.items()}
+        self.rows = shared_rows(self.full_names)
 
     def _describe(self, description: CrashTold) -> None:
         self.descriptions[description.crash] = description

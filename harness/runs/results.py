@@ -37,6 +37,7 @@ def run_started(options: Options, jobs: Sequence[Job]) -> RunStarted:
         executions=options.executions,
         python=entry.description(),
         plateau_s=options.plateau_s,
+        fail_on=options.fail_on,
     )
 
 

@@ -20,9 +20,9 @@ def show(capsys, monkeypatch):
         monkeypatch.delenv(name, raising=False)
     monkeypatch.setenv("COLUMNS", "200")
 
-    def send(jobs, reports, console=None, end=None, command="fuzz run"):
+    def send(jobs, reports, console=None, end=None, fail_on=None):
         console = console or Console()
-        started = STARTED._replace(selections=(), jobs=tuple(jobs), command=command)
+        started = STARTED._replace(selections=(), jobs=tuple(jobs), fail_on=fail_on)
         for job, event in ((None, started), *reports, (None, end or finished())):
             console.receive(events.Envelope("r", 0.0, job, event))
         return capsys.readouterr()
@@ -102,27 +102,26 @@ def test_sixty_tests_with_one_remark_have_one_line(show):
 
 
 @pytest.mark.parametrize(
-    ("options", "state", "suggested"),
+    ("fail_on", "state", "suggested"),
     [
-        ("", "open", "new,regressed,known"),
-        ("--fail-on nothing", "open", "known"),
-        ("--fail-on=regressed renew", "open", "regressed,known"),
-        ("--fail-on 'new, possible'", "open", "new,possible,known"),
-        ("'--fail-on=new, possible'", "open", "new,possible,known"),
-        ("x.py -- --fail-on new", "open", "new,regressed,known"),
-        ("--fail-on possible", "possible", "new,regressed,possible,known"),
-        ("", "possible", None),
-        ("", "accepted", None),
-        ("", "failing", None),
+        (None, "open", "new,regressed,known"),
+        (("new", "regressed"), "open", "new,regressed,known"),
+        ((), "open", "known"),
+        (("regressed",), "open", "regressed,known"),
+        (("new", "possible"), "open", "new,possible,known"),
+        (("possible",), "possible", "new,regressed,possible,known"),
+        (("new", "regressed"), "possible", None),
+        (("new", "regressed"), "accepted", None),
+        (("new", "regressed"), "failing", None),
     ],
 )
-def test_a_run_that_passes_names_the_option_for_its_open_crashes(show, options, state, suggested):
+def test_a_run_that_passes_names_the_option_for_its_open_crashes(show, fail_on, state, suggested):
     found = crash("crash-1", new=False)._replace(accepted="wanted" if state == "accepted" else "")
     end = finished(known=("crash-1",))._replace(
         possible_crashes=("crash-1",) if state == "possible" else (),
         exit_code=1 if state == "failing" else 0,
     )
-    out = show(JOBS, [(JOBS[0], found)], end=end, command=f"fuzz run {options}").out
+    out = show(JOBS, [(JOBS[0], found)], end=end, fail_on=fail_on).out
     if suggested:
         assert f"1 known crash is still open; --fail-on {suggested} fails on it\n" in out
     else:
