@@ -6,11 +6,12 @@ import dataclasses
 from typing import Final
 
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.harness.engines.choices.reproducer import case_of
+from fuzzfarm.harness.engines.registry import reproducer_of
 from fuzzfarm.harness.engines.reproducers import Failing, literal
 from fuzzfarm.harness.events.events import CrashTold
 from fuzzfarm.harness.events.finding import Finding
 from fuzzfarm.harness.events.records import FailingCase
+from fuzzfarm.harness.failures.printed_cases import case_in
 from fuzzfarm.harness.jobs import permissions
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.output import fitting
@@ -83,10 +84,11 @@ def failing_cases(crash: Crash) -> list[FailingCase]:
             examples.append(Failing(crash.target, sample.data, sample.failure))
     records = []
     for failing in examples:
-        if case := case_of(failing):
-            finding = presenting.of_failure(failing)
+        finding = presenting.of_failure(failing)
+        if test := finding.reproducer.test:
+            case = case_in(failing.failure, test)
             record = FailingCase(
-                test=finding.reproducer.test,
+                test=test,
                 promise=finding.reproducer.promise,
                 arguments=presenting.all_shown(case.arguments),
                 steps=presenting.all_shown(case.steps),
@@ -112,7 +114,7 @@ def early_title(crash: Crash) -> str:
 
 
 def _is_of_suite(crash: Crash) -> bool:
-    return case_of(presenting.failing_of(crash)) is not None
+    return bool(reproducer_of(presenting.failing_of(crash)).test)
 
 
 def preview(data: bytes, target: str = "") -> str:

@@ -9,7 +9,6 @@ import re
 from typing import Final
 
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.harness.engines.choices.reproducer import divided
 from fuzzfarm.harness.engines.registry import engine_of
 from fuzzfarm.harness.events.events import CrashesGrouped
 from fuzzfarm.harness.events.finding import Certainty
@@ -18,6 +17,7 @@ from fuzzfarm.harness.failures.fingerprint import parts
 from fuzzfarm.harness.failures.fingerprint_line import Parts
 from fuzzfarm.harness.failures.frames import Sieve
 from fuzzfarm.harness.failures.origin import origin, resolved
+from fuzzfarm.harness.failures.printed_cases import divided
 from fuzzfarm.harness.output import fitting
 from fuzzfarm.harness.output.presentation import layout, locations, presenting
 from fuzzfarm.targets.toolkit.kinds import Check

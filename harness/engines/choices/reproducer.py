@@ -3,28 +3,23 @@
 from __future__ import annotations
 
 import dataclasses
-import itertools
-import re
 from collections.abc import Sequence
 from typing import Final
 
 from fuzzfarm.harness.engines.reproducers import Failing, Line, Reproducer, Role, noted, section
-from fuzzfarm.harness.failures.case_report import CaseReport
-from fuzzfarm.harness.failures.failure import Failure
+from fuzzfarm.harness.failures.printed_cases import HEADINGS, case_in, divided
 from fuzzfarm.targets.toolkit import front_ends, notes
 
 _JOINED_COLUMNS: Final = 80
-_BLOB: Final = re.compile(r"(?m)^.*@reproduce_failure\(.*\n?")
-_HEADINGS: Final = ("Failing test case:", "Falsifying example:", "Trying example:", "Test case:")
-_TRACEBACK: Final = "Traceback (most recent call last):"
 _TEARDOWN: Final = "state.teardown()"
 
 
 def of_suite(failing: Failing) -> Reproducer | None:
     """Return the test of a suite with its arguments and steps."""
-    case = case_of(failing)
-    if case is None:
+    test = front_ends.named(failing.target).owning_test(failing.last_input)
+    if not test:
         return None
+    case = case_in(failing.failure, test)
     joined = ", ".join(case.arguments)
     lines = section("arguments", case.arguments)
     if joined and len(joined) <= _JOINED_COLUMNS:
@@ -32,20 +27,6 @@ def of_suite(failing: Failing) -> Reproducer | None:
     lines += section("steps", case.steps)
     short = Line(case.test, _joined([joined, *case.steps]), Role.STEP)
     return Reproducer(lines, short, case.test, case.promise, is_encoded=True)
-
-
-def case_of(failing: Failing) -> CaseReport | None:
-    """Return the test case with one line for each item, or None if it is not one of a suite."""
-    test = front_ends.named(failing.target).owning_test(failing.last_input)
-    if not test:
-        return None
-    case = failing.failure.case or _from_text(failing.failure, test)
-    return dataclasses.replace(
-        case,
-        test=case.test or test,
-        arguments=tuple(re.sub(r"\n\s*", " ", argument) for argument in case.arguments),
-        steps=tuple(line for step in case.steps for line in step.split("\n")),
-    )
 
 
 def of_check(failing: Failing) -> Reproducer | None:
@@ -75,39 +56,12 @@ def of_requests(failing: Failing) -> Reproducer | None:
     return Reproducer((*lines, *noted(failing.failure)), short, is_encoded=True)
 
 
-def divided(failure: Failure, test: str = "") -> tuple[list[str], str]:
-    """Return the lines in which a replay has printed its test case, and the text after them."""
-    head, _, rest = failure.text.partition("\n\n")
-    if test and head.partition("\n")[0] == test:
-        return _BLOB.sub("", head).splitlines()[1:], _BLOB.sub("", rest)
-    if _TRACEBACK not in head and re.search(r"(?m)^state(\.| = )", head):
-        return head.splitlines(), rest
-    if head.startswith(_HEADINGS):
-        return head.splitlines(), rest
-    return [], failure.text
-
-
 def _without_marks(lines: Sequence[str]) -> list[str]:
     """Remove the marks of virtual time, and a heading that stands alone."""
     steps = (line for line in lines if not line.startswith("# at "))
-    return [step for step in steps if step.removesuffix(" <state machine>") not in _HEADINGS]
+    return [step for step in steps if step.removesuffix(" <state machine>") not in HEADINGS]
 
 
 def _joined(steps: Sequence[str]) -> str:
     kept = (step.strip().removeprefix("state.") for step in steps if step != _TEARDOWN)
     return "; ".join(filter(None, kept))
-
-
-def _from_text(failure: Failure, test: str) -> CaseReport:
-    """Read the test case of a crash that an earlier version has stored only as text."""
-    arguments: list[str] = []
-    steps = []
-    remaining = iter(divided(failure, test)[0])
-    for line in remaining:
-        if line.startswith(_HEADINGS) and line.endswith("("):
-            call = "\n".join(itertools.takewhile(lambda inner: inner != ")", remaining))
-            for argument in re.split(r"\n(?=    \w+=)", call):
-                arguments.append(argument.strip().removesuffix(","))
-        elif not line.startswith(("@example(", *_HEADINGS)):
-            steps.append(line)
-    return CaseReport(test, arguments=tuple(arguments), steps=tuple(steps))

@@ -6,9 +6,9 @@ import re
 from typing import Final
 
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.harness.engines.choices.reproducer import divided
 from fuzzfarm.harness.engines.reproducers import Failing
 from fuzzfarm.harness.failures.failure import Failure
+from fuzzfarm.harness.failures.printed_cases import divided
 from fuzzfarm.harness.output.presentation import layout, presenting
 from fuzzfarm.targets.toolkit import front_ends, notes
 
