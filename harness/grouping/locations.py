@@ -12,6 +12,7 @@ from fuzzfarm.harness.failures.failure import NATIVE, Frame
 from fuzzfarm.harness.failures.fingerprint import blamed, template
 from fuzzfarm.harness.failures.frames import Sieve, is_test_code, qualified_place
 from fuzzfarm.harness.failures.origin import origin, replaced_error, resolved
+from fuzzfarm.harness.failures.ownership import INSTALLED_FILE, is_under_test
 from fuzzfarm.harness.failures.statement import raises
 from fuzzfarm.harness.grouping.clues import Clue, ids, sharing
 
@@ -73,7 +74,10 @@ def same_location(crashes: Sequence[Crash]) -> Iterator[Clue]:
 
     def facts(crash: Crash) -> Iterator[tuple[str, float]]:
         site = sites[crash.id]
-        if site.frame.source:
+        if _is_in_framework(crash, site.frame):
+            # One line passes on each handler's status, headers and body, whatever is wrong.
+            yield f"raise {site.type} in line {site.frame.line} of {site.place}", 3.0
+        elif site.frame.source:
             yield f"begin in the line `{site.frame.source}` of {site.place}", 3.0
         elif site.frame.line:
             yield f"begin in line {site.frame.line} of {site.place}", 3.0
@@ -97,6 +101,14 @@ def _is_of_request(crash: Crash) -> bool:
     failure = crash.example.failure
     is_logged = failure.server and crash.kind == "exception"
     return bool(is_logged or failure.application or replaced_error(failure))
+
+
+def _is_in_framework(crash: Crash, frame: Frame) -> bool:
+    """Return whether a request has failed in installed code that is not the application's own."""
+    if not _is_of_request(crash) or not INSTALLED_FILE.search(frame.file):
+        return False
+    own = (*crash.example.own, *crash.example.failure.application)
+    return not is_under_test(frame.module, frame.file, own)
 
 
 def _near(sites: dict[str, Site]) -> Iterator[Clue]:
