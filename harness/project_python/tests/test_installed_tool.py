@@ -142,7 +142,7 @@ def test_an_application_keeps_its_old_packages_while_the_farm_uses_new_ones(shel
     output = shell.run("fuzz run app:app --executions 20 --seed 1 --jobs 1", code=1)
     assert "response violates schema" in output
     assert "1 new crash," in output
-    assert not re.search("without requests|not compared", output)
+    assert not re.search("the schema of|not compared", output)
     shell.run(re.search("fuzz replay crash-.*", output)[0], code=1)
 
 

@@ -6,6 +6,7 @@ import asyncio
 import contextlib
 import inspect
 import io
+import re
 import sys
 import urllib.parse
 from collections.abc import Coroutine
@@ -191,11 +192,10 @@ class _Conversation:
 
 
 def _code_of(status: str) -> int:
-    """Return the number of a WSGI status. The error of `int` would seem to be the application's."""
-    try:
-        return int(status[:3])
-    except ValueError:
-        raise ValueError(f"the response has the invalid status {status!r}") from None
+    """Return the number of a WSGI status. Raise ValueError unless it has three digits."""
+    if not re.match(r"[1-9][0-9]{2}(?![0-9])", status):
+        raise ValueError(f"the response has the invalid status {status!r}")
+    return int(status[:3])
 
 
 def _is_endless(headers: list[tuple[str, str]], size: int) -> bool:

@@ -15,9 +15,9 @@ from hypothesis.errors import HypothesisException, StopTest, UnsatisfiedAssumpti
 from schemathesis import GenerationMode
 
 from fuzzfarm.targets.frontends.api import documents, steps
-from fuzzfarm.targets.frontends.api.operations import first_line
 from fuzzfarm.targets.frontends.api.subjects import Api
 from fuzzfarm.targets.support import private_copies
+from fuzzfarm.targets.support.operation_reports import FIX
 from fuzzfarm.targets.toolkit import remarks
 
 _MODES: Final = (GenerationMode.POSITIVE, GenerationMode.POSITIVE, GenerationMode.NEGATIVE)
@@ -98,10 +98,17 @@ class Generator:
         except Exception as error:  # a schema that a library cannot handle is no bug of the server
             self._failures[label] = self._failures.get(label, 0) + 1
             if label not in self._working and self._failures[label] == GIVE_UP:
-                remarks.remark(f"operation without requests ({label}: {first_line(error)})")
+                self._leave_out(label, error)
             hypothesis.reject()
         self._working.add(label)
         return step
+
+    def _leave_out(self, label: str, error: Exception) -> None:
+        """Report a schema without requests. The planner may still reach its operation."""
+        remarks.leave_out(f"the schema of {label}")
+        cause = str(error).strip().partition("\n")[0][:80] or type(error).__name__
+        reason = f"no request can be generated ({cause}){FIX}correct the schema in the document"
+        self._api.handlers.hold_back(label, reason)
 
 
 def _bodies(api: Api) -> Any:

@@ -74,7 +74,7 @@ class Handlers:
             report_success(label, answer, has_succeeded=False)
 
     def hold_back(self, label: str, cause: str) -> None:
-        """Note that the sandbox has kept the handler of an operation from its work."""
+        """Note why an operation is not tested, if its statuses do not show the cause."""
         if label not in self.entered and label not in self._explained:
             self._explained.add(label)
             report([label], cause)

@@ -131,15 +131,25 @@ def test_operations_that_fail_in_one_line_of_a_library_are_one_group(record, tmp
     assert lines_of_groups(tmp_path) == ["return int(text)"]
 
 
-def test_an_invalid_status_is_named_as_such(record):
-    site = """
+def test_different_errors_in_one_line_of_a_library_are_different_groups(record, tmp_path):
+    (tmp_path / "site-packages" / "units.py").write_text(
+        "def number(text):\n    return int(None if text == '/sun' else text)\nhours = number\n"
+    )
+    record("app = Opaque()")
+    assert len(lines_of_groups(tmp_path)) == 2
+
+
+@pytest.mark.parametrize("status", ["1 UNKNOWN", "2000 UNKNOWN", "-22 UNKNOWN"])
+def test_an_invalid_status_is_named_as_such(record, status):
+    site = f"""
 def app(environ, start_response):
     if environ["PATH_INFO"] in PATHS:
-        start_response("1 UNKNOWN", [])
+        start_response({status!r}, [])
+        return []
     return wsgi(environ, start_response)
 """
     crash, _ = record(site)[0]
-    assert "invalid status '1 UNKNOWN'" in crash.example.failure.message
+    assert f"invalid status {status!r}" in crash.title
 
 
 @pytest.mark.parametrize(

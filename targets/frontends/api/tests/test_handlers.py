@@ -110,3 +110,18 @@ def test_the_summary_names_an_operation_that_never_succeeded(tmp_path):
     done = farm.fuzz("run", *BRIEFLY, "20")
     assert done.code == 0, done.stdout + done.stderr
     assert "never succeeded (mostly status 409): GET /bill\n" in done.stdout
+
+
+@pytest.mark.integration
+def test_an_operation_with_an_unusable_schema_is_named_with_that_cause(tmp_path):
+    if os.environ.get(requirements.EVERYTHING) != "all":
+        pytest.importorskip("schemathesis")
+    parameter = {"name": "n", "in": "path", "required": True, "schema": {"type": "int"}}
+    broken = {"get": {"parameters": [parameter], "responses": {"200": {"description": "a page"}}}}
+    application = APPLICATION.replace('== "/openapi.json"', 'in ("/openapi.json", "/bill")')
+    application = application.replace("303 See Other", "404 Not Found").replace("integer", "object")
+    application += f'PATHS["/pages/{{n}}"] = {broken!r}\n'
+    farm = repository(tmp_path, {"web.py": application, "pyproject.toml": SETTINGS})
+    done = farm.fuzz("run", *BRIEFLY, "200")
+    assert "not tested: GET /pages/{n}: no request can be generated (Invalid " in done.stdout, done
+    assert "the schema of GET /pages/{n}" in done.stdout
