@@ -182,6 +182,9 @@ def _note_crash(run: Run, job: str | None, event: CrashFound | CrashTold) -> Non
     if isinstance(event, CrashFound):
         run.crashes[event.crash] = event
         jobs = run.crash_jobs.setdefault(event.crash, [])
+        for crash in event.former:
+            run.crashes.pop(crash, None)
+            jobs += [name for name in run.crash_jobs.pop(crash, ()) if name not in jobs]
         if job and job not in jobs:
             jobs.append(job)
     elif event.crash in run.crashes:

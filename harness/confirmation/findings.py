@@ -295,7 +295,8 @@ class Findings:
 
     def descriptions(self) -> Iterator[tuple[Job, CrashTold]]:
         """Yield a description of each crash of this run, with its smallest stored input."""
-        for crash, job in self._jobs.items():
+        for crash in self.found:
+            job = self._jobs[crash]
             with contextlib.suppress(FarmError):  # it was removed or merged in the meantime
                 yield job, describe(crashes.load(self._home, crash), job, self._suffix)
 
@@ -383,9 +384,21 @@ class Findings:
             weakness=crash.grounds.weakness,
             # Whoever has kept its input takes a possible bug for a real one.
             is_optional=crash.is_optional and crash.id not in self.kept,
+            former=self._withdraw_aliases(crash) if verdict.failed else (),
         )
         self.found[crash.id] = event
         return event
+
+    def _withdraw_aliases(self, crash: Crash) -> tuple[str, ...]:
+        """Stop counting a crash under the IDs that it had earlier in this run, and return those."""
+        reported = (alias for alias in crash.aliases if alias in self.found and alias != crash.id)
+        former = tuple(alias for alias in reported if not self._home.crash(alias).exists())
+        for alias in former:
+            del self.found[alias]
+        for known in self._known.values():
+            if known.crash in former:
+                known.crash = crash.id
+        return former
 
     def _continues_new_crash(self, crash: Crash) -> bool:
         """Return whether only this run has stored the crash, under an ID that is now an alias."""

@@ -160,6 +160,8 @@ class CrashFound(NamedTuple):
     """The reason why a package run calls the bug likely."""
     weakness: int = 0
     """The weight of the doubts about a possible bug, by which those are ordered."""
+    former: tuple[str, ...] = ()
+    """The IDs under which this run has reported the same crash before. They no longer count."""
 
     @property
     def failed_again(self) -> bool:

@@ -48,9 +48,9 @@ class Junit:
         job = envelope.job or ""
         match envelope.event:
             case CrashFound() as found:
-                self._crashes[job] = [
-                    it for it in self._crashes.get(job, ()) if it.crash != found.crash
-                ]
+                replaced = (found.crash, *found.former)
+                earlier = self._crashes.get(job, ())
+                self._crashes[job] = [other for other in earlier if other.crash not in replaced]
                 if found.failed_again and not (found.accepted or found.is_optional):
                     self._crashes[job].append(found)
             case CrashTold() as description:

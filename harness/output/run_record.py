@@ -75,8 +75,7 @@ class RunRecord:
             case JobStarted(reference=True):
                 self.references.add(job)
             case CrashFound() as found:
-                self.crashes[job] += found.crash not in self.found
-                self.found[found.crash] = found
+                self._count(job, found)
             case CrashTold() as description:
                 self._describe(description)
             case CrashesGrouped() as group:
@@ -105,6 +104,13 @@ class RunRecord:
         self.short_names = shortened(started.jobs)
         self.full_names = {short: full for full, short in self.short_names.items()}
         self.rows = shared_rows(self.full_names)
+
+    def _count(self, job: str, found: CrashFound) -> None:
+        if self.found.keys().isdisjoint((found.crash, *found.former)):
+            self.crashes[job] += 1
+        for crash in found.former:
+            self.found.pop(crash, None)
+        self.found[found.crash] = found
 
     def _describe(self, description: CrashTold) -> None:
         self.descriptions[description.crash] = description

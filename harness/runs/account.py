@@ -97,6 +97,8 @@ class Account:
                 self._problems[job] = event
             case events.CrashFound():
                 self._crashes[event.crash] = event
+                for crash in event.former:
+                    self._crashes.pop(crash, None)
             case events.Evidence(kind=kind, detail=detail):
                 for name in event.names:
                     earlier = self._reports.get((kind, job, name))

@@ -115,7 +115,7 @@ def test_a_smaller_input_of_a_confirmed_crash_gets_one_replay(home, job, trials,
 
 
 @pytest.mark.parametrize(("second_run", "is_new"), [("first", True), ("second", False)])
-def test_a_crash_that_gets_a_finer_id_in_its_first_run_is_new(
+def test_a_crash_that_gets_a_finer_id_in_its_first_run_is_new_and_counts_once(
     home, job, trials, second_run, is_new
 ):
     runs = {name: Findings(home, name, trials) for name in ("first", "second")}
@@ -128,3 +128,6 @@ def test_a_crash_that_gets_a_finer_id_in_its_first_run_is_new(
         events.append(event)
     assert events[0].crash in store.load(home, events[1].crash).aliases
     assert events[1].new == is_new
+    assert [*runs[second_run].found] == [events[1].crash]
+    assert runs[second_run].crashes_of(job) == len([*runs[second_run].descriptions()]) == 1
+    assert events[1].former == ((events[0].crash,) if is_new else ())

@@ -56,6 +56,14 @@ def test_a_finding_stays_on_the_screen_however_many_jobs_have_problems(show, con
     assert out.count(" is missing") == 39
 
 
+def test_a_crash_whose_id_has_changed_counts_once(show):
+    found = [crash("crash-1"), crash("crash-2")._replace(former=("crash-1",))]
+    reports = [*((JOBS[0], event) for event in found), *ran(JOBS)]
+    out = show(JOBS, reports, end=finished(new=("crash-2",))).out
+    assert "one: 20 jobs, 246,900 executions, 1 crash\n" in out
+    assert "crash-1" not in out
+
+
 def test_a_job_without_executions_is_named(show):
     shown = show(JOBS, [*ran(JOBS[1:]), (JOBS[0], END._replace(executions=0))])
     assert "one:c0@x: the worker was still starting" in shown.out
