@@ -6,7 +6,7 @@ import dataclasses
 from collections.abc import Iterable, Iterator
 
 from fuzzfarm.harness.crashes.crash import SPLIT, Crash
-from fuzzfarm.harness.grouping.locations import NEAR, site_of
+from fuzzfarm.harness.grouping.locations import NEAR, is_in_framework, site_of
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -24,7 +24,7 @@ def likenesses(crashes: Iterable[Crash]) -> Iterator[Likeness]:
     for crash in sorted(crashes, key=lambda crash: (crash.first_s, crash.id)):
         if crash.kind != "exception" or crash.example.failure.tool or SPLIT in crash.fingerprint:
             continue
-        if site := site_of(crash):
+        if (site := site_of(crash)) and not is_in_framework(crash, site.frame):
             call, place, cause = site.frame, site.place, site.cause
             where = crash.target, crash.package, place
             own = [(*where, call.source or call.line), (*where, cause, call.line)]

@@ -74,7 +74,7 @@ def same_location(crashes: Sequence[Crash]) -> Iterator[Clue]:
 
     def facts(crash: Crash) -> Iterator[tuple[str, float]]:
         site = sites[crash.id]
-        if _is_in_framework(crash, site.frame):
+        if is_in_framework(crash, site.frame):
             # One line passes on each handler's status, headers and body, whatever is wrong.
             yield f"raise {site.type} in line {site.frame.line} of {site.place}", 3.0
         elif site.frame.source:
@@ -103,7 +103,7 @@ def _is_of_request(crash: Crash) -> bool:
     return bool(is_logged or failure.application or replaced_error(failure))
 
 
-def _is_in_framework(crash: Crash, frame: Frame) -> bool:
+def is_in_framework(crash: Crash, frame: Frame) -> bool:
     """Return whether a request has failed in installed code that is not the application's own."""
     if not _is_of_request(crash) or not INSTALLED_FILE.search(frame.file):
         return False
