@@ -8,7 +8,6 @@ import hashlib
 import os
 import pathlib
 import secrets
-import shlex
 import sys
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
@@ -247,8 +246,8 @@ def selected(
     if not selections and not suites:
         if applications := Parts().of(PartKind.APPLICATION):
             raise NothingSelectedError(
-                "nothing is selected, and an application runs only if you name it or give it an "
-                f"entry in [tool.fuzzfarm.servers]: fuzz run {shlex.quote(applications[0].name)}"
+                f"nothing is selected, and the application {applications[0].name} has no entry: "
+                f"if it has an OpenAPI document, name it, or add it to [{TABLE}]"
             )
         raise NothingSelectedError(
             "nothing is selected, and this project has no targets or packages: name a package "

@@ -97,5 +97,5 @@ def test_a_module_with_only_an_application_is_no_package(
     listed = json.loads(CliRunner().invoke(command, ["--json"]).stdout)["project"]
     assert [part["kind"] for part in listed] == kinds
     if kinds == ["application"]:
-        with pytest.raises(FarmError, match=r"fuzz run shop:app$"):
+        with pytest.raises(FarmError, match="the application shop:app has no entry"):
             planning.selected((), ())

@@ -346,7 +346,7 @@ ROWS = {
         "IndexError",
         minimal_bytes=40,
         exceptions={
-            "bare_run": "fuzz run files:application",
+            "bare_run": "the application files:application has no entry",
             "listed_commands": "check `schema`",  # only a run can see that it has no OpenAPI
         },
     ),
