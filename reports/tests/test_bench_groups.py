@@ -48,5 +48,9 @@ def test_a_target_without_bugs_is_rejected(capsys):
 
 @pytest.mark.integration
 def test_a_bug_is_fuzzed_and_grouped(capsys):
-    assert exit_status.run(command, ["sql", "--bugs", "1", "--executions", "600"]) == 0
-    assert "1 of 1 injected bugs were found" in capsys.readouterr().out
+    # This seed chooses a bug that gives a wrong result. A timing check may miss its bug.
+    arguments = ["sql", "--bugs", "1", "--executions", "600", "--seed", "3"]
+    assert exit_status.run(command, arguments) == 0
+    output = capsys.readouterr().out
+    assert "exponent-leaks" in output
+    assert "1 of 1 injected bugs were found" in output

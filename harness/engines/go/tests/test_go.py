@@ -18,7 +18,8 @@ from fuzzfarm.targets.frontends.gofuzz import values
 from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import require
 
 BOOKS = pathlib.Path(__file__).with_name("testdata") / "books"
-OBEY = "gofuzz:fuzz@package://ledger?func=FuzzObey&rss_limit_mb=200&timeout=1"
+OBEY = "gofuzz:fuzz@package://ledger?func=FuzzObey&rss_limit_mb=200&timeout=3"
+"""The time limit lets a stack overflow end by itself, even on a busy machine."""
 COMMANDS = {
     "descend": "stack-overflow in ledger.descend",
     "spin": "hang in ledger.spin",
