@@ -22,12 +22,15 @@ def is_stale(bytecode: str, source: str) -> bool:
 
     Installed code is exempt, because installers and container images change its status.
     """
-    if "-packages/" in source or source.startswith(_STANDARD_LIBRARY):
+    is_installed = "/site-packages/" in source or "/dist-packages/" in source
+    if is_installed or source.startswith(_STANDARD_LIBRARY):
         return False
     try:
-        return os.stat(source).st_ctime_ns >= os.stat(bytecode).st_mtime_ns  # noqa: PTH116 - speed
+        changed_ns = os.stat(source).st_ctime_ns  # noqa: PTH116 - pathlib would slow each import
+        written_ns = os.stat(bytecode).st_mtime_ns  # noqa: PTH116 - pathlib would slow each import
     except OSError:  # the caller notices a missing file itself
         return False
+    return changed_ns >= written_ns
 
 
 def reject_on_import() -> None:

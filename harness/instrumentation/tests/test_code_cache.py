@@ -10,7 +10,7 @@ import time
 
 import pytest
 
-from fuzzfarm.harness.instrumentation import code_cache
+from fuzzfarm.harness.instrumentation import code_cache, stale_bytecode
 from fuzzfarm.harness.tests.farm import ROOT, Farm
 
 SCRIPT = """
@@ -91,6 +91,19 @@ def test_an_edit_that_keeps_the_size_and_the_time_is_noticed(source, first, seco
     written_ns = cached.stat().st_mtime_ns
     assert imported(source.parent, **caches[second]) == (cached, "two")
     assert cached.stat().st_mtime_ns == written_ns
+
+
+@pytest.mark.parametrize(
+    ("folder", "is_stale"),
+    [("src", True), ("python-packages", True), ("site-packages", False), ("dist-packages", False)],
+)
+def test_only_installed_code_may_be_newer_than_its_bytecode(tmp_path, folder, is_stale):
+    source, bytecode = tmp_path / folder / "rows.py", tmp_path / "rows.pyc"
+    source.parent.mkdir()
+    source.touch()
+    bytecode.touch()
+    os.utime(bytecode, (1, 1))
+    assert stale_bytecode.is_stale(str(bytecode), str(source)) == is_stale
 
 
 def edit_unnoticed(file, old, new):
