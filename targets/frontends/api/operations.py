@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import contextlib
 import fnmatch
-import textwrap
 from collections.abc import Iterable
 from typing import Any, NamedTuple
 
@@ -28,7 +27,7 @@ class Link(NamedTuple):
 
 def first_line(error: BaseException) -> str:
     """Return the beginning of a library's error message on one line."""
-    return textwrap.shorten(str(error), 80, placeholder=" …") or type(error).__name__
+    return " ".join(str(error).split())[:80] or type(error).__name__
 
 
 class Operations:
