@@ -425,7 +425,11 @@ def from_death(cause: str, faulthandler_text: str, roots: Sequence[str] = ()) ->
             continue
         number = int(found["line"]) if found["line"].isdigit() else 0
         module = module_of(found["file"], roots)
-        stacks[-1][1].append(Frame(module, found["name"], number, found["file"]))
+        frame, inner = Frame(module, found["name"], number, found["file"]), stacks[-1][1]
+        # faulthandler alone shows the stub through which an instrumented function is first called.
+        is_stub = not number and inner and dataclasses.replace(inner[-1], line=0) == frame
+        if not is_stub:
+            inner.append(frame)
     # If a native thread crashes, faulthandler lists only other threads, which are not to blame.
     filled = [frames for died, frames in stacks if frames and (died or not cause)]
     frames = filled[0][::-1] if filled else _native_frames(faulthandler_text)

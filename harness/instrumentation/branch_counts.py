@@ -15,8 +15,9 @@ from __future__ import annotations
 
 import dataclasses
 import functools
+import itertools
 import types
-from collections.abc import Callable, Sized
+from collections.abc import Callable, Hashable, Sized
 from typing import Any, Final
 
 MORE: Final = (*range(1, 256), 255)
@@ -68,8 +69,8 @@ class _Group:
     """The result of `read` if none of the branches was taken."""
 
 
-_files: Final[dict[tuple[str, int], list[Branch]]] = {}
-"""The branches of each source file, keyed by the file's path and its number of branches."""
+_functions: Final[dict[tuple[Hashable, int], list[Branch]]] = {}
+"""The branches of each function, keyed by its identity and its number of branches."""
 _found: Final[list[Branch]] = []
 """The branches that were just reached for the first time and are not in a group yet."""
 newly_reached: Final[Sized] = _found
@@ -85,18 +86,18 @@ _ZEROS: Final = tuple(bytes(size) for size in range(GROUP + 1))
 
 
 def _numbered(number: int) -> Branch:
-    own = next(file for file in _files.values() if file[0].number <= number <= file[-1].number)
-    return own[number - own[0].number]
+    every = itertools.chain.from_iterable(_functions.values())
+    return next(branch for branch in every if branch.number == number)
 
 
-def branches_of(path: str, size: int, reserve: Callable[[], int]) -> list[Branch]:
-    """Return the `size` branches of a source file, which are the same each time that it is loaded.
+def branches_of(function: Hashable, size: int, reserve: Callable[[], int]) -> list[Branch]:
+    """Return the `size` branches of a function, which are the same for each version of its code.
 
     `reserve` returns an unused number.
     """
-    if (path, size) not in _files:
-        _files[path, size] = [Branch(reserve()) for _ in range(size)]
-    return _files[path, size]
+    if (function, size) not in _functions:
+        _functions[function, size] = [Branch(reserve()) for _ in range(size)]
+    return _functions[function, size]
 
 
 def hit(number: int) -> None:
@@ -172,9 +173,9 @@ def reached() -> int:
     return len(_reached)
 
 
-def total() -> int:
-    """Return the number of branches in the loaded files, without those that only imports took."""
-    return sum(map(len, _files.values())) - sum(branch.place < 0 for branch in _imported)
+def only_imported() -> int:
+    """Return the number of branches that imports have taken, but no execution."""
+    return sum(branch.place < 0 for branch in _imported)
 
 
 def features(kinds: bytes) -> list[int]:

@@ -8,9 +8,9 @@ import types
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any, Final
 
-from fuzzfarm.harness.instrumentation import import_hook, string_hooks
+from fuzzfarm.harness.instrumentation import string_hooks
 from fuzzfarm.harness.instrumentation.code_versions import Versions
-from fuzzfarm.harness.instrumentation.variants import Source
+from fuzzfarm.harness.instrumentation.variants import Function, sources
 from fuzzfarm.targets.support.secrets import subject_files
 
 MOST_PAIRS: Final = 2000
@@ -27,11 +27,13 @@ class Comparing:
     """That version for the modules below `own`. It counts branches only if `is_traced`."""
 
     def __init__(self, own: tuple[str, ...], *, is_traced: bool = False) -> None:
-        def read(source: Source) -> types.CodeType:
-            other = import_hook.source_of(source.name, source.path, string_hooks.wholly_rewritten)
-            source.codes.append(other.like(source) if is_traced else other.untraced())
-            return source.codes[-1]
+        def read(function: Function) -> types.CodeType:
+            hooks = function.source.hooks if is_traced else None
+            return function.version(string_hooks.wholly_rewritten, hooks)
 
+        if is_traced:  # the functions that have not run yet get that version at their first call
+            for source in sources.values():
+                source.rewrite = string_hooks.wholly_rewritten
         self._versions = Versions(own, read)
         self._pairs: dict[tuple[Any, Any], int] = {}
         """The pairs of different operands, each with the location of its comparison."""
@@ -39,7 +41,7 @@ class Comparing:
         self._equal: set[int] = set()
 
     def prepare(self) -> None:
-        """Compile that version of the modules that are new, which may take seconds."""
+        """Compile that version of the functions that are new, which may take seconds."""
         self._versions.update()
 
     @contextlib.contextmanager

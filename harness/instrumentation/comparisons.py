@@ -2,8 +2,16 @@
 
 from __future__ import annotations
 
+import types
+
 from fuzzfarm.harness.instrumentation.code_versions import Versions
-from fuzzfarm.harness.instrumentation.variants import Source
+from fuzzfarm.harness.instrumentation.variants import Function
+
+
+def _quiet(function: Function) -> types.CodeType:
+    """Return a version with the same branches that does not report its comparisons."""
+    source = function.source
+    return function.version(source.rewrite, source.hooks._replace(compares=False))
 
 
 class Compares:
@@ -13,7 +21,7 @@ class Compares:
     """
 
     def __init__(self, prefixes: tuple[str, ...]) -> None:
-        self._versions = Versions(prefixes, Source.quiet)
+        self._versions = Versions(prefixes, _quiet)
         self._is_enabled = True
 
     def enable(self, enabled: bool) -> None:

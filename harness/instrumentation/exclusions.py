@@ -60,6 +60,13 @@ def list_module(module: str, code: types.CodeType) -> None:
     os.write(_listing_fd, f"{json.dumps(record)}\n".encode())
 
 
+def is_function(code: types.CodeType) -> bool:
+    """Return whether the code is that of a `def` or `lambda`. A comprehension is neither."""
+    is_generated = code.co_name.startswith("<") or code.co_name == "__annotate__"
+    is_named = code.co_name == "<lambda>" or not is_generated
+    return is_named and bool(code.co_flags & inspect.CO_OPTIMIZED)
+
+
 def functions_of(code: types.CodeType) -> Iterator[types.CodeType]:
     """Yield the outermost functions that are defined in the code, including methods."""
     for inner in _inner(code):

@@ -7,7 +7,6 @@ file.
 
 from __future__ import annotations
 
-import ast
 import importlib.machinery
 import sys
 import types
@@ -16,7 +15,7 @@ from typing import Any, Final
 
 from fuzzfarm.harness.instrumentation import late_imports, native_counters, omissions
 from fuzzfarm.harness.instrumentation.patch_cache import CALLS, Hooks
-from fuzzfarm.harness.instrumentation.variants import Source
+from fuzzfarm.harness.instrumentation.variants import Rewrite, Source
 from fuzzfarm.targets.support.unpatched import unpatched
 
 COMPILED: Final = (
@@ -24,26 +23,13 @@ COMPILED: Final = (
     "unless `fuzz instrument` builds them"
 )
 FOREIGN: Final = "code that is loaded without source or by another import hook gives no coverage"
-Rewrite = Callable[[bytes, str], ast.Module]
-"""A function that takes a module's source and path, and returns the syntax tree to compile
-instead."""
 
 
-def source_of(name: str, path: str, rewrite: Rewrite | None) -> Source:
-    """Return the `Source` of the module in a source file."""
-    usual = importlib.machinery.SourceFileLoader(name, path)
-
-    def plain() -> types.CodeType:
-        return usual.get_code(name) or rewritten()
-
-    def rewritten() -> types.CodeType:
-        # Compile the source, because `patch_cache` would keep the code of a stale .pyc for ever.
-        source = usual.get_data(path)
-        tree = source if rewrite is None else rewrite(source, path)
-        return compile(tree, path, "exec", dont_inherit=True)
-
-    makers = () if rewrite is None else (rewrite.__code__.co_filename,)
-    return Source(name, path, plain, rewritten, makers)
+@unpatched
+def plain_code(name: str, path: str) -> types.CodeType:
+    """Return the code of a source file as Python would import it."""
+    loader = importlib.machinery.SourceFileLoader(name, path)
+    return loader.get_code(name) or loader.source_to_code(loader.get_data(path), path)
 
 
 class Loader(importlib.machinery.SourceFileLoader):
@@ -57,7 +43,8 @@ class Loader(importlib.machinery.SourceFileLoader):
     def get_code(self, fullname: str) -> types.CodeType:
         """Return the instrumented code of the module."""
         path = self.get_filename(fullname)
-        return source_of(self.name, path, self._rewrite).instrument(self._hooks)
+        source = Source(self.name, path, plain_code(self.name, path), self._rewrite)
+        return source.instrument(self._hooks)
 
     @property
     def exec_module(self) -> Callable[[types.ModuleType], None]:
@@ -196,7 +183,7 @@ def install_project(
         name, path = namespace["__name__"], code.co_filename
         # Instrumenting thousands of tests that do not use Hypothesis would waste time.
         if finder.wants(name, path) and (_uses_hypothesis(code) or not is_test(name, path)):
-            source = Source(name, path, lambda: code, lambda: code, (rewriting.__file__,))
+            source = Source(name, path, code)
             late_imports.observed(lambda: exec(source.instrument(hooks), namespace))()
         else:
             exec(code, namespace)

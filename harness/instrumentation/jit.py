@@ -6,9 +6,7 @@ This only saves time: a function that is missed here is found after its first fa
 from __future__ import annotations
 
 import ast
-import pathlib
 import types
-from collections.abc import Callable
 from typing import Final
 
 from fuzzfarm.harness.instrumentation import exclusions
@@ -19,14 +17,13 @@ _MARKS: Final = (b"numba", b"njit")
 """The words that suggest numba. A source file that has neither is not parsed."""
 
 
-def compiled_functions(path: str, plain: Callable[[], types.CodeType]) -> set[str]:
-    """Return the qualified names of the functions of a file that are handed to numba."""
+def compiled_functions(source: bytes, plain: types.CodeType) -> set[str]:
+    """Return the qualified names of the functions of a module that are handed to numba."""
+    if not any(mark in source for mark in _MARKS):
+        return set()
     try:
-        source = pathlib.Path(path).read_bytes()
-        if not any(mark in source for mark in _MARKS):
-            return set()
-        nodes = list(ast.walk(ast.parse(source, path)))
-    except (OSError, SyntaxError, ValueError, RecursionError):  # the import itself reports these
+        nodes = list(ast.walk(ast.parse(source, plain.co_filename)))
+    except (SyntaxError, ValueError, RecursionError):  # the file has changed, or is nested deeply
         return set()
     names = _imported_names(nodes)
     passed = {
@@ -44,7 +41,7 @@ def compiled_functions(path: str, plain: Callable[[], types.CodeType]) -> set[st
         or (isinstance(node, ast.FunctionDef) and node.name in passed)
         for line in range(_first_line(node), (node.end_lineno or node.lineno) + 1)
     }
-    found, waiting = set(), [plain()]
+    found, waiting = set(), [plain]
     for code in waiting:
         for function in exclusions.functions_of(code):
             if function.co_firstlineno in lines:

@@ -1,14 +1,16 @@
-"""Caches the bytecode that atheris has patched, in the folder of `code_cache`.
+"""Patches single functions with atheris, and caches the result in the folder of `code_cache`.
 
-Patching a large package takes seconds, and each worker would repeat it. A cache file is named by a
-hash of the source, so a new state directory, clone or environment finds it too. Two things in
-patched code are specific to one process and are stored as placeholders: the module `atheris`, and
-the numbers that it assigned to branches and comparisons.
+Patching takes about a millisecond for each line, and each worker would repeat it. A cache file is
+named by a hash of the function's instructions, without its constants and its path. All engines,
+state directories, clones and environments therefore share it. Two things in patched code are
+specific to one process and are stored as placeholders: the module `atheris`, and the numbers that
+it assigned to branches and comparisons.
 """
 
 from __future__ import annotations
 
 import contextlib
+import dis
 import functools
 import hashlib
 import importlib.util
@@ -17,20 +19,17 @@ import marshal
 import pathlib
 import sys
 import types
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Hashable
 from typing import Any, Final, NamedTuple
 
 from fuzzfarm.harness.instrumentation import code_cache, patcher
-from fuzzfarm.harness.instrumentation.branch_counts import branches_of
+from fuzzfarm.harness.instrumentation.branch_counts import MORE, branches_of
 
 _MODULE: Final = "\0the module atheris\0"
 _FIRST: Final = 0x5A17_F02D_CAFE << 64
 _MOST: Final = 1 << 32
-"""The size of the range of placeholder numbers that starts at `_FIRST`, where no real constant
-lies.
-"""
-
-Compile = Callable[[], types.CodeType]
+"""The size of the range of placeholder numbers that starts at `_FIRST`."""
+_COMPARE: Final = dis.opmap["COMPARE_OP"]
 
 
 class Hooks(NamedTuple):
@@ -47,141 +46,135 @@ CALLS: Final = Hooks(counts=False, compares=True)
 COUNTS: Final = Hooks(counts=True, compares=True)
 
 
-def code_of(
-    path: str, compile_: Compile, makers: Iterable[str], hooks: Hooks = CALLS
+class _Patch(NamedTuple):
+    """The parts of a code object that patching changes."""
+
+    instructions: bytes
+    line_table: bytes
+    exception_table: bytes
+    names: tuple[str, ...]
+    stack_size: int
+    added_constants: tuple[Any, ...]
+    branches: int
+    """The number of inline counters."""
+
+
+def patched(
+    code: types.CodeType, hooks: Hooks, owner: Hashable, reserve: Callable[[], int]
 ) -> types.CodeType:
-    """Return the patched code of a source file from the cache. On a miss, patch and cache the
-    result of `compile_`.
+    """Return the patched code of a function. The functions within it stay as they are.
 
-    `makers` are the files of any code that transforms the source. They are part of the cache key.
+    All versions of one `owner` share their inline counters. `reserve` returns an unused number for
+    a branch or a comparison. This raises whatever atheris raises.
     """
-    kept = _cache_path(path, tuple(makers), hooks)
-    if kept is not None:
-        with contextlib.suppress(OSError, ValueError, EOFError, TypeError):  # absent, or damaged
-            code = marshal.loads(kept.read_bytes())
-            code_cache.used(kept)
-            return _settled(code, path)
-    portable = _patched(compile_(), hooks)
-    if kept is not None:
-        code_cache.write(kept, marshal.dumps(portable))
-    return _settled(portable, path)
+    import atheris
+
+    if _COMPARE not in code.co_code[::2]:  # the engines can then share the patch
+        hooks = hooks._replace(compares=False)
+    patch = _cached_patch(code, hooks)
+    branches = branches_of(owner, patch.branches, reserve) if patch.branches else []
+
+    def settled(constant: Any) -> Any:
+        if type(constant) is int and 0 <= constant - patcher.BRANCH < len(branches):
+            return branches[constant - patcher.BRANCH]
+        if type(constant) is int and 0 <= constant - _FIRST < _MOST:
+            return reserve()
+        if constant == patcher.TABLE:
+            return MORE
+        return atheris if constant == _MODULE else constant
+
+    return code.replace(
+        co_code=patch.instructions,
+        co_linetable=patch.line_table,
+        co_exceptiontable=patch.exception_table,
+        co_names=patch.names,
+        co_stacksize=patch.stack_size,
+        co_consts=(*code.co_consts, *map(settled, patch.added_constants)),
+    )
 
 
-def unpatched_code_of(path: str, compile_: Compile, makers: Iterable[str]) -> types.CodeType:
-    """Return the result of `compile_` for a source file, from the cache if possible."""
-    kept = _cache_path(path, tuple(makers), None)
-    if kept is not None:
-        with contextlib.suppress(OSError, ValueError, EOFError, TypeError):  # absent, or damaged
-            cached: types.CodeType = marshal.loads(kept.read_bytes())
-            code_cache.used(kept)
-            return cached
+def compiled(
+    path: str, text: bytes, maker: str, compile_: Callable[[], types.CodeType]
+) -> types.CodeType:
+    """Return the result of `compile_` for the text of a source file, from the cache if possible.
+
+    `maker` names the transformation of the text, and is part of the cache key.
+    """
+    kept = _cache_path((path, maker, sys.flags.optimize), text)
+    cached = _read(kept)
+    if isinstance(cached, types.CodeType):
+        return cached
     code = compile_()
     if kept is not None:
         code_cache.write(kept, marshal.dumps(code))
     return code
 
 
-def uncached(code: types.CodeType, hooks: Hooks) -> types.CodeType:
-    """Return the patched code of a module, without caching it."""
-    return _settled(_patched(code, hooks), code.co_filename)
+@functools.cache
+def digest_of(*files: str) -> str:
+    """Return a digest of the code in these files, so that a change to it invalidates the cache."""
+    return hashlib.sha256(b"".join(pathlib.Path(file).read_bytes() for file in files)).hexdigest()
 
 
-def can_patch(code: types.CodeType, hooks: Hooks) -> bool:
-    """Return whether atheris is able to patch the code."""
-    try:
-        _patched(code, hooks)
-    except Exception:  # atheris fails in many ways on code that Python accepts
-        return False
-    return True
+def _cached_patch(code: types.CodeType, hooks: Hooks) -> _Patch:
+    from atheris import instrument_bytecode, version_dependent
+
+    makers = (instrument_bytecode.__file__, version_dependent.__file__, __file__, patcher.__file__)
+    shape = (code.co_names, len(code.co_consts), code.co_stacksize, code.co_firstlineno)
+    tables = (code.co_linetable, code.co_exceptiontable)
+    kept = _cache_path((digest_of(*makers), tuple(hooks), shape, tables), code.co_code)
+    with contextlib.suppress(TypeError):  # absent, or damaged
+        return _Patch(*_read(kept))
+    patch = _new_patch(code, hooks)
+    if kept is not None:
+        code_cache.write(kept, marshal.dumps(tuple(patch)))
+    return patch
 
 
-def renamed(code: types.CodeType, path: str) -> types.CodeType:
-    """Return the code, and all code within it, with another file name."""
-    return _with(code, lambda constant: constant, path)
-
-
-def _cache_path(path: str, makers: tuple[str, ...], hooks: Hooks | None) -> pathlib.Path | None:
-    """Return the path of the cache file, or None if there is no cache.
-
-    With `makers`, the key includes the source's path, because transformed code may contain it.
-    """
+def _cache_path(description: object, content: bytes) -> pathlib.Path | None:
+    """Return the path of a cache file, or None if there is no cache."""
     folder = code_cache.folder()
     if folder is None:
         return None
-    name = hashlib.sha256(pathlib.Path(path).read_bytes())
-    name.update(_digest(makers) if hooks is None else _digest(_patchers() + makers) + bytes(hooks))
-    if makers or hooks is None:
-        name.update(path.encode("utf-8", "surrogateescape"))
-    text = name.hexdigest()
-    return folder / code_cache.INSTRUMENTED / text[:2] / text[2:]
+    key = importlib.util.MAGIC_NUMBER + ascii(description).encode() + content
+    name = hashlib.sha256(key).hexdigest()
+    return folder / f"{code_cache.INSTRUMENTED}/{name[:2]}/{name[2:]}"
 
 
-def _patchers() -> tuple[str, ...]:
-    from atheris import instrument_bytecode, version_dependent
-
-    return instrument_bytecode.__file__, version_dependent.__file__, __file__, patcher.__file__
-
-
-@functools.cache
-def _digest(makers: tuple[str, ...]) -> bytes:
-    """Return a digest of all code that determines the patched result, so that a change invalidates
-    the cache.
-    """
-    found = hashlib.sha256(importlib.util.MAGIC_NUMBER + bytes([sys.flags.optimize]))
-    for name in makers:
-        found.update(pathlib.Path(name).read_bytes())
-    return found.digest()
+def _read(kept: pathlib.Path | None) -> Any:
+    """Return the value in a cache file, or None if the file is absent or damaged."""
+    if kept is None:
+        return None
+    try:
+        value = marshal.loads(kept.read_bytes())
+    except (OSError, ValueError, EOFError, TypeError):
+        return None
+    with contextlib.suppress(OSError):  # the cache may be read-only
+        code_cache.used(kept)
+    return value
 
 
-def _patched(code: types.CodeType, hooks: Hooks = CALLS) -> types.CodeType:
-    """Patch code with atheris, using placeholders.
-
-    The result's last constant is its number of inline counters.
-    """
+def _new_patch(code: types.CodeType, hooks: Hooks) -> _Patch:
+    """Patch code with atheris, using placeholders."""
     import atheris
 
     module: Any = atheris
+    # Without the constants, atheris neither reuses one of them nor patches nested functions.
+    bare = code.replace(co_consts=(...,) * len(code.co_consts))
     reserve, numbers = module._reserve_counter, itertools.count(_FIRST)
     module._reserve_counter = lambda: next(numbers)
     try:
         with patcher.own_ways(counts=hooks.counts) as branches:
-            patched: types.CodeType = module.patch_code(code, hooks.compares)
+            new: types.CodeType = module.patch_code(bare, hooks.compares)
     finally:
         module._reserve_counter = reserve
-    portable = _with(patched, lambda constant: _MODULE if constant is module else constant, "")
-    return portable.replace(co_consts=(*portable.co_consts, next(branches)))
-
-
-def _settled(code: types.CodeType, path: str) -> types.CodeType:
-    """Return cached code with its source path set and its placeholders replaced for this
-    process."""
-    import atheris
-
-    module: Any = atheris
-    reserve, first, beyond = module._reserve_counter, _FIRST, _FIRST + _MOST
-    numbers: dict[int, int] = {}
-    size, zero = code.co_consts[-1], patcher.BRANCH
-    branches = branches_of(path, size, reserve) if size else []
-
-    def settled(constant: Any) -> Any:
-        kind = type(constant)
-        if kind is int and 0 <= constant - zero < size:
-            return branches[constant - zero]
-        if kind is int and first <= constant < beyond:
-            if constant not in numbers:
-                numbers[constant] = reserve()
-            return numbers[constant]
-        return module if kind is str and constant == _MODULE else constant
-
-    return _with(code, settled, path)
-
-
-def _with(code: types.CodeType, change: Callable[[Any], Any], path: str) -> types.CodeType:
-    """Return the code, and all nested code, with `change` applied to each constant and `path` as
-    the file name.
-    """
-    constants = [
-        _with(constant, change, path) if type(constant) is types.CodeType else change(constant)
-        for constant in code.co_consts
-    ]
-    return code.replace(co_consts=tuple(constants), co_filename=path)
+    added = new.co_consts[len(code.co_consts) :]
+    return _Patch(
+        instructions=new.co_code,
+        line_table=new.co_linetable,
+        exception_table=new.co_exceptiontable,
+        names=new.co_names,
+        stack_size=new.co_stacksize,
+        added_constants=tuple(_MODULE if constant is module else constant for constant in added),
+        branches=next(branches),
+    )

@@ -11,24 +11,18 @@ import contextlib
 import dis
 import functools
 import itertools
-import sys
 import types
 from collections.abc import Iterator
 from typing import Any, Final
 
-from fuzzfarm.harness.instrumentation.branch_counts import MORE
+from fuzzfarm.harness.instrumentation.stubs import IS_KNOWN, SUBSCRIPT
 
 BRANCH: Final = 0x5A17_B4A2_C4E5 << 64
-"""The placeholder constant for the first branch of a file. No real code contains this number."""
-IS_KNOWN: Final = sys.version_info < (3, 15)
-"""Whether this module knows the bytecode instructions of the running Python version."""
+"""The placeholder constant for the first branch of a function."""
+TABLE: Final = "\0the table MORE\0"
+"""The placeholder constant for `branch_counts.MORE`."""
 HOOK_STACK: Final = 12
 """The stack slots reserved for a hook: twice as many as the call for a comparison needs."""
-_ITEM: Final = ("BINARY_SUBSCR", None) if "BINARY_SUBSCR" in dis.opmap else ("BINARY_OP", 26)
-"""The instruction for `a[b]`, with its argument.
-
-Since Python 3.14 it is an ordinary binary operator.
-"""
 
 
 class _Ordered(dict[Any, None]):
@@ -62,6 +56,22 @@ def own_ways(*, counts: bool) -> Iterator[Iterator[int]]:
         yield branches
     finally:
         module.Instruction, module.Instrumentor = usual
+
+
+def count_branches(code: types.CodeType) -> int:
+    """Return the number of counters that patching would give this code, in a fraction of the time.
+
+    atheris counts the start, each target of a jump, and the instruction after a conditional jump.
+    """
+    from atheris.version_dependent import CONDITIONAL_JUMPS, cache_count
+
+    instructions = code.co_code
+    starts = {0, *dis.findlabels(instructions)}
+    for offset in range(0, len(instructions), 2):
+        name = dis.opname[instructions[offset]]
+        if name in CONDITIONAL_JUMPS:
+            starts.add(offset + 2 + 2 * cache_count(name))
+    return len(starts)
 
 
 @functools.cache
@@ -114,15 +124,19 @@ def _counting(branches: Iterator[int]) -> type:
         def __init__(self, code: types.CodeType) -> None:
             super().__init__(code)
             self._more = len(self.consts)
-            self.consts.append(MORE)
+            self.consts.append(TABLE)
 
         def _generate_trace_branch_invocation(self, location: Any) -> list[Any]:
             """Return the instructions for `branch.hits = MORE[branch.hits]`."""
             self.consts.append(BRANCH + next(branches))
             branch = ("LOAD_CONST", len(self.consts) - 1)
             steps = [
-                *(("LOAD_CONST", self._more), branch, ("LOAD_ATTR", self._get_name("hits")), _ITEM),
-                *(branch, ("STORE_ATTR", self._names.index("hits"))),
+                ("LOAD_CONST", self._more),
+                branch,
+                ("LOAD_ATTR", self._get_name("hits")),
+                SUBSCRIPT,
+                branch,
+                ("STORE_ATTR", self._names.index("hits")),
             ]
             return [instrument_bytecode._generate_instruction(*step, location) for step in steps]
 

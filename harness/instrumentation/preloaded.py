@@ -17,12 +17,10 @@ from fuzzfarm.harness.instrumentation import (
     exclusions,
     import_hook,
     omissions,
-    patch_cache,
-    sys_monitoring,
 )
 from fuzzfarm.harness.instrumentation.import_hook import Finder, ProjectFinder
 from fuzzfarm.harness.instrumentation.patch_cache import Hooks
-from fuzzfarm.harness.instrumentation.variants import Source, sources
+from fuzzfarm.harness.instrumentation.variants import Rewrite, Source, sources
 from fuzzfarm.targets.support.effort import clock
 from fuzzfarm.targets.support.inventory.package_files import is_test
 
@@ -48,18 +46,19 @@ def instrument_all() -> None:
         return
     functions = _functions_of([namespace for *_, namespace in missed])
     for finder, name, path, namespace in missed:
-        source = import_hook.source_of(name, path, finder.rewrite)
-        changed = _instrument(source, finder.hooks, functions[id(namespace)])
-        omissions.report("function", changed, CHANGED)
+        own = functions[id(namespace)]
+        if (source := _source_of(name, path, finder.rewrite, own)) is not None:
+            omissions.report("function", _instrument(source, finder.hooks, own), CHANGED)
 
 
 def instrument_on_demand(modules: Sequence[tuple[str, dict[str, Any]]], hooks: Hooks) -> None:
     """Instrument modules that an input has executed, each given by its name and namespace."""
     functions = _functions_of([namespace for _, namespace in modules])
     for name, namespace in modules:
-        source = import_hook.source_of(name, code_words.file_of(namespace), None)
-        source.is_on_demand = True
-        _instrument(source, hooks, functions[id(namespace)])
+        own = functions[id(namespace)]
+        if (source := _source_of(name, code_words.file_of(namespace), None, own)) is not None:
+            source.is_on_demand = True
+            _instrument(source, hooks, own)
 
 
 def _functions_of(namespaces: Sequence[dict[str, Any]]) -> dict[int, list[Any]]:
@@ -97,38 +96,49 @@ def _missed(finder: Finder) -> Iterator[tuple[str, str, dict[str, Any]]]:
             import_hook.report_without_source(name, path)
 
 
-def _instrument(source: Source, hooks: Hooks, functions: list[Any]) -> list[str]:
-    """Replace the code of a module's functions. Return the names of those that were modified."""
-    name, path = source.name, source.path
+def _source_of(
+    name: str, path: str, rewrite: Rewrite | None, functions: list[Any]
+) -> Source | None:
+    """Return the `Source` of the module with these functions, or report that it has none."""
     try:
-        plain = source.plain()
+        plain = import_hook.plain_code(name, path)
     except (OSError, SyntaxError, ValueError):  # it is in an archive, or not written in Python
         import_hook.report_without_source(name, path)
-        return []
+        return None
+    # A frozen module has no file name, and a replay must show the same frames.
+    files = {function.__code__.co_filename for function in functions}
+    frozen = [file for file in files if file.startswith("<frozen ")]
+    return Source(name, path, _renamed(plain, frozen[0]) if frozen else plain, rewrite)
+
+
+def _renamed(code: types.CodeType, file: str) -> types.CodeType:
+    """Return the code, and all code within it, with another file name."""
+    return exclusions.replaced(code, lambda inner: _renamed(inner, file)).replace(co_filename=file)
+
+
+def _instrument(source: Source, hooks: Hooks, functions: list[Any]) -> list[str]:
+    """Replace the code of a module's functions. Return the names of those that were modified."""
+    source.instrument(hooks)
     # Code objects compare by content, so code that was modified has no match and is left alone.
-    patched = dict(exclusions.pairs(plain, source.instrument(hooks)))
-    locations = {(code.co_qualname, code.co_firstlineno) for code in patched}
-    changed = []
+    owners = {code: one for one in source.functions for code in one.plain_codes()}
+    locations = {(code.co_qualname, code.co_firstlineno) for code in owners}
+    # Swapping code slows a function down, and only a run that must repeat needs it for all.
+    is_swapped = clock.is_counted or not source.is_on_demand
+    is_standard = source.name.partition(".")[0] in sys.stdlib_module_names
+    changed = set()
     for function in functions:
         own = function.__code__
         try:
-            code = patched.get(own)
+            owner = owners.get(own)
         except TypeError:  # an import hook has added constants that have no hash
-            code = None
-        if code is None:
-            if own.co_filename == path and (own.co_qualname, own.co_firstlineno) in locations:
-                changed.append(f"{name}.{own.co_qualname}")
-            continue
-        # Swapping code slows a function down, and only a run that must repeat needs it for all.
-        is_swapped = clock.is_counted or not source.is_on_demand
-        if name.partition(".")[0] in sys.stdlib_module_names and is_swapped:
-            _shared.append((function, own))
-        # A frozen module has no file name, and a replay must show the same frames.
-        is_frozen = own.co_filename != path
-        function.__code__ = patch_cache.renamed(code, own.co_filename) if is_frozen else code
-        if is_frozen and not sys_monitoring.has_atheris():
-            sys_monitoring.watch(function.__code__)
-    return sorted(set(changed))
+            owner = None
+        if owner is not None:
+            if is_standard and is_swapped:
+                _shared.append((function, own))
+            owner.adopt(function)
+        elif own.co_filename == source.path and (own.co_qualname, own.co_firstlineno) in locations:
+            changed.add(f"{source.name}.{own.co_qualname}")
+    return sorted(changed)
 
 
 def unobserved(handler: Handler) -> Handler:

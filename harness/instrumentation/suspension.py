@@ -10,7 +10,7 @@ from __future__ import annotations
 import contextlib
 from collections.abc import Iterator
 
-from fuzzfarm.harness.instrumentation import branch_counts, changed_statements
+from fuzzfarm.harness.instrumentation import branch_counts, changed_statements, first_calls
 from fuzzfarm.harness.instrumentation.code_versions import Versions
 
 
@@ -21,7 +21,7 @@ class Bare:
     """
 
     def __init__(self, prefixes: tuple[str, ...]) -> None:
-        self._versions = Versions(prefixes, lambda source: source.plain())
+        self._versions = Versions(prefixes, lambda function: function.plain)
 
     @contextlib.contextmanager
     def __call__(self) -> Iterator[None]:
@@ -33,7 +33,7 @@ class Bare:
         # How far a measurement gets depends on the clock, so other modules must not count either.
         counts = branch_counts.save()
         try:
-            with changed_statements.paused():
+            with changed_statements.paused(), first_calls.Suspended():
                 yield
         finally:
             branch_counts.restore(counts)

@@ -1,115 +1,333 @@
-"""Makes the instrumented code of a module, and remembers it so that it can be exchanged later."""
+"""Makes the instrumented versions of a module's functions, each when it is first called.
+
+Most functions of a large package never run, and patching them all would take a minute. A module is
+therefore imported with a stub in place of each function (see `stubs`). The first call instruments
+the function, together with those defined in it. Code outside functions is never instrumented,
+because the coverage of imports does not count.
+"""
 
 from __future__ import annotations
 
+import ast
+import contextlib
+import gc
+import itertools
+import os
+import pathlib
+import sys
 import types
-from collections.abc import Callable
-from typing import Final
+import zlib
+from collections.abc import Callable, Hashable, Iterator
+from typing import Any, Final
 
-from fuzzfarm.harness.instrumentation import exclusions, jit, omissions, patch_cache, sys_monitoring
+from fuzzfarm.harness.instrumentation import (
+    branch_counts,
+    exclusions,
+    first_calls,
+    jit,
+    omissions,
+    patch_cache,
+    patcher,
+    stubs,
+    sys_monitoring,
+)
 from fuzzfarm.harness.instrumentation.patch_cache import Hooks
 from fuzzfarm.targets.support.unpatched import unpatched
 
 UNPATCHABLE: Final = "the farm cannot rewrite such code, so it runs without coverage"
-_PATCHED: Final = "__ATHERIS_INSTRUMENTED__"
-"""The constant by which atheris recognizes code that it must not patch."""
-Compile = Callable[[], types.CodeType]
+SLOW_CALLS: Final = 20
+"""The number of calls of a stub that take about as long as a search for its function objects."""
+MAX_ATTEMPTS: Final = 3
+"""The number of times that instrumenting a function may run out of memory."""
+Rewrite = Callable[[bytes, str], ast.Module]
+"""A function that takes a module's source and path, and returns the syntax tree to compile
+instead."""
 
 
 class Source:
-    """A module of the subject, with the functions that compile it.
+    """A module of the subject.
 
-    `plain` compiles the module as Python would, and `rewritten` compiles it with the engine's
-    source changes. `makers` are the files whose code determines the result of `rewritten`.
+    `plain` is its code as Python would run it. `rewrite` makes the engine's changes to its source.
+    With `has_fixed_numbers`, branches have the same numbers in every process, whichever runs first.
     """
 
     def __init__(
-        self, name: str, path: str, plain: Compile, rewritten: Compile, makers: tuple[str, ...]
+        self,
+        name: str,
+        path: str,
+        plain: types.CodeType,
+        rewrite: Rewrite | None = None,
+        *,
+        has_fixed_numbers: bool = False,
     ) -> None:
         self.name = name
         self.path = path
         self.plain = plain
-        self._rewritten = rewritten
-        self._makers = makers
-        self._hooks = patch_cache.CALLS
+        self.rewrite = rewrite
+        self.has_fixed_numbers = has_fixed_numbers
+        self.hooks = patch_cache.CALLS
         self.is_on_demand = False
         """Whether the module is instrumented because an input executed it; see `on_demand`."""
-        self.codes: list[types.CodeType] = []
-        """The instrumented versions so far; the first is the one that was imported."""
+        self.functions: list[Function] = []
+        """The outermost functions that are not excluded, in the order of the code."""
+        self.excluded: set[str] = set()
+        """The qualified names of the functions that must keep their plain code."""
+        self._text: bytes | None = None
+        self._rewritten: dict[Rewrite, dict[int, types.CodeType]] = {}
 
     @unpatched
     def instrument(self, hooks: Hooks) -> types.CodeType:
         """Return the code to import, and register this module as the subject's."""
-        self._hooks = hooks
-        if exclusions.covers(self.name):
-            code = self.plain()
-            exclusions.list_module(self.name, code)
-        else:
-            code = self._version(hooks)
+        self.hooks = hooks
         sources[self.name] = self
-        return code
+        if exclusions.covers(self.name):
+            exclusions.list_module(self.name, self.plain)
+            return self.plain
+        # The text is read now, because the user may edit the file during the run.
+        with contextlib.suppress(OSError):
+            self._text = pathlib.Path(self.path).read_bytes()
+        compiled = jit.compiled_functions(self._text or b"", self.plain)
+        self.report(compiled, jit.REASON)
+        self.excluded = compiled | exclusions.functions_in(self.name)
+        return exclusions.replaced(self.plain, self._stand_in)
 
-    def quiet(self) -> types.CodeType:
-        """Return a version with the same branches that does not report its comparisons."""
-        return self._version(self._hooks._replace(compares=False))
+    def _stand_in(self, code: types.CodeType) -> types.CodeType | None:
+        """Return the code to import for a function, or None for other code, such as a class."""
+        if code.co_qualname in self.excluded:
+            return code
+        if not exclusions.is_function(code):
+            return None
+        function = Function(self, code, len(self.functions))
+        self.functions.append(function)
+        return function.code_to_import()
 
-    def like(self, other: Source) -> types.CodeType:
-        """Return a version that reports its branches as another source of this module does."""
-        return self._version(other._hooks)
-
-    def untraced(self) -> types.CodeType:
-        """Return the rewritten code without anything that reports branches."""
-        try:
-            code = patch_cache.unpatched_code_of(self.path, self._rewritten, self._makers)
-        except Exception:  # Python may reject the rewritten source, but accept the real one
-            return self.plain()
-        excluded = jit.compiled_functions(self.path, self.plain) | exclusions.functions_in(
-            self.name
-        )
-        return exclusions.restored(code, self.plain(), excluded) if excluded else code
-
-    def _version(self, hooks: Hooks) -> types.CodeType:
-        compiled = jit.compiled_functions(self.path, self.plain)
-        self._report(compiled, jit.REASON)
-        try:
-            code = self._patched(hooks)
-        except Exception:  # atheris fails in many ways on code that Python accepts
-            code = self._partly_patched(hooks)
-        if excluded := compiled | exclusions.functions_in(self.name):
-            code = exclusions.restored(code, self.plain(), excluded)
-        if not sys_monitoring.has_atheris():
-            sys_monitoring.watch(code)
-        self.codes.append(code)
-        return code
-
-    def _patched(self, hooks: Hooks) -> types.CodeType:
-        if not sys_monitoring.has_atheris():
-            return sys_monitoring.marked(self._rewritten())
-        return patch_cache.code_of(self.path, self._rewritten, self._makers, hooks)
-
-    def _partly_patched(self, hooks: Hooks) -> types.CodeType:
-        """Return the code without the rewriting, and with as much instrumentation as possible."""
-        plain = self.plain()  # a mistake in the source is raised here, as it is in plain Python
-        if not sys_monitoring.has_atheris():
-            return sys_monitoring.marked(plain)
-        functions = exclusions.functions_of(plain)
-        failing = {one.co_qualname for one in functions if not patch_cache.can_patch(one, hooks)}
-
-        def hide(code: types.CodeType) -> types.CodeType | None:
-            is_failing = code.co_qualname in failing
-            return code.replace(co_consts=(*code.co_consts, _PATCHED)) if is_failing else None
-
-        try:
-            code = patch_cache.uncached(exclusions.replaced(plain, hide), hooks)
-        except Exception:  # as above, but for the code outside functions
-            omissions.report("module", [self.name], UNPATCHABLE)
+    def rewritten(self, plain: types.CodeType, rewrite: Rewrite | None) -> types.CodeType:
+        """Return the code that a function has if the module's source is rewritten."""
+        if rewrite is None or self._text is None:
             return plain
-        self._report(failing, UNPATCHABLE)
-        return exclusions.restored(code, plain, failing)
+        if rewrite not in self._rewritten:
+            pairs = exclusions.pairs(self.plain, self._compile(self._text, rewrite))
+            self._rewritten[rewrite] = {
+                id(own): other for own, other in pairs if own.co_freevars == other.co_freevars
+            }
+        return self._rewritten[rewrite].get(id(plain), plain)
 
-    def _report(self, functions: set[str], reason: str) -> None:
+    def _compile(self, text: bytes, rewrite: Rewrite) -> types.CodeType:
+        file = self.plain.co_filename
+        maker = f"{rewrite.__name__} {patch_cache.digest_of(rewrite.__code__.co_filename)}"
+        try:
+            return patch_cache.compiled(
+                file,
+                text,
+                f"{maker} {sys_monitoring.has_atheris()}",  # the default rewriting depends on it
+                lambda: compile(rewrite(text, file), file, "exec", dont_inherit=True),
+            )
+        except (SyntaxError, ValueError, RecursionError):  # Python accepts only the real source
+            return self.plain
+
+    def report(self, functions: set[str], reason: str) -> None:
+        """Report that these functions of the module are not instrumented."""
         omissions.report("function", [f"{self.name}.{name}" for name in sorted(functions)], reason)
+
+
+class Function:
+    """An outermost function of a module, and the trigger of its stub."""
+
+    def __init__(self, source: Source, plain: types.CodeType, index: int) -> None:
+        self.source = source
+        self.plain = plain
+        self.stub: types.CodeType | None = None
+        self.code: types.CodeType | None = None
+        """The instrumented code, once it is needed."""
+        self.holders: list[types.FunctionType] = []
+        """The function objects that are known to have been created from the stub."""
+        self._index = index
+        self._stub_calls = self._attempts = self._branches = 0
+        self._edited: dict[Hashable, Function] = {}
+        """The function for each edited copy of the stub, by its edits."""
+
+    def __reduce__(self) -> tuple[Callable[[str, int], Function], tuple[str, int]]:
+        """Support pickling, because subjects may copy a function with all its constants."""
+        return _function_at, (self.source.name, self._index)
+
+    def __repr__(self) -> str:
+        return f"<instrumentation of {self.source.name}.{self.plain.co_qualname}>"
+
+    def code_to_import(self) -> types.CodeType:
+        """Return the stub, or the instrumented code if that takes no patching."""
+        if stubs.IS_KNOWN and sys_monitoring.has_atheris():
+            self.stub = stubs.stub_of(self.plain, self)
+            return self.stub
+        return self.instrument()
+
+    def __getitem__(self, slots: tuple[Any, ...]) -> stubs.Call:
+        """Return the call that the stub is to make; see `stubs.Trigger`."""
+        frame = sys._getframe(1)
+        stub = frame.f_code
+        function = self if stub is self.stub else self._edited_like(stub)
+        return stubs.call_of(function._code_to_run(), frame.f_globals, slots)
+
+    def _edited_like(self, stub: types.CodeType) -> Function:
+        edits = stubs.edits_of(stub)
+        if edits not in self._edited:
+            edited = Function(self.source, stubs.edited_like(self.plain, stub), self._index)
+            edited.stub = stub
+            self._edited[edits] = edited
+        return self._edited[edits]
+
+    def _code_to_run(self) -> types.CodeType:
+        """Return the code for a call of the stub, and spare later calls that detour."""
+        if first_calls.is_suspended():
+            return self.plain
+        if self.code is None:
+            try:
+                first_calls.run(self.instrument, may_run_subject=uses_standard_library())
+            except MemoryError:  # the subject has used up the memory limit
+                self._give_up_if_repeated()
+                return self.plain
+        self._stub_calls += 1
+        # The search is repeated seldom, because the subject may keep making new copies.
+        if self._stub_calls in (SLOW_CALLS, SLOW_CALLS**3):
+            self.find_holders()
+        self._replace_stubs()
+        return self.code or self.plain
+
+    def _give_up_if_repeated(self) -> None:
+        self._attempts += 1
+        if self._attempts >= MAX_ATTEMPTS:
+            self.code = self.plain
+            self.source.report({self.plain.co_qualname}, UNPATCHABLE)
+
+    def instrument(self) -> types.CodeType:
+        """Return the instrumented code, and make it if this is its first use."""
+        if self.code is None:  # another thread may have been first
+            self.code = self.version(self.source.rewrite, self.source.hooks)
+            instrumented.append(self)
+        return self.code
+
+    def plain_codes(self) -> Iterator[types.CodeType]:
+        """Yield the plain code of this function and of the functions within it."""
+        return _functions_within(self.plain)
+
+    def adopt(self, function: types.FunctionType) -> None:
+        """Instrument a function object that was created from one of the `plain_codes`."""
+        own = function.__code__
+        if own == self.plain:
+            self.holders.append(function)
+            function.__code__ = self.code or self.stub or own
+            return
+        # This is a closure, so the function around it has already run.
+        first_calls.run(self.instrument, may_run_subject=uses_standard_library())
+        inner = dict(exclusions.pairs(self.plain, self.instrument()))
+        function.__code__ = inner.get(own, own)
+
+    def find_holders(self) -> None:
+        """Search the objects that are not frozen for functions that have the stub."""
+        if self.stub is not None:
+            found = (one for one in gc.get_referrers(self.stub) if type(one) is types.FunctionType)
+            self.holders += [function for function in found if function not in self.holders]
+            self._replace_stubs()
+
+    def _replace_stubs(self) -> None:
+        for function in self.holders:
+            if self.code is not None and function.__code__ is self.stub:
+                function.__code__ = self.code
+
+    def version(self, rewrite: Rewrite | None, hooks: Hooks | None) -> types.CodeType:
+        """Return the code after `rewrite`. Without `hooks`, it reports no branches."""
+        code = self.source.rewritten(self.plain, rewrite)
+        if hooks is not None and sys_monitoring.has_atheris():
+            code = self._patched(code, hooks, (self.source.path, self._index), self._numbering())
+        elif hooks is not None:
+            code = sys_monitoring.marked(code)
+        if self.source.excluded:
+            code = exclusions.restored(code, self.plain, self.source.excluded)
+        if hooks is not None and not sys_monitoring.has_atheris():
+            sys_monitoring.watch(code)
+        return code
+
+    def _numbering(self) -> Callable[[], int]:
+        """Return the function that numbers the branches and comparisons."""
+        if self.source.has_fixed_numbers:
+            place = os.fsencode(f"{self.source.path}:{self._index}")
+            return itertools.count(zlib.crc32(place)).__next__
+        reserve: Callable[[], int] = vars(sys.modules["atheris"])["_reserve_counter"]
+        return reserve
+
+    def _patched(
+        self, code: types.CodeType, hooks: Hooks, owner: tuple[Any, ...], reserve: Callable[[], int]
+    ) -> types.CodeType:
+        """Patch a function and those within it. `owner` identifies it among all functions."""
+        if stubs.PATCHED in [constant for constant in code.co_consts if type(constant) is str]:
+            return code
+        positions = itertools.count()
+
+        def patched_inner(inner: types.CodeType) -> types.CodeType | None:
+            if not exclusions.is_function(inner):
+                return None
+            return self._patched(inner, hooks, (*owner, next(positions)), reserve)
+
+        code = exclusions.replaced(code, patched_inner)
+        if code.co_qualname in self.source.excluded:
+            return code
+        try:
+            return patch_cache.patched(code, hooks, owner, reserve)
+        except MemoryError:
+            raise
+        except Exception:  # atheris fails in many ways on code that Python accepts
+            self.source.report({code.co_qualname}, UNPATCHABLE)
+            return code
+
+    def branches(self) -> int:
+        """Return the number of branches that the instrumented code has, without making it."""
+        if not self._branches:
+            self._branches = sum(map(patcher.count_branches, self.plain_codes()))
+        return self._branches
 
 
 sources: Final[dict[str, Source]] = {}
 """The subject's modules that this process has loaded, by name."""
+instrumented: Final[list[Function]] = []
+"""The functions that have been instrumented, in that order."""
+
+
+def find_holders() -> None:
+    """Note the function objects of all stubs in one pass. Call this before they are frozen."""
+    by_stub = {id(one.stub): one for source in sources.values() for one in source.functions}
+    for value in gc.get_objects() if by_stub else ():
+        if type(value) is types.FunctionType:
+            function = by_stub.get(id(value.__code__))
+            if function is not None and value not in function.holders:
+                function.holders.append(value)
+                function._replace_stubs()
+
+
+def plain_code(code: types.CodeType) -> types.CodeType:
+    """Return the code that a stub stands for. Any other code is returned as it is."""
+    triggers = (constant for constant in code.co_consts if type(constant) is Function)
+    return next((function.plain for function in triggers), code)
+
+
+def total_branches() -> int:
+    """Return the number of branches in the subject's functions, or 0 if that is not known."""
+    if not sys_monitoring.has_atheris():
+        return 0
+    functions = [function for source in [*sources.values()] for function in source.functions]
+    return sum(map(Function.branches, functions)) - branch_counts.only_imported()
+
+
+def _function_at(module: str, index: int) -> Function:
+    return sources[module].functions[index]
+
+
+def uses_standard_library() -> bool:
+    """Return whether the subject includes code that instrumenting may run itself."""
+    return any(name.partition(".")[0] in sys.stdlib_module_names for name in [*sources])
+
+
+def _functions_within(code: types.CodeType) -> Iterator[types.CodeType]:
+    if exclusions.is_function(code):
+        yield code
+    for constant in code.co_consts:
+        if type(constant) is types.CodeType:
+            yield from _functions_within(constant)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
 from collections.abc import Sequence
 from typing import Final
 
@@ -124,5 +123,4 @@ class SizeSearch:
         own = [*filter(self._own.covers, new)]
         self._read.update({*new} - {*own[READ:]})
         for name in own[:READ]:
-            with contextlib.suppress(OSError, SyntaxError, ValueError):  # the file has changed
-                sizes.add_constants(code_patterns.integers(sources[name].plain()))
+            sizes.add_constants(code_patterns.integers(sources[name].plain))

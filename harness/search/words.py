@@ -6,7 +6,6 @@ needs several words in a row, whole tokens replaced, and text that matches its r
 
 from __future__ import annotations
 
-import contextlib
 import functools
 import random
 import re
@@ -132,10 +131,9 @@ class Words:
                     self._samplers.append((sample, encoding, len(pattern[0])))
         numbers = set(self._numbers)
         for name in filter(self._own.covers, new):
-            with contextlib.suppress(OSError, SyntaxError, ValueError):  # the file has changed
-                for number in code_patterns.compared_numbers(sources[name].plain()):
-                    numbers.update(_spellings(number))
-                    self.compared.append(number)
+            for number in code_patterns.compared_numbers(sources[name].plain):
+                numbers.update(_spellings(number))
+                self.compared.append(number)
         self._numbers = sorted(numbers)
 
 

@@ -21,14 +21,14 @@ from fuzzfarm.harness.instrumentation import (
     misspelled,
     native_counters,
     omissions,
-    patcher,
     preloaded,
+    stubs,
     sys_monitoring,
+    variants,
 )
-from fuzzfarm.harness.instrumentation.import_hook import Rewrite
 from fuzzfarm.harness.instrumentation.patch_cache import CALLS, COUNTS, Hooks
 from fuzzfarm.harness.instrumentation.suspension import Bare
-from fuzzfarm.harness.instrumentation.variants import sources
+from fuzzfarm.harness.instrumentation.variants import Rewrite, sources
 from fuzzfarm.harness.protocol.channel import Channel, send_soon
 from fuzzfarm.harness.protocol.evidence import Owed
 from fuzzfarm.harness.protocol.messages import Begun, Evidence, InternalError, Refused, Suspicious
@@ -152,6 +152,7 @@ def load(drive: Drive, spec: Spec, channel: Channel) -> Loaded | None:
         channel.send(Refused(confinement.explained(error), error.exit_code))
         return None
     preloaded.instrument_all()
+    variants.find_holders()
     if loaded.subject.described is None:  # otherwise the user has not written these names
         misspelled.report(loaded.own, alternatives=spec.package.startswith(f"{BUILT_IN}."))
     modules = _modules_of(loaded.suite.is_own) if loaded.suite else loaded.own
@@ -190,7 +191,7 @@ def hooks() -> Hooks:
     """Return the instrumentation hooks that work with the installed atheris and Python."""
     if not sys_monitoring.has_atheris():
         return CALLS
-    if patcher.IS_KNOWN:
+    if stubs.IS_KNOWN:
         return COUNTS
     remarks.remark("subject uses atheris's slower instrumentation (Python is too new for ours)")
     return CALLS

@@ -10,8 +10,8 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, NamedTuple, Protocol, cast
 
 from fuzzfarm.harness.instrumentation import code_cache, import_hook
-from fuzzfarm.harness.instrumentation.import_hook import Rewrite
 from fuzzfarm.harness.instrumentation.patch_cache import CALLS, Hooks
+from fuzzfarm.harness.instrumentation.variants import Rewrite
 from fuzzfarm.harness.protocol import last_input
 from fuzzfarm.harness.protocol.channel import Channel, send_environment
 from fuzzfarm.harness.protocol.messages import Limits

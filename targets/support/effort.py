@@ -33,6 +33,11 @@ class Clock:
         if self.is_counted:
             self._added_s += work_s
 
+    def forget_since(self, began_s: float) -> None:
+        """Set the clock back to an earlier reading, after work that was no part of the search."""
+        if not self.is_counted:
+            self._added_s -= self.now_s() - began_s
+
     def now_s(self) -> float:
         """Return the effort so far. It does not grow while a worker is paused."""
         return self._read() + self._added_s

@@ -18,7 +18,7 @@ from fuzzfarm.harness.engines.programs.search.rests import Rests
 from fuzzfarm.harness.engines.programs.search.session import Session
 from fuzzfarm.harness.engines.programs.search.strategies import CallSearch
 from fuzzfarm.harness.failures.failure import Hang
-from fuzzfarm.harness.instrumentation import branch_counts
+from fuzzfarm.harness.instrumentation import variants
 from fuzzfarm.harness.protocol.messages import InternalError, Over
 from fuzzfarm.harness.search.loop import Outcome, Subject
 from fuzzfarm.harness.search.scheduler import Strategy
@@ -146,7 +146,7 @@ class ProgramsWorker(AtherisWorker):
             "unreached": sorted(self._public - reached - left_out.keys()),
             "left_out": [{"name": name, "reason": left_out[name]} for name in sorted(left_out)],
             "reached": len(reached - left_out.keys()),
-            "branches": branch_counts.total() if self._calls.settings.is_package else 0,
+            "branches": variants.total_branches() if self._calls.settings.is_package else 0,
             "recorded": knowledge.recorded,
             "properties": sorted(self._session.properties.learned),
         }

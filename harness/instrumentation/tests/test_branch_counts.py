@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from fuzzfarm.harness.instrumentation import branch_counts, patch_cache
+from fuzzfarm.harness.instrumentation import branch_counts, patch_cache, variants
 
 atheris: Any = pytest.importorskip("atheris")
 SUBJECT = """
@@ -51,12 +51,16 @@ Call = Callable[[int], object]
 numbers = itertools.count()
 
 
-def loaded(hooks: patch_cache.Hooks) -> types.SimpleNamespace:
-    """Load the subject with these hooks, under a unique file name."""
+def loaded(hooks: patch_cache.Hooks, text: str = SUBJECT) -> types.SimpleNamespace:
+    """Load a module with these hooks, under a unique file name."""
     path = f"/nowhere/subject{next(numbers)}.py"
-    code = patch_cache._settled(patch_cache._patched(compile(SUBJECT, path, "exec"), hooks), path)
+    source = variants.Source(path, path, compile(text, path, "exec"))
     names: dict[str, Any] = {}
-    exec(code, names)
+    exec(source.instrument(hooks), names)
+    del variants.sources[path]
+    for function in source.functions:
+        function.instrument()
+        function.find_holders()
     return types.SimpleNamespace(**names)
 
 
@@ -125,16 +129,12 @@ def test_a_subject_may_hash_and_store_its_code(reader) -> None:
     assert pickle.loads(pickle.dumps(own)) is own
 
 
-def test_many_branches_of_small_and_large_files_have_a_counter_each(reader) -> None:
+def test_many_branches_of_small_and_large_functions_have_a_counter_each(reader) -> None:
     """The branches are reached one by one, and fill several groups."""
 
     def module(size: int) -> Call:
-        path = f"/nowhere/subject{next(numbers)}.py"
         source = "def pick(n):\n" + "".join(f"    if n == {n}: return\n" for n in range(size))
-        names: dict[str, Any] = {}
-        patched = patch_cache._patched(compile(source, path, "exec"), patch_cache.COUNTS)
-        exec(patch_cache._settled(patched, path), names)
-        return names["pick"]
+        return loaded(patch_cache.COUNTS, source).pick
 
     calls = [(pick, n) for size in (2, 40, 7) for pick in [module(size)] for n in range(size + 1)]
     first = [bytes(reader(*call)) for call in calls]

@@ -57,7 +57,7 @@ def test_comparisons_are_reported_intermittently(tmp_path: pathlib.Path) -> None
 LONG = """
 import json, sys
 from fuzzfarm.harness.instrumentation import import_hook as instrument
-from fuzzfarm.harness.instrumentation import string_hooks as questions
+from fuzzfarm.harness.instrumentation import string_hooks as questions, variants
 from fuzzfarm.harness.engines.choices.feedback import Feedback
 from fuzzfarm.harness.instrumentation.patch_cache import COUNTS
 sys.path.insert(0, sys.argv[1])
@@ -65,6 +65,8 @@ instrument.install(["subject"], questions.rewritten, COUNTS)
 import subject
 feedback, seen = Feedback(("subject",)), []
 feedback.install()
+subject.Reader().read(5)
+variants.find_holders()
 telling = subject.Reader.size.__code__
 for size in (5, *[6000] * 9, 5):
     feedback.begin()

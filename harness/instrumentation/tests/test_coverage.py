@@ -57,14 +57,11 @@ def test_exactly_the_named_modules_are_instrumented() -> None:
     No instrumented code enters that cache.
     """
     code = """
-    import dis, importlib, sys
-    from fuzzfarm.harness.instrumentation import import_hook as instrument
-    instrument.install(["wsgiref.util"])
+    from fuzzfarm.harness.instrumentation import import_hook, stubs
+    import_hook.install(["wsgiref.util"])
     import wsgiref.util, wsgiref.headers
-    for module in (wsgiref.util.guess_scheme, wsgiref.headers._formatparam):
-        names = {str(step.argval) for step in dis.get_instructions(module)}
-        consts = repr(module.__code__.co_consts)
-        print(any("trace" in name for name in names) or "trace" in consts)
+    for function in (wsgiref.util.guess_scheme, wsgiref.headers._formatparam):
+        print(any(mark in repr(function.__code__.co_consts) for mark in (stubs.PATCHED, "traced")))
     """
     for _ in range(2):
         assert python(code).stdout.split() == ["True", "False"]

@@ -118,7 +118,8 @@ def test_functions_for_numba_are_recognized_in_the_source(tmp_path: pathlib.Path
         def usual(): pass
     """
     path = str(write(tmp_path, {"toy.py": code}).project / "toy.py")
-    found = jit.compiled_functions(path, import_hook.source_of("toy", path, None).plain)
+    source = pathlib.Path(path).read_bytes()
+    found = jit.compiled_functions(source, import_hook.plain_code("toy", path))
     assert found == {"first", "second", "third", "Box.fourth", "factory.<locals>.fifth"}
 
 

@@ -1,99 +1,116 @@
-"""Instrumented code is built once, and behaves the same when it is loaded from the cache."""
+"""A function is patched once, when it is first called, and behaves the same from the cache."""
 
 from __future__ import annotations
 
 import json
-import os
 import pathlib
-import subprocess
 import sys
-from typing import Any
 
 import pytest
 
-from fuzzfarm.harness.early_start import ROOT
+from fuzzfarm.harness.instrumentation import code_cache, patch_cache, string_hooks, variants
 
-pytestmark = pytest.mark.integration
-
+pytest.importorskip("atheris")
 SUBJECT = """
-LARGE = 0xFFFF_FFFF_FFFF_FFFF
-KNOWN = "a" in "abc" and "abc".startswith("a") and LARGE > 1
+LARGE = 0x5A17_F02D_CAFE << 64
 
 def ask(number):
     def within():
         return [part for part in range(3) if part < number]
     if number > {limit}:
-        return "many"
+        return "many", 0x5A17_F02D_CAFE << 64
     return within()
+
+def greet(text):
+    return text.startswith("hello")
+
+def add(number):
+    return number + 1 if number else 0
+
+def unused(number):
+    return number < 0
 """
-SCRIPT = """
-import json, sys
-from fuzzfarm.harness.instrumentation import import_hook as instrument, patch_cache as patches
-from fuzzfarm.harness.instrumentation import string_hooks as questions
-from fuzzfarm.harness.engines.choices.feedback import Feedback
-made = []
-patch = patches._patched
-patches._patched = lambda code, hooks: made.append(code.co_filename) or patch(code, hooks)
-sys.path.insert(0, sys.argv[1])
-sys.pycache_prefix = sys.argv[1] + "/kept"  # only now: what was imported is compiled elsewhere
-instrument.install(["subject"], questions.rewritten if sys.argv[2] == "asked" else None)
-import subject
-feedback, seen = Feedback(), []
-feedback.install()
-for number in (1, 2, 9):
-    feedback.begin()
-    told = subject.ask(number)
-    seen.append((told, len(feedback.branches()), len(feedback.trail), sorted(feedback.operands)))
-print(json.dumps([len(made), subject.LARGE, seen]))
-"""
+ATHERIS_ENGINE = (None, patch_cache.Hooks(counts=True, compares=False))
+CHOICES_ENGINE = (string_hooks.rewritten, patch_cache.COUNTS)
 
 
-def run(folder: pathlib.Path, rewrite: str = "plain") -> Any:
-    """Return how many modules were patched, and what was observed in the subject."""
-    done = subprocess.run(
-        [sys.executable, "-P", "-c", SCRIPT, str(folder), rewrite],
-        env={
-            **os.environ,
-            "PYTHONDONTWRITEBYTECODE": "",
-            "PYTHONPATH": ROOT,
-        },
-        capture_output=True,
-        text=True,
-        timeout=60,
-        check=False,
-    )
-    assert done.returncode == 0, done.stderr
-    return json.loads(done.stdout)
+@pytest.fixture
+def patched(tmp_path, monkeypatch):
+    """Use an empty cache, and return a function that takes the names of what was patched."""
+    names, patch = [], patch_cache._new_patch
+
+    def noting(code, hooks):
+        names.append(code.co_name)
+        return patch(code, hooks)
+
+    def take():
+        taken, names[:] = sorted(names), []
+        return taken
+
+    monkeypatch.setattr(patch_cache, "_new_patch", noting)
+    monkeypatch.setattr(code_cache, "folder", lambda: tmp_path / "cache")
+    monkeypatch.setattr(variants, "sources", {})
+    monkeypatch.setattr(sys.modules["atheris"], "_trace_cmp", string_hooks.compares)
+    return take
 
 
-def write(folder: pathlib.Path, limit: int) -> None:
-    (folder / "subject.py").write_text(SUBJECT.format(limit=limit), encoding="utf-8")
+def load(path: pathlib.Path, engine=ATHERIS_ENGINE, limit: int = 7) -> dict:
+    """Write the subject, and return its namespace as a new process would import it."""
+    rewrite, hooks = engine
+    path.write_text(SUBJECT.format(limit=limit), encoding="utf-8")
+    plain = compile(path.read_bytes(), str(path), "exec")
+    names = {}
+    exec(variants.Source("subject", str(path), plain, rewrite).instrument(hooks), names)
+    return names
 
 
-def test_code_is_patched_once_and_shows_the_same(tmp_path: pathlib.Path) -> None:
-    """Branches, comparisons and constants are the same. Rewritten source is cached separately."""
-    write(tmp_path, 7)
-    made, large, seen = run(tmp_path)
-    assert (made, large) == (1, 2**64 - 1)
-    assert [told for told, *_ in seen] == [[0], [0, 1], "many"]
-    assert run(tmp_path) == [0, large, seen]
-    assert run(tmp_path, "asked")[0] == 1
-    assert run(tmp_path, "asked")[0] == 0
+def answers(subject: dict) -> str:
+    return json.dumps([subject["ask"](number) for number in (1, 2, 9)])
 
 
-@pytest.mark.parametrize("damage", [b"", b"x", None])
-def test_changed_or_damaged_code_is_patched_again(
-    damage: bytes | None, tmp_path: pathlib.Path
-) -> None:
-    """The cases are an edited source of the same length, and truncated or corrupt cache files."""
-    write(tmp_path, 7)
-    run(tmp_path)
-    (kept,) = (path for path in (tmp_path / "kept/instrumented").rglob("*") if path.is_file())
-    if damage is None:
-        write(tmp_path, 1)
-    else:
-        kept.write_bytes(kept.read_bytes()[:60] + damage)
-    made, _, seen = run(tmp_path)
-    assert made == 1
-    assert seen[1][0] == ("many" if damage is None else [0, 1])
-    assert run(tmp_path)[0] == 0
+def test_only_the_functions_that_are_called_are_patched(tmp_path, patched):
+    subject = load(tmp_path / "subject.py")
+    assert patched() == []
+    assert subject["ask"](2) == [0, 1]
+    assert patched() == ["ask", "within"]
+    assert subject["ask"](9) == ("many", subject["LARGE"]), "a constant may equal a placeholder"
+    assert patched() == []
+
+
+def test_another_clone_or_another_constant_needs_no_patching(tmp_path, patched):
+    first = answers(load(tmp_path / "subject.py", limit=700))
+    assert patched() == ["ask", "within"]
+    assert answers(load(tmp_path / "clone.py", limit=700)) == first
+    assert load(tmp_path / "subject.py", limit=800)["ask"](750) == [0, 1, 2]
+    assert patched() == []
+
+
+def test_engines_share_the_functions_that_they_patch_alike(tmp_path, patched):
+    for engine, expected in (
+        (ATHERIS_ENGINE, ["add", "ask", "greet", "within"]),
+        (CHOICES_ENGINE, ["ask", "greet"]),
+        (CHOICES_ENGINE, []),
+    ):
+        subject = load(tmp_path / "subject.py", engine)
+        assert (subject["add"](1), subject["ask"](1), subject["greet"]("hello")) == (2, [0], True)
+        # Since Python 3.12, a comprehension's comparison is part of the function around it.
+        assert set(patched()) - {"within"} == set(expected) - {"within"}
+
+
+@pytest.mark.parametrize("damage", [b"", b"x", b"\xe9\x01\0\0\0"])
+def test_a_damaged_cache_file_is_replaced(tmp_path, patched, damage):
+    first = answers(load(tmp_path / "subject.py", CHOICES_ENGINE))
+    for kept in (tmp_path / "cache").glob("*/*/*"):
+        kept.write_bytes(damage)
+    patched()
+    assert answers(load(tmp_path / "subject.py", CHOICES_ENGINE)) == first
+    assert patched() == ["ask", "within"]
+    assert answers(load(tmp_path / "subject.py", CHOICES_ENGINE)) == first
+    assert patched() == []
+
+
+def test_an_edit_during_the_run_does_not_reach_a_function_that_has_not_run(tmp_path, patched):
+    subject = load(tmp_path / "subject.py", CHOICES_ENGINE)
+    (tmp_path / "subject.py").write_text(SUBJECT.format(limit=1), encoding="utf-8")
+    assert subject["ask"](2) == [0, 1]
+    assert patched() == ["ask", "within"]

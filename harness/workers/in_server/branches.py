@@ -8,13 +8,13 @@ import os
 import sys
 import threading
 import types
-import zlib
 from collections.abc import Callable, Sequence
 from typing import Any, Final
 
 from fuzzfarm.harness.injection import canaries
 from fuzzfarm.harness.instrumentation import code_words, import_hook, string_hooks, sys_monitoring
 from fuzzfarm.harness.instrumentation.patch_cache import CALLS
+from fuzzfarm.harness.instrumentation.variants import Source
 from fuzzfarm.harness.workers.in_server.own_code import OwnCode
 from fuzzfarm.targets.toolkit.servers.coverage.python_channel import Channel
 
@@ -61,10 +61,9 @@ class Probe(import_hook.Finder):
         if not self._is_hooked:
             self._is_hooked = True
             self._hook()
-        if sys_monitoring.has_atheris():
-            numbers = itertools.count(zlib.crc32(os.fsencode(path)))
-            vars(sys.modules["atheris"])["_reserve_counter"] = numbers.__next__
-        code = import_hook.source_of(name, path, string_hooks.rewritten).instrument(CALLS)
+        plain = import_hook.plain_code(name, path)
+        source = Source(name, path, plain, string_hooks.rewritten, has_fixed_numbers=True)
+        code = source.instrument(CALLS)
         self._channel.add_words(code_words.best(code_words.words_of_code(code)))
         if "pickle" in code.co_names:  # an ordinary input raises no audit event in `pickle.loads`
             self._channel.add_words(canaries.PICKLES)

@@ -29,7 +29,7 @@ _IMPORT_SYSTEM: Final = "<frozen importlib._bootstrap"
 _EXECUTES: Final = frozenset({"_load_unlocked", "exec_module"})
 _INSTRUMENTS: Final = tuple(
     f"/harness/instrumentation/{name}.py"
-    for name in ("variants", "code_versions", "code_words", "preloaded")
+    for name in ("variants", "code_versions", "code_words", "preloaded", "first_calls")
 )
 _COMPILES: Final = ("/numba/core/compiler_lock.py",)
 

@@ -10,6 +10,7 @@ import re
 import sys
 from typing import Final
 
+from fuzzfarm.harness.instrumentation.variants import plain_code
 from fuzzfarm.targets.frontends.pyfunction.programs.api import Member
 from fuzzfarm.targets.support.inventory.roles import names_program
 from fuzzfarm.targets.support.inventory.signs import Signs
@@ -30,7 +31,7 @@ def changes_globals(member: Member) -> bool:
     name = member.name.rpartition(":")[2].rpartition(".")[2]
     if not _SETTING.match(name):
         return bool(_SHARED.match(name))
-    steps = [*dis.get_instructions(code)]
+    steps = [*dis.get_instructions(plain_code(code))]
     results = [step for step, after in itertools.pairwise(steps) if after.opname == "RETURN_VALUE"]
     returns_nothing = all(step.opname == "LOAD_CONST" and step.argval is None for step in results)
     is_global = any(step.opname == "STORE_GLOBAL" for step in steps) or "activate" in member.name

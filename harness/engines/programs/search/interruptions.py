@@ -12,7 +12,7 @@ from types import CodeType, FrameType
 from typing import Final
 
 from fuzzfarm.harness.engines.programs.model.sites import is_large
-from fuzzfarm.harness.instrumentation import preloaded
+from fuzzfarm.harness.instrumentation import first_calls, preloaded
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     BYTES,
     CALL,
@@ -122,12 +122,14 @@ class Interruptions:
             self._slow.add(step.name)
 
     def _is_in_program(self, frame: FrameType | None) -> bool:
-        """Return whether a frame belongs to a running program, and not to one of its imports.
+        """Return whether a frame belongs to a running program, and not to loading its code.
 
         Only the stack shows this, because a signal's exception may cut off the call of `end`.
         """
         while frame is not None:
             if frame.f_code.co_name == "<module>" and frame.f_globals.get("__name__") != "__main__":
+                return False
+            if first_calls.is_instrumenting(frame.f_code.co_filename):
                 return False
             frame = frame.f_back
             if frame is not None and frame.f_code is self._caller:

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import marshal
-
 import pytest
 
 from fuzzfarm.harness.instrumentation import patch_cache
@@ -16,13 +14,13 @@ MANY = "def f(x):\n" + "".join(f"    if x == {n} or x > {n}: x += {n}\n" for n i
     "hooks", [patch_cache.CALLS, patch_cache.COUNTS, patch_cache.Hooks(True, False)]
 )
 def test_branches_are_numbered_in_the_order_of_the_code(hooks: patch_cache.Hooks) -> None:
-    """A module compiled twice is patched to the same bytes, whatever its objects' addresses."""
+    """A function compiled twice is patched to the same bytes, whatever its objects' addresses."""
     pytest.importorskip("atheris")
     kept: list[object] = []
     made = set()
     for size in (1, 3000, 77):
         kept.append([object() for _ in range(size)])  # this changes the free addresses
-        made.add(marshal.dumps(patch_cache._patched(compile(MANY, "many.py", "exec"), hooks)))
+        made.add(patch_cache._new_patch(compile(MANY, "many.py", "exec").co_consts[0], hooks))
     assert len(made) == 1
 
 
