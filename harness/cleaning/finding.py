@@ -19,7 +19,7 @@ from fuzzfarm.harness.events.event_log import NAME
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.instrumentation import code_cache
 from fuzzfarm.harness.jobs.environments import MADE, MAKING
-from fuzzfarm.targets.support import temporary_folders, user_cache
+from fuzzfarm.targets.support import temporary_folders
 
 DAY_S: Final = 86400.0
 """Age from which a folder counts as abandoned when no lock can show whether it is."""
@@ -83,16 +83,9 @@ def leftovers(home: Home | None) -> Iterator[pathlib.Path]:
 
 def cached_code() -> Iterator[pathlib.Path]:
     """Yield the expired files of the code cache, which all state directories share."""
-    folder = code_cache.folder()
-    if folder is None:
-        return
-    # If PYTHONPYCACHEPREFIX is set, the bytecode cache belongs to the user and is left alone.
-    own = () if os.environ.get("PYTHONPYCACHEPREFIX") else ("bytecode",)
-    for part in (code_cache.INSTRUMENTED, code_cache.METHODS, user_cache.SEEDS, *own):
-        if not (folder / part).is_symlink():
-            yield from (
-                path for path in _files(folder / part) if _age_s(path) > code_cache.UNUSED_S
-            )
+    for folder in code_cache.expiring_folders():
+        if not folder.is_symlink():
+            yield from (path for path in _files(folder) if _age_s(path) > code_cache.UNUSED_S)
 
 
 def _if_unused(

@@ -13,7 +13,6 @@ import os
 import pathlib
 import sys
 import urllib.parse
-import urllib.request
 from collections.abc import Iterator, Sequence
 from typing import Final
 
@@ -145,7 +144,7 @@ def installed_from(package: str) -> pathlib.Path | None:
         folder = pathlib.Path(str(distribution.locate_file(""))).absolute()
         is_installed = any(part.endswith("-packages") for part in folder.parts)
         return folder if distribution.read_text("SOURCES.txt") and not is_installed else None
-    return pathlib.Path(urllib.request.url2pathname(url.path) if url.scheme == "file" else "/?")
+    return pathlib.Path(urllib.parse.unquote(url.path) if url.scheme == "file" else "/?")
 
 
 def _module(name: str, roots: Sequence[pathlib.Path]) -> Iterator[pathlib.Path]:

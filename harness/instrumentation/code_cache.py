@@ -4,29 +4,42 @@ Python writes bytecode next to each source file, unless PYTHONDONTWRITEBYTECODE 
 containers) or the packages belong to another user. Every process would then compile all of its
 imports, which is the slowest part of its start-up. This module stores the bytecode in one folder
 per user, which all state directories share. Valid bytecode next to the sources is still read.
+
+Bytecode files depend on the path and the time of their source, so a new installation has none.
+Installed code is therefore also cached by its content.
 """
 
 from __future__ import annotations
 
+import _imp
 import contextlib
+import importlib.machinery
 import importlib.util
+import marshal
 import os
 import pathlib
 import sys
 import time
+import types
+from collections.abc import Callable, Iterator
 from typing import Any, Final
 
 from fuzzfarm.harness.instrumentation import stale_bytecode
 from fuzzfarm.targets.support.user_cache import SEEDS
 from fuzzfarm.targets.support.user_cache import folder as folder  # noqa: PLC0414 - a re-export
+from fuzzfarm.targets.support.user_cache import portable_folder as portable_folder  # noqa: PLC0414
 from fuzzfarm.targets.support.user_cache import write as write  # noqa: PLC0414 - a re-export
 
 UNUSED_S: Final = 30 * 86400.0
 """The seconds after which a cached file that has not been used is deleted."""
 INSTRUMENTED: Final = "instrumented"
-"""The name of the subfolder that `patch_cache` uses."""
+"""The name of the subfolder with patched functions."""
+COMPILED: Final = "compiled"
+"""The name of the subfolder with the code of modules, by their content."""
 METHODS: Final = "methods"
 """The name of the subfolder that `dataclass_cache` uses."""
+HYPOTHESIS: Final = "hypothesis"
+"""The name of the subfolder that stands in for a project's `.hypothesis`."""
 BRING: Final = "bring"
 """The name of the folder, in a pinned environment, with links to the packages that the farm
 supplies.
@@ -35,6 +48,7 @@ PACKAGES: Final = "packages"
 """The part of the folder with the farm's packages for other versions of Python."""
 LINKS: Final = "links"
 """The part of the folder through which a project's interpreter imports the farm."""
+_FARM: Final = __file__.removesuffix("harness/instrumentation/code_cache.py")
 _DAY_S: Final = 86400.0
 _HEADER: Final = 16
 """The size of a .pyc header: Python's magic number, flags, and the time and size of the source."""
@@ -46,6 +60,7 @@ def keep(*, always: bool = False) -> None:
     With `always`, new bytecode goes to the cache even if Python could write next to the sources.
     """
     stale_bytecode.reject_on_import()
+    _keep_installed_code()
     has_prefix, brought = sys.pycache_prefix is not None, f"{sys.prefix}/{BRING}/"
     if not has_prefix:
         kept = None if not always and _python_keeps() else folder()
@@ -72,6 +87,62 @@ def keep(*, always: bool = False) -> None:
         return usual(path, *terms, **named)
 
     machinery.cache_from_source = cache_from_source
+
+
+def _keep_installed_code() -> None:
+    """Make imports look installed code up by its content before they compile it."""
+    loader: Any = importlib.machinery.SourceFileLoader
+    if "source_to_code" in vars(loader):
+        return
+    usual = loader.source_to_code
+
+    def source_to_code(self: Any, data: Any, path: Any, *more: Any, **options: Any) -> Any:
+        def compile_() -> Any:
+            return usual(self, data, path, *more, **options)
+
+        if options or type(data) is not bytes or not is_installed(str(path)):
+            return compile_()
+        return compiled(str(path), data, "", compile_)
+
+    loader.source_to_code = source_to_code
+
+
+def is_installed(path: str) -> bool:
+    """Return whether a source file belongs to Python, to an installed package or to fuzzfarm."""
+    return stale_bytecode.is_installed(path) or path.startswith(_FARM)
+
+
+def compiled(
+    path: str, text: bytes, maker: str, compile_: Callable[[], types.CodeType]
+) -> types.CodeType:
+    """Return the result of `compile_` for the text of a source file, from the cache if possible.
+
+    `maker` describes any transformation of the text, and is part of the cache key.
+    """
+    root = portable_folder() if is_installed(path) else folder()
+    if root is None:
+        return compile_()
+    key = f"{sys.flags.optimize} {maker}\0".encode("utf-8", "surrogateescape") + text
+    name = f"{importlib.util.source_hash(key).hex()}-{len(key)}"  # the hash covers Python's version
+    kept = root / f"{COMPILED}/{name[:2]}/{name[2:]}"
+    code = read(kept)
+    if isinstance(code, types.CodeType):
+        _imp._fix_co_filename(code, path)  # as for a bytecode file that has been moved
+        return code
+    new = compile_()
+    write(kept, marshal.dumps(new))
+    return new
+
+
+def read(kept: pathlib.Path) -> Any:
+    """Return the value in a cache file, or None if the file is absent or damaged."""
+    try:
+        value = marshal.loads(kept.read_bytes())
+    except (OSError, ValueError, EOFError, TypeError):
+        return None
+    with contextlib.suppress(OSError):  # the cache may be read-only
+        used(kept)
+    return value
 
 
 def _python_keeps() -> bool:
@@ -111,6 +182,15 @@ def used(path: pathlib.Path) -> None:
         os.utime(path)
 
 
+def expiring_folders() -> Iterator[pathlib.Path]:
+    """Yield the folders whose files are deleted once they have been unused for `UNUSED_S`."""
+    for root in dict.fromkeys(filter(None, (folder(), portable_folder()))):
+        yield from (root / part for part in (INSTRUMENTED, COMPILED, METHODS, SEEDS))
+        # If PYTHONPYCACHEPREFIX is set, the bytecode belongs to the user.
+        if not os.environ.get("PYTHONPYCACHEPREFIX"):
+            yield root / "bytecode"
+
+
 def prune() -> None:
     """Delete the cached files that have been unused for `UNUSED_S`.
 
@@ -124,9 +204,8 @@ def prune() -> None:
         if stamp.exists() and now_s - stamp.stat().st_mtime < _DAY_S:
             return
         stamp.touch()
-        theirs = str(root) == sys.pycache_prefix
-        for part in (INSTRUMENTED, METHODS, SEEDS, *(() if theirs else ("bytecode",))):
-            for path in (root / part).rglob("*"):
+        for part in expiring_folders():
+            for path in part.rglob("*"):
                 if path.is_file() and now_s - path.stat().st_mtime > UNUSED_S:
                     path.unlink(missing_ok=True)
         for path in (root / PACKAGES).glob("*"):

@@ -21,7 +21,7 @@ from fuzzfarm.harness.instrumentation import code_cache
 
 def keep() -> None:
     """Make dataclasses that are defined from now on use the cache."""
-    if code_cache.folder() is not None:
+    if code_cache.portable_folder() is not None:
         vars(dataclasses)["exec"] = _execute
 
 
@@ -40,7 +40,8 @@ def compiled(source: str) -> types.CodeType:
     The cache file also stores the text, because the checksums of two texts may collide.
     """
     key = (importlib.util.MAGIC_NUMBER, sys.flags.optimize, source)
-    path = f"{code_cache.folder()}/{code_cache.METHODS}/{zlib.crc32(ascii(key).encode()):08x}"
+    checksum = zlib.crc32(ascii(key).encode())
+    path = f"{code_cache.portable_folder()}/{code_cache.METHODS}/{checksum:08x}"
     with (
         contextlib.suppress(OSError, ValueError, EOFError, TypeError),  # absent, or damaged
         open(path, "rb", buffering=0) as file,  # noqa: PTH123 - pathlib is slower

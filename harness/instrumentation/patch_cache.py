@@ -17,7 +17,6 @@ import importlib.util
 import itertools
 import marshal
 import pathlib
-import sys
 import types
 from collections.abc import Callable, Hashable
 from typing import Any, Final, NamedTuple
@@ -93,23 +92,6 @@ def patched(
     )
 
 
-def compiled(
-    path: str, text: bytes, maker: str, compile_: Callable[[], types.CodeType]
-) -> types.CodeType:
-    """Return the result of `compile_` for the text of a source file, from the cache if possible.
-
-    `maker` names the transformation of the text, and is part of the cache key.
-    """
-    kept = _cache_path((path, maker, sys.flags.optimize), text)
-    cached = _read(kept)
-    if isinstance(cached, types.CodeType):
-        return cached
-    code = compile_()
-    if kept is not None:
-        code_cache.write(kept, marshal.dumps(code))
-    return code
-
-
 @functools.cache
 def digest_of(*files: str) -> str:
     """Return a digest of the code in these files, so that a change to it invalidates the cache."""
@@ -122,36 +104,17 @@ def _cached_patch(code: types.CodeType, hooks: Hooks) -> _Patch:
     makers = (instrument_bytecode.__file__, version_dependent.__file__, __file__, patcher.__file__)
     shape = (code.co_names, len(code.co_consts), code.co_stacksize, code.co_firstlineno)
     tables = (code.co_linetable, code.co_exceptiontable)
-    kept = _cache_path((digest_of(*makers), tuple(hooks), shape, tables), code.co_code)
-    with contextlib.suppress(TypeError):  # absent, or damaged
-        return _Patch(*_read(kept))
-    patch = _new_patch(code, hooks)
-    if kept is not None:
-        code_cache.write(kept, marshal.dumps(tuple(patch)))
-    return patch
-
-
-def _cache_path(description: object, content: bytes) -> pathlib.Path | None:
-    """Return the path of a cache file, or None if there is no cache."""
-    folder = code_cache.folder()
+    folder = code_cache.portable_folder()
     if folder is None:
-        return None
-    key = importlib.util.MAGIC_NUMBER + ascii(description).encode() + content
-    name = hashlib.sha256(key).hexdigest()
-    return folder / f"{code_cache.INSTRUMENTED}/{name[:2]}/{name[2:]}"
-
-
-def _read(kept: pathlib.Path | None) -> Any:
-    """Return the value in a cache file, or None if the file is absent or damaged."""
-    if kept is None:
-        return None
-    try:
-        value = marshal.loads(kept.read_bytes())
-    except (OSError, ValueError, EOFError, TypeError):
-        return None
-    with contextlib.suppress(OSError):  # the cache may be read-only
-        code_cache.used(kept)
-    return value
+        return _new_patch(code, hooks)
+    key = (importlib.util.MAGIC_NUMBER, digest_of(*makers), hooks, shape, tables, code.co_code)
+    name = hashlib.sha256(ascii(key).encode()).hexdigest()
+    kept = folder / f"{code_cache.INSTRUMENTED}/{name[:2]}/{name[2:]}"
+    with contextlib.suppress(TypeError):  # absent, or damaged
+        return _Patch(*code_cache.read(kept))
+    patch = _new_patch(code, hooks)
+    code_cache.write(kept, marshal.dumps(tuple(patch)))
+    return patch
 
 
 def _new_patch(code: types.CodeType, hooks: Hooks) -> _Patch:

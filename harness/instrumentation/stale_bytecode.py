@@ -17,13 +17,18 @@ from typing import Any, Final
 _STANDARD_LIBRARY: Final = os.__file__.removesuffix("os.py")
 
 
+def is_installed(source: str) -> bool:
+    """Return whether a source file belongs to an installed package or to the standard library."""
+    is_package = "/site-packages/" in source or "/dist-packages/" in source
+    return is_package or source.startswith(_STANDARD_LIBRARY)
+
+
 def is_stale(bytecode: str, source: str) -> bool:
     """Return whether a source file may have changed since its bytecode was written.
 
     Installed code is exempt, because installers and container images change its status.
     """
-    is_installed = "/site-packages/" in source or "/dist-packages/" in source
-    if is_installed or source.startswith(_STANDARD_LIBRARY):
+    if is_installed(source):
         return False
     try:
         changed_ns = os.stat(source).st_ctime_ns  # noqa: PTH116 - pathlib would slow each import

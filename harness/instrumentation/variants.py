@@ -22,6 +22,7 @@ from typing import Any, Final
 
 from fuzzfarm.harness.instrumentation import (
     branch_counts,
+    code_cache,
     exclusions,
     first_calls,
     jit,
@@ -116,10 +117,10 @@ class Source:
         file = self.plain.co_filename
         maker = f"{rewrite.__name__} {patch_cache.digest_of(rewrite.__code__.co_filename)}"
         try:
-            return patch_cache.compiled(
+            return code_cache.compiled(
                 file,
                 text,
-                f"{maker} {sys_monitoring.has_atheris()}",  # the default rewriting depends on it
+                f"{maker} {file} {sys_monitoring.has_atheris()}",  # the rewriting depends on both
                 lambda: compile(rewrite(text, file), file, "exec", dont_inherit=True),
             )
         except (SyntaxError, ValueError, RecursionError):  # Python accepts only the real source

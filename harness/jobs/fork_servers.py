@@ -7,6 +7,7 @@ does its imports while the run is being planned.
 from __future__ import annotations
 
 import contextlib
+import dataclasses
 import json
 import os
 import pathlib
@@ -14,13 +15,14 @@ import signal
 import socket
 import subprocess
 import sys
-from collections.abc import Hashable
+from collections.abc import Hashable, Iterable
 from typing import TYPE_CHECKING, Any
 
 from fuzzfarm.harness import early_start
-from fuzzfarm.harness.jobs import confinement, strays
+from fuzzfarm.harness.jobs import confinement, strays, suite_groups
 from fuzzfarm.harness.protocol.channel import SIZE_BYTES
 from fuzzfarm.harness.protocol.messages import Apart, Begun, Ended, Message
+from fuzzfarm.harness.protocol.spec import read
 from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.support.processes import running
 from fuzzfarm.targets.support.secrets import masking
@@ -165,26 +167,54 @@ def subject_of(job: Job) -> Hashable:
 class ForkServers:
     """The fork servers of a run: one for each subject, engine and interpreter."""
 
-    def __init__(self, *, apart: bool = False) -> None:
-        """With `apart`, give each job its own fork server, so that jobs share no state."""
+    def __init__(self, jobs: Iterable[Job] = (), *, apart: bool = False) -> None:
+        """With `apart`, give each job its own fork server, so that jobs share no state.
+
+        The test files among `jobs` share a server regardless. Its state does not depend on the
+        order in which they start.
+        """
         self._apart = apart
         self._of: dict[Hashable, Prepared] = {}
         self._all: list[Prepared] = []
+        self._groups = suite_groups.groups_of(jobs)
+        self._offered: set[str] = set()
+        """The jobs that have had their one attempt in the server of their group."""
 
-    def begin(self, job: Job) -> Begin | None:
+    def group_of(self, job: Job) -> tuple[str, ...]:
+        """Return the test files of the jobs that share a server with this one, if there are any."""
+        return self._groups.get(job.selected.name, ())
+
+    def test_files(self, job: Job) -> tuple[str, ...]:
+        """Return the files that are collected together for the job's next worker, if there are any.
+
+        A job that has to start again gets its own server, because another file may be the cause.
+        """
+        if job.name in self._offered or job.uninstrumented:
+            return ()
+        self._offered.add(job.name)
+        return self.group_of(job)
+
+    def begin(self, job: Job, test_files: tuple[str, ...] = ()) -> Begin | None:
         """Return the function that forks a worker for the job, or None if its engine cannot
         fork."""
         if job.engine.forking is None:
             return None
         module = job.engine.forking.module
-        subject = (subject_of(job), job.name if self._apart else "", job.uninstrumented)
+        own = (subject_of(job), job.name if self._apart else "", job.uninstrumented)
+        subject = test_files or own
         python = str(job.environment.python)
 
         def begin(spec: pathlib.Path, fds: tuple[int, int, int]) -> Fork:
             if subject in self._of:
                 with contextlib.suppress(ConnectionError):  # it accepts no more jobs, or has exited
                     return self._of[subject].fork(module, spec, fds)
-            prepared = self._of[subject] = self._new(python, job.variables)
+                if test_files:  # collecting all files for each job would take quadratic time
+                    dataclasses.replace(read(spec), test_files=()).write(spec)
+                    return start(own, spec, fds)
+            return start(subject, spec, fds)
+
+        def start(key: Hashable, spec: pathlib.Path, fds: tuple[int, int, int]) -> Fork:
+            prepared = self._of[key] = self._new(python, job.variables)
             return prepared.fork(module, spec, fds)
 
         return begin

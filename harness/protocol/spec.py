@@ -124,6 +124,8 @@ class Spec:
     """The kind of memory limit that the engine asks for."""
     tests_project: bool = False
     """Whether all of the user's project is under test, instead of the subject's modules."""
+    test_files: tuple[str, ...] = ()
+    """The files that a fork server collects for this job and others, or empty."""
     waits_for_server: bool = False
     """Whether an execution may sleep for its whole time limit without being a hang."""
     extensions: tuple[str, ...] = ()

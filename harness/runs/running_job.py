@@ -15,7 +15,7 @@ from fuzzfarm.harness.corpora.corpus import Corpus
 from fuzzfarm.harness.early_start import ROOT
 from fuzzfarm.harness.failures.exit_cause import EXTERNAL, cause_of
 from fuzzfarm.harness.home import Home
-from fuzzfarm.harness.jobs.fork_servers import ForkServers, subject_of
+from fuzzfarm.harness.jobs.fork_servers import ForkServers
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.worker import Worker
 from fuzzfarm.harness.output.suite_counts import Tally
@@ -81,7 +81,6 @@ class RunningJob:
     ) -> None:
         self.job = job
         self.corpus = corpus
-        self.subject = subject_of(job)
         self.reader = reader_of(job)
         """The name under which the job appears in the corpus indexes."""
         self._sanitizer_mib = SANITIZER_MIB if job.extensions or not IS_LINUX else 0
@@ -182,11 +181,13 @@ class RunningJob:
             executions=self._left(),
             scale=self._options.scale,
             deterministic=deterministic,
+            test_files=fork_servers.test_files(job),
             writable=tuple(map(str, (self._folder.parent, *worker_folders(self.corpus)))),
         )
         self.ready, self._died, self.started = False, None, True
         self._requested_s = time.monotonic()
-        self.worker = Worker(job.engine.fuzz(job.setting), spec, begin=fork_servers.begin(job))
+        begin = fork_servers.begin(job, spec.test_files)
+        self.worker = Worker(job.engine.fuzz(job.setting), spec, begin=begin)
 
     def _known_failures(self) -> tuple[str, ...]:
         able, home = self.job.engine.capabilities, self.job.home

@@ -10,14 +10,14 @@ from __future__ import annotations
 import dataclasses
 import re
 import time
-from collections.abc import Sequence
+from collections.abc import Hashable, Sequence
 
 from fuzzfarm.harness.corpora.corpora import Corpora, reader_of
 from fuzzfarm.harness.corpora.corpus import Corpus
 from fuzzfarm.harness.corpora.corpus_secrets import screened
 from fuzzfarm.harness.corpora.seeds import LARGE_BYTES, stage_seeds
 from fuzzfarm.harness.home import Home
-from fuzzfarm.harness.jobs.fork_servers import ForkServers
+from fuzzfarm.harness.jobs.fork_servers import ForkServers, subject_of
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.planning.options import Options
 from fuzzfarm.harness.runs.running_job import RunningJob
@@ -45,12 +45,15 @@ class Slots:
         """Start the first jobs. In a steered run, no job belongs to the run before `add`."""
         self._began_s = time.monotonic()
         self._options = options
-        self._fork_servers = ForkServers(apart=options.deterministic)
+        starting = [] if is_steered else [job for job in jobs if job.name not in options.resting]
+        self._fork_servers = ForkServers(starting, apart=options.deterministic)
         self._folder = home.run(options.run) / "jobs"
         self._names: set[str] = set()
         self._corpora = Corpora(home, options.run)
         self._readers: dict[Corpus, set[str]] = {}
         self.jobs: list[RunningJob] = []
+        self.subjects: list[Hashable] = []
+        """For each job, a key that is equal for jobs whose workers start from the same imports."""
         self._lanes: dict[str, list[int]] = {}
         self.suspended: set[int] = set()
         """The indexes of the jobs that get no worker slot at present."""
@@ -83,6 +86,7 @@ class Slots:
         self.jobs.append(
             RunningJob(job, folder, self._corpus_of(job), options.seed + seed_offset, options)
         )
+        self.subjects.append(self._fork_servers.group_of(job) or subject_of(job))
         self._lanes.setdefault(job.selected.name, []).append(len(self.jobs) - 1)
         self.turns.add(job.selected.check.weight)
         self.stop_s = max(self.stop_s, job.engine.capabilities.stop_s)
@@ -171,8 +175,11 @@ class Slots:
         running = self.jobs[index]
         if running.started:
             return True
-        starts = [(other, other.start_s) for other in self.jobs if other.start_s is not None]
-        same = [taken_s for other, taken_s in starts if other.subject == running.subject]
+        known = zip(self.subjects, (other.start_s for other in self.jobs), strict=True)
+        starts = [(subject, taken_s) for subject, taken_s in known if taken_s is not None]
+        same = [taken_s for subject, taken_s in starts if subject == self.subjects[index]]
+        if same and self._fork_servers.group_of(running.job):  # its tests are already collected
+            return left_s > USEFUL_S
         if same:
             return left_s > min(same) + USEFUL_S
         slowest_s = max((taken_s for _, taken_s in starts), default=0.0)

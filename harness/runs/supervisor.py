@@ -38,6 +38,7 @@ from fuzzfarm.harness.events.events import (
 from fuzzfarm.harness.exit_status import InternalError
 from fuzzfarm.harness.home import Home, home_option
 from fuzzfarm.harness.jobs import confinement
+from fuzzfarm.harness.jobs.fork_servers import subject_of
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.output import blocked
 from fuzzfarm.harness.output.omissions import Omissions
@@ -221,7 +222,7 @@ class Supervisor:
         otherwise have to import it at that point.
         """
         begun = [running for running in self._jobs if running.started]
-        is_idle = len({running.subject for running in begun}) < len(host.cores())
+        is_idle = len({subject_of(running.job) for running in begun}) < len(host.cores())
         if begun and is_idle and begun[0].job.selected.subject.package:
             self._trials.expect(begun[0].job)
 

@@ -175,7 +175,7 @@ def _announce(sandbox: Sandbox, spec: Spec, folder: pathlib.Path | None) -> None
 def _redirect_bytecode() -> list[str]:
     """Cache bytecode in the farm's folder instead of next to the sources.
 
-    Return a list with that folder, or an empty list if there is none.
+    Return the folders of the code cache, of which there may be none.
     """
     folder = code_cache.folder()
     if folder is None:
@@ -187,4 +187,4 @@ def _redirect_bytecode() -> list[str]:
         folder.mkdir(parents=True, exist_ok=True)
     except OSError:  # PYTHONPYCACHEPREFIX names a folder that cannot be made
         return []
-    return [str(folder)]
+    return [*dict.fromkeys(map(str, (folder, code_cache.portable_folder())))]

@@ -14,7 +14,9 @@ job) or `Ended`.
 
 A process with threads or an open database cannot be forked safely. The server then stops
 accepting jobs and becomes the worker of the current job, unless earlier forks are still running.
-Jobs that cannot run here receive `Apart` and get a process of their own.
+The test files of a project share a server, which collects them all at once (`Spec.test_files`).
+Jobs that cannot run here, such as a file that fails in that collection, receive `Apart` and get
+a process of their own.
 """
 
 from __future__ import annotations
@@ -78,6 +80,7 @@ class Prepared:
         self._jobs: dict[int, _Job] = {}
         self._forks: dict[int, Exit] = {}
         """The exit of each running fork, by the number of its job."""
+        self._suite: Any = None
 
     def serve(self) -> int:
         """Handle requests and reap forks until the supervisor closes the socket."""
@@ -112,6 +115,8 @@ class Prepared:
 
     def _take(self, request: dict[str, Any], fds: list[int]) -> None:
         """Fork a worker for a request."""
+        from fuzzfarm.harness.workers import lifecycle
+
         number = request["number"]
         if "again" in request:
             job = self._jobs[number]
@@ -124,20 +129,27 @@ class Prepared:
             job.loaded = self._load(job)
             if job.loaded is None:
                 self._end(number, 0)
+                if job.spec.test_files:  # pytest cannot start again in this process
+                    self._stop_accepting()
+                return
+            if job.spec.test_files and not lifecycle.is_served(job.spec, job.loaded):
+                self._jobs.pop(number).send_away()
                 return
         self._fork(number, job)
 
     def _load(self, job: _Job) -> Any:
         """Load the job's check and subject.
 
-        A suite is collected only once for all of its workers.
+        A suite is collected only once for all of its jobs and workers.
         """
         from fuzzfarm.harness.workers import lifecycle
 
-        for other in self._jobs.values():
-            if other.loaded is not None and other.loaded.suite is not None:
-                return other.loaded
-        return lifecycle.load(lifecycle.drive_of(job.engine), job.spec, job.channel)
+        if self._suite is not None:
+            return self._suite
+        loaded = lifecycle.load(lifecycle.drive_of(job.engine), job.spec, job.channel)
+        if loaded is not None and loaded.suite is not None:
+            self._suite = loaded
+        return loaded
 
     def _fork(self, number: int, job: _Job) -> None:
         if not confinement.can_fork():

@@ -6,10 +6,11 @@ import dataclasses
 import importlib
 import os
 import pathlib
+import shlex
 import signal
 import traceback
-from collections.abc import Callable, Sequence
-from typing import Protocol
+from collections.abc import Callable, Collection, Sequence
+from typing import TYPE_CHECKING, Protocol
 
 from fuzzfarm.harness.changes import focus
 from fuzzfarm.harness.instrumentation import (
@@ -31,7 +32,14 @@ from fuzzfarm.harness.instrumentation.suspension import Bare
 from fuzzfarm.harness.instrumentation.variants import Rewrite, sources
 from fuzzfarm.harness.protocol.channel import Channel, send_soon
 from fuzzfarm.harness.protocol.evidence import Owed
-from fuzzfarm.harness.protocol.messages import Begun, Evidence, InternalError, Refused, Suspicious
+from fuzzfarm.harness.protocol.messages import (
+    Apart,
+    Begun,
+    Evidence,
+    InternalError,
+    Refused,
+    Suspicious,
+)
 from fuzzfarm.harness.protocol.spec import Spec, read
 from fuzzfarm.harness.workers import confinement, limits, sanitizer, server_guidance, startup
 from fuzzfarm.harness.workers.context import WorkerContext
@@ -42,6 +50,10 @@ from fuzzfarm.targets.discovery.registry import BUILT_IN
 from fuzzfarm.targets.support import operation_reports
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.toolkit import cpu_time, remarks, vocabulary
+from fuzzfarm.targets.toolkit.kinds import spelled
+
+if TYPE_CHECKING:
+    from fuzzfarm.targets.frontends.pytest.suite import TestSuite
 
 INTERNAL_ERROR = 70
 REQUESTED_EXITS = (SystemExit, KeyboardInterrupt)
@@ -82,6 +94,8 @@ def work(drive: Drive, spec: Spec, channel: Channel, loaded: Loaded) -> int:
     The engine normally exits the process; if fuzzing cannot start or continue, return an exit code.
     """
     channel.send(Begun(os.getpid()))
+    if spec.test_files and loaded.suite is not None:
+        _keep_own_tests(spec, loaded, loaded.suite)
     send_limits(loaded, channel)
     omissions.connect(channel)
     import_time.connect(channel)
@@ -147,24 +161,60 @@ def load(drive: Drive, spec: Spec, channel: Channel) -> Loaded | None:
             hooks=hooks()._replace(compares=drive.compares),
         )
     except FarmError as error:
+        if spec.test_files:  # another job's file may be the cause
+            channel.send(Apart())
+            return None
         if sources and not isinstance(error, MissingError):
             channel.send(Suspicious())
         channel.send(Refused(confinement.explained(error), error.exit_code))
         return None
-    preloaded.instrument_all()
-    variants.find_holders()
     if loaded.subject.described is None:  # otherwise the user has not written these names
         misspelled.report(loaded.own, alternatives=spec.package.startswith(f"{BUILT_IN}."))
-    modules = _modules_of(loaded.suite.is_own) if loaded.suite else loaded.own
     coverage.collect_custom_coverage()
-    words = code_words.words_of(modules)
+    # The words of a shared suite's test files belong to their own jobs.
+    _prepare_code(spec, loaded, loaded.suite.modules() if loaded.suite and spec.test_files else ())
+    return loaded
+
+
+def _prepare_code(spec: Spec, loaded: Loaded, without: Collection[str] = ()) -> None:
+    """Instrument the modules that the import hooks have missed, and collect the subject's words."""
+    preloaded.instrument_all()
+    variants.find_holders()
+    if loaded.suite is None:
+        modules, words = loaded.own, code_words.words_of(loaded.own)
+    else:
+        modules = _modules_of(loaded.suite.is_own)
+        words = code_words.best(code_words.words_in({*modules}.difference(without)))
     if spec.extensions:
         from fuzzfarm.targets.toolkit.binaries.constants import library_words
 
         words = code_words.best(set(words).union(*map(library_words, spec.extensions)))
     vocabulary.set_words(code_words.without_secrets(words, spec.secrets))
     cpu_time.bare = Bare(modules)
-    return loaded
+
+
+def is_served(spec: Spec, loaded: Loaded) -> bool:
+    """Return whether a suite that was collected for several jobs has the tests of this one."""
+    return loaded.suite is not None and loaded.suite.has_tests_in(_test_file(spec))
+
+
+def _test_file(spec: Spec) -> str:
+    return shlex.split(spelled(spec.subject).argument)[0]
+
+
+def _keep_own_tests(spec: Spec, loaded: Loaded, suite: TestSuite) -> None:
+    """Reduce a suite that was collected for several jobs to the tests of this one."""
+    others = suite.modules()
+    loaded.keep_only(_test_file(spec))
+    if suite.libraries:
+        _prepare_code(spec, loaded, others - suite.modules())
+    else:
+        _add_words(spec, suite.modules())
+
+
+def _add_words(spec: Spec, modules: Collection[str]) -> None:
+    found = code_words.without_secrets(code_words.best(code_words.words_in(modules)), spec.secrets)
+    vocabulary.set_words(code_words.best({*vocabulary.words(), *found}))
 
 
 def _modules_of(is_own: Callable[[str], bool]) -> tuple[str, ...]:
@@ -181,8 +231,7 @@ def expect_imports(spec: Spec) -> None:
     def learn() -> None:
         new = sources.keys() - known
         known.update(new)
-        found = code_words.without_secrets(code_words.best(code_words.words_in(new)), spec.secrets)
-        vocabulary.set_words(code_words.best({*vocabulary.words(), *found}))
+        _add_words(spec, new)
 
     late_imports.begin(learn)
 

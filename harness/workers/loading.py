@@ -76,6 +76,8 @@ class Loaded:
     """A function that returns the values in an input for the detectors, unless it is one value."""
     has_words: Callable[[bytes], bool] = lambda _: True
     """A function that returns whether an input's words are its content, and not its encoding."""
+    keep_only: Callable[[str], None] = lambda _: None
+    """A function that reduces a suite to one of `Spec.test_files`."""
 
     @property
     def own(self) -> tuple[str, ...]:
@@ -97,6 +99,8 @@ class LoadRequest(NamedTuple):
     instrumented: bool
     rewrite: Rewrite | None
     hooks: Hooks
+    test_files: tuple[str, ...] = ()
+    """See `Spec.test_files`."""
 
 
 Loader = Callable[[Loaded, LoadRequest], Loaded]
@@ -125,7 +129,7 @@ def load_job(
     sys.path.extend(path for path in spec.sys_path if path not in sys.path)
     store = code_cache.folder()
     if store is not None and spec.package != PYTEST:  # a suite uses the directory that pytest reads
-        os.environ.setdefault("HYPOTHESIS_STORAGE_DIRECTORY", str(store / "hypothesis"))
+        os.environ.setdefault("HYPOTHESIS_STORAGE_DIRECTORY", str(store / code_cache.HYPOTHESIS))
     chosen = spelled(spec.subject)
     check, subject = check_and_subject(spec)
     _choose_versions(spec, subject)
@@ -148,7 +152,9 @@ def load_job(
         check = _with_flags(check, adapter)
     inputs = check.inputs(subject)
     loader: Loader = load(spec.loader or BYTES_LOADER)
-    request = LoadRequest(f"check {spec.check} of {name}", instrumented, rewrite, hooks)
+    request = LoadRequest(
+        f"check {spec.check} of {name}", instrumented, rewrite, hooks, spec.test_files
+    )
     watching = detectors.for_check(spec, check, subject)
     loaded = Loaded(check, subject, inputs, _never, adapter, None, detectors=watching)
     loaded = loader(loaded, request)

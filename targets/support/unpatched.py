@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import contextlib
 import functools
+import itertools
 import operator
 import pathlib
 import sys
@@ -71,8 +72,42 @@ class _Namespace:
             (operator.setitem if isinstance(owner, dict) else setattr)(owner, name, value)
 
 
+class _Importers:
+    """The names that hundreds of modules have imported, which are compared all at once."""
+
+    def __init__(self) -> None:
+        self._namespaces: list[dict[str, Any]] = []
+        self._names: list[str] = []
+        self._originals: list[Any] = []
+
+    def add(self, namespace: dict[str, Any], name: str) -> None:
+        """Record the original value of a name."""
+        self._namespaces.append(namespace)
+        self._names.append(name)
+        self._originals.append(namespace[name])
+
+    def restore(self, patches: list[_Patch]) -> None:
+        """Give each name its original value, and add the replaced values to `patches`."""
+        values = list(map(dict.get, self._namespaces, self._names, itertools.repeat(_DELETED)))
+        if all(map(operator.is_, values, self._originals)):
+            return  # the usual case, at the speed of C
+        for namespace, name, original, value in zip(
+            self._namespaces, self._names, self._originals, values, strict=False
+        ):
+            if value is not original:
+                patches.append((functools.partial(_set_item, namespace), name, value))
+                namespace[name] = original
+
+
+def _set_item(namespace: dict[str, Any], name: str, value: Any) -> None:
+    if value is _DELETED:
+        del namespace[name]
+    else:
+        namespace[name] = value
+
+
 _standard: Final[list[_Namespace]] = []
-_importers: Final[list[_Namespace]] = []
+_importers: Final = _Importers()
 _known: Final[set[str]] = set()
 
 
@@ -85,18 +120,19 @@ def remember() -> None:
         methods = [name for name in dir(pathlib.Path) if not name.startswith("_")]
         _standard.append(_Namespace(pathlib.Path, methods))
         for name in modules:
-            _add(_standard, sys.modules[name], lambda _: True)
+            now = vars(sys.modules[name])
+            _standard.append(_Namespace(now, _imported_names(now)))
     for new in sys.modules.keys() - _known:
         _known.add(new)
         if new.startswith(_IMPORTERS) and ".tests." not in new:
-            _add(_importers, sys.modules.get(new), _is_from_standard)
+            now = getattr(sys.modules.get(new), "__dict__", {})
+            for name in _imported_names(now):
+                if _is_from_standard(now[name]):
+                    _importers.add(now, name)
 
 
-def _add(namespaces: list[_Namespace], module: object, wanted: Callable[[Any], bool]) -> None:
-    now = getattr(module, "__dict__", {})
-    names = [name for name, it in now.items() if issubclass(type(it), _IMPORTED) and wanted(it)]
-    if names:
-        namespaces.append(_Namespace(now, names))
+def _imported_names(namespace: Mapping[str, Any]) -> list[str]:
+    return [name for name, value in namespace.items() if issubclass(type(value), _IMPORTED)]
 
 
 def _is_from_standard(value: Any) -> bool:
@@ -121,8 +157,7 @@ class Patches:
         for namespace in _standard:
             namespace.restore(self._undone)
         if len(self._undone) > before:
-            for namespace in _importers:
-                namespace.restore(self._undone)
+            _importers.restore(self._undone)
 
     def apply(self) -> None:
         """Reapply the patches that `undo` removed."""
@@ -132,8 +167,9 @@ class Patches:
 
     def __enter__(self) -> None:
         # There is no shortcut here: a signal may arrive when patches are half applied or undone.
-        for namespace in (*_standard, *_importers):
+        for namespace in _standard:
             namespace.restore(self._undone)
+        _importers.restore(self._undone)
 
     def __exit__(self, *_error: object) -> None:
         self.apply()

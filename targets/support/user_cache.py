@@ -12,6 +12,8 @@ from typing import Final
 
 SEEDS: Final = "seeds"
 """The name of the subfolder with the seeds that were collected for functions."""
+PORTABLE: Final = "FUZZ_CODE_CACHE"
+"""The environment variable that moves `portable_folder` out of `folder`."""
 
 
 @functools.cache
@@ -23,16 +25,32 @@ def folder() -> pathlib.Path | None:
     """
     if sys.pycache_prefix is not None:
         return pathlib.Path(sys.pycache_prefix)
-    for candidate in _candidates():
-        try:
-            pathlib.Path(candidate).mkdir(0o700, parents=True, exist_ok=True)
-            # Code is loaded from here, so other users must not be able to write to it.
-            status = os.lstat(candidate)
-        except OSError:
-            continue
-        if status.st_uid == os.geteuid() and not status.st_mode & 0o022 and os.access(candidate, 7):
-            return pathlib.Path(candidate)
-    return None
+    # Code is loaded from here, so other users must not be able to write to it.
+    return next((pathlib.Path(name) for name in _candidates() if _is_private(name)), None)
+
+
+@functools.cache
+def portable_folder() -> pathlib.Path | None:
+    """Return the folder for the entries that are valid on any machine, or None if there is none.
+
+    These entries are named by their content, and hold no constant from a file of the project. CI
+    can therefore keep the folder that `FUZZ_CODE_CACHE` names, even if others may read it.
+    """
+    named = os.environ.get(PORTABLE, "")
+    if pathlib.PurePath(named).is_absolute() and _is_private(named):
+        return pathlib.Path(named)
+    return folder()
+
+
+def _is_private(candidate: str) -> bool:
+    """Create a folder, and return whether only this user can write to it."""
+    try:
+        pathlib.Path(candidate).mkdir(0o700, parents=True, exist_ok=True)
+        status = os.lstat(candidate)
+    except OSError:
+        return False
+    is_own = status.st_uid == os.geteuid() and not status.st_mode & 0o022
+    return is_own and os.access(candidate, os.R_OK | os.W_OK | os.X_OK)
 
 
 def _candidates() -> Iterator[str]:

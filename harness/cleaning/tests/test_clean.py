@@ -37,7 +37,8 @@ def home(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> Home:
     (tmp_path / "tmp").mkdir()
     monkeypatch.setenv("TMPDIR", str(tmp_path / "tmp"))
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path / "tmp"))
-    monkeypatch.setattr(code_cache, "folder", lambda: tmp_path / "cache")
+    for name in ("folder", "portable_folder"):
+        monkeypatch.setattr(code_cache, name, lambda: tmp_path / "cache")
     monkeypatch.setenv("FUZZ_HOME", str(tmp_path / "home"))
     return open_home(tmp_path / "home")
 

@@ -16,6 +16,13 @@ def import_engine() -> None:
         importlib.import_module(f"{__package__}.{'unguided.calls' if is_old() else 'self_test'}")
 
 
+def import_worker(module: str) -> None:
+    """Import a module of the guided worker in a fork server, so that no fork has to."""
+    if not is_old():
+        with contextlib.suppress(Exception):  # `problem` reports it
+            importlib.import_module(f"{__package__}.{module}")
+
+
 @functools.cache
 def problem(*, of_suite: bool) -> str:
     """Return why the engine cannot guide this Hypothesis, and the fix; empty if it can."""

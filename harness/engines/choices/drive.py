@@ -6,7 +6,7 @@ import pathlib
 import sys
 from collections.abc import Callable
 
-from fuzzfarm.harness.engines.choices import compatibility, guidance
+from fuzzfarm.harness.engines.choices import compatibility, guidance, unicode_tables
 from fuzzfarm.harness.engines.choices.feedback import Feedback
 from fuzzfarm.harness.instrumentation import omissions, string_hooks
 from fuzzfarm.harness.protocol.spec import Spec
@@ -42,6 +42,7 @@ class _Guided:
 
 def _make(context: WorkerContext) -> lifecycle.FuzzingLoop:
     spec, loaded = context.spec, context.loaded
+    unicode_tables.share()
     reason = compatibility.problem(of_suite=loaded.suite is not None)
     reason = reason or guidance.earlier_problem(pathlib.Path(spec.folder))
     if not reason:

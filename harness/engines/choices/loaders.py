@@ -5,7 +5,7 @@ from __future__ import annotations
 import dataclasses
 from typing import TYPE_CHECKING, cast
 
-from fuzzfarm.harness.engines.choices import compatibility, guidance
+from fuzzfarm.harness.engines.choices import compatibility, guidance, unicode_tables
 from fuzzfarm.harness.failures import ownership
 from fuzzfarm.harness.instrumentation import import_hook, stale_bytecode
 from fuzzfarm.harness.workers.loading import Describer, Loaded, LoadRequest
@@ -17,6 +17,7 @@ if TYPE_CHECKING:
 
 def load_test(loaded: Loaded, request: LoadRequest) -> Loaded:
     """Add the Hypothesis test of a `Property` or `Machine`."""
+    unicode_tables.share()
     check = cast("Property | Machine", loaded.check)
     case: Describer
     if compatibility.problem(of_suite=False):
@@ -26,6 +27,8 @@ def load_test(loaded: Loaded, request: LoadRequest) -> Loaded:
     else:
         from fuzzfarm.harness.engines.choices.cases import case_of
 
+        if request.instrumented:
+            compatibility.import_worker("worker")
         case = case_of(check, loaded.adapter, request.where, loaded.detectors)
     return dataclasses.replace(loaded, run=case.run, case=case)
 
@@ -34,6 +37,10 @@ def load_suite(loaded: Loaded, request: LoadRequest) -> Loaded:
     """Collect a suite, and instrument the modules that it imports from its project."""
     suite: TestSuite = loaded.adapter
     compatibility.import_engine()
+    unicode_tables.share()
+    if request.instrumented:
+        compatibility.import_worker("suites.suite_worker")
+    suite.collect_with(request.test_files)
 
     def ready() -> None:
         stale_bytecode.reject_in_pytest()
@@ -51,7 +58,17 @@ def load_suite(loaded: Loaded, request: LoadRequest) -> Loaded:
     suite.configure(ready)
     guidance.pass_over_own_modules()  # Hypothesis's plugin gathers constants during collection
     suite.collect()
-    ownership.current = ownership.Project(str(suite.root), suite.installed(), suite.libraries)
+
+    def adopt_libraries() -> None:
+        ownership.current = ownership.Project(str(suite.root), suite.installed(), suite.libraries)
+        if request.instrumented and suite.libraries and not compatibility.problem(of_suite=True):
+            import_hook.install(suite.libraries, request.rewrite, request.hooks)
+
+    def keep_only(file: str) -> None:
+        suite.keep_only(file)
+        adopt_libraries()
+
+    adopt_libraries()
     case: Describer
     if compatibility.problem(of_suite=True):
         from fuzzfarm.harness.engines.choices.unguided import suite_cases as unguided_cases
@@ -60,7 +77,5 @@ def load_suite(loaded: Loaded, request: LoadRequest) -> Loaded:
     else:
         from fuzzfarm.harness.engines.choices.suites import suite_cases
 
-        if request.instrumented and suite.libraries:
-            import_hook.install(suite.libraries, request.rewrite, request.hooks)
         case = suite_cases.OfSuite(suite, loaded.detectors)
-    return dataclasses.replace(loaded, run=case.run, case=case, suite=suite)
+    return dataclasses.replace(loaded, run=case.run, case=case, suite=suite, keep_only=keep_only)

@@ -166,6 +166,8 @@ def test_unused_entries_are_removed(
 ) -> None:
     """Entries in use and the user's own files stay."""
     monkeypatch.setattr(code_cache, "folder", lambda: tmp_path)
+    monkeypatch.setattr(code_cache, "portable_folder", lambda: tmp_path)
+    monkeypatch.delenv("PYTHONPYCACHEPREFIX", raising=False)
     old_s = time.time() - 2 * code_cache.UNUSED_S
     files = [tmp_path / code_cache.INSTRUMENTED / "ab" / name for name in ("unused", "used")]
     files += [tmp_path / "bytecode" / "old.pyc", tmp_path / "other"]

@@ -11,7 +11,7 @@ compiled = dataclass_cache.compiled.__wrapped__
 
 @pytest.fixture
 def folder(tmp_path, monkeypatch):
-    monkeypatch.setattr(code_cache, "folder", lambda: tmp_path)
+    monkeypatch.setattr(code_cache, "portable_folder", lambda: tmp_path)
     return tmp_path / code_cache.METHODS
 
 

@@ -251,7 +251,7 @@ def test_patching_may_use_instrumented_modules_and_leaves_no_coverage_in_them(tm
         import sys
         from fuzzfarm.harness.instrumentation import branch_counts, code_cache, import_hook
         from fuzzfarm.harness.instrumentation import patch_cache, preloaded, string_hooks
-        code_cache.folder = lambda: None
+        code_cache.folder = code_cache.portable_folder = lambda: None
         names = ["toy", "ast", "contextlib", "dis"]
         import_hook.install(names, string_hooks.rewritten, patch_cache.Hooks(True, False))
         preloaded.instrument_all()

@@ -81,7 +81,7 @@ def test_a_function_that_atheris_cannot_patch_stays_plain(tmp_path: pathlib.Path
             usual(self)
 
         instrument_bytecode.Instrumentor.trace_control_flow = fails
-        bytecode.folder = lambda: None
+        bytecode.portable_folder = lambda: None
         instrument.install(["toy"])
         import toy
         feedback, seen = Feedback(), []

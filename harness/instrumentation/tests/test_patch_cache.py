@@ -48,7 +48,8 @@ def patched(tmp_path, monkeypatch):
         return taken
 
     monkeypatch.setattr(patch_cache, "_new_patch", noting)
-    monkeypatch.setattr(code_cache, "folder", lambda: tmp_path / "cache")
+    for name in ("folder", "portable_folder"):
+        monkeypatch.setattr(code_cache, name, lambda: tmp_path / "cache")
     monkeypatch.setattr(variants, "sources", {})
     monkeypatch.setattr(sys.modules["atheris"], "_trace_cmp", string_hooks.compares)
     return take

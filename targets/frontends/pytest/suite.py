@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import dataclasses
 import functools
+import os
 import pathlib
 import shlex
 import sys
@@ -71,6 +72,8 @@ class TestSuite:
         self.latest = ""
         """The test that is running, or else the one that ran last."""
         self._ignores_xfail = False
+        self._is_shared = False
+        self._root_prefix = ""
 
     @property
     def tests(self) -> tuple[str, ...]:
@@ -80,6 +83,14 @@ class TestSuite:
     def intercept_with(self, interceptor: Interceptor) -> None:
         """Use another interceptor of `@given` calls. Call this before any test is imported."""
         self._interceptor = self._watcher.interceptor = interceptor
+
+    def collect_with(self, files: Sequence[str]) -> None:
+        """Collect these files instead, if there are any. `keep_only` then chooses one of them.
+
+        Call this before `configure`.
+        """
+        if files:
+            self._arguments, self._is_shared = tuple(map(relocated, files)), True
 
     def configure(self, ready: Callable[[], None]) -> None:
         """Load the project's pytest configuration. Raise FarmError if pytest rejects it.
@@ -91,6 +102,7 @@ class TestSuite:
 
         def begins(config: Any) -> None:
             self.root = pathlib.Path(config.rootpath)
+            self._root_prefix = f"{self.root}/".replace("//", "/")
             # Add the root as `python -m pytest` does, but last, so an installed package wins.
             sys.path.append(str(self.root))
             ready()
@@ -130,7 +142,8 @@ class TestSuite:
         except Exception as error:  # the hooks of plugins and of conftest.py may raise anything
             cause = f"{type(error).__name__}: {first_line(error)}"
             raise FarmError(f"pytest {given}: a plugin or conftest.py raised {cause}") from error
-        if self._watcher.broken and not self._config.getoption("continue_on_collection_errors"):
+        goes_on = self._is_shared or self._config.getoption("continue_on_collection_errors")
+        if self._watcher.broken and not goes_on:
             raise FarmError(
                 f"pytest {given}: {self._first_broken()}; to fuzz the other files, add pytest's "
                 "--continue-on-collection-errors"
@@ -148,11 +161,43 @@ class TestSuite:
                 f"pytest {given}: no Hypothesis test among the {len(session.items)} collected "
                 f"tests: {self._first_broken() or next(skipped, hint)}"
             )
-        if not self.installed():
-            modules = [item.module.__name__ for item in self._items.values()]
-            modules += [name for name in sys.modules if name.rpartition(".")[2] == "conftest"]
-            is_local = functools.partial(self._is_local_module, local_modules())
-            self.libraries = installed_under_test(modules, is_local)
+        if not self._is_shared:
+            self._find_libraries(lambda _conftest: True)
+
+    def has_tests_in(self, file: str) -> bool:
+        """Return whether a file was collected without an error, and has Hypothesis tests."""
+        has_tests = any(self._is_in(file, test) for test in self._items)
+        return has_tests and not any(self._is_in(file, name) for name in self._watcher.broken)
+
+    def keep_only(self, file: str) -> None:
+        """Reduce the suite to the tests of one file, as if only that had been collected."""
+        self._items = {test: item for test, item in self._items.items() if self._is_in(file, test)}
+        for reason, names in self.left_out.items():
+            self.left_out[reason] = [name for name in names if self._is_in(file, name)]
+        folders = self._path_of(file).parents
+        self._find_libraries(lambda conftest: pathlib.Path(conftest).parent in folders)
+
+    def modules(self) -> set[str]:
+        """Return the names of the modules that contain the tests."""
+        return {item.module.__name__ for item in self._items.values()}
+
+    def _is_in(self, file: str, name: str) -> bool:
+        """Return whether pytest's ID of a test or a collector belongs to a file."""
+        return self.root / name.partition("::")[0] == self._path_of(file)
+
+    def _path_of(self, file: str) -> pathlib.Path:
+        return pathlib.Path(os.path.normpath(self._config.invocation_params.dir / relocated(file)))
+
+    def _find_libraries(self, applies: Callable[[str], bool]) -> None:
+        """Set `libraries`. `applies` takes the path of a conftest.py."""
+        if self.installed():
+            return
+        modules = sorted(self.modules())
+        for name, module in [*sys.modules.items()]:
+            if name.rpartition(".")[2] == "conftest" and applies(getattr(module, "__file__", "")):
+                modules.append(name)
+        is_local = functools.partial(self._is_local_module, local_modules())
+        self.libraries = installed_under_test(modules, is_local)
 
     def _is_local_module(self, copies: Sequence[str], name: str) -> bool:
         """Return whether a module is in the project or its workspace, or installed from there."""
@@ -296,13 +341,12 @@ class TestSuite:
                     return name
         return ""
 
-    @unpatched.unpatched  # a test case may import a module
     def is_own(self, path: str) -> bool:
         """Return whether a file is project code: below the root, and not an installed package."""
-        file = pathlib.Path(path)
-        if not file.is_relative_to(self.root) or file.is_relative_to(sys.prefix):
+        # A test case may import a module while `pathlib` is patched, and this runs for each module.
+        if not path.startswith(self._root_prefix) or path.startswith(f"{sys.prefix}/"):
             return False
-        return _OUTSIDE.isdisjoint(file.relative_to(self.root).parts)
+        return _OUTSIDE.isdisjoint(path.removeprefix(self._root_prefix).split("/"))
 
     def installed(self) -> tuple[str, ...]:
         """Return the top-level modules of the project's own distribution, if it is installed."""

@@ -82,7 +82,7 @@ def _own_folders() -> tuple[str, ...]:
         pathlib.Path(os.__file__).parent,
         *map(pathlib.Path, sys.modules["fuzzfarm"].__path__),
     ]
-    folders += filter(None, [user_cache.folder()])
+    folders += filter(None, [user_cache.folder(), user_cache.portable_folder()])
     return tuple(f"{form}/" for folder in folders for form in (folder, os.path.realpath(folder)))
 
 

@@ -14,7 +14,8 @@ from fuzzfarm.targets.support import unpatched
 @pytest.fixture(autouse=True)
 def _remembered(monkeypatch: pytest.MonkeyPatch) -> None:
     """Record the originals for one test; other tests of this process must not inherit them."""
-    for name, empty in (("_standard", []), ("_importers", []), ("_known", set[str]())):
+    fresh = {"_standard": [], "_importers": unpatched._Importers(), "_known": set()}
+    for name, empty in fresh.items():
         monkeypatch.setattr(unpatched, name, empty)
     unpatched.remember()
 
