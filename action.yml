@@ -138,6 +138,17 @@ runs:
         path: ${{ runner.temp }}/fuzzfarm/build-cache
         key: ${{ steps.lookup.outputs.builds-key }}
 
+    - name: Restore the compiled and instrumented code from the cache
+      id: code
+      if: steps.lookup.outputs.code-key
+      uses: actions/cache/restore@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+      with:
+        path: ${{ runner.temp }}/fuzzfarm/code-cache
+        key: ${{ steps.lookup.outputs.code-key }}
+        restore-keys: |
+          fuzzfarm.code|${{ steps.names.outputs.job }}|
+          fuzzfarm.code|
+
     - name: Run fuzzfarm
       id: farm
       if: "!steps.lookup.outputs.code"
@@ -240,6 +251,13 @@ runs:
       with:
         path: ${{ runner.temp }}/fuzzfarm/build-cache
         key: ${{ steps.lookup.outputs.builds-key }}
+
+    - name: Save the compiled and instrumented code to the cache
+      if: steps.lookup.outputs.code-key && steps.code.outputs.cache-matched-key != steps.lookup.outputs.code-key && steps.farm.outputs.mode == 'hunt' && (steps.farm.outputs.code == '0' || steps.farm.outputs.code == '1')
+      uses: actions/cache/save@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+      with:
+        path: ${{ runner.temp }}/fuzzfarm/code-cache
+        key: ${{ steps.lookup.outputs.code-key }}
 
     - name: Fail the job if fuzzfarm failed
       if: always()

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import datetime
+import os
 import re
 import shutil
 import sys
+import zlib
 from collections.abc import Mapping
 
 from fuzzfarm.reports.action import earlier_artifacts, github, native
@@ -17,6 +20,8 @@ def outputs(inputs: ActionInputs, environment: Mapping[str, str]) -> dict[str, s
     found = {"private": private}
     if not inputs.runs_jobs:
         return found
+    if inputs.corpus != "artifact":
+        found["code-key"] = _code_key(inputs, environment)
     if builds := native.cache_key(inputs, environment):
         found["builds-key"] = builds
     key = environment.get("FUZZFARM_CACHE_KEY", "")
@@ -28,6 +33,16 @@ def outputs(inputs: ActionInputs, environment: Mapping[str, str]) -> dict[str, s
     if inputs.mode == "hunt":
         earlier_artifacts.close_gap(inputs, environment, branch)
     return found
+
+
+def _code_key(inputs: ActionInputs, environment: Mapping[str, str]) -> str:
+    """Return the key of the code cache, which changes each week and with the action's version.
+
+    Any other entry is valid too, but lacks more of the code.
+    """
+    year, week, _ = datetime.datetime.now(datetime.UTC).isocalendar()
+    version = zlib.crc32(os.fsencode(environment.get("GITHUB_ACTION_PATH", "")))
+    return f"fuzzfarm.code|{inputs.name}|{year}-{week}-{version:08x}"
 
 
 def is_own_key(key: str, name: str) -> bool:

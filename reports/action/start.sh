@@ -61,6 +61,11 @@ if [ "${1:-}" = extras ]; then
   exit
 fi
 
+# action.yml keeps this folder between runs.
+mkdir -p "$folder/code-cache"
+chmod 700 "$folder/code-cache"
+export FUZZ_CODE_CACHE="${FUZZ_CODE_CACHE:-$folder/code-cache}"
+
 # A job that may write to the repository must not import anything from the checkout.
 if [ "${FUZZFARM_MODE:-}" = publish ] && [ "${1:-}" != issues ]; then unset PYTHONPATH; fi
 exec "$farm/bin/python" -P -m fuzzfarm.reports.action "$@"

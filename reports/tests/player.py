@@ -21,6 +21,7 @@ import venv
 
 import yaml
 
+from fuzzfarm.targets.support import user_cache
 from fuzzfarm.targets.support.uv_program import find_uv
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
@@ -83,6 +84,9 @@ class Github:
 
     installs_uv: bool = False
     """Whether each job installs uv, which takes half of the time of a short job."""
+
+    starts_cold: bool = False
+    """Whether jobs have only the code cache that the action keeps, and not that of the tests."""
 
     pythons: dict[str, str] = dataclasses.field(default_factory=dict)
     """The interpreters that actions/setup-python offers by version, if not the current one."""
@@ -155,6 +159,11 @@ class Machine:
         self.summary = ""
         self.variables = {"PATH": f"{hub.programs}{os.pathsep}{os.environ['PATH']}"}
         """The environment variables of the job, which steps can extend."""
+        if hub.starts_cold:
+            self.variables["XDG_CACHE_HOME"] = str(folder / "cache")
+            self.variables["UV_CACHE_DIR"] = _uv_cache()
+        else:
+            self.variables[user_cache.PORTABLE] = str(user_cache.portable_folder())
         self.outputs: dict = {}
         """The outputs of the farm's action."""
 
@@ -318,6 +327,11 @@ class Machine:
             shutil.copytree(
                 place, path if len(places) == 1 else path / place.name, dirs_exist_ok=True
             )
+
+
+def _uv_cache() -> str:
+    command = [find_uv(), "cache", "dir"]
+    return subprocess.run(command, capture_output=True, text=True, check=True).stdout.strip()
 
 
 class ActionError(Exception):
