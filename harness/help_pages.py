@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import inspect
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping
 from typing import Any, Final
 
 import click
@@ -42,29 +42,35 @@ class GroupedOptions(click.Command):
 
 
 class GroupedCommands(click.Group):
-    """A group whose help lists its commands in `sections`, each with its whole first sentence."""
+    """A group whose help lists its commands in `sections`: titles, each with their summaries."""
 
     def __init__(
-        self, *args: Any, sections: Mapping[str, Sequence[str]] | None = None, **rest: Any
+        self, *args: Any, sections: Mapping[str, Mapping[str, str]] | None = None, **rest: Any
     ) -> None:
         super().__init__(*args, context_settings=SETTINGS, **rest)
         self._sections = sections or {}
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        """Write one section for each purpose."""
-        commands = {name: self.get_command(ctx, name) for name in self.list_commands(ctx)}
-        rows = {
-            name: (name, " ".join(inspect.cleandoc(it.help or "").partition("\n\n")[0].split()))
-            for name, it in commands.items()
-            if it is not None and not it.hidden
-        }
+        """Write one section for each purpose. Load only the commands that are in no section."""
+        known = {name: text for part in self._sections.values() for name, text in part.items()}
+        rows = {}
+        for name in self.list_commands(ctx):
+            if name in known:
+                rows[name] = (name, known[name])
+            elif (command := self.get_command(ctx, name)) is not None and not command.hidden:
+                rows[name] = (name, summary_of(command))
         _write(formatter, rows, self._sections, "Commands")
+
+
+def summary_of(command: click.Command) -> str:
+    """Return the whole first paragraph of a command's help, in one line."""
+    return " ".join(inspect.cleandoc(command.help or "").partition("\n\n")[0].split())
 
 
 def _write(
     formatter: click.HelpFormatter,
     rows: Mapping[str, tuple[str, str]],
-    groups: Mapping[str, Sequence[str]],
+    groups: Mapping[str, Collection[str]],
     other_title: str,
 ) -> None:
     grouped = {name for names in groups.values() for name in names}

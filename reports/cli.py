@@ -14,6 +14,9 @@ def main() -> int:
 def _main() -> int:
     if (code := entry.enter("reports", "fuzzfarm.reports")) is not None:
         return code
+    from fuzzfarm.harness.workers import startup
+
+    startup.begin()
     from fuzzfarm.harness import exit_status
     from fuzzfarm.reports.command_group import reports
 

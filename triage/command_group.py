@@ -11,11 +11,34 @@ VERBS = (
     *("keep", "accept", "dismiss", "merge", "split", "export", "import", "file"),
 )
 SECTIONS = {
-    "Inspect": ("list", "show", "explain", "fingerprint"),
-    "Investigate": ("verify", "minimize", "bisect", "group"),
-    "Decide": ("keep", "accept", "dismiss", "merge", "split"),
-    "Share": ("file", "export", "import"),
+    "Inspect": {
+        "list": "List the stored crashes in groups by probable cause, the most severe first.",
+        "show": "Show a crash's explanation, group, history, stack and input.",
+        "explain": "Explain why A and B do or do not count as the same crash.",
+        "fingerprint": "Print the fingerprint of the last failure in each FILE.",
+    },
+    "Investigate": {
+        "verify": "Replay crashes in fresh processes and update their states.",
+        "minimize": "Reduce a crash's input while it fails in the same way.",
+        "bisect": "Find the commit or the releases that introduced and fixed a crash.",
+        "group": (
+            "Find the lines that only failing inputs execute, to improve the groups of crashes."
+        ),
+    },
+    "Decide": {
+        "keep": "Store crash inputs in the repository as regression tests.",
+        "accept": "Mark a crash as known and tolerated.",
+        "dismiss": "Remove crashes that came from a wrong test.",
+        "merge": "Merge crashes that are the same bug into the first one.",
+        "split": "Take a crash out of its group, or split a crash that covers two different bugs.",
+    },
+    "Share": {
+        "file": "File one GitHub issue for each group of crashes, and keep it up to date.",
+        "export": "Export crashes as tests or as a report.",
+        "import": "Import crashes from other machines or other fuzzers.",
+    },
 }
+"""The first sentence of each command's help. Importing them all would make `--help` slow."""
 
 
 @click.group(
