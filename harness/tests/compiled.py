@@ -33,11 +33,5 @@ def pytest_collection(session: pytest.Session) -> Generator[None, object, object
         gc.set_threshold(startup.YOUNG)
 
 
-@pytest.hookimpl(tryfirst=True)
-def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Sort the files by name, because every xdist worker must have the same order."""
-    items.sort(key=lambda item: item.nodeid.partition("::")[0])
-
-
 def _is_folder(name: str) -> bool:
     return pathlib.Path(name).is_dir()

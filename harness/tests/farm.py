@@ -14,22 +14,27 @@ import sys
 import textwrap
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any
 
 import psutil
 from hypothesis import core
 
 from fuzzfarm.harness import early_start
+from fuzzfarm.harness.tests import command_server
 from fuzzfarm.harness.tests.lean import FEW_PLUGINS
 from fuzzfarm.targets.support.platform.portable import environment_of
 
 ROOT = pathlib.Path(early_start.ROOT)
-COMMAND = "import sys; from fuzzfarm.{0}.cli import main; sys.exit(main())"
-BYTECODE = ("PYTHONPYCACHEPREFIX", "PYTHONDONTWRITEBYTECODE")
-"""The environment variables that determine where bytecode is cached."""
+COMMAND = _USUAL_COMMAND = "import sys; from fuzzfarm.{0}.cli import main; sys.exit(main())"
+"""The program of a command, which some tests replace."""
+Command = subprocess.Popen[str] | command_server.Forked
+BYTECODE = ("PYTHONPYCACHEPREFIX", "PYTHONDONTWRITEBYTECODE", "PYTHONHASHSEED")
+"""The environment variables that determine where bytecode is cached, and the order of sets."""
 LIMIT_S = 300.0
 """Wall seconds after which a command of a test counts as hung, however busy the machine is."""
+PATIENCE_S = 60.0
+"""Wall seconds to wait for an event that never comes if the behaviour is wrong."""
 
 
 def bytecode_settings() -> dict[str, str]:
@@ -158,36 +163,29 @@ class Farm:
     """A command that runs each command, for example in other namespaces."""
 
     def start(self, *arguments: str, room: str = "harness") -> subprocess.Popen[str]:
-        """Start `fuzz`, or another package's command, in its own process group.
+        """Start `fuzz`, or another package's command, in a new interpreter and process group."""
+        return spawn(room, _seeded(arguments), self.project, self.environment(), self.prefix)
 
-        A command that searches gets pytest's `--hypothesis-seed`, unless the arguments give a seed.
-        """
-        if arguments[:1] in (("run",), ("faults",)):
-            arguments = (arguments[0], "--seed", str(core.global_force_seed), *arguments[1:])
-        return subprocess.Popen(
-            [*self.prefix, sys.executable, "-P", "-c", COMMAND.format(room), *arguments],
-            cwd=self.project,
-            env={
-                "PATH": os.environ["PATH"],
-                "PYTHONPATH": str(ROOT),
-                "FUZZ_HOME": str(self.home),
-                "COLUMNS": "2000",  # so that no sentence of a summary is wrapped
-                **FEW_PLUGINS,
-                **bytecode_settings(),
-                **self.variables,
-            },
-            stdin=subprocess.DEVNULL,
-            stdout=subprocess.PIPE,
-            stderr=subprocess.PIPE,
-            text=True,
-            process_group=0,
-        )
+    def launch(self, *arguments: str, room: str = "harness") -> Command:
+        """Start a command like `start`, but as a fork if that makes no difference to it."""
+        return launch(room, _seeded(arguments), self.project, self.environment(), self.prefix)
+
+    def environment(self) -> dict[str, str]:
+        """Return all environment variables of a command."""
+        return {
+            "PATH": os.environ["PATH"],
+            "PYTHONPATH": str(ROOT),
+            "FUZZ_HOME": str(self.home),
+            "COLUMNS": "2000",  # so that no sentence of a summary is wrapped
+            **FEW_PLUGINS,
+            **bytecode_settings(),
+            **self.variables,
+        }
 
     def fuzz(self, *arguments: str) -> Done:
         """Run `fuzz` with these arguments, and wait for it."""
         began_s = time.monotonic()
-        process = self.start(*arguments)
-        return finish(process, began_s)
+        return finish(self.launch(*arguments), began_s)
 
     def hunt(
         self,
@@ -201,7 +199,7 @@ class Farm:
         That means the given numbers of replayed crashes and dead workers, and that `until` holds.
         """
         began_s = time.monotonic()
-        process = self.start(*arguments)
+        process = self.launch(*arguments)
         while process.poll() is None:
             known = self.crashes.values() if crashes else ()
             judged = sum(record["state"] != "new" for record in known)
@@ -215,7 +213,7 @@ class Farm:
     def triage(self, *arguments: str) -> Done:
         """Run `triage` with these arguments, and wait for it."""
         began_s = time.monotonic()
-        return finish(self.start(*arguments, room="triage"), began_s)
+        return finish(self.launch(*arguments, room="triage"), began_s)
 
     @property
     def crashes(self) -> dict[str, dict[str, Any]]:
@@ -253,6 +251,47 @@ class Farm:
         return left
 
 
+def _seeded(arguments: tuple[str, ...]) -> tuple[str, ...]:
+    """Give a command that searches pytest's `--hypothesis-seed`. A later `--seed` overrides it."""
+    if arguments[:1] in (("run",), ("diff",), ("faults",)):
+        return (arguments[0], "--seed", str(core.global_force_seed), *arguments[1:])
+    return arguments
+
+
+def spawn(
+    room: str,
+    arguments: Sequence[str],
+    folder: pathlib.Path,
+    variables: Mapping[str, str],
+    prefix: Sequence[str] = (),
+) -> subprocess.Popen[str]:
+    """Start the command of a package in a new interpreter, in its own process group."""
+    return subprocess.Popen(
+        [*prefix, sys.executable, "-P", "-c", COMMAND.format(room), *arguments],
+        cwd=folder,
+        env=variables,
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+        text=True,
+        process_group=0,
+    )
+
+
+def launch(
+    room: str,
+    arguments: Sequence[str],
+    folder: pathlib.Path,
+    variables: Mapping[str, str],
+    prefix: Sequence[str] = (),
+) -> Command:
+    """Start a command like `spawn`, but as a fork if that makes no difference to it."""
+    if prefix or COMMAND != _USUAL_COMMAND or not command_server.can_fork(variables):
+        return spawn(room, arguments, folder, variables, prefix)
+    program = "fuzz" if room == "harness" else room
+    return command_server.Forked([program, *arguments], folder, variables)
+
+
 def git(folder: pathlib.Path, *arguments: str) -> str:
     """Run git under a placeholder identity, and return its output."""
     who = ("-c", "user.name=nobody", "-c", "user.email=nobody@localhost")
@@ -260,7 +299,7 @@ def git(folder: pathlib.Path, *arguments: str) -> str:
     return subprocess.run(command, cwd=folder, check=True, capture_output=True, text=True).stdout
 
 
-def finish(process: subprocess.Popen[str], began_s: float) -> Done:
+def finish(process: Command, began_s: float) -> Done:
     """Wait for a command from `Farm.start`, and kill it if it takes too long."""
     try:
         stdout, stderr = process.communicate(timeout=LIMIT_S)

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 import pytest
 
 from fuzzfarm.harness.tests.examples import EXAMPLES
-from fuzzfarm.harness.tests.farm import Farm, write_project
+from fuzzfarm.harness.tests.farm import PATIENCE_S, Farm, write_project
 
 
 @pytest.fixture(scope="session")
@@ -23,7 +23,7 @@ def farm(tmp_path: pathlib.Path, project: pathlib.Path) -> Iterator[Farm]:
     """Yield a farm with a new state directory, and check that no process outlives the test."""
     farm = Farm(tmp_path / "home", project)
     yield farm
-    assert farm.wait_until_alone(2.0) == []
+    assert farm.wait_until_alone(PATIENCE_S) == []
 
 
 @pytest.fixture(autouse=True)

@@ -26,6 +26,7 @@ def _keep_code() -> None:
         sys.pycache_prefix = sys.pycache_prefix or str(place / "bytecode")
         sys.dont_write_bytecode = False
         code_cache.folder.cache_clear()  # the prefix applies from now on, as in the children
+        code_cache.portable_folder.cache_clear()
         os.environ["PYTHONPYCACHEPREFIX"] = sys.pycache_prefix
         os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
 

@@ -5,9 +5,10 @@ import os
 import subprocess
 import sys
 
+from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.support.processes import own_time
 
-CORE = min(os.sched_getaffinity(0))
+CORE = min(host.cores())
 
 
 @contextlib.contextmanager

@@ -316,12 +316,14 @@ def test_exit_codes_are_those_of_the_code() -> None:
 
 
 def test_ci_runs_the_command_of_the_readme() -> None:
-    """`.ci/run` ends with the README's test command, and then the integration tests."""
+    """`.ci/run` has the README's test command, followed by the integration tests."""
     text = (ROOT / "README.md").read_text(encoding="utf-8")
     _, test_command = next(line for line in text.splitlines() if "pytest" in line).split("&&", 1)
     script = (ROOT / ".ci" / "run").read_text(encoding="utf-8")
     command = test_command.split("#")[0].strip()
-    assert script.splitlines()[-2:] == [command, f"{command} -m integration -n 4"]
+    _, found, rest = script.partition(f"\nstep {command} $timings\n")
+    assert found
+    assert "pytest -m integration" in rest
 
 
 def test_the_readme_opens_with_two_commands() -> None:

@@ -1,7 +1,7 @@
 """A pytest plugin that runs tests in parallel, except those marked `alone`.
 
-It uses one process more than there are cores. pytest-xdist has no such marker. Hypothesis tests do
-not fail for being slow under this load. The plugin is named in pyproject.toml.
+It uses one process more than there are cores. pytest-xdist has no such marker. The plugin is
+named in pyproject.toml.
 """
 
 from __future__ import annotations
@@ -13,7 +13,6 @@ import pathlib
 from collections.abc import Generator, Iterator
 
 import pytest
-from hypothesis import HealthCheck, settings
 
 from fuzzfarm.targets.support.platform import host
 
@@ -33,19 +32,6 @@ def _locked(path: pathlib.Path, how: int) -> Iterator[None]:
 def pytest_xdist_auto_num_workers() -> int:
     """Return one worker more than there are cores, because many tests wait for child processes."""
     return len(host.cores()) + 1
-
-
-def pytest_configure() -> None:
-    """Configure Hypothesis before any test module is imported and creates its settings."""
-    settings.register_profile(
-        "busy",
-        # Where CI is set, Hypothesis starts with a profile that rejects `--hypothesis-seed`.
-        parent=settings.get_profile("default"),
-        deadline=None,
-        print_blob=True,
-        suppress_health_check=[HealthCheck.too_slow],
-    )
-    settings.load_profile("busy")
 
 
 @pytest.hookimpl(wrapper=True)

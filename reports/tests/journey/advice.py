@@ -7,9 +7,12 @@ import contextlib
 import html
 import json
 import re
+import shlex
 import zlib
 from collections.abc import Iterator
 from typing import NamedTuple
+
+import click
 
 from fuzzfarm.harness.tests.cli_page import GROUPS, group
 
@@ -73,6 +76,16 @@ def advice_in(output: str) -> Advice:
     commands = [match[match.lastindex].strip() for match in _COMMAND.finditer(text)]
     prose = _OTHER_PROGRAM.sub("", _COMMAND.sub("", text))
     return Advice(commands, _OPTION.findall(_CHECKED_BY_DOCTOR.sub("", prose)))
+
+
+def parse(command: str) -> None:
+    """Raise click's error if the last line of a command has an unknown verb or option."""
+    program, *words = shlex.split(command.splitlines()[-1])
+    current = group(program)
+    while isinstance(current, click.Group):
+        _, current, words = current.resolve_command(click.Context(current), words)
+    # The values may name files, which only exist in the project.
+    current.make_parser(click.Context(current)).parse_args(words)
 
 
 def internal_names(output: str) -> list[str]:

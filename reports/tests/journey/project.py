@@ -16,10 +16,10 @@ import sys
 import time
 from collections.abc import Iterator
 
-from fuzzfarm.harness.tests import farm, portable
+from fuzzfarm.harness.tests import command_server, farm, portable
 from fuzzfarm.harness.tests.farm import Done, git
 from fuzzfarm.harness.tests.lean import FEW_PLUGINS
-from fuzzfarm.reports.tests.journey.advice import advice_in, internal_names
+from fuzzfarm.reports.tests.journey.advice import advice_in, internal_names, parse
 from fuzzfarm.reports.tests.journey.rows import Row
 from fuzzfarm.reports.tests.journey.servers import running
 from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import commit, repository, require
@@ -29,6 +29,24 @@ IGNORED += "local.json\ndev.db\n"
 _READS_ONLY = re.compile(r"(?:fuzz (?:replay|list)|triage (?:show|list))\b")
 _FOR_PROGRAMS = re.compile(r"--json|--format json|--verbose")
 _TOOLS = ("HOME", "CARGO_HOME", "RUSTUP_HOME", "GOCACHE", "GOROOT", "SSL_CERT_FILE")
+_NEEDS_SHELL = re.compile(r"[|&;<>$`*?~\n#\\()[]")
+
+
+def _start(command, folder, variables, *, may_fork):
+    """Start a command line. A plain command of fuzzfarm needs no shell, and can be a fork."""
+    is_plain = command.split()[0] in command_server.PROGRAMS and not _NEEDS_SHELL.search(command)
+    if may_fork and is_plain and command_server.can_fork(variables):
+        return command_server.Forked(shlex.split(command), folder, variables)
+    return subprocess.Popen(
+        ["sh", "-c", command],
+        cwd=folder,
+        env=variables,
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+        text=True,
+        process_group=0,
+    )
 
 
 @dataclasses.dataclass
@@ -41,11 +59,13 @@ class Project:
     bad: str = ""
     followed: dict[str, Done] = dataclasses.field(default_factory=dict)
     """The result of each suggested command, by its text without IDs and budgets."""
+    runs_advice: bool = True
+    """Whether suggested commands are run. Otherwise they are only parsed."""
 
     @classmethod
-    def create(cls, row: Row, parent: pathlib.Path) -> Project:
+    def create(cls, row: Row, parent: pathlib.Path, *, runs_advice: bool = True) -> Project:
         folder = repository(parent / "pairs", {**row.files, ".gitignore": IGNORED})
-        project = cls(row, folder)
+        project = cls(row, folder, runs_advice=runs_advice)
         commit(folder, "Begin")
         project.good = commit(folder, "Release")
         project.set_bug(True)
@@ -77,23 +97,21 @@ class Project:
         """Return the line number of the bug."""
         return self.row.files[self.row.source].partition(self.row.correct)[0].count("\n") + 1
 
-    def shell(self, command: str, **variables: str) -> Done:
+    def shell(self, command: str, *, may_fork: bool = True, **variables: str) -> Done:
         """Run a command line in the project. Its output must have no internal names."""
         path = f"{pathlib.Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
         inherited = {name: os.environ[name] for name in _TOOLS if name in os.environ}
         scratch = self.folder.parent
         if self.row.is_portable:
             variables |= portable.variables(scratch)
-        process = subprocess.Popen(
-            ["sh", "-c", command],
-            cwd=self.folder,
-            env={"PATH": path, **inherited, **FEW_PLUGINS, **farm.bytecode_settings(), **variables},
-            stdin=subprocess.DEVNULL,
-            stdout=subprocess.PIPE,
-            stderr=subprocess.PIPE,
-            text=True,
-            process_group=0,
-        )
+        variables = {
+            "PATH": path,
+            **inherited,
+            **FEW_PLUGINS,
+            **farm.bytecode_settings(),
+            **variables,
+        }
+        process = _start(command, self.folder, variables, may_fork=may_fork)
         done = farm.finish(process, time.monotonic())
         print(f"$ {command}\n{done.stderr}{done.stdout[:5000]}[exit code {done.code}]")
         assert portable.linux_calls(scratch) == []
@@ -130,6 +148,9 @@ class Project:
             command = command.replace("CRASH-ID", self.crash)
         key = " ".join(re.sub(r"-?[0-9a-f]{12,}|--(executions|seed|jobs) \d+", "", command).split())
         if key in self.followed:
+            return
+        if not self.runs_advice and not command.startswith("curl "):
+            parse(command)
             return
         if command.startswith("curl "):
             self.followed[key] = self._request(command, variables)
@@ -171,7 +192,7 @@ class Project:
 
     @functools.cached_property
     def first_run(self) -> Done:
-        return self.shell(self.first_command)
+        return self.shell(self.first_command, may_fork=False)
 
     @property
     def budget(self) -> str:

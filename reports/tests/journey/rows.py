@@ -355,3 +355,8 @@ ROWS |= {
     f"portable-{name}": dataclasses.replace(ROWS[name], is_portable=True)
     for name in ("function", "class", "package", "harness", "hypothesis", "target", "built-in")
 }
+ENGINE_ROWS = {"function", "harness", "hypothesis", "libfuzzer", "go", "api", "wire", "cluster"}
+"""One row for each engine. CI runs the commands that these suggest, and parses those of the rest.
+
+The nightly tier runs them for every row.
+"""

@@ -23,7 +23,7 @@ from fuzzfarm.harness.tests.local_redis import local_redis
 from fuzzfarm.reports.tests.journey.advice import advice_in, readable
 from fuzzfarm.reports.tests.journey.local_data import EDIT, ISOLATED_ROWS, MARKS, careless_project
 from fuzzfarm.reports.tests.journey.project import Project
-from fuzzfarm.reports.tests.journey.rows import ROWS
+from fuzzfarm.reports.tests.journey.rows import ENGINE_ROWS, ROWS
 from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import require
 from fuzzfarm.triage.tests.github_server import REPO, TOKEN, serving
@@ -36,7 +36,9 @@ def project(request, tmp_path_factory):
     missing = [name for name in row.packages if importlib.util.find_spec(name) is None]
     if missing and os.environ.get("FUZZ_REQUIRE") != "all":
         pytest.skip(f"{', '.join(missing)} is not installed")
-    return Project.create(row, tmp_path_factory.mktemp("journey"))
+    is_nightly = "not nightly" not in request.config.option.markexpr
+    runs_advice = is_nightly or request.param in ENGINE_ROWS
+    return Project.create(row, tmp_path_factory.mktemp("journey"), runs_advice=runs_advice)
 
 
 @contextlib.contextmanager

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import dataclasses
-import os
 import pathlib
 import re
 import shutil
@@ -17,7 +16,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 from hypothesis.database import choices_from_bytes, choices_to_bytes
 
-from fuzzfarm.harness.tests.farm import COMMAND, FEW_PLUGINS, ROOT, Done, Farm, bytecode_settings
+from fuzzfarm.harness.tests.farm import ROOT, Done, Farm
 from fuzzfarm.targets.support import stored_choices
 
 pytestmark = pytest.mark.integration
@@ -175,21 +174,8 @@ class Changed(Farm):
 
     packages: pathlib.Path
 
-    def start(self, *arguments: str, room: str = "harness") -> subprocess.Popen[str]:
-        """Start a command."""
-        if arguments[0] == "run":
-            arguments = (*arguments, "--seed", "1")
-        variables = {"PATH": os.environ["PATH"], "PYTHONPATH": f"{self.packages}:{ROOT}"}
-        return subprocess.Popen(
-            [sys.executable, "-P", "-c", COMMAND.format(room), *arguments],
-            cwd=self.project,
-            env={**variables, "FUZZ_HOME": str(self.home), **FEW_PLUGINS, **bytecode_settings()},
-            stdin=subprocess.DEVNULL,
-            stdout=subprocess.PIPE,
-            stderr=subprocess.PIPE,
-            text=True,
-            process_group=0,
-        )
+    def environment(self) -> dict[str, str]:
+        return Farm.environment(self) | {"PYTHONPATH": f"{self.packages}:{ROOT}"}
 
 
 def project_in(folder: pathlib.Path) -> Farm:

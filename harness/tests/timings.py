@@ -1,0 +1,72 @@
+"""A pytest plugin that reports the slowest test files. It is named in pyproject.toml.
+
+CPU time includes the child processes that a test has waited for. Unlike wall time, it hardly
+depends on the tests that run at the same moment.
+"""
+
+from __future__ import annotations
+
+import collections
+import os
+from collections.abc import Generator
+
+import pytest
+
+from fuzzfarm.harness.tests import command_server
+
+
+def pytest_addoption(parser: pytest.Parser) -> None:
+    parser.addoption(
+        "--slowest-files",
+        type=int,
+        default=0,
+        metavar="N",
+        help="Show the CPU and wall time of the N test files that used the most CPU time.",
+    )
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    config.pluginmanager.register(Timings(config.getoption("slowest_files")))
+
+
+def used_cpu_s() -> float:
+    """Return the CPU time of this process and of the children that it has waited for."""
+    times = os.times()
+    children_s = times.children_user + times.children_system + command_server.cpu_s
+    return times.user + times.system + children_s
+
+
+class Timings:
+    """The time of each test file. Workers of pytest-xdist measure it, and their parent adds it."""
+
+    def __init__(self, shown: int) -> None:
+        self._shown = shown
+        self._last_cpu_s = 0.0
+        self._cpu_s = collections.defaultdict(float)
+        self._wall_s = collections.defaultdict(float)
+
+    def pytest_runtest_logstart(self) -> None:
+        self._last_cpu_s = used_cpu_s()
+
+    @pytest.hookimpl(wrapper=True)
+    def pytest_runtest_makereport(self) -> Generator[None, pytest.TestReport, pytest.TestReport]:
+        report = yield
+        now_s = used_cpu_s()
+        report.cpu_s = now_s - self._last_cpu_s  # pytest-xdist passes on extra attributes
+        self._last_cpu_s = now_s
+        return report
+
+    def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
+        file = report.nodeid.partition("::")[0]
+        self._cpu_s[file] += getattr(report, "cpu_s", 0.0)
+        self._wall_s[file] += report.duration
+
+    def pytest_terminal_summary(self, terminalreporter: pytest.TerminalReporter) -> None:
+        if not self._shown:
+            return
+        terminalreporter.section("slowest files")
+        terminalreporter.line(f"{'CPU s':>8} {'wall s':>8}")
+        for file in sorted(self._cpu_s, key=self._cpu_s.get, reverse=True)[: self._shown]:
+            terminalreporter.line(f"{self._cpu_s[file]:8.1f} {self._wall_s[file]:8.1f}  {file}")
+        cpu_s, wall_s = sum(self._cpu_s.values()), sum(self._wall_s.values())
+        terminalreporter.line(f"{cpu_s:8.1f} {wall_s:8.1f}  all {len(self._cpu_s)} files")
