@@ -20,6 +20,7 @@ import signal
 import socket
 import subprocess
 import sys
+import tempfile
 import threading
 import time
 from collections.abc import Mapping, Sequence
@@ -41,8 +42,10 @@ PRELOADED = (
     "packaging.requirements",
 )
 """The modules that many commands import only once they run."""
-_READ_AT_START = ("PYTHON", "LD_", "LC_", "LANG", "TZ", "XDG_", "TMP", "ASAN_", "FUZZ_P", "FUZZ_C")
+_READ_AT_START = ("PYTHON", "LD_", "LC_", "LANG", "TZ", "ASAN_", "FUZZ_P", "FUZZ_C")
 """The prefixes of the environment variables that a process reads before its imports are done."""
+_LOCATE_CACHE = ("HOME", "XDG_", "TMP")
+"""The prefixes of those that locate the code cache, unless PYTHONPYCACHEPREFIX does."""
 _SAME_IN_ALL_TESTS = ("PYTHONPYCACHEPREFIX", "PYTHONDONTWRITEBYTECODE", "PYTHONHASHSEED")
 _LIMITS = (resource.RLIMIT_NOFILE, resource.RLIMIT_AS, resource.RLIMIT_FSIZE, resource.RLIMIT_NPROC)
 _MAX_REQUEST_BYTES = 1 << 20
@@ -72,7 +75,8 @@ def can_fork(variables: Mapping[str, str]) -> bool:
 
 
 def _start_variables(variables: Mapping[str, str]) -> tuple[tuple[str, str], ...]:
-    names = (name for name in variables if name == "HOME" or name.startswith(_READ_AT_START))
+    prefixes = _READ_AT_START + (() if "PYTHONPYCACHEPREFIX" in variables else _LOCATE_CACHE)
+    names = (name for name in variables if name.startswith(prefixes))
     return tuple((name, variables[name]) for name in sorted(names))
 
 
@@ -182,6 +186,7 @@ def serve(descriptor: int) -> None:
         setattr(sys, name, stream)
         setattr(sys, f"__{name}__", stream)
     importlib.invalidate_caches()
+    tempfile.tempdir = None
     sys.exit(importlib.import_module(f"fuzzfarm.{PROGRAMS[words[0]]}.cli").main())
 
 
