@@ -40,3 +40,41 @@ jobs:
         run: |
           uv python install 3.11 # old releases of the subjects have no wheels for later versions
           PYTHON=$(uv python find 3.11) .ci/run -m nightly "$FOLDER" -k "$ONLY"
+
+  versions:
+    name: ${{ matrix.dependencies }} dependencies
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    permissions:
+      contents: read
+    strategy:
+      fail-fast: false
+      matrix:
+        dependencies: [newest, oldest]
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - name: Allow the namespaces that tests of clusters, workflows and the sandbox create
+        run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
+      - run: pipx install 'uv>=0.5,<1'
+      - env:
+          DEPENDENCIES: ${{ matrix.dependencies }}
+        run: |
+          uv python install 3.11 # the oldest versions have no wheels for later ones
+          PYTHON=$(uv python find 3.11) .ci/run -m 'not nightly' -n 4
+
+  explore:
+    name: other examples
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    permissions:
+      contents: read
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - name: Allow the namespaces that tests of clusters and of the sandbox create
+        run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
+      - run: pipx install 'uv>=0.5,<1'
+      - run: .ci/run -m 'hypothesis and not nightly' --explore --hypothesis-seed "$GITHUB_RUN_NUMBER"
