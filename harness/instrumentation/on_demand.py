@@ -3,8 +3,8 @@
 `atheris.instrument_all` patches every function of the process, which takes about 20 seconds. Here,
 a profile function observes some executions instead: the first ones, a sample of the others, and a
 repetition of most that reach a new branch. If an observed execution enters a module without
-instrumentation, the module is patched in place and the input runs again. All intervals are counted
-in executions, so the same seed gives the same run.
+instrumentation, its functions are replaced in place and the input runs again. All intervals are
+counted in executions, so the same seed gives the same run.
 """
 
 from __future__ import annotations
