@@ -26,11 +26,12 @@ FROM_THE_FIELDS = (
     *("gap-never", "overlap-twice"),
 )
 """The injected bugs in cron expressions that the state machine also detects."""
+INJECTED = (*JOBS, *FROM_THE_FIELDS)
+FAILURES = (Violation, SchedulerError, ValueError)
 STARTS = (3, 8, 5, 2, 6, 4, 1, 7, *range(9, 41))
 """The seeds to try, at least one of which must find each injected bug.
 
-The sequences for a seed depend on the modules imported earlier. About a third of the seeds find the
-rarest bugs.
+About a third of the seeds find the rarest bugs.
 """
 
 
@@ -43,13 +44,13 @@ def fails(start: int) -> bool:
     """Return whether the reference fails on the sequences from this seed."""
     try:
         run(REFERENCE, 40, start)
-    except (Violation, SchedulerError, ValueError):
+    except FAILURES:
         return True
     return False
 
 
-@pytest.mark.parametrize("name", [*JOBS, *FROM_THE_FIELDS])
-@pytest.mark.integration
+@pytest.mark.parametrize("name", INJECTED)
+@pytest.mark.nightly
 def test_an_injected_bug_is_found_within_a_few_sequences(name: str) -> None:
     assert name in FAULTS
     with faults.planted(name):
