@@ -16,7 +16,7 @@ from hypothesis import strategies as st
 from fuzzfarm.targets.discovery import contract, registry
 from fuzzfarm.targets.discovery.registry import Found
 from fuzzfarm.targets.support.effort import Account
-from fuzzfarm.targets.toolkit import dictionaries, growth
+from fuzzfarm.targets.toolkit import dictionaries, growth, resource
 from fuzzfarm.targets.toolkit.kinds import Fuzz, Property, Subject, Target
 
 KNOWN = registry.discover(pathlib.Path(registry.__file__).parent)
@@ -28,6 +28,16 @@ def test_every_target_of_the_farm_keeps_its_contract(
     name: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The contract covers docstring, references, adapters, seeds, mutator, dictionary and names."""
+    monkeypatch.setattr(resource, "deterministic", True)  # no clock decides, as in the gate
+    monkeypatch.setattr(contract, "EXAMPLES", 3)
+    assert contract.problems(KNOWN.found[name]) == []
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("name", KNOWN.found)
+def test_every_target_keeps_its_contract_with_all_test_cases_and_timing(
+    name: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
     for sampling in ("_slopes", "_probes"):  # other tests' time must not count
         monkeypatch.setattr(growth, sampling, Account(sampling))
     assert contract.problems(KNOWN.found[name]) == []
@@ -167,7 +177,7 @@ def test_a_contract_violation_of_a_subject_is_reported(
 def test_an_endless_property_is_interrupted(sample: Found, least: int, expected: list[str]) -> None:
     """A hang of a non-default subject is a bug for a run to find."""
     vars(sys.modules["sample_code"])["numbers"] = lambda: st.integers(least, least + 5)
-    find(st.integers(), bool)  # at first, Hypothesis reads the constants of all loaded modules
+    find(st.integers(), bool)  # Hypothesis's own start-up must not count against the limit
     fussy = Property("sample_code:numbers", "sample_code:endless", "it ends", timeout_s=0.2)
     target = dataclasses.replace(sample.target, checks={"fussy": fussy})
     found = contract.problems(dataclasses.replace(sample, target=target))
