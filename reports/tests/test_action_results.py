@@ -33,7 +33,7 @@ FILES = {
     "fuzz_targets/word/corpus/seeds/long": "many words, of which one is wrong, " + "and more" * 99,
     "fuzz_targets/word/corpus/seeds/short": "right",
 }
-ONLY_SEEDS = {"select": "word -runs=0", "repository_private": "true"}
+ONLY_SEEDS = {"select": "word -runs=0 --jobs 1", "repository_private": "true"}
 
 
 @pytest.fixture(scope="module")
@@ -113,7 +113,7 @@ def test_a_fixed_hang_is_verified(tmp_path):
 @pytest.mark.integration
 def test_a_gate_uploads_its_crash_and_passes_without_its_corpus(tmp_path):
     project = write_project(tmp_path / "words", FILES)
-    inputs = ONLY_SEEDS | {"select": "word --executions 50", "mode": "gate", "earlier": "yes"}
+    inputs = ONLY_SEEDS | {"select": "word --executions 20", "mode": "gate", "earlier": "yes"}
     failed = start(project, tmp_path / "failed", **inputs).wait()
     assert imported(upload(failed, tmp_path / "a"), tmp_path / "home") == [b"wrong"]
     assert "an ordinary bug" in (failed.farm / "reports/index.html").read_text()

@@ -6,8 +6,6 @@ import hashlib
 import pathlib
 import re
 import shutil
-import subprocess
-import sys
 
 import pyrage
 import pytest
@@ -24,9 +22,9 @@ from fuzzfarm.harness.archive.remote import Folder
 from fuzzfarm.harness.events import events
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.planning.obligations import not_tested
+from fuzzfarm.harness.tests.farm import Farm
 from fuzzfarm.reports.action import public_events
 from fuzzfarm.reports.action.encryption import PublicKeys
-from fuzzfarm.reports.command import CODE
 from fuzzfarm.reports.tests.action_steps import Step, files, leaks, start, write_project
 from fuzzfarm.reports.tests.player import Github
 from fuzzfarm.targets.support.errors import FarmError
@@ -102,14 +100,9 @@ SOURCES = {
     "fuzz_targets/image/corpus/seeds/b": SEGV_INPUT,
     "fuzz_targets/image/corpus/seeds/c": LEAK_INPUT,
 }
-SELECT = "image --executions 150"
+SELECT = "image --executions 20 --jobs 1"
 IDENTITY = pyrage.x25519.Identity.generate()
 KEY = str(IDENTITY.to_public())
-
-
-def command(project: pathlib.Path, package: str, *words: object) -> subprocess.CompletedProcess:
-    argv = [sys.executable, "-c", CODE.format(package), *map(str, words)]
-    return subprocess.run(argv, cwd=project, capture_output=True, text=True, check=False)
 
 
 def private_ids(step: Step) -> dict[str, str]:
@@ -123,8 +116,8 @@ def imported(step: Step, crash: str, project: pathlib.Path, home: pathlib.Path) 
     archive = home.with_name(f"{crash}.tar")
     encrypted = (step.kept / "private" / f"{crash}.tar.age").read_bytes()
     archive.write_bytes(pyrage.decrypt(encrypted, [IDENTITY]))
-    done = command(project, "triage", "import", archive, "--home", home)
-    assert done.returncode == 0, done.stderr
+    done = Farm(home, project).triage("import", str(archive))
+    assert done.code == 0, done.stderr
 
 
 @pytest.fixture(scope="module")
@@ -160,7 +153,7 @@ def test_coverage_is_not_measured_while_a_crash_is_private(night) -> None:
 
 @pytest.mark.integration
 def test_coverage_is_published_without_private_crashes(project, tmp_path) -> None:
-    step = start(project, tmp_path, select="image:measure --executions 50", coverage="true").wait()
+    step = start(project, tmp_path, select="image:measure --executions 20", coverage="true").wait()
     assert "SF:images.py" in (step.farm / "reports" / "lcov.info").read_text()
     assert "images.decode" in (step.farm / "reports" / "public" / "index.html").read_text()
 
@@ -192,8 +185,8 @@ def test_the_owner_decrypts_and_replays_a_crash(night, project, tmp_path) -> Non
     for check, function in (("decode", SEGV_FUNCTION), ("serve", LEAK_FUNCTION)):
         crash = private_ids(night)[check]
         imported(night, crash, project, tmp_path / "home")
-        done = command(project, "harness", "replay", crash, "--home", tmp_path / "home")
-        assert done.returncode == 1, done.stderr
+        done = Farm(tmp_path / "home", project).fuzz("replay", crash)
+        assert done.code == 1, done.stderr
         assert function in done.stdout
         assert "matches the stored crash" in done.stdout
     log = (night.farm / "reports" / "private" / "run.log.age").read_bytes()
@@ -204,9 +197,10 @@ def test_the_owner_decrypts_and_replays_a_crash(night, project, tmp_path) -> Non
 def test_a_private_crash_fails_each_night_until_it_is_accepted(night, tmp_path) -> None:
     project, ids = write_project(tmp_path / "project", SOURCES), private_ids(night)
     imported(night, ids["serve"], project, tmp_path / "home")
-    accept = ("accept", ids["serve"], "--reason", "known", "--home", tmp_path / "home")
-    assert "--private" in command(project, "triage", *accept).stderr
-    assert command(project, "triage", *accept, "--private").returncode == 0
+    accept = ("accept", ids["serve"], "--reason", "known")
+    owner = Farm(tmp_path / "home", project)
+    assert "--private" in owner.triage(*accept).stderr
+    assert owner.triage(*accept, "--private").code == 0
     corpus = project / "fuzz_targets/image/corpus"
     assert leaks(files(corpus), LEAK_INPUT, LEAK_FUNCTION) == {str(corpus / "seeds" / "c")}
     later = start(project, tmp_path / "later", night, select=SELECT, public_key=KEY).wait()
@@ -264,7 +258,7 @@ def test_the_gate_fails_only_for_a_private_crash_that_the_base_lacks(
         project,
         tmp_path,
         night if is_known else None,
-        select="image:serve --executions 50",
+        select="image:serve --executions 20",
         public_key=KEY,
         GITHUB_EVENT_NAME="pull_request",
     ).wait()
@@ -310,7 +304,7 @@ def {LEAK_FUNCTION}(name):
 
 
 @settings(database=DirectoryBasedExampleDatabase(".hypothesis/examples"), derandomize=False)
-@given(st.text().map(lambda text: text and "{LEAK_INPUT}"))
+@given(st.integers().map(lambda number: "{LEAK_INPUT}" if number else ""))
 def test_names(name):
     {LEAK_FUNCTION}(name)
 

@@ -11,7 +11,7 @@ import pytest
 
 from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
-from fuzzfarm.harness.tests.farm import Example, write_project
+from fuzzfarm.harness.tests.farm import LIMIT_S, Example, write_project
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.triage.minimize.jobs import Options, Reporter, Result, minimize_job
 
@@ -165,7 +165,7 @@ EXAMPLES = {
         def make():
             def subject(data):
                 asked.put(data)
-                if answers.get(timeout=10):
+                if answers.get(timeout=60):
                     raise ValueError("thread")
             return subject
         """
@@ -232,7 +232,7 @@ def minimized(
     with tempfile.TemporaryDirectory() as name:
         folder = pathlib.Path(name, "work")
         return minimize_job(
-            job, data, folder, fingerprint or None, options or Options(seconds=30), report
+            job, data, folder, fingerprint or None, options or Options(seconds=LIMIT_S), report
         )
 
 

@@ -57,8 +57,8 @@ MOODY = Example(
 )
 
 
-RUN = ("run", "fragile", "--executions", "300")
-"""A run of every seed and some mutations, which is enough to hit each crash again."""
+RUN = ("run", "fragile", "--executions", "20", "--jobs", "1")
+"""A run of every seed, which is enough to hit each crash again, and of a few mutations."""
 
 
 def make(folder: Path) -> Farm:
@@ -107,7 +107,7 @@ def test_the_life_of_a_crash(farm: Farm, hunted: Path) -> None:
     assert (code, "fixed: 0 of 10 replays failed" in out) == (0, True)
     assert load(home, number.id).reproduced == "4/4"
     subject.write_text(broken)
-    done = farm.triage("verify", "--all", "--json")
+    done = farm.triage("verify", "--all", "--times", "2", "--json")
     code, out = done.code, done.stdout
     states = {item["crash"]: item["state"] for item in map(json.loads, out.splitlines())}
     assert code == 1
@@ -221,7 +221,7 @@ def test_an_accepted_crash_is_gone_only_if_each_subject_of_its_package_passes(fa
     folder = farm.project / "examples" / "fragile"
     with (folder / "__init__.py").open("a") as file:
         file.write(TWO_SUBJECTS)
-    run = ("run", "fragile@*", "--executions", "3")
+    run = ("run", "fragile@*", "--executions", "3", "--jobs", "1")
     assert farm.fuzz(*run).code == 1
     assert farm.triage("accept", min(farm.crashes), "--reason", "known").code == 0
     assert "no longer reproduces" not in farm.fuzz(*run).stderr

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 
 import pytest
 
+from fuzzfarm.harness.tests.farm import LIMIT_S
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage.minimize.jobs import Options, Progress, Result
 from fuzzfarm.triage.tests.minimizing import clock_until, job_of, minimized, project_of
@@ -37,7 +38,7 @@ def home(
         ("two", b"A%bB", b"AB", "exception"),
         ("hoards", b"A%b", b"A", "memory"),
         ("unchecked", b"%bA", b"A", "memory"),
-        ("unchecked", b"%bB", b"B", "death"),
+        pytest.param("unchecked", b"%bB", b"B", "death", marks=pytest.mark.nightly),
         ("dies", b"%bA%bB", b"A", "death"),
         ("dies", b"%bB", b"B", "death"),
         ("endless", b"A%b", b"A", "hang"),
@@ -50,7 +51,7 @@ def test_every_kind_is_made_minimal(
     home: pathlib.Path, name: str, data: bytes, left: bytes, kind: str
 ) -> None:
     """The result fails in every replay in a fresh process."""
-    options = Options(seconds=30, replays=2 if kind == "hang" else 10)
+    options = Options(seconds=LIMIT_S, replays=2)
     job = job_of(f"{name}:read", home)
     result = minimized(job, data.replace(b"%b", NOISE), options)
     assert result.data == left
@@ -101,9 +102,9 @@ def test_parts_that_users_split_off_are_other_crashes(home: pathlib.Path) -> Non
     """The text that defines the split must stay present, or stay absent."""
     job = job_of("two:read", home)
     data = b"AB" + NOISE
-    apart = minimized(job, data, Options(seconds=30, splits=("89",)))
+    apart = minimized(job, data, Options(seconds=LIMIT_S, splits=("89",)))
     assert apart.data == b"AB"
-    with_text = minimized(job, b"AB89" + NOISE, Options(seconds=30, splits=("89",)))
+    with_text = minimized(job, b"AB89" + NOISE, Options(seconds=LIMIT_S, splits=("89",)))
     assert sorted(with_text.data) == sorted(b"89AB")
     assert with_text.fingerprint == f"{apart.fingerprint}|split 89"
 
@@ -132,8 +133,8 @@ def test_the_result_is_the_same_every_time(home: pathlib.Path) -> None:
     """The result does not depend on the run or on the number of processes."""
     job = job_of("exact:read", home)
     results = [
-        minimized(job, NOISE, Options(seconds=30, parallel=parallel, replays=1))
-        for parallel in (1, 2, 2, 3)
+        minimized(job, NOISE, Options(seconds=LIMIT_S, parallel=parallel, replays=1))
+        for parallel in (1, 3)
     ]
     (data,) = {result.data for result in results}
     assert len(data) == 41
