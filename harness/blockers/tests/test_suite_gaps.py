@@ -165,7 +165,7 @@ def test_the_gaps_in_an_installed_library_are_listed(tmp_path):
 
     (saved,) = map(results.read, results.stored(home))
     text = "\n".join(listing.lines(saved, None))
-    page, _ = farm.start("build", "--format", "html", room="reports").communicate(timeout=300)
+    page, _ = farm.launch("build", "--format", "html", room="reports").communicate(timeout=300)
     for output in (text, page):
         for words in ("reaches no Python code", "skipped: later", "step=1.5", "never imported"):
             assert words in output

@@ -75,13 +75,13 @@ BRIEFLY = ("--jobs", "1", "--executions", "30")
 
 
 def project(folder: pathlib.Path, settings: str = "", **modules: str) -> Farm:
-    """Write a project, which has the folder `site` for installed packages."""
+    """Write a project with these settings and modules."""
     root = folder / "project"
     root.mkdir()
     (root / "pyproject.toml").write_text(settings)
     for name, code in modules.items():
         (root / f"{name}.py").write_text(code)
-    return Farm(folder / "home", root, variables={"PYTHONPATH": f"{ROOT}:{folder / 'site'}"})
+    return Farm(folder / "home", root)
 
 
 def edit(path: pathlib.Path, old: str, new: str) -> None:
@@ -148,6 +148,7 @@ def test_a_report_in_an_unread_file_is_no_fix(tmp_path: pathlib.Path, is_old: bo
 def test_a_crash_follows_the_version_of_a_dependency(tmp_path: pathlib.Path) -> None:
     code = "import limits_lib\ndef share(text: str):\n    return 1 / limits_lib.PARTS\n"
     farm, site = project(tmp_path, shop=code), tmp_path / "site"
+    farm.variables["PYTHONPATH"] = f"{ROOT}:{site}"
     (site / "limits_lib-0.dist-info").mkdir(parents=True)
 
     def install(version: int) -> None:

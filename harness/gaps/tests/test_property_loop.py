@@ -97,7 +97,7 @@ class Agent:
         command = command.replace("--seconds 30", "--executions 300 --jobs 1")
         command, *rest = re.split(r"(?= [>|] )", command)
         program, *arguments = shlex.split(command)
-        child = self.farm.start(*arguments, room="harness" if program == "fuzz" else program)
+        child = self.farm.launch(*arguments, room="harness" if program == "fuzz" else program)
         output, errors = child.communicate(timeout=LIMIT_S)
         assert child.returncode == code, (command, output, errors)
         if rest:

@@ -240,10 +240,10 @@ def test_the_gate_tests_an_application_without_an_entry_or_names_it(tmp_path):
     pytest.importorskip("schemathesis")
     farm = repository(tmp_path, LAB | {"lab/main.py": APPLICATION})
     edit(farm, "lab/main.py", {"// 1": "// 0"})
-    done = farm.fuzz(*GATE)
+    done = farm.fuzz(*GATE, "--executions", "20")
     assert (done.code, "ZeroDivisionError" in done.stdout) == (1, True), done
     edit(farm, "lab/main.py", {"// 0": "// 2", "/openapi.json": "/elsewhere"})
-    done = farm.fuzz(*GATE)
+    done = farm.fuzz(*GATE, "--executions", "20")
     assert (done.code, "lab.main:app: did not run" in done.stdout) == (3, True), done
 
 

@@ -76,9 +76,14 @@ LEAKS = {
         1,
     ),
 }
+FURTHER = ("objects", "table of all inputs")
+"""The leaks that combine an engine and a resource that the others cover."""
 
 
-@pytest.mark.parametrize("name", LEAKS)
+@pytest.mark.parametrize(
+    "name",
+    [pytest.param(name, marks=pytest.mark.nightly) if name in FURTHER else name for name in LEAKS],
+)
 def test_a_leak_is_one_crash_with_its_growth_and_line_and_the_job_continues(tmp_path, name):
     checks, code, resource, rate = LEAKS[name]
     project = write_target(tmp_path, checks, code)

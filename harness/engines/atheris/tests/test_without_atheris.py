@@ -3,17 +3,14 @@
 from __future__ import annotations
 
 import json
-import os
 import pathlib
 import shutil
-import subprocess
-import sys
 from typing import Any
 
 import pytest
 
-from fuzzfarm.harness.early_start import ROOT
 from fuzzfarm.harness.instrumentation import sys_monitoring
+from fuzzfarm.harness.tests.farm import Done, Farm
 
 pytestmark = pytest.mark.integration
 
@@ -80,29 +77,16 @@ def project(tmp_path: pathlib.Path) -> pathlib.Path:
     return tmp_path
 
 
-def fuzz(
-    project: pathlib.Path, *words: str, atheris: bool = False
-) -> subprocess.CompletedProcess[str]:
-    variables = {name: value for name, value in os.environ.items() if name != "VIRTUAL_ENV"}
-    variables |= {"PYTHONPATH": ROOT, "FUZZ_HOME": str(project / "home"), "FUZZ_REQUIRE": ""}
-    variables[sys_monitoring.VARIABLE] = "" if atheris else "off"
-    program = "import sys; from fuzzfarm.harness.cli import main; sys.exit(main())"
-    return subprocess.run(
-        [sys.executable, "-P", "-c", program, *words],
-        cwd=project,
-        env=variables,
-        capture_output=True,
-        text=True,
-        timeout=120,
-        check=False,
-    )
+def fuzz(project: pathlib.Path, *words: str, atheris: bool = False) -> Done:
+    variables = {sys_monitoring.VARIABLE: "" if atheris else "off"}
+    return Farm(project / "home", project, variables=variables).fuzz(*words)
 
 
 def run(
     project: pathlib.Path, selection: str, executions: int, *, atheris: bool = False
 ) -> dict[str, Any]:
     """Run a selection, and return the fields of its last job and of the run."""
-    words = ("run", selection, "--executions", str(executions), "--seed", "1", "--json")
+    words = ("run", selection, "--executions", str(executions), "--jobs", "1", "--json")
     done = fuzz(project, *words, atheris=atheris)
     assert done.stderr.count("without atheris") == (not atheris), done.stderr
     events = {event["event"]: event for event in map(json.loads, done.stdout.splitlines())}
@@ -138,7 +122,7 @@ def test_pruning_keeps_the_inputs_that_atheris_needs(project: pathlib.Path) -> N
     before = {path for path in (project / "home/corpus/toy/calm").iterdir() if path.is_file()}
     assert run(project, "toy:calm", 3000)["edges"] > 3
     pruned = fuzz(project, "corpus", "prune", "toy:calm")
-    assert pruned.returncode == 0, pruned.stderr
+    assert pruned.code == 0, pruned.stderr
     assert before
     assert all(path.exists() for path in before)
     assert len(list((project / "home/corpus/toy/.claims/calm").glob("own*"))) == 2
@@ -148,7 +132,7 @@ def test_the_gate_is_deterministic(project: pathlib.Path) -> None:
     words = ("gate", "toy:calm", "toy:deep", "--executions", "3000", "--json")
     first, second = (fuzz(project, *words) for _ in range(2))
 
-    def results(done: subprocess.CompletedProcess[str]) -> list[tuple[str, int, int]]:
+    def results(done: Done) -> list[tuple[str, int, int]]:
         events = map(json.loads, done.stdout.splitlines())
         ended = (event for event in events if event["event"] == "JobFinished")
         return sorted((job["job"], job["executions"], job["features"]) for job in ended)

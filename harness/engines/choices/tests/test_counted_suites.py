@@ -2,7 +2,7 @@
 
 import pytest
 
-from fuzzfarm.harness.engines.choices.tests.test_unguided import RENAMED, changed_copy
+from fuzzfarm.harness.engines.tests.test_statement_evidence import UNGUIDED
 from fuzzfarm.harness.tests.farm import Farm
 
 SUITE = """
@@ -22,9 +22,7 @@ def test_number(pause_s, number):
 def test_every_test_gets_its_share_of_the_executions(tmp_path, is_guided):
     farm = Farm(tmp_path / "home", tmp_path / "project")
     farm.project.mkdir()
-    (farm.project / "test_numbers.py").write_text(SUITE)
-    if not is_guided:
-        farm.variables["PYTHONPATH"] = str(changed_copy(tmp_path / "packages", RENAMED))
+    (farm.project / "test_numbers.py").write_text(SUITE if is_guided else SUITE + UNGUIDED)
     done = farm.fuzz("run", "test_numbers.py", "--executions", "20")
     counts = [test["executions"] for test in farm.said("SuiteTestFinished")]
     assert (done.code, "without coverage guidance" in done.stdout) == (0, not is_guided)

@@ -15,7 +15,7 @@ from hypothesis import strategies as st
 from hypothesis.configuration import storage_directory
 
 from fuzzfarm.harness import early_start
-from fuzzfarm.harness.tests.farm import Done, Farm
+from fuzzfarm.harness.tests.farm import LIMIT_S, PATIENCE_S, Done, Farm
 
 pytestmark = pytest.mark.integration
 
@@ -101,7 +101,7 @@ def fuzzed(tmp_path_factory: pytest.TempPathFactory) -> tuple[Farm, Done]:
         return had_turns and len(others) == len(FAILING) - 1
 
     done = farm.hunt(*arguments, deaths=2 * DEATHS, until=is_enough)
-    assert farm.wait_until_alone(2.0) == []
+    assert farm.wait_until_alone(PATIENCE_S) == []
     return farm, done
 
 
@@ -111,7 +111,7 @@ def farm(tmp_path: pathlib.Path) -> Iterator[Farm]:
     (tmp_path / "tests").mkdir()
     farm = Farm(tmp_path / "home", tmp_path)
     yield farm
-    assert farm.wait_until_alone(2.0) == []
+    assert farm.wait_until_alone(PATIENCE_S) == []
 
 
 def crash_named(farm: Farm, title: str) -> str:
@@ -193,7 +193,7 @@ def test_plain_pytest_replays_what_was_found(fuzzed: tuple[Farm, Done]) -> None:
         cwd=farm.project,
         capture_output=True,
         text=True,
-        timeout=60,
+        timeout=LIMIT_S,
         check=False,
     ).stdout
     failed = {
@@ -207,7 +207,7 @@ def test_a_test_case_is_minimized_by_its_choices(fuzzed: tuple[Farm, Done]) -> N
     """`triage minimize` works on a suite's crashes as on any other."""
     farm, _ = fuzzed
     crash = crash_named(farm, FAILING["TestOfClass::test_method"])
-    done = farm.triage("minimize", crash, "--seconds", "50")
+    done = farm.triage("minimize", crash, "--seconds", "240", "--jobs", "1")
     assert done.code == 0, done.stdout + done.stderr
     assert "text='zebra'" in farm.fuzz("replay", crash).stdout
 
@@ -248,7 +248,7 @@ def test_a_suite_without_tests_of_hypothesis_is_rejected_in_one_line(
     """The message describes what pytest collected."""
     (farm.project / "tests" / "test_x.py").write_text(code, encoding="utf-8")
     suite = f"tests/test_x.py{options}"
-    done = farm.fuzz("run", "--pytest", suite, "--seconds", "20", "--jobs", "1")
+    done = farm.fuzz("run", "--pytest", suite, "--minutes", "4", "--jobs", "1")
     assert done.code == 2, done.stdout
     assert f"pytest {suite}: " in done.stderr
     assert why in done.stderr
@@ -276,7 +276,7 @@ def test_code_beside_the_tests_is_found(farm: Farm, monkeypatch: pytest.MonkeyPa
 
 def test_a_missing_path_is_rejected(farm: Farm) -> None:
     """The message is pytest's own."""
-    done = farm.fuzz("run", "--pytest", "tests/test_y.py", "--seconds", "20", "--jobs", "1")
+    done = farm.fuzz("run", "--pytest", "tests/test_y.py", "--minutes", "4", "--jobs", "1")
     assert done.code == 2
     assert "file or directory not found: tests/test_y.py" in done.stderr
 

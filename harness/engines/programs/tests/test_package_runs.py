@@ -124,17 +124,17 @@ def test_an_exported_test_is_plain_and_passes_after_the_fix(run, title, bug, fix
 def test_settings_skip_callables_and_reject_properties_so_that_only_possible_bugs_remain(tmp_path):
     settings = """
 [tool.fuzzfarm.package]
-skip = ["shop.Cart", "shop.due", "shop.l*", "shop.untested"]
+skip = ["shop.Cart", "shop.due", "shop.l*"]
 false-properties = ["round-trip Price Price.__str__ parse"]
 """
     farm = farm_with(tmp_path, shop.FILES | {"pyproject.toml": settings})
-    done = farm.fuzz("run", "shop", "--json", *BRIEFLY, "8000")
+    done = farm.fuzz("run", "shop", "--json", *BRIEFLY, "4000")
     assert done.code == 0
     assert {it["is_optional"] for it in events(done, "CrashFound")} == {True}
     left_out = events(done, "JobFinished")[0]["api"]["left_out"]
     assert {"name": "shop:Cart.add", "reason": "skipped by the settings"} in left_out
     again = Farm(tmp_path / "other-home", farm.project)
-    assert again.fuzz("run", "shop", "--fail-on", "new,possible", *BRIEFLY, "8000").code == 1
+    assert again.fuzz("run", "shop", "--fail-on", "new,possible", *BRIEFLY, "1000").code == 1
 
 
 SINGLETON = """

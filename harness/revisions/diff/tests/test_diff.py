@@ -6,6 +6,7 @@ import zipfile
 
 import pytest
 
+from fuzzfarm.harness.events.events import DifferenceFound, DiffFinished
 from fuzzfarm.harness.revisions.diff import report
 from fuzzfarm.harness.revisions.diff.tests.projects import (
     BRIEFLY,
@@ -16,7 +17,7 @@ from fuzzfarm.harness.revisions.diff.tests.projects import (
     events,
     repository,
 )
-from fuzzfarm.harness.tests.farm import git
+from fuzzfarm.harness.tests.farm import LIMIT_S, git
 
 pytestmark = pytest.mark.integration
 
@@ -96,8 +97,7 @@ def test_exported_tests_fail_now_and_pass_on_the_base(run, tmp_path):
 
 def test_the_report_of_the_run_can_be_built(run):
     farm, _, found, _ = run
-    process = farm.start("build", room="reports")
-    page = process.communicate()[0]
+    page = farm.launch("build", room="reports").communicate(timeout=LIMIT_S)[0]
     assert all(group["difference"] in page for group in found.values())
 
 
@@ -157,6 +157,7 @@ def peek(text: str) -> int:
 """
 
 
+@pytest.mark.nightly
 def test_the_last_executions_are_compared_too(tmp_path):
     farm = repository(tmp_path, {"answers.py": "def answer():\n    return 41\n"})
     edit(farm, "answers.py", {"41": "42"})
@@ -280,11 +281,10 @@ def test_same_as_follows_a_local_wrapper_into_its_library(tmp_path, pin):
     assert (done.code, "a string differs" in crash["title"]) == (1, True), done.stderr
 
 
-def test_all_shows_the_examples_that_a_long_report_leaves_out(tmp_path):
-    count = report.IN_FULL + 1
-    source = "".join(f"def name{number}():\n    return 'before'\n" for number in range(count))
-    farm = repository(tmp_path, {"names.py": source})
-    (farm.project / "names.py").write_text(source.replace("before", "later"))
-    for options, shown in (((), count - 1), (("--all",), count)):
-        done = farm.fuzz("diff", "main", *options, *BRIEFLY, "200")
-        assert done.stdout.count("'before'") == shown, done.stdout
+def test_only_a_complete_report_has_the_examples_of_many_groups():
+    example = {"code": ["name()"], "before": "'before'", "after": "'later'"}
+    group = DifferenceFound("diff-1", "result", "", "name differs", "new", "", (), (example,))
+    found, extent = [group] * (report.IN_FULL + 1), DiffFinished("main", 1, 1)
+    for is_complete, shown in ((False, report.IN_FULL), (True, len(found))):
+        text = "\n".join(report.lines(found, extent, [], is_complete=is_complete))
+        assert (text.count("name differs"), text.count("'before'")) == (len(found), shown)

@@ -5,6 +5,7 @@ import sys
 
 import pytest
 
+from fuzzfarm.harness.revisions.diff import report
 from fuzzfarm.harness.revisions.diff.tests import user_code_project as kit
 from fuzzfarm.harness.revisions.diff.tests.projects import BRIEFLY, edit, events, repository
 from fuzzfarm.harness.tests.farm import Farm, git
@@ -59,6 +60,12 @@ def test_each_regression_has_a_new_group_and_no_harmless_change_has(run):
     assert done.code == 0, done.stdout
 
 
+def test_all_shows_the_examples_that_a_long_report_leaves_out(run):
+    _, done, found = run
+    assert len(found) > report.IN_FULL
+    assert done.stdout.count("# before:") == sum(len(group["examples"]) for group in found)
+
+
 def test_a_call_is_intended_only_if_its_test_checks_it_and_fails_on_the_base(run):
     _, done, found = run
     (intended,) = (group for group in found if group["status"] == "intended")
@@ -103,10 +110,9 @@ def test_the_gate_fails_for_a_decorated_function_whose_crash_can_be_exported(tmp
     (crash,) = farm.crashes
     file = tmp_path / "test_exported.py"
     for command in (["minimize"], ["export", "--format", "pytest"]):
-        process = farm.start(*command, crash, room="triage")
-        text, errors = process.communicate()
-        assert process.returncode == 0, errors
-    file.write_text(text)
+        done = farm.triage(*command, crash)
+        assert done.code == 0, done.stderr
+    file.write_text(text := done.stdout)
     assert summary_of(file, farm.project) == "1 failed", text
     git(farm.project, "checkout", "-q", ".")
     assert summary_of(file, farm.project) == "1 passed", text

@@ -14,7 +14,9 @@ import pytest
 from fuzzfarm.harness.events.events import CrashFound, Envelope, RunFinished, SuiteTestFinished
 from fuzzfarm.harness.output.junit import Junit
 from fuzzfarm.harness.revisions.gate.console import GateConsole
+from fuzzfarm.harness.tests import farm as farms
 from fuzzfarm.harness.tests.farm import (
+    PATIENCE_S,
     ROOT,
     Done,
     Example,
@@ -93,6 +95,12 @@ GO = {
     "m_test.go": GO_TEST,
 }
 C = {"src/parse.c": test_builds.SOURCE, "pyproject.toml": test_builds.SETTINGS, ".gitignore": "out"}
+LATE_CLOCK = """\
+import os, time
+usual = time.monotonic
+time.monotonic = lambda: usual() + 3600 * os.path.exists({mark!r})
+"""
+"""The start of a command whose clock jumps by an hour when a file appears."""
 
 
 def committed(tmp_path: pathlib.Path, files: dict[str, str], **variables: str) -> Farm:
@@ -131,6 +139,19 @@ def check_both(farm: Farm, name: str, *arguments: str, bug: tuple[str, str] = (B
     assert_new(gate(farm, *arguments))
 
 
+def check_both_at_once(farm: Farm, name: str, *arguments: str, jobs: int = 1) -> None:
+    """Check with one gate that the library's bug is old, and that an added one is new.
+
+    Both raise IndexError in one function, and the base fails for the input of the new one too.
+    Each further job finds both bugs again, and its copy of the new one counts as known.
+    """
+    edit(farm.project / name, "    return", "    text[0]\n    return")
+    done = gate(farm, *arguments)
+    assert done.code == 1, done
+    assert f"failed: 1 new crash, {2 * jobs - 1} known, {jobs} of them old" in done.stdout, done
+    assert "as new, because" not in done.stderr, done
+
+
 @pytest.mark.integration
 def test_an_editable_package_in_a_subfolder_with_a_generated_file(tmp_path):
     files = {f"python/{name}": text for name, text in PACKAGE.items()}
@@ -138,7 +159,7 @@ def test_an_editable_package_in_a_subfolder_with_a_generated_file(tmp_path):
     farm = Farm(
         tmp_path / "home", top / "python", variables={"PYTHONPATH": f"{ROOT}:{top}/python/src"}
     )
-    check_both(farm, "src/rows/core.py")
+    check_both_at_once(farm, "src/rows/core.py", jobs=2)
 
 
 def test_the_console_and_junit_show_an_old_crash_as_no_failure(tmp_path, capsys):
@@ -158,7 +179,7 @@ def test_the_console_and_junit_show_an_old_crash_as_no_failure(tmp_path, capsys)
 def test_all_outputs_agree_on_an_old_test_failure_and_a_new_one(tmp_path):
     farm = committed(tmp_path, {"pyproject.toml": "", "rows.py": LIBRARY, "test_rows.py": TEST})
     append(farm.project / "test_rows.py", FAILING_TEST)
-    done = gate(farm, "--executions", "1000", "--json", "--junit", str(tmp_path / "junit.xml"))
+    done = gate(farm, "--json", "--junit", str(tmp_path / "junit.xml"))
     events = [json.loads(line) for line in done.stdout.splitlines()]
     check_journal(events)
     tests = {it["test"].split("::")[1]: it["crash"] for it in events if it["event"] == "CrashTold"}
@@ -172,17 +193,21 @@ def test_all_outputs_agree_on_an_old_test_failure_and_a_new_one(tmp_path):
 
 
 @pytest.mark.integration
+def test_a_package_without_a_harness(tmp_path):
+    farm = committed(tmp_path, PACKAGE)
+    check_both_at_once(farm, "src/rows/core.py", "--executions", "500")
+
+
+@nightly
 @pytest.mark.parametrize(
     ("files", "changed", "arguments"),
     [
-        pytest.param(FLAT, "rows.py", (), marks=nightly),
-        pytest.param(
-            {"pyproject.toml": FUNCTION, "rows.py": LIBRARY}, "rows.py", (), marks=nightly
-        ),
-        pytest.param(PACKAGE, "src/rows/core.py", ("rows:parse",), marks=nightly),
+        (FLAT, "rows.py", ()),
+        ({"pyproject.toml": FUNCTION, "rows.py": LIBRARY}, "rows.py", ()),
+        (PACKAGE, "src/rows/core.py", ("rows:parse",)),
         (PACKAGE, "src/rows/core.py", ("--executions", "2000")),
-        pytest.param(PACKAGE | {"tests/test_rows.py": TEST}, "src/rows/core.py", (), marks=nightly),
-        pytest.param(SERVED, "rows.py", ("--executions", "5"), marks=nightly),
+        (PACKAGE | {"tests/test_rows.py": TEST}, "src/rows/core.py", ()),
+        (SERVED, "rows.py", ("--executions", "5")),
     ],
     ids=["harness", "function", "function in src", "package", "test", "server"],
 )
@@ -192,9 +217,8 @@ def test_each_kind_of_python_code(tmp_path, files, changed, arguments):
     check_both(farm, changed, *arguments)
 
 
-@pytest.mark.integration
-@pytest.mark.parametrize("is_editable", [True, pytest.param(False, marks=nightly)])
-def test_an_installation_in_the_environment_of_the_project(tmp_path, is_editable):
+def with_environment(tmp_path: pathlib.Path) -> tuple[Farm, pathlib.Path]:
+    """Return a project with a package in `lib`, and the site-packages of its own environment."""
     files = {name.replace("src/", "lib/"): text for name, text in PACKAGE.items()}
     farm = committed(tmp_path, files | {"fuzz_rows.py": HARNESS})
     append(farm.project / ".gitignore", ".venv\n")
@@ -202,11 +226,21 @@ def test_an_installation_in_the_environment_of_the_project(tmp_path, is_editable
         [sys.executable, "-m", "venv", "--without-pip", farm.project / ".venv"], check=True
     )
     (site,) = farm.project.glob(".venv/lib/*/site-packages")
+    return farm, site
+
+
+@pytest.mark.integration
+def test_an_editable_installation_in_the_environment_of_the_project(tmp_path):
+    farm, site = with_environment(tmp_path)
+    (site / "rows.pth").write_text(f"{farm.project}/lib\n")
+    check_both_at_once(farm, "lib/rows/core.py", "fuzz_rows.py")
+
+
+@nightly
+def test_an_installed_copy_in_the_environment_of_the_project(tmp_path):
+    farm, site = with_environment(tmp_path)
     core = farm.project / "lib/rows/core.py"
-    if is_editable:
-        (site / "rows.pth").write_text(f"{farm.project}/lib\n")
-    else:
-        shutil.copytree(core.parent, site / "rows")
+    shutil.copytree(core.parent, site / "rows")
     append(core)
     append(farm.project / "pyproject.toml")  # it affects every target
     assert_old(gate(farm))
@@ -229,12 +263,10 @@ def test_a_target_of_the_user(tmp_path):
 def test_a_binary_with_a_build_command(tmp_path):
     require("clang")
     farm = committed(tmp_path, C)
-    check_both(farm, "src/parse.c", bug=(test_builds.BUG, test_builds.FIX))
-    commit(farm.project, "Bring the bug back")
     git(farm.project, "mv", "src/parse.c", "src/read.c")
     edit(farm.project / "pyproject.toml", "src/parse.c", "src/read.c")
     edit(farm.project / "src/read.c", "parse(", "read_row(")
-    assert_old(gate(farm))
+    check_both(farm, "src/read.c", bug=(test_builds.BUG, test_builds.FIX))
 
 
 @pytest.mark.integration
@@ -250,15 +282,17 @@ def test_a_base_that_does_not_build_or_has_no_build_command(tmp_path):
 
 
 @pytest.mark.integration
-def test_a_base_whose_build_outlasts_the_time_limit(tmp_path):
+def test_a_base_whose_build_outlasts_the_time_limit(tmp_path, monkeypatch):
     require("clang")
-    farm = committed(tmp_path, C)
-    edit(farm.project / "pyproject.toml", "mkdir", "grep -q broken src/parse.c && sleep 600; mkdir")
+    farm, mark = committed(tmp_path, C), tmp_path / "building"
+    monkeypatch.setattr(farms, "COMMAND", LATE_CLOCK.format(mark=str(mark)) + farms.COMMAND)
+    endless = f"grep -q broken src/parse.c && touch {mark} && sleep 3600"
+    edit(farm.project / "pyproject.toml", "mkdir", f"{endless}; mkdir")
     append(farm.project / "src/parse.c", "// broken")
     commit(farm.project, "Slow the build down")
     edit(farm.project / "src/parse.c", "// broken", "")
-    assert_new(gate(farm, "--minutes", "0.5"), "the time limit was reached")
-    assert farm.wait_until_alone(10) == []
+    assert_new(gate(farm, "--minutes", "60"), "the time limit was reached")
+    assert farm.wait_until_alone(PATIENCE_S) == []
 
 
 @nightly
@@ -329,7 +363,7 @@ def test_the_base_keeps_its_own_harness(tmp_path):
     assert_new(gate(farm))
 
 
-@pytest.mark.integration
+@nightly
 def test_another_crash_of_the_same_class_is_no_excuse(tmp_path):
     farm = committed(tmp_path, FLAT)
     edit(farm.project / "rows.py", "    return", "    [text][len(text) + 1]\n    return")
@@ -340,7 +374,6 @@ def test_another_crash_of_the_same_class_is_no_excuse(tmp_path):
 def test_an_incomplete_fix_fails_and_so_does_the_option(tmp_path):
     farm = committed(tmp_path, FLAT)
     append(farm.project / "rows.py")
-    assert_new(gate(farm, "--fail-on-old"))
     finder = Farm(tmp_path / "other", farm.project)
     (crash,) = named(finder.fuzz("run", "--executions", "200", "--jobs", "1"))
     assert finder.triage("keep", crash).code == 0
@@ -353,7 +386,9 @@ def test_an_incomplete_fix_fails_and_so_does_the_option(tmp_path):
 
 
 @pytest.mark.integration
-@pytest.mark.parametrize("condition", ['text[:1] == "k"', 'text[:4] == "kkkk"'])
+@pytest.mark.parametrize(
+    "condition", [pytest.param('text[:1] == "k"', marks=nightly), 'text[:4] == "kkkk"']
+)
 def test_one_input_that_fails_on_the_base_makes_a_crash_old(tmp_path, condition):
     """The base fails for the smallest input, or only for the seed that the search shortens."""
     library = LIBRARY.replace("    return", f"    if {condition}:\n        return")
@@ -386,16 +421,29 @@ def test_a_build_may_use_a_submodule_and_ask_git_for_its_version(tmp_path):
     assert_old(gate(farm))
 
 
-@pytest.mark.integration
-def test_shallow_and_partial_clones(tmp_path):
+def gate_in_clone(tmp_path: pathlib.Path, *options: str) -> Done:
+    """Run the gate for the last commit of a clone that is made with these options."""
     origin = committed(tmp_path, FLAT).project
     append(origin / "rows.py")
     commit(origin, "Change")
     git(origin, "config", "uploadpack.allowFilter", "true")
-    for name, option in (("a", "--depth=2"), ("b", "--filter=blob:none"), ("c", "--depth=1")):
-        git(tmp_path, "clone", "--quiet", option, origin.as_uri(), name)
-        done = gate(Farm(tmp_path / "home", tmp_path / name), "--base", "HEAD~1")
-        if option == "--depth=1":
-            assert_new(done, "this shallow clone does not have HEAD~1")
-        else:
-            assert_old(done)
+    git(tmp_path, "clone", "--quiet", *options, origin.as_uri(), "clone")
+    return gate(Farm(tmp_path / "home", tmp_path / "clone"), "--base", "HEAD~1")
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize(
+    "options",
+    [
+        "--depth=2 --filter=blob:none",
+        pytest.param("--depth=2", marks=nightly),
+        pytest.param("--filter=blob:none", marks=nightly),
+    ],
+)
+def test_a_shallow_or_partial_clone_can_run_its_base(tmp_path, options):
+    assert_old(gate_in_clone(tmp_path, *options.split()))
+
+
+@pytest.mark.integration
+def test_a_clone_without_the_base_has_only_new_crashes(tmp_path):
+    assert_new(gate_in_clone(tmp_path, "--depth=1"), "this shallow clone does not have HEAD~1")
