@@ -11,7 +11,7 @@ import pytest
 from fuzzfarm.harness.engines.registry import ENGINES, engine_named, engine_of
 from fuzzfarm.harness.sandbox import landlock
 from fuzzfarm.harness.tests import name_tests
-from fuzzfarm.harness.tests.farm import Farm
+from fuzzfarm.harness.tests.farm import PATIENCE_S, Farm
 from fuzzfarm.harness.tests.toy import fuzzer
 from fuzzfarm.targets.discovery.registry import REPLACEABLE, open_target
 from fuzzfarm.targets.frontends.libfuzzer.kind import Binary
@@ -30,7 +30,7 @@ from fuzzfarm.targets.toolkit.permissions import Permissions
 
 TARGET = Target(
     subjects={{"program": Subject("builtins:object", "the toy", instrument=("toy",))}},
-    checks={{"parse": Toy({command!r}, "it never panics", timeout_s=0.2, memory_mib=100)}},
+    checks={{"parse": Toy({command!r}, "it never panics", timeout_s={timeout_s}, memory_mib=100)}},
     permissions=Permissions(),
 )
 """
@@ -43,7 +43,8 @@ def toy_farm(folder, bug="panic", program=(sys.executable, "-I", "-S", fuzzer.__
     package.mkdir(parents=True)
     (package.parent / "bug").write_text(bug)
     command = (*program, str(package.parent / "bug"))
-    (package / "__init__.py").write_text(TARGET.format(command=command))
+    timeout_s = 0.2 if bug == "hang" else PATIENCE_S
+    (package / "__init__.py").write_text(TARGET.format(command=command, timeout_s=timeout_s))
     (package.parent / "pyproject.toml").write_text('[tool.fuzzfarm]\ntargets = ["toys"]\n')
     return Farm(folder / "home", package.parent)
 

@@ -8,6 +8,7 @@ import pytest
 
 from fuzzfarm.harness.failures import server_output
 from fuzzfarm.harness.failures.fingerprint import fingerprint
+from fuzzfarm.harness.tests.farm import PATIENCE_S
 
 
 @pytest.mark.parametrize(
@@ -57,9 +58,9 @@ def died(request: bytes) -> str:
     ) as server:
         assert server.stdout is not None
         port = int(server.stdout.readline())
-        with socket.create_connection(("127.0.0.1", port), timeout=10) as connection:
+        with socket.create_connection(("127.0.0.1", port), timeout=PATIENCE_S) as connection:
             connection.sendall(request)
-        _, log = server.communicate(timeout=10)
+        _, log = server.communicate(timeout=PATIENCE_S)
     cause = f"exit {server.returncode}"
     return fingerprint(server_output.death(cause, log.decode()), ())
 

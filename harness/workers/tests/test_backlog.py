@@ -21,7 +21,16 @@ import pytest
 from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.corpus_index import CLAIMED, IDLE, NEEDED, SPENT, CorpusIndex
 from fuzzfarm.harness.protocol.spec import Spec
-from fuzzfarm.harness.tests.farm import Example, Farm, finish, pause, shas, write_project
+from fuzzfarm.harness.tests.farm import (
+    LIMIT_S,
+    PATIENCE_S,
+    Example,
+    Farm,
+    finish,
+    pause,
+    shas,
+    write_project,
+)
 from fuzzfarm.harness.workers.corpus import corpus_backlog as backlog_module
 from fuzzfarm.harness.workers.corpus.corpus_backlog import AGAIN, FIRST_S
 
@@ -31,7 +40,6 @@ STORED = 320
 MANY = 400
 """Enough inputs that a run can be killed halfway through them."""
 NEEDS = 20
-LIMIT_S = 50.0
 
 
 def subject(*numbers: int) -> str:
@@ -52,8 +60,9 @@ TWIN = """
 """
 
 CHECK = """
-import ctypes, os, re, time
+import ctypes, itertools, os, re, time
 
+STORED = itertools.count()
 LOG = os.open(os.environ["FUZZ_HOME"] + "/log", os.O_WRONLY | os.O_CREAT | os.O_APPEND)
 
 def note(data):
@@ -61,6 +70,8 @@ def note(data):
 
 def read(data, subject):
     note(data)
+    if data.startswith(b"stored") and next(STORED) == int(os.environ.get("BLOCK_AT", -1)):
+        time.sleep(3600)
     end = time.process_time() + 0.002
     while time.process_time() < end:
         sum(range(2000))  # the watch's timer does not count the time that asking for it takes
@@ -233,10 +244,13 @@ def test_mutations_begin_before_a_large_corpus_was_run(backlog: Backlog) -> None
 def test_a_killed_run_is_resumed(backlog: Backlog) -> None:
     """Measured inputs are not run again, and no needed input is lost."""
     backlog.fill(stored(MANY))
+    # The first run cannot finish the corpus, however late the signal comes.
+    backlog.farm.variables["BLOCK_AT"] = str(MANY - 50)
     first = backlog.start()
     reach(first, lambda: IDLE in backlog.verdicts.values())
     stop(first, signal.SIGKILL)
-    backlog.farm.wait_until_alone(5.0)
+    assert backlog.farm.wait_until_alone(PATIENCE_S) == []
+    del backlog.farm.variables["BLOCK_AT"]
     known, before = backlog.verdicts, backlog.runs()
     assert backlog.open, "it was killed in the middle"
     second = backlog.start()

@@ -25,7 +25,14 @@ from fuzzfarm.harness.protocol import last_input
 from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.messages import InternalError, Occurrence, from_line
 from fuzzfarm.harness.protocol.spec import Spec
-from fuzzfarm.harness.tests.farm import ROOT, Example, bytecode_settings, write_project
+from fuzzfarm.harness.tests.farm import (
+    LIMIT_S,
+    PATIENCE_S,
+    ROOT,
+    Example,
+    bytecode_settings,
+    write_project,
+)
 from fuzzfarm.harness.workers.failure_recorder import IMPROVEMENTS, FailureRecorder
 
 
@@ -36,7 +43,7 @@ def python(code: str, *arguments: str) -> subprocess.CompletedProcess[str]:
         env={"PATH": os.environ["PATH"], "PYTHONPATH": str(ROOT), **bytecode_settings()},
         capture_output=True,
         text=True,
-        timeout=30,
+        timeout=LIMIT_S,
         check=False,
     )
 
@@ -231,11 +238,11 @@ def test_a_line_is_sent_whole(recorded: RecordedChannel) -> None:
     try:
         line = b""
         while b"\n" not in line:
-            assert select.select([ours], [], [], 10)[0]
+            assert select.select([ours], [], [], PATIENCE_S)[0]
             line += os.read(ours, 1 << 20)
         assert len(json.loads(line.partition(b"\n")[0])["text"]) == 3_000_000
         os.close(ours)
-        assert child.wait(10) == 0
+        assert child.wait(PATIENCE_S) == 0
     finally:
         child.kill()
         child.wait()
@@ -288,7 +295,7 @@ def test_exhausted_memory_does_not_end_the_job(tmp_path: Path, seed: bytes) -> N
     )
     worker = Worker(PythonProgram(WORKER, Path(sys.executable)), spec)
     try:
-        assert worker.wait(20)
+        assert worker.wait(LIMIT_S)
         messages = receive(worker)
     finally:
         worker.close()

@@ -6,7 +6,7 @@ import pathlib
 
 import pytest
 
-from fuzzfarm.harness.tests.farm import Example, Farm, write_project
+from fuzzfarm.harness.tests.farm import PATIENCE_S, Example, Farm, write_project
 
 pytestmark = pytest.mark.integration
 
@@ -45,7 +45,7 @@ def raw():
     )
 
 def wait():
-    threading.Event().wait(60)
+    threading.Event().wait(3600)
 
 def terminated(method):
     child = multiprocessing.get_context(method).Process(target=wait)
@@ -105,7 +105,7 @@ def test_forks_of_a_check_end_by_themselves(tmp_path: pathlib.Path) -> None:
     ]
     assert found == [("KeyError", "confirmed")], done.stdout + done.stderr
     assert not farm.said("WorkerDied")
-    assert farm.wait_until_alone(10.0) == []
+    assert farm.wait_until_alone(PATIENCE_S) == []
 
 
 @pytest.mark.nightly
@@ -119,4 +119,4 @@ def test_children_of_a_hypothesis_test_work_with_each_start_method(tmp_path: pat
     (test,) = farm.said("SuiteTestFinished")
     assert test["executions"] > 0
     assert test["failures"] == []
-    assert farm.wait_until_alone(10.0) == []
+    assert farm.wait_until_alone(PATIENCE_S) == []

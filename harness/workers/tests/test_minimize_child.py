@@ -19,10 +19,9 @@ from fuzzfarm.harness.jobs.worker import Worker
 from fuzzfarm.harness.protocol.batches import CANCELLED, HEADER, LEAVE, TRY, TRY_APART, WANT, Want
 from fuzzfarm.harness.protocol.messages import Other, Ready, Refused, Tried
 from fuzzfarm.harness.protocol.spec import Spec
-from fuzzfarm.harness.tests.farm import Example, write_project
+from fuzzfarm.harness.tests.farm import PATIENCE_S, Example, write_project
 from fuzzfarm.harness.workers import minimize
 
-LIMIT_S = 20.0
 EXAMPLES = {
     "birds": Example(
         """
@@ -107,7 +106,7 @@ class Child:
 
     def receive(self, kind: type[Any]) -> Any:
         """Return the next message of this kind."""
-        end_s = time.monotonic() + LIMIT_S
+        end_s = time.monotonic() + PATIENCE_S
         while time.monotonic() < end_s:
             for message in self.worker.messages():
                 if isinstance(message, Other):
@@ -117,7 +116,7 @@ class Child:
                 else:
                     assert isinstance(message, Ready), message
             select.select([self.worker.fds[0]], [], [], 0.1)
-        raise AssertionError(f"no {kind} in {LIMIT_S} s")
+        raise AssertionError(f"no {kind} in {PATIENCE_S} s")
 
     def _leave(self) -> None:
         if self._trying:
@@ -139,9 +138,9 @@ def child(tmp_path: pathlib.Path, project: pathlib.Path) -> Iterator[Child]:
     child.worker.close()
 
 
-def fingerprint_of(child: Child, case: bytes) -> str:
+def fingerprint_of(child: Child, case: bytes, limit_s: float = PATIENCE_S) -> str:
     """Return the fingerprint of a candidate's failure."""
-    child.want(Want(limit_s=0.3))
+    child.want(Want(limit_s=limit_s))
     child.others.clear()
     assert child.tried(case) == (None, 1)
     ((_, fingerprint),) = child.others
@@ -152,7 +151,7 @@ def fingerprint_of(child: Child, case: bytes) -> str:
 def test_the_first_that_fails_as_wanted_is_found(child: Child) -> None:
     """Later candidates are not tried. Each different failure is reported once."""
     fingerprint = fingerprint_of(child, b"one")
-    child.want(Want(fingerprint))
+    child.want(Want(fingerprint, PATIENCE_S))
     assert child.tried(b"", b"other", b"other", b"one", b"one") == (3, 4)
     assert [index for index, _ in child.others] == [1]
     assert child.tried(b"one", b"one", b"", b"one", until=False) == (2, 3)
@@ -164,9 +163,9 @@ def test_a_death_is_a_verdict_like_any_other(child: Child, apart: bool) -> None:
     """A process crash may or may not be the wanted failure. Later candidates still run."""
     death, failure = fingerprint_of(child, b"quit"), fingerprint_of(child, b"one")
     assert "exit 7" in death
-    child.want(Want(failure))
+    child.want(Want(failure, PATIENCE_S))
     assert child.tried(b"quit", b"x", b"quit", b"one", apart=apart) == (3, 4)
-    child.want(Want(death))
+    child.want(Want(death, PATIENCE_S))
     assert child.tried(b"one", b"quit", b"x", apart=apart) == (1, 2)
     assert child.tried(b"quit", b"quit", b"x", until=False, apart=apart) == (2, 3)
     assert child.tried(b"x", b"quit", apart=apart) == (1, 2)
@@ -174,7 +173,7 @@ def test_a_death_is_a_verdict_like_any_other(child: Child, apart: bool) -> None:
 
 def test_clean_processes_know_nothing_of_each_other(child: Child) -> None:
     """A candidate can affect later ones only if they share a process."""
-    child.want(Want(fingerprint_of(child, b"one")))
+    child.want(Want(fingerprint_of(child, b"one"), PATIENCE_S))
     assert child.tried(b"count", b"count", b"count") == (1, 2)
     assert child.tried(b"count", b"count", b"count", apart=True) == (None, 3)
 
@@ -187,7 +186,7 @@ def test_a_hang_ends_at_the_limit_that_was_given(child: Child, case: bytes, apar
 
     This includes a hang in C code, which only killing the process ends.
     """
-    hang, failure = fingerprint_of(child, case), fingerprint_of(child, b"one")
+    hang, failure = fingerprint_of(child, case, 0.3), fingerprint_of(child, b"one")
     assert hang.endswith(".subject")
     child.want(Want(failure, limit_s=0.1))
     assert child.tried(case, b"one", apart=apart) == (1, 2)
@@ -198,14 +197,14 @@ def test_a_hang_ends_at_the_limit_that_was_given(child: Child, case: bytes, apar
 @pytest.mark.parametrize("apart", [False, True])
 def test_a_cancelled_batch_is_not_finished(child: Child, apart: bool) -> None:
     """The reply reports how far the batch got."""
-    child.want(Want(fingerprint_of(child, b"one")))
+    child.want(Want(fingerprint_of(child, b"one"), PATIENCE_S))
     child.cancel_below(1000)
     assert child.tried(b"x", b"one", apart=apart) == (None, 0)
 
 
 @pytest.mark.integration
 def test_a_candidate_may_wait_within_its_limit_before_it_fails(child: Child) -> None:
-    child.want(Want(fingerprint_of(child, b"one"), limit_s=60))
+    child.want(Want(fingerprint_of(child, b"one"), PATIENCE_S))
     assert child.tried(b"late", apart=True) == (0, 1)
 
 
@@ -214,7 +213,7 @@ def test_the_child_exits_at_the_end_of_stdin(child: Child) -> None:
     assert child.tried(b"x") == (None, 1)
     process: Any = child.worker._process
     process._process.stdin.close()
-    assert child.worker.wait(LIMIT_S)
+    assert child.worker.wait(PATIENCE_S)
     assert child.worker.ended() == 0
 
 

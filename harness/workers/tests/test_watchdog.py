@@ -14,6 +14,7 @@ from typing import Any
 import pytest
 
 from fuzzfarm.harness.failures.failure import Hang
+from fuzzfarm.harness.tests.farm import PATIENCE_S
 from fuzzfarm.harness.workers.timing.watchdog import SUSPECT_S, TICK_S, Watch
 
 
@@ -140,9 +141,13 @@ def test_sleeping_is_no_hang_until_the_supervisor_signals(watch_in: WatchIn) -> 
     watched = watch_in(0.1)
     watched.execute(lambda: threading.Event().wait(0.3))
     timer = threading.Timer(0.1, os.kill, (os.getpid(), signal.SIGUSR1))
-    timer.start()
+
+    def sleep() -> None:
+        timer.start()  # a signal that came before the execution would be ignored
+        threading.Event().wait(PATIENCE_S)
+
     with pytest.raises(Hang, match="waits or sleeps"):
-        watched.execute(lambda: threading.Event().wait(20))
+        watched.execute(sleep)
     timer.join()
     os.kill(os.getpid(), signal.SIGUSR1)  # it is ignored outside an execution
 

@@ -9,7 +9,7 @@ import pytest
 from fuzzfarm.harness.crashes import store
 from fuzzfarm.harness.grouping.groups import groups_of
 from fuzzfarm.harness.home import Home
-from fuzzfarm.harness.tests.farm import Farm
+from fuzzfarm.harness.tests.farm import LIMIT_S, Farm
 
 pytestmark = pytest.mark.integration
 
@@ -161,7 +161,9 @@ def test_only_tests_with_one_cause_share_a_group(farm):
 def test_a_test_starts_with_the_test_cases_of_plain_pytest(farm):
     variables = {"PYTHONPATH": farm.variables["PYTHONPATH"], "CASES": "plain.txt"}
     command = [sys.executable, "-m", "pytest", "-k", "seeded"]
-    subprocess.run(command, cwd=farm.project, env=os.environ | variables, check=True, timeout=120)
+    subprocess.run(
+        command, cwd=farm.project, env=os.environ | variables, check=True, timeout=LIMIT_S
+    )
     plain = (farm.project / "plain.txt").read_text().splitlines()
     assert len(plain) == 30
     assert (farm.project / "farm.txt").read_text().splitlines()[:30] == plain

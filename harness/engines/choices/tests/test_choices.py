@@ -9,12 +9,12 @@ from typing import Any
 import pytest
 from hypothesis.database import choices_from_bytes
 
-from fuzzfarm.harness.tests.farm import Farm
+from fuzzfarm.harness.tests.farm import PATIENCE_S, Farm
 
 pytestmark = pytest.mark.integration
 
 DEEP = pathlib.Path(__file__).parent / "deep"
-MANY = ("--executions", "30000", "--seed", "1")
+MANY = ("--executions", "30000", "--seed", "1", "--jobs", "1")
 """Several times the executions needed. A slow machine takes longer but finds the same bugs."""
 
 
@@ -38,7 +38,7 @@ def farm(tmp_path: pathlib.Path, project: pathlib.Path) -> Iterator[Farm]:
     """Yield a farm with a new state directory, and check that no process outlives the test."""
     farm = Farm(tmp_path / "home", project)
     yield farm
-    assert farm.wait_until_alone(2.0) == []
+    assert farm.wait_until_alone(PATIENCE_S) == []
 
 
 def crash(farm: Farm) -> dict[str, Any]:
@@ -99,11 +99,11 @@ def test_a_hang_is_interrupted_and_kept(farm: Farm) -> None:
 
 def test_a_second_run_begins_with_the_corpus_of_the_first(farm: Farm) -> None:
     """Corpus inputs are stored on disk, named by their content."""
-    assert farm.fuzz("run", "deep:holds", "--executions", "200").code == 0
+    assert farm.fuzz("run", "deep:holds", "--executions", "200", "--jobs", "1").code == 0
     kept = sorted(path.name for path in (farm.home / "corpus" / "deep" / "holds").iterdir())
     assert kept
     assert all(len(name) == 64 for name in kept)
-    done = farm.fuzz("run", "deep:holds", "--executions", "200")
+    done = farm.fuzz("run", "deep:holds", "--executions", "200", "--jobs", "1")
     assert done.code == 0, done.stdout
     assert farm.said("JobFinished")[-1]["edges"] > 0
 
@@ -120,7 +120,7 @@ def test_both_engines_share_the_corpus_of_a_check_with_a_strategy(farm: Farm) ->
 
     Inputs are bytes for both, including failing ones.
     """
-    command = ("run", "deep:frames", "--executions", "1000")
+    command = ("run", "deep:frames", "--executions", "1000", "--jobs", "1")
     done = farm.fuzz(*command, "--engine", "choices")
     assert done.code == 1, done.stdout + done.stderr
     corpus = farm.home / "corpus" / "deep" / "frames"
@@ -138,9 +138,11 @@ def test_both_engines_share_the_corpus_of_a_check_with_a_strategy(farm: Farm) ->
             again.update(event["crash"] for event in farm.said("CrashFound"))
         return bool(found & again)
 
-    farm.hunt("run", "deep:frames", "--minutes", "4", until=is_found)
+    farm.hunt("run", "deep:frames", "--minutes", "4", "--jobs", "1", until=is_found)
     assert found & again
-    done = farm.fuzz("run", "deep:frames", "--executions", "100", "--engine", "choices")
+    done = farm.fuzz(
+        "run", "deep:frames", "--executions", "100", "--jobs", "1", "--engine", "choices"
+    )
     assert done.code in {0, 1}
     assert farm.said("JobFinished")[-1]["edges"] > 0
 
@@ -160,6 +162,6 @@ def test_an_engine_that_cannot_drive_a_check_is_rejected(
     farm: Farm, selection: str, engine: str, why: str
 ) -> None:
     """The message names an engine that can."""
-    done = farm.fuzz("run", selection, "--engine", engine, "--seconds", "5")
+    done = farm.fuzz("run", selection, "--engine", engine, "--executions", "1")
     assert done.code == 2
     assert done.line.endswith(why)

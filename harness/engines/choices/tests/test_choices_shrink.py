@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import itertools
-import time
 from collections.abc import Callable
 from typing import Any
 
@@ -18,10 +17,9 @@ from fuzzfarm.harness.engines.choices.shrink import shrink
 TERMS = settings(database=None, deadline=None, suppress_health_check=list(HealthCheck))
 
 
-def within(limit_s: float) -> Callable[[], bool]:
-    """Return a function that reports whether `limit_s` seconds have passed."""
-    end_s = time.monotonic() + limit_s
-    return lambda: time.monotonic() > end_s
+def after(calls: int) -> Callable[[], bool]:
+    """Return a function that is false for this many calls, and true from then on."""
+    return itertools.chain([False] * calls, itertools.repeat(True)).__next__
 
 
 def raises(kind):
@@ -52,8 +50,7 @@ def test_shrinking_stops_on_request() -> None:
     def test(number: int) -> None:
         assert number < 500
 
-    is_over = itertools.chain([False], itertools.repeat(True)).__next__
-    assert shrink(of_test(test), (77_777,), raises(AssertionError), is_over).choices == (77_777,)
+    assert shrink(of_test(test), (77_777,), raises(AssertionError), after(1)).choices == (77_777,)
 
 
 def flaky() -> Case:
@@ -78,4 +75,4 @@ def flaky() -> Case:
 def test_a_flaky_strategy_keeps_the_best_result(first: bool) -> None:
     """Hypothesis abandons such a test with its own error. The best result so far is used."""
     choices = (True, first, 300, True, "a", 200, False)
-    assert shrink(flaky(), choices, raises(AssertionError), within(3.0))
+    assert shrink(flaky(), choices, raises(AssertionError), after(1000))

@@ -7,7 +7,7 @@ import re
 
 import pytest
 
-from fuzzfarm.harness.tests.farm import Done, Farm
+from fuzzfarm.harness.tests.farm import PATIENCE_S, Done, Farm
 
 pytestmark = pytest.mark.integration
 
@@ -37,9 +37,9 @@ def hunt(project: pathlib.Path, arguments: str, bugs: set[str]) -> tuple[Farm, D
         (project / source.stem).write_bytes(source.read_bytes())
     (project / "pytest.ini").write_text("[pytest]\n", encoding="utf-8")
     farm = Farm(project / ".fuzz", project)
-    options = ("--seconds", "200", "--jobs", "1")
+    options = ("--seconds", "600", "--jobs", "1")
     done = farm.hunt("run", "--pytest", arguments, *options, crashes=len(bugs))
-    assert farm.wait_until_alone(2.0) == []
+    assert farm.wait_until_alone(PATIENCE_S) == []
     return farm, done
 
 

@@ -291,7 +291,7 @@ def test_a_process_crash_is_confirmed_and_never_called_fixed(
     renamed: pathlib.Path, tmp_path: pathlib.Path
 ) -> None:
     farm = with_packages(project_in(tmp_path), renamed)
-    farm.hunt("run", "test_fatal.py", "--jobs", "1", crashes=1)
+    farm.hunt("run", "test_fatal.py", "--minutes", "4", "--jobs", "1", crashes=1)
     ((crash, record),) = farm.crashes.items()
     assert record["state"] == "confirmed"
     assert re.search(r"number=\d{4}", farm.fuzz("replay", crash).stdout)

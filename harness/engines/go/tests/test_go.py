@@ -5,6 +5,7 @@ import hashlib
 import json
 import os
 import pathlib
+import re
 import shutil
 import signal
 import subprocess
@@ -13,17 +14,15 @@ import pytest
 
 from fuzzfarm.harness.engines.go import overlay
 from fuzzfarm.harness.sandbox import landlock
-from fuzzfarm.harness.tests.farm import Farm
+from fuzzfarm.harness.tests.farm import PATIENCE_S, Farm
 from fuzzfarm.targets.frontends.gofuzz import values
 from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import require
 
 BOOKS = pathlib.Path(__file__).with_name("testdata") / "books"
-OBEY = "gofuzz:fuzz@package://ledger?func=FuzzObey&rss_limit_mb=200&timeout=3"
-"""The time limit lets a stack overflow end by itself, even on a busy machine."""
-COMMANDS = {
+OBEY = "gofuzz:fuzz@package://ledger?func=FuzzObey&rss_limit_mb=200"
+HANGS = {"spin": "hang in ledger.spin", "wait": "hang in ledger.wait"}
+FAILURES = {
     "descend": "stack-overflow in ledger.descend",
-    "spin": "hang in ledger.spin",
-    "wait": "hang in ledger.wait",
     "reserve": "out-of-memory in ledger.reserve",
     "fill": "out-of-memory in ledger.fill",
     "quit": "exit 7 in ledger.quit",
@@ -77,7 +76,7 @@ def test_two_bugs_are_found_despite_a_failing_seed_and_one_becomes_a_go_test(far
     assert 'string(""), int(' in done.stdout
     assert files_in(farm.project) == before
     assert not list(farm.home.rglob(".go-*"))
-    assert not farm.wait_until_alone(10)
+    assert not farm.wait_until_alone(PATIENCE_S)
 
     # An empty name is smaller, but it is the other bug.
     crash = found["ledger.account:"]
@@ -142,17 +141,26 @@ def test_a_go_with_other_sources_gets_no_overlay(tmp_path):
 
 
 @pytest.mark.integration
-def test_each_kind_of_failure_is_one_crash_and_none_blocks_the_run(farm):
-    for command in COMMANDS:
+@pytest.mark.parametrize(
+    ("commands", "timeout_s"), [(FAILURES, 60), (HANGS, 2)], ids=["failures", "hangs"]
+)
+def test_each_kind_of_failure_is_one_crash_and_none_blocks_the_run(farm, commands, timeout_s):
+    """Only hangs get a short time limit, which a stack overflow could reach on a busy machine."""
+    others = "|".join((FAILURES | HANGS).keys() - commands.keys())
+    for source in farm.project.glob("ledger/*.go"):
+        # A search must not find the other commands, so their cases are removed.
+        source.write_text(re.sub(rf'(\t+)case "({others})":\n(\1\t.*\n)+', "", source.read_text()))
+    for command in commands:
         add_seed(farm, "FuzzObey", command, values.Value("string", command.encode()))
-    farm.hunt("run", OBEY, "--minutes", "4", "--jobs", "1", crashes=len(COMMANDS))
+    selection = f"{OBEY}&timeout={timeout_s}"
+    farm.hunt("run", selection, "--minutes", "4", "--jobs", "1", crashes=len(commands))
     found = titles(farm)
-    assert {text: sum(text in title for title in found) for text in COMMANDS.values()} == (
-        dict.fromkeys(COMMANDS.values(), 1)
+    assert {text: sum(text in title for title in found) for text in commands.values()} == (
+        dict.fromkeys(commands.values(), 1)
     )
-    assert len(found) == len(COMMANDS)
+    assert len(found) == len(commands)
     assert not farm.said("WorkerDied")
-    assert not farm.wait_until_alone(10)
+    assert not farm.wait_until_alone(PATIENCE_S)
 
 
 @pytest.mark.nightly

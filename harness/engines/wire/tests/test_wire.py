@@ -12,7 +12,7 @@ import pytest
 
 from fuzzfarm.harness.exit_status import INTERRUPTED
 from fuzzfarm.harness.protocol import last_input
-from fuzzfarm.harness.tests.farm import Farm, named
+from fuzzfarm.harness.tests.farm import PATIENCE_S, Farm, named
 from fuzzfarm.targets.discovery import requirements
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.discovery.selection import select
@@ -72,7 +72,7 @@ def test_a_process_crash_is_found_minimized_and_replayed(farm: Farm) -> None:
     again = farm.fuzz("replay", crash)
     assert again.code == 1
     assert "out of cups" in again.stdout, "the server's last words"
-    assert farm.wait_until_alone(10) == []
+    assert farm.wait_until_alone(PATIENCE_S) == []
 
 
 @pytest.mark.integration
@@ -90,7 +90,7 @@ def test_a_file_is_replayed(farm: Farm, tmp_path: pathlib.Path) -> None:
 def test_a_graph_that_cannot_be_used_is_reported(farm: Farm) -> None:
     graph = farm.project / "fuzz_targets" / "shop" / "graph.py"
     graph.write_text("def define_proto(session):\n    raise ValueError('no shop')\n")
-    done = farm.fuzz("run", "shop", "--seconds", "30", "--jobs", "1")
+    done = farm.fuzz("run", "shop", "--minutes", "4", "--jobs", "1")
     assert done.code == 2, done.stdout
     assert "graph:define_proto raises ValueError: no shop" in done.stdout
 
@@ -113,7 +113,7 @@ def test_a_run_continues_when_its_server_is_killed(farm: Farm) -> None:
     assert done.code == INTERRUPTED, done.stdout
     assert "1 restarts of a server that was killed by another process" in done.stdout
     assert farm.crashes == {}
-    assert farm.wait_until_alone(10) == []
+    assert farm.wait_until_alone(PATIENCE_S) == []
 
 
 def command_of(pid: int) -> bytes:

@@ -15,7 +15,7 @@ import pytest
 from fuzzfarm.harness.engines.wire.operands import Replacements
 from fuzzfarm.harness.engines.wire.throttle import Throttle
 from fuzzfarm.harness.engines.wire.words import Words
-from fuzzfarm.harness.tests.farm import Farm, named
+from fuzzfarm.harness.tests.farm import PATIENCE_S, Farm, named
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.toolkit.generation import length_fields
 from fuzzfarm.targets.toolkit.servers.launcher import open_server
@@ -72,7 +72,7 @@ def test_recorded_traffic_leads_to_a_crash(tmp_path):
     (crash,) = named(done)
     assert "the drawer is full" in farm.fuzz("replay", crash).stdout
     assert all(read(path.read_bytes()) for path in farm.home.glob("corpus/wire/messages-desk/*"))
-    assert farm.wait_until_alone(10) == []
+    assert farm.wait_until_alone(PATIENCE_S) == []
 
 
 def test_a_failing_client_keeps_its_traffic_without_the_password(tmp_path):
@@ -103,10 +103,10 @@ def test_a_client_that_never_connects_is_an_error(tmp_path):
 @pytest.mark.integration
 def test_an_interrupted_recording_is_saved(tmp_path):
     farm = project(tmp_path, command=COMMAND)
-    with farm.start(*record("time.sleep(99)")) as running:
+    with farm.start(*record("time.sleep(3600)")) as running:
         assert "done store\n" in iter(running.stdout.readline, "")
         running.send_signal(signal.SIGINT)
-        assert running.wait(60) == 130
+        assert running.wait(PATIENCE_S) == 130
     assert len(seeds(farm)) == 1
 
 

@@ -147,7 +147,7 @@ def test_a_change_of_documents_replays_regressions_only(tmp_path: pathlib.Path) 
 
 def test_a_gate_without_time_gives_no_verdict(tmp_path: pathlib.Path) -> None:
     """The result differs from that of a failed gate."""
-    farm = _farm(tmp_path, failing=Example(FAILING))
+    farm = _farm(tmp_path, endless=Example("import time\ndef make(): time.sleep(3600)\n"))
     done = farm.fuzz("gate", "--minutes", "0.01")
     assert done.code == 3, done.stderr
     assert "no verdict: the time limit was reached" in done.stdout

@@ -36,10 +36,16 @@ def test_every_function_that_differs_is_reported_after_the_last_execution(tmp_pa
 
 
 @pytest.mark.integration
-def test_the_base_still_answers_at_the_time_limit(tmp_path):
+def test_the_base_still_answers_while_the_comparison_is_stopped(tmp_path):
     code = "def double(number: int):\n    return 2 * number\n"
     farm = repository(tmp_path, {"same/__init__.py": code, "pyproject.toml": ""})
     edit(farm, "same/__init__.py", {"2 * number": "number * 2"})
-    done = farm.fuzz("diff", "main", "same", "--jobs", "1", "--seconds", "3", "--json")
+
+    def is_searching():
+        reports = farm.said("Progress") if farm.journals() else []
+        return any(report["executions"] > 200 for report in reports)
+
+    arguments = ("diff", "main", "same", "--jobs", "1", "--minutes", "4", "--json")
+    done = farm.hunt(*arguments, until=is_searching)
     assert events(done.stdout, "DiffFinished"), done.stderr
     assert "the base cannot run" not in done.stdout
