@@ -127,7 +127,7 @@ def compiled(
     kept = root / f"{COMPILED}/{name[:2]}/{name[2:]}"
     code = read(kept)
     if isinstance(code, types.CodeType):
-        _imp._fix_co_filename(code, path)  # as for a bytecode file that has been moved
+        vars(_imp)["_fix_co_filename"](code, path)  # as for a bytecode file that has been moved
         return code
     new = compile_()
     write(kept, marshal.dumps(new))

@@ -65,7 +65,7 @@ def count_branches(code: types.CodeType) -> int:
     """
     from atheris.version_dependent import CONDITIONAL_JUMPS, cache_count
 
-    instructions = code.co_code
+    instructions: Any = code.co_code  # `findlabels` takes bytes, unlike its type stub
     starts = {0, *dis.findlabels(instructions)}
     for offset in range(0, len(instructions), 2):
         name = dis.opname[instructions[offset]]

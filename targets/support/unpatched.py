@@ -126,9 +126,9 @@ def remember() -> None:
         _known.add(new)
         if new.startswith(_IMPORTERS) and ".tests." not in new:
             now = getattr(sys.modules.get(new), "__dict__", {})
-            for name in _imported_names(now):
-                if _is_from_standard(now[name]):
-                    _importers.add(now, name)
+            for imported in _imported_names(now):
+                if _is_from_standard(now[imported]):
+                    _importers.add(now, imported)
 
 
 def _imported_names(namespace: Mapping[str, Any]) -> list[str]:
