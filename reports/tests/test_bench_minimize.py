@@ -9,6 +9,7 @@ import pathlib
 import pytest
 from click.testing import CliRunner
 
+from fuzzfarm.harness.tests.farm import LIMIT_S
 from fuzzfarm.reports.bench.commands.minimize import Row, command, table
 from fuzzfarm.reports.bench.minimize_libfuzzer import Running, Usual
 from fuzzfarm.reports.bench.minimize_ours import minimize
@@ -50,8 +51,8 @@ def test_an_input_that_lost_a_part_shows_another_bug(
 def test_ours_and_ddmin_reach_the_smallest_input(tmp_path: pathlib.Path) -> None:
     """Both keep the bug although another is nearby. Our minimizer runs in its own process."""
     data = start("guard")
-    ours = minimize("guard", data, tmp_path, 30.0)
-    other = run(ddmin, "guard", data, 20.0)
+    ours = minimize("guard", data, tmp_path, LIMIT_S)
+    other = run(ddmin, "guard", data, LIMIT_S)
     for result in (ours.data, other.data):
         assert shows("guard", result) == "guard"
     assert len(ours.data) == len(b"safe=1|T\0\0\0") == len(other.data)
@@ -70,7 +71,7 @@ def test_hypothesis_reaches_it_too() -> None:
 @pytest.mark.integration
 def test_libfuzzer_is_run_and_its_slips_are_counted(tmp_path: pathlib.Path) -> None:
     """libFuzzer accepts any crash. Its result before the slip counts, and so does the slip."""
-    usual = Running("tokens", start("tokens"), tmp_path, 60.0).end(enough=3)
+    usual = Running("tokens", start("tokens"), tmp_path, LIMIT_S).end(enough=3)
     assert usual.steps >= 3
     assert usual.final_bytes < SIZE_BYTES
     assert 0 < usual.last_s <= usual.total_s + 1

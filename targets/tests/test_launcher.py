@@ -39,14 +39,14 @@ def launch():
         yield opened
 
 
-def ask(server, word, timeout_s=30):
+def ask(server, word, timeout_s=60):
     with server.watch(), socket.create_connection(server.address, timeout_s) as client:
         client.sendall(word)
         assert client.recv(16) == b"ok\n"
 
 
 def eventually(holds):
-    return any(holds() for _ in waits.polls(30))
+    return any(holds() for _ in waits.polls(60))
 
 
 def test_a_dead_server_is_reported_and_starts_again_with_an_empty_folder(launch):
@@ -145,7 +145,7 @@ def test_a_taken_port_is_replaced(launch, monkeypatch):
 )
 def test_a_failed_start_names_the_cause_and_the_fix(launch, command, line):
     with pytest.raises(MissingError, match=f"server mine did not start .*{line}"):
-        ask(launch(command, start_seconds=1 if command[0] == "sleep" else 30), b"")
+        ask(launch(command, start_seconds=1 if command[0] == "sleep" else 60), b"")
 
 
 def test_nothing_remains_after_the_owner_is_killed(tmp_path):

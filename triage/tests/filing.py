@@ -115,9 +115,9 @@ class Desk:
 
 
 def arguments(hub: GitHub, home: Home, yes: bool) -> list[str]:
-    """Return the common arguments, with short waits and no pause between writes."""
+    """Return the common arguments, with no pause between writes."""
     fixed = ["--repo", REPO, "--api", hub.url, "--home", str(home.root)]
-    return [*fixed, "--timeout", "1", "--pace", "0", *(["--yes"] if yes else [])]
+    return [*fixed, "--timeout", "60", "--pace", "0", *(["--yes"] if yes else [])]
 
 
 def start(hub: GitHub, home: Home, locks: pathlib.Path, *args: str) -> subprocess.Popen[str]:

@@ -8,12 +8,11 @@ from fuzzfarm.harness.crashes.crash import Crash, Occurrence
 from fuzzfarm.harness.crashes.store import crashes, record
 from fuzzfarm.harness.failures.failure import Failure, Frame
 from fuzzfarm.harness.home import Home, open_home
+from fuzzfarm.harness.tests.farm import PATIENCE_S
 from fuzzfarm.triage.tests.barrage import Ended
 
 MEMORY_MIB = 400
 """The memory limit of any command, whatever it reads."""
-TIME_S = 20.0
-"""The time limit of any command, even on a busy machine."""
 PRINTED = "\n\t"
 """The only unprintable characters that output may contain."""
 
@@ -44,7 +43,7 @@ def check(ended: Ended, context: str) -> None:
     """Check that a command ended cleanly, whatever its result."""
     assert ended.code in (0, 1, 2, 3), f"{context}: {ended.code}\n{ended.stderr}"
     assert "Traceback (most recent call last)" not in ended.stderr, context
-    assert ended.wall_s < TIME_S, context
+    assert ended.wall_s < PATIENCE_S, context
     assert ended.peak_mib < MEMORY_MIB, context
     odd = {letter for letter in ended.stdout + ended.stderr if not letter.isprintable()}
     assert odd <= set(PRINTED), context

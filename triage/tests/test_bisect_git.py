@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import json
-import math
 import pathlib
 import time
+import types
 
 import pytest
 
@@ -13,6 +13,8 @@ from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.home import Home, open_home
+from fuzzfarm.harness.tests.farm import PATIENCE_S
+from fuzzfarm.triage.bisect import search_space
 from fuzzfarm.triage.commands.bisect import command
 from fuzzfarm.triage.tests import fizz
 from fuzzfarm.triage.tests.history import store
@@ -125,7 +127,11 @@ def test_source_that_is_not_built_is_searched_as_it_is(
 
 
 def test_the_time_limit_ends_a_build(
-    home: Home, project: pathlib.Path, tmp_path: pathlib.Path, capsys: pytest.CaptureFixture[str]
+    home: Home,
+    project: pathlib.Path,
+    tmp_path: pathlib.Path,
+    capsys: pytest.CaptureFixture[str],
+    monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """The command prints the range so far and exits with code 1.
 
@@ -133,13 +139,26 @@ def test_the_time_limit_ends_a_build(
     """
     checkout = tmp_path / "slow"
     commits = fizz.write_history(checkout, [fizz.GOOD, fizz.SLOW, fizz.BAD])
-    began_s = time.monotonic()
-    crash = found(home, project)  # an environment and a run: the search makes two before it hangs
-    limit_s = math.ceil(5 * (time.monotonic() - began_s))
+    crash, limit_s = found(home, project), 3600
+    prepare, build_limits_s = search_space.checkouts.prepare, []
+
+    def build(*arguments: object) -> object:
+        try:
+            return prepare(*arguments)
+        finally:
+            build_limits_s.append(arguments[-1])
+
+    def clock() -> float:
+        """Leave one second for the third build, which is the one that hangs."""
+        return began_s + (0, 0, limit_s - 1, 2 * limit_s)[len(build_limits_s)]
+
+    monkeypatch.setattr(search_space.checkouts, "prepare", build)
+    monkeypatch.setattr(search_space, "time", types.SimpleNamespace(monotonic=clock))
     began_s = time.monotonic()
     arguments = ["--git", str(checkout), "--good", commits[0], "--seconds", str(limit_s)]
     code, out, _ = ran(capsys, crash.id, *arguments)
-    assert time.monotonic() - began_s < 5 * limit_s
+    assert build_limits_s[2] < PATIENCE_S
+    assert time.monotonic() - began_s < 600, "the build was not ended"
     assert code == 1
     assert f"first bad after {commits[0][:12]} (state 0), at {commits[2][:12]}" in out
     assert f"out of time after {limit_s} s" in out

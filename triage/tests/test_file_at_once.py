@@ -27,6 +27,8 @@ from fuzzfarm.triage.tests.github_server import GitHub, planned, serving, someti
 pytestmark = pytest.mark.integration
 
 FAULTS = ("502", "502 after", "503", "reset", "reset after", "silence", "primary", "secondary")
+TIMEOUT = ("--timeout", "10")
+"""The option that ends each wait for a silent server."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -68,7 +70,7 @@ class Night:
         count = range(processes)
         locks = [self.folder / f"locks-{at if self.case.apart else 0}" for at in count]
         started = [
-            start(self.hub, self.homes[at % len(self.homes)], locks[at], "--cap", "100")
+            start(self.hub, self.homes[at % len(self.homes)], locks[at], "--cap", "100", *TIMEOUT)
             for at in count
         ]
         results = ended(started)
@@ -79,7 +81,7 @@ class Night:
         """Let the machines that raced file again, one after another."""
         if self.case.apart:
             for home in self.homes:
-                results = ended([start(self.hub, home, self.folder / "locks")])
+                results = ended([start(self.hub, home, self.folder / "locks", *TIMEOUT)])
                 assert [code for code, _, _ in results] == [0], results
 
     def owned(self) -> dict[str, list[dict[str, object]]]:

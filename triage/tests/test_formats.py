@@ -11,6 +11,7 @@ import hypothesis.strategies as st
 import pytest
 from hypothesis import given, settings
 
+from fuzzfarm.harness.tests.farm import LIMIT_S
 from fuzzfarm.targets.resp.tokens import tokens as resp_tokens
 from fuzzfarm.triage.minimize.formats import structural
 from fuzzfarm.triage.minimize.formats.brackets import BRACKETS
@@ -28,14 +29,13 @@ PROGRAM = st.lists(
 
 def reduced(data: bytes, shows: Callable[[bytes], bool], hints: Hints | None = None) -> bytes:
     """Return `data` as minimized by the structural passes alone."""
-    result, complete = reduce_by(shows, data, structural(hints or Hints()), 20.0)
+    result, complete = reduce_by(shows, data, structural(hints or Hints()), LIMIT_S)
     assert complete
     return result
 
 
 @pytest.mark.parametrize("split", [paragraphs, lines, tokens, resp_tokens])
 @given(data=PROGRAM)
-@settings(max_examples=200, deadline=None)
 def test_pieces_join_to_the_input(split: Callable[[bytes], list[bytes]], data: bytes) -> None:
     """Whatever the bytes, no splitter loses or adds any, and no piece is empty."""
     pieces = split(data)

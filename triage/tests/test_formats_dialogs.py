@@ -11,6 +11,7 @@ from collections.abc import Iterator
 
 import pytest
 
+from fuzzfarm.harness.tests.farm import LIMIT_S
 from fuzzfarm.targets.toolkit.wire.dialogs import Dialog, Message, read, write
 from fuzzfarm.triage.minimize.formats.dialogs import Dialogs
 from fuzzfarm.triage.tests.reducing import reduce_by
@@ -47,14 +48,14 @@ def address() -> Iterator[tuple[str, int]]:
         host, port = server.server_address[:2]
         yield str(host), int(port)
         server.shutdown()
-        thread.join(5)
+        thread.join()
 
 
 def breaks(dialog: Dialog, address: tuple[str, int]) -> bool:
     """Return whether the server disconnects before it has answered every line."""
     sent = b"".join(one.data for one in dialog if one.direction == "send")
     lines = sent.count(b"\n")
-    with socket.create_connection(address, timeout=5) as connection:
+    with socket.create_connection(address, timeout=60) as connection:
         with contextlib.suppress(ConnectionError):
             connection.sendall(sent)
             connection.shutdown(socket.SHUT_WR)
@@ -86,7 +87,7 @@ def minimized(dialog: list[Message], address: tuple[str, int]) -> tuple[Dialog, 
     """Return the smallest sequence that crashes the server, and whether minimization finished."""
     form = Dialogs()
     data, complete = reduce_by(
-        lambda case: breaks(read(case), address), write(dialog), form.passes(), 60, form.order
+        lambda case: breaks(read(case), address), write(dialog), form.passes(), LIMIT_S, form.order
     )
     return read(data), complete
 
@@ -115,5 +116,5 @@ def test_one_client_does_what_two_did() -> None:
     def has_two(case: bytes) -> bool:
         return len({one.connection for one in read(case)}) == 2
 
-    data, _ = reduce_by(has_two, write(dialog), form.passes(), 60, form.order)
+    data, _ = reduce_by(has_two, write(dialog), form.passes(), LIMIT_S, form.order)
     assert [one.connection for one in read(data)] == [1, 2]

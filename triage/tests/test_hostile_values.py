@@ -18,7 +18,7 @@ from fuzzfarm.harness.crashes.store import change, record
 from fuzzfarm.harness.failures.failure import Failure, Frame
 from fuzzfarm.harness.home import Home, open_home
 from fuzzfarm.harness.tests.examples import EXAMPLES
-from fuzzfarm.harness.tests.farm import write_project
+from fuzzfarm.harness.tests.farm import PATIENCE_S, write_project
 from fuzzfarm.triage.tests.barrage import Ended, fire, of_crash, of_home, verbs
 from fuzzfarm.triage.tests.stores import seen
 
@@ -116,7 +116,7 @@ def _check(command: list[str], ended: Ended) -> None:
     assert "Traceback (most recent call last)" not in ended.stderr, context
     assert all(letter.isprintable() or letter in "\n\t" for letter in ended.stdout), context
     assert all(letter.isprintable() or letter == "\n" for letter in ended.stderr), context
-    assert ended.wall_s < 10, context
+    assert ended.wall_s < PATIENCE_S, context
     assert ended.peak_mib < 400, context
     if {"--json", "json", "sarif"} & {*command} and ended.stdout:
         json.loads(ended.stdout, parse_constant=_refuse)

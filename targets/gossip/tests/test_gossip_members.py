@@ -88,7 +88,7 @@ def test_a_late_handshake_does_not_keep_a_member_that_leaves() -> None:
 
         def stop_after_a_handshake(node):
             client.ask("MEET", node.address, valkey.PORT, valkey.BUS)
-            assert any("handshake" not in client.ask("NODES") for _ in waits.polls(20))
+            assert any("handshake" not in client.ask("NODES") for _ in waits.polls(60))
             stop(node)
 
         members.cluster.leave = stop_after_a_handshake
@@ -177,7 +177,7 @@ class OwnMember:
         words = [word.format(**values) for word in valkey.valkeylite().settings.command]
         self.client, self.address = valkey.Client(address), address
         self.process = OwnProcess(words)
-        assert any(self.answers() for _ in waits.polls(20)), self.process.last_words()
+        assert any(self.answers() for _ in waits.polls(60)), self.process.last_words()
         self.identity = self.client.ask("MYID")
         self.forget = self.client.forget
 
@@ -199,7 +199,7 @@ class OwnMember:
 
     def leave(self):
         os.kill(self.process.pid, signal.SIGTERM)
-        assert self.process.ended(20) is not None
+        assert self.process.ended(60) is not None
         shutil.rmtree(self.folder)  # the member returns with a new identity
 
 

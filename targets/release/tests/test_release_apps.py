@@ -8,7 +8,7 @@ import signal
 
 import pytest
 
-from fuzzfarm.harness.tests.farm import Farm, pause
+from fuzzfarm.harness.tests.farm import PATIENCE_S, Farm, pause
 from fuzzfarm.targets.release.apps.check import check
 from fuzzfarm.targets.release.apps.complaints import complaints, shown
 from fuzzfarm.targets.release.apps.html import Document
@@ -247,7 +247,7 @@ def test_a_run_that_is_killed_leaves_nothing(here: pathlib.Path) -> None:
     assert (scratch / "ready").is_file()
     os.killpg(process.pid, signal.SIGKILL)
     process.communicate()
-    assert farm.wait_until_alone(30) == []
+    assert farm.wait_until_alone(PATIENCE_S) == []
     assert not scratch.exists()
 
 

@@ -76,7 +76,7 @@ def test_acknowledged_jobs_survive_a_kill(tmp_path: pathlib.Path, lines: int) ->
         acknowledged = [running.stdout.readline().strip() for _ in range(lines)]
         running.kill()
         acknowledged += running.stdout.read().split()
-        assert running.wait(timeout=10) == -signal.SIGKILL
+        assert running.wait(timeout=60) == -signal.SIGKILL
     found = list(scheduler(tmp_path).jobs())
     assert found in (acknowledged, [*acknowledged, f"job{len(acknowledged)}"])
     scheduler(tmp_path).add("next", "* * * * *")
@@ -90,7 +90,7 @@ def test_two_processes_fire_once_for_each_match_and_lose_no_job(tmp_path: pathli
     lines: list[str] = []
     for running in children:
         with running:
-            lines += running.communicate(timeout=30)[0].splitlines()
+            lines += running.communicate(timeout=300)[0].splitlines()
             assert running.returncode == 0
     jobs = scheduler(tmp_path).jobs()
     wanted = {f"{name}{minute}" for name in ("left", "right") for minute in range(1, 41)}

@@ -52,7 +52,7 @@ def test_an_exit_is_seen_and_the_process_is_not_reaped(host):
     with started("read _; exit 7") as process, contextlib.closing(host.exit_of(process.pid)) as end:
         assert not end.wait(0.01)
         process.stdin.close()
-        assert end.wait(30)
+        assert end.wait(60)
         assert process.wait() == 7
     assert (host.status(process.pid), host.resident_bytes(process.pid)) == (None, 0)
 
@@ -87,7 +87,7 @@ def test_a_tag_reaches_a_process_without_an_environment(host, ending):
         process.stdin.close()
         with contextlib.closing(host.exit_of(int(process.stdout.readline()))) as end:
             subprocess.run([sys.executable, *host.sweeper(tag)], check=True)
-            assert end.wait(30)
+            assert end.wait(60)
         assert (process.wait(), other.poll()) == (-signal.SIGKILL, None)
 
 

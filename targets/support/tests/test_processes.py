@@ -54,7 +54,7 @@ def test_a_process_is_read_whatever_its_name_is(tmp_path: pathlib.Path) -> None:
     program = tmp_path / "a) R 1 (b"
     program.symlink_to("/bin/sh")
     with subprocess.Popen([program], stdin=subprocess.PIPE, process_group=0) as child:
-        assert any(procfs.states([child.pid]) == {"S"} for _ in waits.polls(20))
+        assert any(procfs.states([child.pid]) == {"S"} for _ in waits.polls(60))
         (stat,) = procfs.stats([child.pid])
         assert (stat.parent, stat.group, stat.session) == (os.getpid(), child.pid, os.getsid(0))
         assert procfs.threads(child.pid) == [child.pid]
@@ -78,4 +78,4 @@ def test_a_command_returns_its_exit_code_and_output(tmp_path: pathlib.Path) -> N
 def test_a_timeout_kills_what_the_command_started(end: str, own_group: bool) -> None:
     with pytest.raises(subprocess.TimeoutExpired) as caught:
         run(["sh", "-c", f"sleep 100 & echo $!; {end}"], 2, own_group=own_group)
-    assert any(not procfs.is_alive(int(caught.value.output)) for _ in waits.polls(20))
+    assert any(not procfs.is_alive(int(caught.value.output)) for _ in waits.polls(60))

@@ -13,7 +13,7 @@ import sys
 import pytest
 import redis
 
-from fuzzfarm.harness.tests.farm import Farm
+from fuzzfarm.harness.tests.farm import PATIENCE_S, Farm
 from fuzzfarm.targets.frontends.api.applications import Application
 from fuzzfarm.targets.frontends.api.tests import shop
 from fuzzfarm.targets.support.errors import MissingError
@@ -111,7 +111,7 @@ def test_a_crash_under_django_is_confirmed_on_a_fresh_database(tmp_path):
     shown = farm.triage("show", crash).stdout
     assert "violates check constraint" in shown
     assert "Response: 200" in shown  # the worker's own stock was sold out
-    assert farm.wait_until_alone(30) == []
+    assert farm.wait_until_alone(PATIENCE_S) == []
 
 
 @pytest.mark.nightly

@@ -6,7 +6,7 @@ import pytest
 
 from fuzzfarm.harness.crashes import store
 from fuzzfarm.harness.home import find_home
-from fuzzfarm.harness.tests.farm import Farm
+from fuzzfarm.harness.tests.farm import PATIENCE_S, Farm
 from fuzzfarm.reports.pages.bugs import Bug
 from fuzzfarm.targets.frontends.cluster.schedules import parse
 from fuzzfarm.targets.mysql_proxy.tests.conftest import need
@@ -51,14 +51,14 @@ def test_a_node_that_does_not_start_is_no_pass(farm):
 def test_a_run_in_which_no_trial_ends_is_no_pass(farm):
     done = farm.fuzz("run", "cluster@mine", "--seconds", "6")
     assert done.code == 3
-    assert farm.wait_until_alone(30) == []
+    assert farm.wait_until_alone(PATIENCE_S) == []
 
 
 def test_an_interrupted_run_keeps_its_finding(farm):
     done = farm.hunt("run", "cluster@mine", "--minutes", "4", until=lambda: bool(farm.crashes))
     assert done.code == 1
     assert OPERATIONS in done.stdout
-    assert farm.wait_until_alone(30) == []
+    assert farm.wait_until_alone(PATIENCE_S) == []
 
 
 @pytest.mark.nightly

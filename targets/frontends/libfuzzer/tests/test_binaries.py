@@ -22,7 +22,7 @@ from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.plan import make_jobs
 from fuzzfarm.harness.jobs.replayers import replayer_for
 from fuzzfarm.harness.tests import farm as farms
-from fuzzfarm.harness.tests.farm import Farm
+from fuzzfarm.harness.tests.farm import PATIENCE_S, Farm
 from fuzzfarm.targets.discovery.own_code import selections_of, short_form
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.discovery.selection import select
@@ -143,11 +143,11 @@ def test_every_way_to_run_an_input_gives_the_same_name(build, runner_of, tmp_pat
     moved = shutil.copy(build(), tmp_path / "other name")
     usual, plain = runner_of(build()), runner_of(moved, preload=False)
     for data, function in BUGS.items():
-        name = fingerprint(usual.run(data, 5), ())
+        name = fingerprint(usual.run(data, PATIENCE_S), ())
         assert function in name
-        assert fingerprint(plain.run(data, 5), ()) == name
-        assert function == "forget" or fingerprint(usual.run_quickly(data, 5), ()) == name
-    assert usual.run(b"cCc!", 5) is None
+        assert fingerprint(plain.run(data, PATIENCE_S), ()) == name
+        assert function == "forget" or fingerprint(usual.run_quickly(data, PATIENCE_S), ()) == name
+    assert usual.run(b"cCc!", PATIENCE_S) is None
     for data, function in ((b"hHh!", "spin"), (b"sSs!", "doze")):
         for runner in (usual, plain):
             failure = runner.run(data, 0.1)
@@ -158,7 +158,7 @@ def test_every_way_to_run_an_input_gives_the_same_name(build, runner_of, tmp_pat
 def test_quick_runs_give_each_input_its_own_verdict(build, runner_of):
     runner = runner_of(build())
     inputs = [*[b"plain"] * 150, KEY, b"plain", VALUE, KEY, b"hHh!", b"plain"]
-    failures = [runner.run_quickly(data, 0.2) for data in inputs]
+    failures = [runner.run_quickly(it, 0.2 if it == b"hHh!" else PATIENCE_S) for it in inputs]
     found = [failure and failure.frames[-1].function for failure in failures]
     assert found == [*[None] * 150, "copy_key", None, "copy_value", "copy_key", "spin", None]
 
@@ -185,10 +185,10 @@ def test_a_later_crash_does_not_hide_a_leak_in_a_folder(farm, build):
 
 def test_bugs_stay_apart_without_symbols_or_a_symbolizer(build, runner_of, tmp_path, monkeypatch):
     stripped = runner_of(build("-s"))
-    assert len({fingerprint(stripped.run(data, 5), ()) for data in (KEY, VALUE)}) == 2
+    assert len({fingerprint(stripped.run(data, PATIENCE_S), ()) for data in (KEY, VALUE)}) == 2
     path = build()
     monkeypatch.setenv("PATH", str(tmp_path))
-    assert "copy_key" in fingerprint(runner_of(path, preload=False).run(KEY, 5), ())
+    assert "copy_key" in fingerprint(runner_of(path, preload=False).run(KEY, PATIENCE_S), ())
 
 
 @pytest.mark.nightly
@@ -203,7 +203,7 @@ def test_a_run_continues_after_crashes_and_triage_works(farm, build):
     (log,) = farm.home.glob("runs/*/jobs/*/0/log.txt")
     assert log.read_text(errors="replace").count("INFO: Seed: ") == 1
     assert sorted(farm.project.rglob("*")) == files
-    assert not farm.wait_until_alone(5)
+    assert not farm.wait_until_alone(PATIENCE_S)
 
     # Shorter inputs hit another bug in the same memcpy.
     crash = next(it["crash"] for it in farm.said("CrashFound") if "copy_key" in it["title"])
@@ -214,7 +214,7 @@ def test_a_run_continues_after_crashes_and_triage_works(farm, build):
 
 def test_a_binary_that_cannot_start_is_no_crash(build, runner_of):
     with pytest.raises(DoesNotStart, match="ends before it runs an input"):
-        runner_of(build("-DSTART=abort()")).run(b"", 5)
+        runner_of(build("-DSTART=abort()")).run(b"", PATIENCE_S)
 
 
 @pytest.mark.integration
@@ -228,11 +228,20 @@ def test_without_the_library_each_crash_restarts_the_binary(farm, build):
 
 
 @pytest.mark.integration
-@pytest.mark.parametrize("has_library", [True, pytest.param(False, marks=pytest.mark.nightly)])
-def test_all_kinds_of_failures_are_found_and_verified(farm, build, request, has_library):
+@pytest.mark.parametrize(
+    ("has_library", "spins"),
+    [
+        (True, False),  # each replay of an endless loop costs the whole limit in CPU time
+        pytest.param(True, True, marks=pytest.mark.nightly),
+        pytest.param(False, True, marks=pytest.mark.nightly),
+    ],
+)
+def test_all_kinds_of_failures_are_found_and_verified(farm, build, request, has_library, spins):
     if not has_library:
         request.getfixturevalue("without_library")
-    more = {b"mMm!": "reserve", b"hHh!": "spin", b"sSs!": "doze", b"xXx!": "leave"}
+    more = {b"mMm!": "reserve", b"sSs!": "doze", b"xXx!": "leave"}
+    if spins:
+        more[b"hHh!"] = "spin"
     install(farm, build(), b"plain", *BUGS, *more)
     assert run(farm, 300, "-timeout=2").code == 1
     assert functions(farm) == sorted([*BUGS.values(), *more.values()])
