@@ -123,6 +123,7 @@ if "IMPORTED" in os.environ:
 def test_one_artifact_is_published_without_running_the_project(project, tmp_path) -> None:
     for name in ("fuzz_targets/__init__.py", "venv.py", "sitecustomize.py"):
         (project / name).write_text(TRIPWIRE, encoding="utf-8")
+    (project / "fuzz_targets/price/corpus/seeds/failing").write_text("12.", encoding="utf-8")
     commit(project, WRONG)
     with serving(repo="me/prices", apps=frozenset({"farm-bot"})) as server:
         done = Github(tmp_path / "hub", server.url, TOKEN, server.repo).play(project, SEPARATE_JOBS)

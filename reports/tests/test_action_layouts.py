@@ -30,6 +30,19 @@ def play(project: Layout, folder: pathlib.Path, installs_uv: bool = False) -> Ma
         return hub.play(project.write(folder / "project"), project.workflow)["fuzz"]
 
 
+def prepare(
+    project: Layout, folder: pathlib.Path, monkeypatch: pytest.MonkeyPatch
+) -> environment.Project:
+    """Install the project as the action does, without the rest of a workflow."""
+    monkeypatch.chdir(project.write(folder / "project"))
+    variables = {key: it for key, it in os.environ.items() if not key.startswith(OWN)}
+    variables |= {f"FUZZFARM_{key.upper()}": it for key, it in project.inputs.items()}
+    venv.create(folder / "bare", symlinks=True)
+    variables["PATH"] = f"{folder}/bare/bin:{variables['PATH']}"
+    variables |= {"RUNNER_TEMP": str(folder), "UV_PYTHON_DOWNLOADS": "never"}
+    return environment.prepare(read(variables), variables, Contents())
+
+
 @pytest.mark.integration
 @pytest.mark.parametrize(
     "name",
@@ -56,13 +69,7 @@ def test_the_injected_bug_is_found(name: str, tmp_path: pathlib.Path) -> None:
 )
 def test_the_checkout_is_installed_with_its_dependencies(name, tmp_path, monkeypatch) -> None:
     project = LAYOUTS[name]
-    monkeypatch.chdir(project.write(tmp_path / "project"))
-    variables = {key: it for key, it in os.environ.items() if not key.startswith(OWN)}
-    variables |= {f"FUZZFARM_{key.upper()}": it for key, it in project.inputs.items()}
-    venv.create(tmp_path / "bare", symlinks=True)
-    variables["PATH"] = f"{tmp_path}/bare/bin:{variables['PATH']}"
-    variables |= {"RUNNER_TEMP": str(tmp_path), "UV_PYTHON_DOWNLOADS": "never"}
-    prepared = environment.prepare(read(variables), variables, Contents())
+    prepared = prepare(project, tmp_path, monkeypatch)
     done = subprocess.run(
         [prepared.python, "-BPc", f"import {project.package.split('/')[-1]} as it; it.cents(501)"],
         env={"PYTHONPATH": os.pathsep.join(prepared.sources)},
@@ -76,6 +83,13 @@ def test_the_checkout_is_installed_with_its_dependencies(name, tmp_path, monkeyp
 
 
 @pytest.mark.integration
+def test_a_failing_install_command_is_a_mistake(tmp_path, monkeypatch) -> None:
+    with pytest.raises(FarmError, match="the input `install` failed") as raised:
+        prepare(Layout({}, inputs={"install": "false"}), tmp_path, monkeypatch)
+    assert raised.value.exit_code == 2
+
+
+@pytest.mark.integration
 def test_mode_release_keeps_the_packages_and_fails_with_a_command(tmp_path) -> None:
     table = f'[tool.fuzzfarm.release]\ncommands = ["false"]\npythons = ["{sys.executable}"]\n'
     done = play(Layout({"pyproject.toml": pep_621() + table}, inputs={"mode": "release"}), tmp_path)
@@ -84,21 +98,14 @@ def test_mode_release_keeps_the_packages_and_fails_with_a_command(tmp_path) -> N
     assert list(done.hub.folder.glob("artifacts/1/*/reports/files/packages/prices-1.0-*.whl"))
 
 
-@pytest.mark.integration
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     ("project", "code", "cause"),
     [
-        pytest.param(TOO_OLD, "3", ".python-version asks for 3.10", marks=pytest.mark.nightly),
+        (TOO_OLD, "3", ".python-version asks for 3.10"),
         (Layout({}, inputs={"install": "false"}), "2", "the input `install` failed"),
-        pytest.param(
-            Layout({}, inputs={"mode": "publish"}),
-            "3",
-            "no job of this run uploaded an artifact",
-            marks=pytest.mark.nightly,
-        ),
-        pytest.param(
-            Layout({}, inputs={"name": "a|b"}), "2", "invalid name input", marks=pytest.mark.nightly
-        ),
+        (Layout({}, inputs={"mode": "publish"}), "3", "no job of this run uploaded an artifact"),
+        (Layout({}, inputs={"name": "a|b"}), "2", "invalid name input"),
     ],
 )
 def test_a_mistake_is_one_line(project: Layout, code: str, cause: str, tmp_path) -> None:
@@ -126,10 +133,10 @@ def test_a_step_reports_a_mistake_in_one_line(inputs, code, cause, tmp_path) -> 
 @pytest.mark.integration
 def test_a_selected_subject_and_the_encryption_are_installed(tmp_path: pathlib.Path) -> None:
     key = str(pyrage.x25519.Identity.generate().to_public())
-    inputs = {"select": "sql:total@sqlglot --executions 20", "public-key": key}
+    inputs = {"select": "formats:total@tomlkit --executions 20", "public-key": key}
     done = play(Layout({}, inputs=inputs), tmp_path)
     assert done.outputs["code"] in ("0", "1"), done.log
-    assert "@sqlglot" in done.summary
+    assert "@tomlkit" in done.summary
 
 
 def checkout(folder: pathlib.Path, files: dict[str, str]) -> layout.Layout:

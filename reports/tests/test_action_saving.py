@@ -45,7 +45,7 @@ WORDS = """def count(data):
         raise ValueError("an ordinary bug")
     return sum(1 for byte in data if byte > 64 or byte % 2)
 """
-SELECT = "word --executions 500 --fail-on nothing"
+SELECT = "word --executions 500 --seed 1 --jobs 1 --fail-on nothing"
 ACCESS_KEY = dict(zip(LOGIN, ("tester", "of-tests-only"), strict=True))
 
 

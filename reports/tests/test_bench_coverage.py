@@ -7,22 +7,32 @@ import re
 
 import pytest
 
+from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.tests.farm import Farm
+from fuzzfarm.reports.bench.commands import coverage
 
 
 @pytest.mark.integration
-def test_each_side_has_its_branches_and_its_ratio(tmp_path: pathlib.Path) -> None:
-    """The output has the file's branch counts and their ratio, and the exit code reflects both."""
+def test_each_side_has_its_branches_and_its_ratio(
+    tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    """The output has the file's branch counts and their ratio, and the exit code reflects both.
+
+    The seeds count for fuzzfarm, so nothing here depends on how far a tool gets in its time.
+    """
     pytest.importorskip("pymysql")
-    farm = Farm(home=tmp_path / "home", project=tmp_path)
-    done = farm.fuzz("bench", "coverage", "--seconds", "4", "--only", "pymysql")
-    row = next(line for line in done.stdout.splitlines() if line.startswith("pymysql/protocol.py"))
+    monkeypatch.chdir(tmp_path)
+    one_check = coverage.Case("mysql:packets@pymysql", "pymysql/protocol.py")
+    monkeypatch.setattr(coverage, "CASES", (one_check,))
+    code = exit_status.run(coverage.command, ["--seconds", "3"])
+    lines = capsys.readouterr().out.splitlines()
+    row = next(line for line in lines if line.startswith("pymysql/protocol.py"))
     figures = [float(number.replace(",", "")) for number in re.findall(r"[\d.,]+", row[20:])]
     everything, ours, plain, to_plain, seeded, to_seeded = figures
     assert 0 < ours <= everything
     assert to_plain == pytest.approx(ours / max(plain, 1), abs=0.006)
     assert to_seeded == pytest.approx(ours / max(seeded, 1), abs=0.006)
-    assert done.code == (0 if to_plain >= 1.3 else 1)
+    assert code == (0 if ours / max(plain, 1) >= 1.3 else 1)
 
 
 def test_unknown_cases_are_reported(tmp_path: pathlib.Path) -> None:

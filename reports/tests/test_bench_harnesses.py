@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 
+from fuzzfarm.harness.tests.farm import Farm
 from fuzzfarm.reports.bench.harnesses import (
     metering,
     plain_atheris,
@@ -253,10 +254,9 @@ def test_missing_results_never_favour_the_farm() -> None:
 def test_bad_input_gets_one_line(tmp_path: Path, arguments: list[str], message: str) -> None:
     harness(tmp_path / "fuzz")
     (tmp_path / "empty").mkdir()
-    done = bench(tmp_path, *arguments)
-    assert done.returncode == 2
-    (line,) = done.stderr.splitlines()
-    assert message in line
+    done = Farm(tmp_path / "home", tmp_path).fuzz("bench", "harnesses", *arguments)
+    assert done.code == 2
+    assert message in done.line
 
 
 @pytest.mark.nightly

@@ -4,12 +4,11 @@ from __future__ import annotations
 
 import pathlib
 import re
-import subprocess
 import sys
 
 import pytest
 
-from fuzzfarm.harness.tests.farm import COMMAND, LIMIT_S
+from fuzzfarm.harness.tests.farm import Farm, finish
 from fuzzfarm.harness.tests.leaky import TOKEN, leaking_files, leaks, printed
 
 pytestmark = pytest.mark.integration
@@ -56,17 +55,11 @@ PROJECTS = {
 
 
 def run(project: pathlib.Path, package: str, *arguments: str) -> tuple[int, str]:
-    done = subprocess.run(
-        [sys.executable, "-P", "-c", COMMAND.format(package), *arguments],
-        cwd=project,
-        stdout=subprocess.PIPE,
-        stderr=subprocess.STDOUT,
-        text=True,
-        timeout=LIMIT_S,
-        check=False,
-    )
-    assert not leaks(done.stdout), arguments
-    return done.returncode, done.stdout
+    farm = Farm(project.with_name("home"), project)
+    done = finish(farm.launch(*arguments, room=package), 0)
+    output = done.stdout + done.stderr
+    assert not leaks(output), arguments
+    return done.code, output
 
 
 def found_in(project: pathlib.Path, name: str, files: dict[str, str]) -> str:
@@ -88,9 +81,8 @@ def found_in(project: pathlib.Path, name: str, files: dict[str, str]) -> str:
         for it in PROJECTS
     ],
 )
-def test_no_command_shows_or_stores_the_secret(tmp_path, monkeypatch, name):
+def test_no_command_shows_or_stores_the_secret(tmp_path, name):
     project, home = tmp_path / "project", tmp_path / "home"
-    monkeypatch.setenv("FUZZ_HOME", str(home))
     crash = found_in(project, name, PROJECTS[name])
     assert leaking_files(home) == []
     assert "matches the stored crash" in run(project, "harness", "replay", crash)[1]
