@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import hashlib
+import importlib.metadata
 import json
 import os
 import pathlib
@@ -19,7 +20,7 @@ from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.instrumentation import elf
 from fuzzfarm.harness.jobs import extension_compiler, instrumented_packages
 from fuzzfarm.harness.tests.extension import SOURCE, require_clang, write_package
-from fuzzfarm.harness.tests.farm import Farm, download_settings, git
+from fuzzfarm.harness.tests.farm import PATIENCE_S, Farm, download_settings, git
 from fuzzfarm.harness.tests.lean import FEW_PLUGINS
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.toolkit.binaries.constants import library_words
@@ -86,7 +87,7 @@ def farm(
     project = shutil.copytree(built, tmp_path / "a project")
     farm = Farm(project / "home", project)
     yield farm
-    assert farm.wait_until_alone(2.0) == []
+    assert farm.wait_until_alone(PATIENCE_S) == []
 
 
 def harness(farm: Farm, body: str, *seeds: bytes, options: str = "") -> str:
@@ -331,13 +332,15 @@ def test_bisection_builds_each_revision_with_the_sanitizer(farm: Farm) -> None:
     """An ordinary build of the bad revision would pass. The builds download setuptools."""
     farm.variables.update(download_settings(), UV_NO_BUILD_ISOLATION="0")
     library = farm.project / "lib"
+    backend = f"setuptools=={importlib.metadata.version('setuptools')}"
+    (library / "pyproject.toml").write_text(f'[build-system]\nrequires = ["{backend}"]\n', "utf-8")
     git(library, "init", "-q")
     fix(farm)
-    git(library, "add", "records", "records.c", "setup.py")
+    git(library, "add", "records", "records.c", "setup.py", "pyproject.toml")
     git(library, "commit", "-qm", "good")
     (library / "records.c").write_text(SOURCE, "utf-8")
     git(library, "commit", "-qam", "bad")
-    farm.hunt("run", only_seeds(farm, b"c12345678"), "--minutes", "4", *ONE_JOB, crashes=1)
+    farm.fuzz("run", only_seeds(farm, b"c12345678"), "-runs=0")
     (crash,) = farm.crashes
     done = farm.triage("bisect", crash, "--git", "lib", "--good", "HEAD~", "--json")
     assert done.code == 0, done.stderr

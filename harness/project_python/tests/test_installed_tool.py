@@ -12,7 +12,7 @@ import sys
 import pytest
 
 from fuzzfarm.harness.tests.farm import LIMIT_S, ROOT, bytecode_settings, download_settings
-from fuzzfarm.harness.tests.test_packaging import unzipped
+from fuzzfarm.harness.tests.test_packaging import locked_versions, unzipped
 from fuzzfarm.targets.support.uv_program import find_uv
 
 pytestmark = pytest.mark.integration
@@ -105,6 +105,13 @@ def source_of(kind, shell, folder):
     return f"fuzzfarm[api] @ git+{source.as_uri()}"
 
 
+def forget_constraints(receipt):
+    """Make uv's record like a user's, because a tool with constraints gets other advice."""
+    text, count = re.subn(r"(?ms)^constraints = \[.*?^\]\n", "", receipt.read_text())
+    assert count == 1
+    receipt.write_text(text)
+
+
 @pytest.fixture(scope="module", params=INSTALLATIONS)
 def shell(request, tmp_path_factory):
     """Install the tool, and return a shell in a project with its own environment."""
@@ -117,23 +124,27 @@ def shell(request, tmp_path_factory):
     (folder / "bin/valkey-server").symlink_to(program("false"))
     (folder / "project/pyproject.toml").write_text('[project]\nname = "bills"\nversion = "1"\n')
     (folder / "project/app.py").write_text(APPLICATION)
-    variables = download_settings() | bytecode_settings()
+    variables = download_settings() | bytecode_settings() | locked_versions()
     variables |= {"UV_TOOL_DIR": str(folder / "tools"), "UV_TOOL_BIN_DIR": str(folder / "bin")}
     variables |= {"PATH": f"{folder}/bin:{os.environ['PATH']}", "COLUMNS": "2000"}
     variables["UV_PYTHON"] = python_of(python, folder)
     shell = Shell(folder / "project", variables)
     shell.run(shlex.join(["uv", "tool", "install", source_of(source, shell, folder)]))
+    forget_constraints(folder / "tools/fuzzfarm/uv-receipt.toml")
     shell.run("uv venv .venv")
     del variables["UV_PYTHON"]
-    shell.run(shlex.join(["uv", "pip", "install", "--no-deps", "--python=.venv", *OLDER.split()]))
+    install = shlex.join(["uv", "pip", "install", "--no-deps", "--python=.venv", *OLDER.split()])
+    shell.run(f"unset UV_CONSTRAINT; {install}")
     return shell
 
 
-@pytest.mark.parametrize("target", TARGETS)
-def test_a_built_in_target_runs(shell, target):
-    output = shell.run(f"fuzz run {target} {BRIEFLY}")
+def test_every_built_in_target_runs(shell):
+    output = shell.run(f"fuzz run {' '.join(TARGETS)} {BRIEFLY} --verbose --fail-on nothing")
+    # A seed shows a real bug of some releases of redis-py.
+    assert set(re.findall(r"(\S+): crash-", output)) <= {"resp:pubsub@redis-py"}
     assert " in .venv" in output
-    assert re.search(rf"^{target}:\w+@reference: [1-9]\d* executions in", output, re.MULTILINE)
+    for target in TARGETS:
+        assert re.search(rf"^{target}:\w+@reference: [1-9]\d* executions in", output, re.MULTILINE)
     assert "without coverage guidance" not in output
     assert output.count("uv tool install") <= 1
 
@@ -158,7 +169,7 @@ def test_a_subject_is_tested_in_the_projects_version(shell):
 def test_one_command_adds_the_missing_subjects_and_keeps_the_extras(shell):
     run = f"fuzz run scheduler:parse@cronsim path:total@bottle {BRIEFLY} --fail-on nothing"
     (line,) = shell.run(run, code=3).splitlines()
-    assert line.count(" install ") == 1
+    assert line.count(" install ") == line.count(" tool install ") == 1
     shell.run(line.partition("need packages: ")[2])
     shell.run(run)
     shell.run(f"fuzz run api {BRIEFLY}")
