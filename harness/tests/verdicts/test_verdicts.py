@@ -14,10 +14,29 @@ from fuzzfarm.harness.tests.verdicts.session import Session
 
 COMMANDS = {"run", "diff", "gate", "keep", "accept", "undo", "verify"}
 COMMANDS_IN_A_SESSION = 12
+LIFE_OF_A_BUG = (
+    *("add a bug to measure3", "gate", "diff --fail-on crashes", "commit", "run"),
+    *("keep {crash}", "accept {crash}", "rename measure3 to weigh3", "gate"),
+    *("commit", "undo the acceptance of {crash}", "fix weigh3", "verify"),
+    *("commit", "add a bug to weigh3", "run"),
+)
+"""Steps in which every command has something to decide. `{crash}` is the first stored crash."""
 
 
 @pytest.mark.integration
-def test_every_command_agrees_with_the_model(tmp_path: pathlib.Path) -> None:
+def test_every_command_agrees_with_the_model_during_the_life_of_a_bug(
+    tmp_path: pathlib.Path,
+) -> None:
+    session = Session(tmp_path)
+    for step in LIFE_OF_A_BUG:
+        session.take(step.format(crash=min(session.model.stored, default="")))
+        if session.mismatches:
+            pytest.fail(session.mismatches[0], pytrace=False)
+    assert set(session.counts) >= COMMANDS
+
+
+@pytest.mark.nightly
+def test_every_command_agrees_with_the_model_in_random_sessions(tmp_path: pathlib.Path) -> None:
     used: set[str] = set()
     for seed in (3, 5, 7):
         session = Session(tmp_path / str(seed))
