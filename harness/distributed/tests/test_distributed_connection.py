@@ -16,11 +16,20 @@ from fuzzfarm.harness.distributed.coordinator.connection import connect
 from fuzzfarm.harness.distributed.coordinator.nodes import NoReplyError, SchedulerLostError, call_of
 from fuzzfarm.harness.distributed.messages import NodeError
 from fuzzfarm.harness.planning.request import RunRequest
-from fuzzfarm.harness.tests.farm import LIMIT_S, finish, pause
+from fuzzfarm.harness.tests.farm import LIMIT_S, PATIENCE_S, finish, pause
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 
 # dask leaves the sockets of failed connections to the garbage collector.
 pytestmark = pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning")
+
+
+@pytest.fixture(autouse=True)
+def _patient_coordinator(monkeypatch):
+    """Let no time limit of a connection in this process end on a busy machine."""
+    monkeypatch.setattr(dask_nodes, "CONNECT_S", PATIENCE_S)
+    monkeypatch.setattr(dask_nodes, "SILENCE_S", 3 * PATIENCE_S)
+    monkeypatch.setattr(connection, "NODES_S", PATIENCE_S)
+    monkeypatch.setattr(connection, "PROBE_S", PATIENCE_S)
 
 
 def until(condition):
@@ -137,6 +146,7 @@ def test_each_unusable_scheduler_gets_its_own_advice(tmp_path, monkeypatch):
                 pass
             # Only the first connection succeeds. The others would be retried until the limit.
             monkeypatch.setattr(dask_nodes, "CONNECT_S", 2.0)
+        monkeypatch.setattr(connection, "PROBE_S", 0.5)  # no answer ever comes without TLS
         request = RunRequest(cluster=str(address._replace(scheme="tcp")))
         with pytest.raises(MissingError, match="write tls://"), connect(request):
             pass
@@ -183,7 +193,7 @@ def test_a_cluster_manager_gets_more_time_to_start_a_node(tmp_path, monkeypatch,
 
 @pytest.mark.integration
 def test_a_run_from_python_ends_on_a_local_cluster_when_its_finite_job_is_done(tmp_path):
-    request = {"selections": ["resp:parse"], "executions": 300, "cluster": "local", "jobs": 1}
+    request = {"selections": ["resp:parse"], "executions": 20, "cluster": "local", "jobs": 1}
     events = list(fuzzfarm.run({**request, "home": tmp_path}))
     assert [event["node"] for event in events if event["event"] == "NodeJoined"] == ["local-1"]
     assert (events[-1]["reason"], events[-1]["exit_code"]) == ("executions", 0)

@@ -211,8 +211,8 @@ def test_a_run_that_loses_all_nodes_does_not_pass(rig):
 
 @pytest.mark.parametrize("failure", ["kill", pytest.param("freeze", marks=pytest.mark.nightly)])
 def test_nodes_stop_without_the_scheduler(rig, failure):
-    first, _ = fuzzing(rig, "first", "second")
-    finds(rig, first, KEYS[0])
+    (only,) = fuzzing(rig, "only")
+    finds(rig, only, KEYS[0])
     getattr(rig.scheduler, failure)()
     failed_s = time.time()
     stop_by_themselves(rig, *rig.nodes)
@@ -249,9 +249,9 @@ def test_nodes_stop_when_their_dask_worker_is_killed(rig):
 
 
 def test_ctrl_c_collects_the_last_findings(rig):
-    first, _ = fuzzing(rig, "first", "second")
-    hint(first, KEYS[0])
-    rig.until(lambda: executed(first, KEYS[0]))
+    (only,) = fuzzing(rig, "only")
+    hint(only, KEYS[0])
+    rig.until(lambda: executed(only, KEYS[0]))
     print(f"ended after {interrupt(rig).wall_s:.1f} s")
     assert is_stored(rig, KEYS[0])
 

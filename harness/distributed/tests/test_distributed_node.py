@@ -63,7 +63,7 @@ def wait_for(condition):
     end_s = time.monotonic() + LIMIT_S
     while not condition():
         assert time.monotonic() < end_s
-        pause(0.02)
+        pause(0.1)  # listing the processes is expensive
 
 
 def state_of(node, job):

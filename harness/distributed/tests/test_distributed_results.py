@@ -7,6 +7,7 @@ import time
 
 import pytest
 
+import fuzzfarm
 from fuzzfarm.harness.archive import local_corpus, pack
 from fuzzfarm.harness.archive.pack import Item, Key
 from fuzzfarm.harness.crashes import rulings, store
@@ -23,6 +24,7 @@ from fuzzfarm.harness.planning.planning import planned
 from fuzzfarm.harness.planning.request import RunRequest
 from fuzzfarm.harness.protocol.corpus_index import CorpusIndex
 from fuzzfarm.harness.runs.account import settled
+from fuzzfarm.reports.bench.commands import distributed as benchmark
 
 JOB, KEY = "resp:parse@reference", Key("resp", "parse")
 FINISHED = events.JobFinished(100, 7, 9, 1, 0, 2.0, 1.0, 0.0, None, 0, 0)
@@ -370,7 +372,10 @@ def test_no_field_of_an_event_is_trusted(cluster):
 
 
 @pytest.mark.integration
-def test_the_benchmark_runs(farm):
-    done = farm.fuzz("bench", "distributed", JOB, "--nodes", "6", "--seconds", "9")
-    assert done.code == 0, done.stderr
-    assert "coordinator: cores" in done.stdout
+def test_the_benchmark_runs(monkeypatch, capsys):
+    """The recording has a fixed amount of work, so that it has inputs on a slow machine too."""
+    usual = fuzzfarm.run
+    counted = {"seconds": None, "executions": 100, "seed": 1}
+    monkeypatch.setattr(fuzzfarm, "run", lambda request: usual(request | counted))
+    assert benchmark.command([JOB, "--nodes", "2", "--seconds", "3"], standalone_mode=False) == 0
+    assert "coordinator: cores" in capsys.readouterr().out
