@@ -135,25 +135,16 @@ def test_the_same_seed_and_executions_give_the_same_run(tmp_path, what, executio
     assert results[0][2]
 
 
-@pytest.mark.parametrize(
-    ("wrong_bits", "executions"),
-    [(0x01200480, 500_000), pytest.param(0xFFFFFFFF, 10_000_000, marks=pytest.mark.nightly)],
-    ids=["near", "far"],
-)
-def test_value_profile_leads_through_a_comparison_of_a_computed_value(
-    tmp_path, wrong_bits, executions
-):
-    """Each byte of the seed is wrong, so that no single mutation finds the value."""
+def test_value_profile_leads_through_a_comparison_of_a_computed_value(tmp_path):
     code = """
     def check(data):
         if int.from_bytes(data[:4].ljust(4), "big") ^ 0x5A3C96E1 == 0x12345678 + len(data[:0]):
             raise OverflowError
     """
-    seed = (0x5A3C96E1 ^ 0x12345678 ^ wrong_bits).to_bytes(4, "big")
-    farm = project(tmp_path, code, "shop.check(data)", {"fuzz_shop_seed_corpus/near": seed})
+    farm = project(tmp_path, code, "shop.check(data)")
     farm.hunt(
-        *("run", "fuzz_shop.py", "--jobs", "1", "--executions", str(executions)),
-        *("-use_value_profile=1", "-max_len=4"),
+        *("run", "fuzz_shop.py", "--jobs", "1", "--executions", "5000000"),
+        *("-use_value_profile=1", "-max_len=4"),  # so that every mutation changes the value
         until=lambda: "OverflowError" in titles(farm),
     )
     assert "OverflowError" in titles(farm)

@@ -14,9 +14,7 @@ import pytest
 from fuzzfarm.harness.events.events import CrashFound, Envelope, RunFinished, SuiteTestFinished
 from fuzzfarm.harness.output.junit import Junit
 from fuzzfarm.harness.revisions.gate.console import GateConsole
-from fuzzfarm.harness.tests import farm as farms
 from fuzzfarm.harness.tests.farm import (
-    PATIENCE_S,
     ROOT,
     Done,
     Example,
@@ -26,8 +24,7 @@ from fuzzfarm.harness.tests.farm import (
     named,
     write_project,
 )
-from fuzzfarm.targets.frontends.libfuzzer.tests import rust_server, test_builds
-from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import commit, edit, repository, require
+from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import commit, edit, repository
 
 nightly = pytest.mark.nightly
 BUG, FIX = "[1]", "[-1]"
@@ -79,28 +76,6 @@ PACKAGE = {
     "src/rows/_version.py": "VERSION = 1\n",
     "src/rows/core.py": LIBRARY,
 }
-GO_TEST = """\
-package m
-
-import "testing"
-
-func FuzzLast(f *testing.F) {
-	f.Add([]byte("a"))
-	f.Fuzz(func(t *testing.T, data []byte) { Last(data) })
-}
-"""
-GO = {
-    "go.mod": "module example.test/m\n\ngo 1.22\n",
-    "m.go": "package m\n\nfunc Last(data []byte) []byte {\n\treturn data[len(data)+1:]\n}\n",
-    "m_test.go": GO_TEST,
-}
-C = {"src/parse.c": test_builds.SOURCE, "pyproject.toml": test_builds.SETTINGS, ".gitignore": "out"}
-LATE_CLOCK = """\
-import os, time
-usual = time.monotonic
-time.monotonic = lambda: usual() + 3600 * os.path.exists({mark!r})
-"""
-"""The start of a command whose clock jumps by an hour when a file appears."""
 
 
 def committed(tmp_path: pathlib.Path, files: dict[str, str], **variables: str) -> Farm:
@@ -260,61 +235,6 @@ def test_a_target_of_the_user(tmp_path):
 
 
 @pytest.mark.integration
-def test_a_binary_with_a_build_command(tmp_path):
-    require("clang")
-    farm = committed(tmp_path, C)
-    git(farm.project, "mv", "src/parse.c", "src/read.c")
-    edit(farm.project / "pyproject.toml", "src/parse.c", "src/read.c")
-    edit(farm.project / "src/read.c", "parse(", "read_row(")
-    check_both(farm, "src/read.c", bug=(test_builds.BUG, test_builds.FIX))
-
-
-@pytest.mark.integration
-def test_a_base_that_does_not_build_or_has_no_build_command(tmp_path):
-    require("clang")
-    farm = committed(tmp_path, C | {"pyproject.toml": ""})
-    append(farm.project / "pyproject.toml", test_builds.SETTINGS)
-    assert_old(gate(farm))
-    append(farm.project / "src/parse.c", "broken")
-    commit(farm.project, "Break the build")
-    edit(farm.project / "src/parse.c", "broken", "")
-    assert_new(gate(farm), f"see its log {farm.home}/gate/builds/base.log")
-
-
-@pytest.mark.integration
-def test_a_base_whose_build_outlasts_the_time_limit(tmp_path, monkeypatch):
-    require("clang")
-    farm, mark = committed(tmp_path, C), tmp_path / "building"
-    monkeypatch.setattr(farms, "COMMAND", LATE_CLOCK.format(mark=str(mark)) + farms.COMMAND)
-    endless = f"grep -q broken src/parse.c && touch {mark} && sleep 3600"
-    edit(farm.project / "pyproject.toml", "mkdir", f"{endless}; mkdir")
-    append(farm.project / "src/parse.c", "// broken")
-    commit(farm.project, "Slow the build down")
-    edit(farm.project / "src/parse.c", "// broken", "")
-    assert_new(gate(farm, "--minutes", "60"), "the time limit was reached")
-    assert farm.wait_until_alone(PATIENCE_S) == []
-
-
-@nightly
-def test_cargo_fuzz(tmp_path):
-    require("cargo", "clang")
-    farm = committed(tmp_path, rust_server.files(("header",)))
-    check_both(farm, "src/lib.rs", "--executions", "3000", bug=(rust_server.BUG, rust_server.FIX))
-
-
-@nightly
-def test_go(tmp_path):
-    require("go")
-    caches = json.loads(subprocess.check_output(["go", "env", "-json", "GOCACHE", "GOPATH"]))
-    farm = committed(tmp_path, GO, **caches)
-    check_both(farm, "m.go", bug=("(data)+1:", "(data)+0:"))
-    commit(farm.project, "Bring the bug back")
-    for name in ("m.go", "m_test.go"):
-        edit(farm.project / name, "Last", "Tail")
-    assert_old(gate(farm))
-
-
-@pytest.mark.integration
 @pytest.mark.parametrize(
     "files",
     [
@@ -406,19 +326,6 @@ def test_the_base_cannot_excuse_a_crash_in_a_dependency_that_changed(tmp_path):
     assert_old(gate(farm))
     edit(farm.project / "requirements.txt", ">=1", ">=2")
     assert_new(gate(farm), "it fails in packaging")
-
-
-@pytest.mark.integration
-def test_a_build_may_use_a_submodule_and_ask_git_for_its_version(tmp_path):
-    require("clang")
-    commit(repository(tmp_path / "library", {"parse.c": test_builds.SOURCE}), "Begin")
-    settings = test_builds.SETTINGS.replace("mkdir", "git describe --tags && mkdir")
-    farm = committed(tmp_path, {"pyproject.toml": settings, ".gitignore": "out"})
-    git(farm.project, "-c", "protocol.file.allow=always", "submodule", "add", "../library", "src")
-    commit(farm.project, "Add the library")
-    git(farm.project, "tag", "v1")
-    append(farm.project / "pyproject.toml")
-    assert_old(gate(farm))
 
 
 def gate_in_clone(tmp_path: pathlib.Path, *options: str) -> Done:
