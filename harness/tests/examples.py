@@ -215,7 +215,7 @@ EXAMPLES = {
             def subject(data):
                 global calls
                 calls += 1
-                if calls == 10:
+                if calls == 2:
                     raise LookupError("state of earlier calls")
             return subject
         """
@@ -258,7 +258,7 @@ EXAMPLES = {
                     raise SystemExit(3)
             return subject
         """,
-        seeds=(b"P",),
+        seeds=(b"Q", b"R"),
     ),
     "doomed": Example(
         """

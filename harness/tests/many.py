@@ -20,7 +20,8 @@ from collections.abc import Sequence
 import click
 
 from fuzzfarm.harness import exit_status
-from fuzzfarm.harness.tests.farm import ROOT, Done
+from fuzzfarm.harness.tests.farm import ROOT, Done, bytecode_settings
+from fuzzfarm.harness.tests.lean import FEW_PLUGINS
 
 LIMIT_S = 120.0
 """The time limit for a whole batch of commands."""
@@ -46,7 +47,9 @@ def run_all(
 
     `home` is the default state directory.
     """
-    variables = {} if home is None else {"FUZZ_HOME": str(home)}
+    variables = FEW_PLUGINS | bytecode_settings()
+    if home is not None:
+        variables["FUZZ_HOME"] = str(home)
     done = subprocess.run(
         [sys.executable, "-P", "-m", __name__, program],
         cwd=project,

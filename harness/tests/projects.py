@@ -7,7 +7,6 @@ import json
 import os
 import pathlib
 import subprocess
-import sys
 import textwrap
 from collections.abc import Mapping, Sequence
 from typing import Any
@@ -15,7 +14,7 @@ from typing import Any
 import pytest
 
 from fuzzfarm.harness.sandbox import landlock
-from fuzzfarm.harness.tests.farm import COMMAND, LIMIT_S, ROOT, bytecode_settings
+from fuzzfarm.harness.tests.farm import ROOT, bytecode_settings, finish, launch
 from fuzzfarm.harness.tests.lean import FEW_PLUGINS
 
 needs_landlock = pytest.mark.skipif(
@@ -66,16 +65,8 @@ class Project:
             **bytecode_settings(),
             **variables,
         }
-        return subprocess.run(
-            [*before, sys.executable, "-P", "-c", COMMAND.format(room), *words],
-            cwd=self.folder,
-            env=environment,
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            text=True,
-            timeout=LIMIT_S,
-            check=False,
-        )
+        done = finish(launch(room, words, self.folder, environment, before), 0.0)
+        return subprocess.CompletedProcess(words, done.code, done.stdout, done.stderr)
 
     def run(self, *words: str, executions: int = 4, **terms: Any) -> Run:
         """Run `fuzz run` with these further words, and read its events."""

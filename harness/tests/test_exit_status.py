@@ -9,6 +9,7 @@ import click
 import pytest
 
 from fuzzfarm.harness import exit_status
+from fuzzfarm.harness.tests.farm import PATIENCE_S
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 
 ROOT = Path(__file__).parents[2]
@@ -95,7 +96,7 @@ def test_a_reader_that_leaves_early_is_no_bug() -> None:
     process.stdout.close()
     shown = process.stderr.read()
     process.stderr.close()
-    assert (process.wait(20), shown) == (141, b"")
+    assert (process.wait(PATIENCE_S), shown) == (141, b"")
 
 
 def test_output_to_a_full_disk_is_one_line_and_a_mistake() -> None:

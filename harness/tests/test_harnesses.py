@@ -149,7 +149,7 @@ def test_code_in_a_thread_is_instrumented_and_a_fixed_port_gets_one_worker(farm)
     """
     assert farm.fuzz("run", harness(farm, code), *QUICK, "2000").code == 0
     assert any(data.startswith(b"open:") for data in corpus(farm))
-    farm.fuzz("run", "fuzz", "--jobs", "2", "--seconds", "3")
+    farm.hunt("run", "fuzz", "--jobs", "2", until=lambda: len(farm.journals()) == 2)
     assert len(farm.said("RunStarted")[0]["jobs"]) == 1
 
 

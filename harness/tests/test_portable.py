@@ -219,7 +219,9 @@ def hoard(text: str):
 @pytest.mark.parametrize("minimizes", [False, pytest.param(True, marks=pytest.mark.nightly)])
 def test_resident_memory_is_limited_and_the_crash_names_its_function(farm, minimizes):
     (farm.project / "shop.py").write_text(GREEDY)
-    done = farm.hunt("run", "shop:hoard", "--jobs", "1", "--minutes", "3", crashes=1)
+    (farm.project / "seeds").mkdir()
+    (farm.project / "seeds" / "greedy").write_text("#")
+    done = farm.fuzz("run", "shop:hoard", "--seeds", "seeds", "--jobs", "1", "--executions", "2")
     ((name, crash),) = farm.crashes.items()
     assert (crash["kind"], crash["state"], done.code) == ("memory", "confirmed", 1)
     assert "MemoryError in shop.hoard" in crash["title"]

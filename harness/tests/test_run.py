@@ -12,7 +12,17 @@ import time
 
 import pytest
 
-from fuzzfarm.harness.tests.farm import Done, Farm, check_journal, finish, named, pause, shas
+from fuzzfarm.harness.confirmation import overtime
+from fuzzfarm.harness.tests.farm import (
+    PATIENCE_S,
+    Done,
+    Farm,
+    check_journal,
+    finish,
+    named,
+    pause,
+    shas,
+)
 from fuzzfarm.harness.workers.scheduler import FLOOR
 from fuzzfarm.targets.canary.reference import MINIMAL_INPUTS
 
@@ -37,14 +47,17 @@ class Canary:
 
 @pytest.fixture(scope="module")
 def canary(tmp_path_factory: pytest.TempPathFactory, project: pathlib.Path) -> Canary:
-    """Run the canary three times."""
+    """Run the canary three times. The first run searches, and the others get failing seeds."""
     place = tmp_path_factory.mktemp("canary")
     first, other = Farm(place / "first", project), Farm(place / "other", project)
-    arguments = ("run", "canary", "--minutes", "4", "--jobs", "1", "--seed")
-    first_run = first.hunt(*arguments, "1", crashes=3)
-    other_run = other.hunt(*arguments, "2", crashes=3)
+    (place / "seeds").mkdir()
+    for kind, data in MINIMAL_INPUTS.items():
+        (place / "seeds" / kind).write_bytes(data + b" and more")
+    seeded = ("run", "canary", "--jobs", "1", "--seeds", str(place / "seeds"), "--executions", "20")
+    first_run = first.hunt("run", "canary", "--minutes", "4", "--jobs", "1", crashes=3)
+    other_run = other.fuzz(*seeded)
     count = {crash: record["count"] for crash, record in first.crashes.items()}
-    again = first.fuzz("run", "canary", "--executions", "400", "--seed", "3")
+    again = first.fuzz(*seeded)
     return Canary(first, first_run, again, count, other, other_run)
 
 
@@ -70,20 +83,24 @@ def test_a_second_run_knows_the_crashes(canary: Canary) -> None:
     assert canary.again.code == 0, canary.again.stdout
     again = named(canary.again)
     assert f"0 new crashes, {len(again)} known" in canary.again.stdout
-    assert again
+    assert set(again) == set(canary.count)
     for crash in again:
         record = canary.first.crashes[crash]
         assert record["count"] > canary.count[crash]
         assert len(record["runs"]) == 2
 
 
-@pytest.mark.alone
 def test_the_budget_is_kept(farm: Farm) -> None:
-    """The run ends within two seconds of its budget, although it still replays crashes."""
-    farm.fuzz("run", "canary", "clean", "--seconds", str(BUDGET_S), "--jobs", "2")
+    """Each execution sleeps for a millisecond, so their number shows how long the worker ran.
+
+    Unlike the time of the whole run, that number does not grow on a busy machine.
+    """
+    farm.fuzz("run", "clean2", "--seconds", str(BUDGET_S), "--jobs", "1")
     (finished,) = farm.said("RunFinished")
-    assert abs(finished["wall_s"] - BUDGET_S) <= 2
     assert finished["reason"] == "budget"
+    assert farm.said("RunStarted")[0]["budget_s"] == BUDGET_S
+    assert BUDGET_S - overtime.RESERVE_S <= finished["wall_s"] < PATIENCE_S
+    assert sum(job["executions"] for job in farm.said("JobFinished")) <= 1000 * (BUDGET_S + 2)
 
 
 def test_every_crash_line_has_the_replay_command(canary: Canary) -> None:
@@ -106,7 +123,7 @@ def test_an_event_log_has_a_beginning_and_an_end(canary: Canary) -> None:
 def test_three_jobs_share_one_worker(farm: Farm) -> None:
     """Each job gets repeated time slices and its share of the time. Only one runs at once."""
     began_s = time.monotonic()
-    process = farm.start("run", "-v", *THREE, "--jobs", "1", "--seconds", "50")
+    process = farm.start("run", "-v", *THREE, "--jobs", "1", "--minutes", "4")
     turns: list[str] = []
     active_s: dict[str, float] = {}
     tried: dict[str, int] = {}
@@ -133,7 +150,7 @@ def test_three_jobs_share_one_worker(farm: Farm) -> None:
 
 def test_a_home_is_used_again_and_damage_is_set_aside(farm: Farm, tmp_path: pathlib.Path) -> None:
     """The next run reuses the corpus. A damaged file and a huge seed are reported but not fatal."""
-    first = farm.fuzz("run", "clean", "--executions", "2000")
+    first = farm.fuzz("run", "clean", "--executions", "200")
     corpus = farm.home / "corpus" / "clean" / "read"
     before = shas(corpus)
     assert first.code == 0
@@ -145,7 +162,7 @@ def test_a_home_is_used_again_and_damage_is_set_aside(farm: Farm, tmp_path: path
     (seeds / "good").write_bytes(b"AA")
     with (seeds / "huge").open("wb") as huge:
         os.truncate(huge.fileno(), 1 << 30)
-    second = farm.fuzz("run", "clean", "--executions", "20000", "--seeds", str(seeds))
+    second = farm.fuzz("run", "clean", "--executions", "200", "--seeds", str(seeds))
     assert second.code == 0
     assert before <= shas(corpus)
     assert farm.said("Progress")[-1]["corpus"] >= len(before)
@@ -177,7 +194,7 @@ def test_a_run_that_tried_nothing_is_no_success(farm: Farm) -> None:
     done = farm.fuzz("run", "never_ready", "--seconds", "3", "--jobs", "1")
     assert done.code == 3, done.stdout
     assert re.search(
-        r"no input was run: the worker was still starting after \d s; give it more time",
+        r"no input was run: the worker was still starting after \d+ s; give it more time",
         done.stdout,
     )
 

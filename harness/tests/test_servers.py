@@ -12,7 +12,7 @@ from fuzzfarm.harness.crashes import store
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.harness.home import open_home
-from fuzzfarm.harness.tests.farm import Farm
+from fuzzfarm.harness.tests.farm import PATIENCE_S, Farm
 from fuzzfarm.harness.workers.failure_paths import path_of
 from fuzzfarm.harness.workers.servers import failure_of
 from fuzzfarm.targets.toolkit.servers.failures import of_exit, of_report
@@ -57,7 +57,7 @@ def shop(tmp_path):
     shutil.copy(SERVER, project / "server.py")
     farm = Farm(tmp_path / "home", project)
     yield farm
-    assert farm.wait_until_alone(10) == []
+    assert farm.wait_until_alone(PATIENCE_S) == []
 
 
 def found(farm, *inputs, executions):

@@ -18,6 +18,7 @@ import pytest
 from fuzzfarm.harness.tests import farm as farms
 from fuzzfarm.harness.tests.farm import (
     LIMIT_S,
+    PATIENCE_S,
     Example,
     Farm,
     check_journal,
@@ -160,7 +161,7 @@ def test_a_nightly_run_passes_a_signal_on_and_prints_its_table(tmp_path: pathlib
     assert "0 of 2 jobs passed, 2 did not run" in done.stdout
     assert len(farm.journals()) == 1
     check_journal(farm.events())
-    assert farm.wait_until_alone(2.0) == []
+    assert farm.wait_until_alone(PATIENCE_S) == []
 
 
 SWALLOWED = """

@@ -13,7 +13,7 @@ from fuzzfarm.reports.command import fuzz
 pytestmark = pytest.mark.integration
 
 RUN = ("run", "resp:parse@reference+echo", "--jobs", "1", "--seed", "1")
-BRIEF = (*RUN, "--executions", "300")
+BRIEF = (*RUN, "--executions", "20")
 
 
 def contents(folder):

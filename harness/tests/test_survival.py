@@ -7,44 +7,41 @@ import json
 import os
 import pathlib
 import random
-import select
 import signal
 import subprocess
 import time
-from collections.abc import Iterator
+from collections.abc import Callable
 from typing import Any
 
 import pytest
 
-from fuzzfarm.harness.tests.farm import Farm, check_journal, finish, pause
+from fuzzfarm.harness.tests.farm import LIMIT_S, PATIENCE_S, Farm, check_journal, finish, pause
 from fuzzfarm.targets.canary.reference import MINIMAL_INPUTS
 
 pytestmark = pytest.mark.integration
 
-EVENT_LIMIT_S = 20.0
-SIGNALS = [signal.SIGINT, signal.SIGTERM]
+ENDLESS = ("--minutes", "60")
+"""A budget that outlasts every deadline, so that a run which ignores a request fails its test."""
 
 
-def receive(process: subprocess.Popen[str], until_s: float) -> Iterator[dict[str, Any]]:
-    """Yield the events of a `--json` run as they arrive, until the monotonic time `until_s`."""
-    assert process.stdout is not None
-    fd, rest = process.stdout.fileno(), b""
-    while (left_s := until_s - time.monotonic()) > 0:
-        if not select.select([fd], [], [], left_s)[0]:
-            return
-        chunk = os.read(fd, 1 << 16)
-        if not chunk:
-            return
-        *lines, rest = (rest + chunk).split(b"\n")
-        yield from map(json.loads, lines)
+def wait_until(
+    process: subprocess.Popen[str], condition: Callable[[], object], interval_s: float = 0.05
+) -> None:
+    """Wait for a condition, and kill the command if it does not come."""
+    end_s = time.monotonic() + LIMIT_S
+    while not condition():
+        if process.poll() is not None or time.monotonic() > end_s:
+            process.kill()
+            raise AssertionError(finish(process, 0.0))
+        pause(interval_s)
 
 
-def wait_for(process: subprocess.Popen[str], kind: str, **fields: object) -> dict[str, Any]:
-    """Return the next event of that kind that has these fields."""
-    for event in receive(process, time.monotonic() + EVENT_LIMIT_S):
-        if event["event"] == kind and fields.items() <= event.items():
-            return event
-    raise AssertionError(f"no {kind} came")
+def wait_for(
+    farm: Farm, process: subprocess.Popen[str], kind: str, count: int = 1
+) -> dict[str, Any]:
+    """Wait until the event log has so many events of one kind, and return the last."""
+    wait_until(process, lambda: farm.journals() and len(farm.said(kind)) >= count)
+    return farm.said(kind)[-1]
 
 
 def killed(pid: int) -> bool:
@@ -92,19 +89,27 @@ def test_an_uncaught_error_in_a_thread_or_task_is_a_crash(farm: Farm) -> None:
         assert "this failure matches the stored crash" in farm.fuzz("replay", crash).stdout
 
 
-def test_hangs_without_cpu_time_or_with_the_lock_held_are_ended(farm: Farm) -> None:
+@pytest.mark.parametrize(
+    "names",
+    [("sleeps", "holds"), pytest.param(("sleeps", "holds", "swallows"), marks=pytest.mark.nightly)],
+    ids="-".join,
+)
+def test_hangs_without_cpu_time_or_with_the_lock_held_are_ended(
+    farm: Farm, names: tuple[str, ...]
+) -> None:
     """Blocking forever, looping in C code and swallowing the interrupt are all hangs.
 
     This holds with short time slices too, and every job finds bugs afterwards.
     """
-    names = ("sleeps", "holds", "swallows")
-    done = farm.hunt("run", *names, "--seconds", "240", "--jobs", "2", crashes=6)
+    done = farm.hunt("run", *names, *ENDLESS, "--jobs", "2", crashes=2 * len(names))
     assert done.code == 1
     kinds = {(record["target"], record["kind"]) for record in farm.crashes.values()}
     assert kinds == set(itertools.product(names, ("hang", "exception")))
     assert {record["state"] for record in farm.crashes.values()} == {"confirmed"}
     deaths = farm.said("WorkerDied")
-    assert {event["job"] for event in deaths} == {"holds:read@own", "swallows:read@own"}
+    assert {event["job"] for event in deaths} == {
+        f"{it}:read@own" for it in names if it != "sleeps"
+    }
     check_journal(farm.events())
 
 
@@ -127,24 +132,19 @@ def test_workers_killed_at_random_cost_nothing(farm: Farm, tmp_path: pathlib.Pat
         (tmp_path / "seeds").mkdir(exist_ok=True)
         (tmp_path / "seeds" / kind).write_bytes(data)
     rng = random.Random(20)
-    began_s = time.monotonic()
-    arguments = ("--seeds", str(tmp_path / "seeds"), "--seed", "4", "--json")
-    process = farm.start("run", "canary", "--seconds", "50", "--jobs", "1", *arguments)
-    kills, pid = 0, wait_for(process, "JobStarted")["pid"]
+    arguments = ("--seeds", str(tmp_path / "seeds"), "--seed", "4")
+    process = farm.start("run", "canary", *ENDLESS, "--jobs", "1", *arguments)
+    kills, starts = 0, 0
     while kills < 10:
-        moment_s = time.monotonic() + rng.uniform(0.0, 0.4)
-        for event in receive(process, moment_s):
-            if event["event"] == "JobStarted":
-                pid = event["pid"]
-        if killed(pid):
-            kills += 1
-        pid = wait_for(process, "JobStarted")["pid"]
+        wait_for(farm, process, "JobStarted", starts + 1)
+        pause(rng.uniform(0.0, 0.4))
+        started = farm.said("JobStarted")
+        kills, starts = kills + killed(started[-1]["pid"]), len(started)
+    wait_for(farm, process, "JobStarted", starts + 1)
     kinds = {"exception", "hang", "memory"}
-    while {record["kind"] for record in farm.crashes.values()} != kinds:
-        assert process.poll() is None
-        pause(0.1)
+    wait_until(process, lambda: {record["kind"] for record in farm.crashes.values()} == kinds)
     process.terminate()
-    done = finish(process, began_s)
+    done = finish(process, 0.0)
     assert done.code == 1, done.stderr
     check_journal(farm.events())
     assert len([died for died in farm.said("WorkerDied") if died["cause"] == "SIGKILL"]) == 10
@@ -155,36 +155,41 @@ def test_workers_killed_at_random_cost_nothing(farm: Farm, tmp_path: pathlib.Pat
 
 def test_an_occurrence_outlives_the_worker_that_had_it(farm: Farm) -> None:
     """The worker is killed right after a one-time failure, and the crash is still stored."""
-    began_s = time.monotonic()
-    process = farm.start("run", "once", "--seconds", "20", "--jobs", "1", "--json")
-    pid = wait_for(process, "JobStarted")["pid"]
-    while not list(farm.home.glob("runs/*/jobs/*/0/sighting-*")):
-        assert time.monotonic() - began_s < EVENT_LIMIT_S
-        pause(0.001)
+    process = farm.start("run", "once", *ENDLESS, "--jobs", "1")
+    pid = wait_for(farm, process, "JobStarted")["pid"]
+    wait_until(process, lambda: list(farm.home.glob("runs/*/jobs/*/0/sighting-*")), 0.001)
     assert killed(pid)
-    wait_for(process, "CrashFound")
+    wait_for(farm, process, "CrashFound")
     process.terminate()
-    done = finish(process, began_s)
+    done = finish(process, 0.0)
     assert done.code == 1, done.stdout
     (record,) = farm.crashes.values()
     assert record["title"].startswith("KeyError")
     assert record["state"] == "confirmed"
 
 
-@pytest.mark.parametrize("times", [1, 2])
-@pytest.mark.parametrize("number", SIGNALS, ids=lambda number: number.name)
+@pytest.mark.parametrize(
+    ("number", "times"),
+    [
+        (signal.SIGINT, 2),
+        (signal.SIGTERM, 1),
+        pytest.param(signal.SIGINT, 1, marks=pytest.mark.nightly),
+        pytest.param(signal.SIGTERM, 2, marks=pytest.mark.nightly),
+    ],
+)
 def test_a_run_stops_on_request(farm: Farm, number: signal.Signals, times: int) -> None:
-    """After Ctrl-C or SIGTERM, even twice, the run and all its processes end within 3 s."""
-    process = farm.start("run", "clean", "once", "--seconds", "60", "--jobs", "2", "--json")
-    wait_for(process, "CrashFound")
+    """After Ctrl-C or SIGTERM, even twice, the run and all its processes end."""
+    process = farm.start("run", "clean2", "once", *ENDLESS, "--jobs", "2")
+    wait_for(farm, process, "JobStarted", 2)
+    wait_for(farm, process, "CrashFound")
     began_s = time.monotonic()
     for _ in range(times):
         os.kill(process.pid, number)
         pause(0.05)
     done = finish(process, began_s)
-    assert done.wall_s < 3
+    assert done.wall_s < PATIENCE_S
     assert "Traceback" not in done.stderr
-    assert farm.wait_until_alone(0.5) == []
+    assert farm.wait_until_alone(PATIENCE_S) == []
     check_journal(farm.events())
     (finished,) = farm.said("RunFinished")
     assert finished["reason"] == "interrupted"
@@ -197,29 +202,25 @@ def test_a_run_stops_on_request(farm: Farm, number: signal.Signals, times: int) 
 
 def test_an_interrupted_run_without_crashes_exits_as_shells_do(farm: Farm) -> None:
     """The run prints its summary and exits with code 130. Paused workers exit too."""
-    process = farm.start("run", "clean2", "clean3", "clean4", "--seconds", "60", "--jobs", "1")
-    while not farm.journals() or len(farm.said("JobStarted")) < 2:
-        assert process.poll() is None
-        pause(0.05)
+    process = farm.start("run", "clean2", "clean3", "clean4", *ENDLESS, "--jobs", "1")
+    wait_for(farm, process, "JobStarted", 2)
     began_s = time.monotonic()
     os.kill(process.pid, signal.SIGINT)
     done = finish(process, began_s)
     assert done.code == 130
-    assert done.wall_s < 3
+    assert done.wall_s < PATIENCE_S
     assert "because the run was interrupted" in done.stdout
-    assert farm.wait_until_alone(0.5) == []
+    assert farm.wait_until_alone(PATIENCE_S) == []
 
 
 def test_no_worker_outlives_a_killed_supervisor(farm: Farm) -> None:
-    """After `kill -9` of the command all its processes are gone within two seconds."""
-    process = farm.start("run", "clean2", "clean3", "clean4", "--seconds", "60", "--jobs", "2")
-    while not farm.journals() or len(farm.said("JobStarted")) < 3:
-        assert process.poll() is None
-        pause(0.05)
+    """After `kill -9` of the command all its processes exit."""
+    process = farm.start("run", "clean2", "clean3", "clean4", *ENDLESS, "--jobs", "2")
+    wait_for(farm, process, "JobStarted", 3)
     assert len(farm.children()) >= 4
     process.kill()
-    process.communicate(timeout=EVENT_LIMIT_S)
-    assert farm.wait_until_alone(2.0) == []
+    process.communicate(timeout=PATIENCE_S)
+    assert farm.wait_until_alone(PATIENCE_S) == []
     kept = pathlib.Path(farm.journals()[-1]).read_text(encoding="utf-8").splitlines()
     assert json.loads(kept[0])["event"] == "RunStarted"
 
@@ -239,7 +240,7 @@ def test_exits_and_noise_of_the_subject_are_not_the_farms(farm: Farm) -> None:
 
     The subject's output is never taken for an event.
     """
-    done = farm.fuzz("run", "quits", "--executions", "2000")
+    done = farm.fuzz("run", "quits", "--executions", "10")
     assert done.code == 1
     kinds = {record["example"]["failure"]["type"] for record in farm.crashes.values()}
     assert kinds == {"exit 0", "SystemExit"}

@@ -18,14 +18,13 @@ import pytest
 from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.commands import fuzz
 from fuzzfarm.harness.home import open_home
-from fuzzfarm.harness.tests.farm import pause
+from fuzzfarm.harness.tests.farm import PATIENCE_S, pause
 from fuzzfarm.harness.tests.stocked import PARSE, TOTAL, everything, race, some, stock
 
 MISSING = "the program rclone is missing, or too old for `rclone serve s3`"
 INPUTS = 10_000
 MOST_REQUESTS = 20
 ROUNDS = 25
-START_LIMIT_S = 30.0
 LOGIN = {"AWS_ACCESS_KEY_ID": "tester", "AWS_SECRET_ACCESS_KEY": "of-tests-only"}
 
 
@@ -66,7 +65,7 @@ def server(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[
     with log.open("wb") as file:
         process = subprocess.Popen([*serve, str(tmp_path / "buckets")], stderr=file)
     try:
-        end_s = time.monotonic() + START_LIMIT_S
+        end_s = time.monotonic() + PATIENCE_S
         while not _answers(port):
             assert process.poll() is None, log.read_text(encoding="utf-8")
             assert time.monotonic() < end_s

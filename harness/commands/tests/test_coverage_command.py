@@ -160,7 +160,10 @@ def test_no_path_to_a_crash_is_a_blocker(tmp_path: pathlib.Path) -> None:
     """Both inputs give one crash, which stores only one of them."""
     (tmp_path / "ways.py").write_text(TWO_WAYS)
     farm = Farm(tmp_path / "home", tmp_path)
-    farm.fuzz("run", "ways:parse", "--executions", "5000", "--seed", "1", "--jobs", "1")
+    (tmp_path / "seeds").mkdir()
+    for name in "abc":
+        (tmp_path / "seeds" / name).write_text(name)
+    farm.fuzz("run", "ways:parse", "--seeds", "seeds", "--executions", "50", "--jobs", "1")
     record = json.loads(farm.fuzz("coverage", "ways:parse", "--json").stdout)
     assert len(list(farm.home.glob("crashes/crash-*"))) == 1
     assert (record["blockers"], record["total"]["lines"]) == ([], 7)

@@ -7,6 +7,7 @@ import resource
 
 import pytest
 
+from fuzzfarm.harness.tests import command_server
 from fuzzfarm.harness.tests.examples import EXAMPLES
 from fuzzfarm.harness.tests.farm import Farm, write_example, write_project
 from fuzzfarm.targets.canary.reference import MINIMAL_INPUTS
@@ -27,7 +28,7 @@ def found(tmp_path_factory: pytest.TempPathFactory) -> Farm:
     for name in ("once", "clean"):
         write_example(package, name, EXAMPLES[name])
     farm = Farm(place / "home", place / "project")
-    done = farm.fuzz("run", "once", "--executions", "100")
+    done = farm.fuzz("run", "once", "--executions", "5")
     assert done.code == 1, done.stderr
     return farm
 
@@ -103,9 +104,9 @@ def test_a_fix_is_distinguished_from_a_different_failure(found: Farm) -> None:
 
 
 def used_s() -> float:
-    """Return the CPU seconds used by the finished children of this process."""
+    """Return the CPU seconds of the finished commands, whether they were forked or not."""
     usage = resource.getrusage(resource.RUSAGE_CHILDREN)
-    return usage.ru_utime + usage.ru_stime
+    return usage.ru_utime + usage.ru_stime + command_server.cpu_s
 
 
 def test_hangs_of_every_kind_end(farm: Farm, tmp_path: pathlib.Path) -> None:
@@ -121,12 +122,12 @@ def test_hangs_of_every_kind_end(farm: Farm, tmp_path: pathlib.Path) -> None:
 
 
 def test_replays_share_no_process_state(farm: Farm, tmp_path: pathlib.Path) -> None:
-    """A subject that fails on its tenth call never fails in fresh processes."""
+    """A subject that fails on its second call never fails in fresh processes."""
     file = tmp_path / "input"
     file.write_bytes(b"")
-    done = farm.fuzz("replay", str(file), "leaks", "--times", "12")
+    done = farm.fuzz("replay", str(file), "leaks", "--times", "5")
     assert done.code == 0
-    assert "0 of 12 replays failed" in done.stdout
+    assert "0 of 5 replays failed" in done.stdout
 
 
 def test_a_native_crash_after_a_failed_allocation_is_a_memory_finding(

@@ -16,6 +16,7 @@ from fuzzfarm.harness.corpora.corpus import Adopted, Corpus
 from fuzzfarm.harness.corpora.corpus_claims import Claims
 from fuzzfarm.harness.corpora.inbox import Inbox
 from fuzzfarm.harness.protocol.corpus_index import CLAIMED, IDLE, NEEDED, SPENT
+from fuzzfarm.harness.tests.farm import PATIENCE_S
 
 GB = 1 << 30
 
@@ -344,14 +345,14 @@ def test_two_runs_may_adopt_at_once(store: Corpus, tmp_path: Path) -> None:
 
     def adopt(run: str) -> None:
         corpus = corpus_at(tmp_path, run)
-        start.wait(5)
+        start.wait(PATIENCE_S)
         adopted.append(corpus.prepare([run]))
 
     threads = [threading.Thread(target=adopt, args=(run,)) for run in ("one", "two")]
     for thread in threads:
         thread.start()
     for thread in threads:
-        thread.join(20)
+        thread.join(PATIENCE_S)
     assert len(adopted) == 2
     kept = [name for one in adopted for name, _ in one.kept]
     assert sorted(kept) == sorted(map(sha256, inputs))

@@ -14,6 +14,7 @@ from fuzzfarm.harness.failures.failure import Frame
 from fuzzfarm.harness.home import Home, open_home
 from fuzzfarm.harness.tests.farm import Farm
 from fuzzfarm.harness.tests.older import make_older
+from fuzzfarm.targets.canary.reference import MINIMAL_INPUTS
 
 STORED = Path(__file__).parent / "data" / "stored"
 """The crashes of a state directory that an older version wrote in `/srv/farm`."""
@@ -103,14 +104,11 @@ def test_a_run_counts_them_as_known(tmp_path: Path) -> None:
     """The canary fails only in the stored ways, so no crash is new."""
     farm = Farm(tmp_path / "home", tmp_path)
     shutil.copytree(STORED, farm.home)
-    done = farm.hunt(
-        "run",
-        "canary",
-        "--minutes",
-        "4",
-        until=lambda: bool(farm.journals()) and len(farm.said("CrashFound")) == 3,
-    )
-    assert done.code == 130, done.stdout
+    (tmp_path / "seeds").mkdir()
+    for kind, data in MINIMAL_INPUTS.items():
+        (tmp_path / "seeds" / kind).write_bytes(data)
+    done = farm.fuzz("run", "canary", "--seeds", "seeds", "--executions", "20", "--jobs", "1")
+    assert done.code == 0, done.stdout
     assert "0 new crashes, 3 known" in done.stdout
 
 
@@ -131,7 +129,7 @@ def test_the_first_command_on_an_older_home_may_write(tmp_path: Path) -> None:
     project = tmp_path / "project"
     project.mkdir()
     farm = Farm(tmp_path / "home", project)
-    done = farm.triage("minimize", "crash-3c0f912f754f", "--seconds", "5")
+    done = farm.triage("minimize", "crash-3c0f912f754f")
     assert done.code == 0, done.stderr
     assert "replays failed" in done.stdout
 

@@ -12,7 +12,7 @@ import pytest
 
 from fuzzfarm.harness.events.event_log import NAME, Journal
 from fuzzfarm.harness.events.events import Envelope, Noticed, from_json
-from fuzzfarm.harness.tests.farm import ROOT
+from fuzzfarm.harness.tests.farm import PATIENCE_S, ROOT
 
 ENVELOPES = [
     Envelope("r", float(number), None, Noticed(f"line {number}\n ñ \udcff")) for number in range(3)
@@ -51,7 +51,7 @@ def test_an_event_log_survives_the_death_of_its_writer(tmp_path: Path) -> None:
     )
     environment = {**os.environ, "PYTHONPATH": str(ROOT)}
     command = [sys.executable, "-c", code, str(tmp_path)]
-    done = subprocess.run(command, env=environment, timeout=20, check=False)
+    done = subprocess.run(command, env=environment, timeout=PATIENCE_S, check=False)
     assert done.returncode == -signal.SIGKILL
     (line,) = (tmp_path / NAME).read_text(encoding="utf-8").splitlines()
     assert from_json(line).event == Noticed("last words")

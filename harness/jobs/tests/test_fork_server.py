@@ -19,7 +19,7 @@ from fuzzfarm.harness.jobs.tests.test_worker import gone, receive
 from fuzzfarm.harness.jobs.worker import Worker
 from fuzzfarm.harness.protocol.messages import Apart, Begun, Died, Ended, Ready
 from fuzzfarm.harness.protocol.spec import Spec
-from fuzzfarm.harness.tests.farm import Example, write_project
+from fuzzfarm.harness.tests.farm import PATIENCE_S, Example, write_project
 
 COUNTS = """
     import os, pathlib
@@ -114,7 +114,7 @@ def test_a_subject_is_imported_once_for_all_jobs(
         assert len({one.pid, two.pid, prepared.pid}) == 3
         assert (os.getpgid(one.pid), os.getpgid(two.pid)) == (one.pid, two.pid)
         one.ask_to_stop()
-        assert one.wait(10.0)
+        assert one.wait(PATIENCE_S)
         assert receive_until(one, Ended).code == 0
         assert one.ended() == 0
         assert two.ended() is None
@@ -175,8 +175,8 @@ def test_workers_end_with_their_prepared_process(
     with working(prepared, project, "one") as (worker,):
         receive_until(worker, Ready)
         os.kill(prepared.pid, signal.SIGKILL)
-        assert gone(worker.pid, 5.0)
-        assert worker.wait(5.0)
+        assert gone(worker.pid, PATIENCE_S)
+        assert worker.wait(PATIENCE_S)
         while worker.ended() is None:
             os.sched_yield()
         assert worker.ended() == -signal.SIGKILL

@@ -11,6 +11,7 @@ import subprocess
 import sys
 import textwrap
 import time
+import types
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
@@ -20,17 +21,17 @@ from fuzzfarm.harness.engines import libfuzzer_output
 from fuzzfarm.harness.engines.atheris.engine import WORKER
 from fuzzfarm.harness.engines.python_program import PythonProgram
 from fuzzfarm.harness.failures.exit_cause import cause_of
+from fuzzfarm.harness.jobs import pipe as pipes
 from fuzzfarm.harness.jobs import worker as module
 from fuzzfarm.harness.jobs.pipe import MAX_LINE_BYTES, READ_BYTES, READS, Pipe
 from fuzzfarm.harness.jobs.worker import Worker
 from fuzzfarm.harness.protocol.messages import INITIAL, Begun, Coverage, InternalError, Message
 from fuzzfarm.harness.protocol.spec import Spec, read
 from fuzzfarm.harness.tests import starvation
-from fuzzfarm.harness.tests.farm import ROOT, pause
+from fuzzfarm.harness.tests.farm import PATIENCE_S, ROOT, pause
 from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.support.processes import running
 
-LIMIT_S = 10.0
 Start = Callable[[str], Worker]
 
 PRELUDE = """
@@ -97,7 +98,7 @@ def texts(worker: Worker, count: int = 1) -> list[str]:
 def receive(worker: Worker, count: int = 1) -> list[Message]:
     """Return at least `count` messages."""
     received: list[Message] = []
-    end_s = time.monotonic() + LIMIT_S
+    end_s = time.monotonic() + PATIENCE_S
     while len(received) < count:
         assert select.select([worker.fds[0]], [], [], max(end_s - time.monotonic(), 0))[0]
         assert time.monotonic() < end_s  # an ended worker sends nothing more
@@ -126,7 +127,7 @@ def state(pid: int) -> str:
 
 def reach(state_of: Callable[[], str], wanted: str) -> None:
     """Poll until the state is reached, because a signal takes time to arrive."""
-    end_s = time.monotonic() + LIMIT_S
+    end_s = time.monotonic() + PATIENCE_S
     while state_of() != wanted:
         assert time.monotonic() < end_s
         select.select([], [], [], 0.005)
@@ -142,7 +143,7 @@ def test_a_worker_stops_on_request(tmp_path: Path, paused: bool) -> None:
             worker.pause()
         assert worker.ended() is None
         worker.ask_to_stop()
-        assert worker.wait(5.0)
+        assert worker.wait(PATIENCE_S)
         assert worker.ended() == 0
         assert not any(isinstance(message, InternalError) for message in worker.messages())
         assert read(worker.folder / "spec.json").event_fd >= 0
@@ -185,10 +186,10 @@ def test_grandchildren_are_paused_and_killed_too(start: Start) -> None:
     worker.resume()
     reach(lambda: state(worker.pid) + state(pid), "SS")
     worker.send(signal.SIGKILL)
-    assert worker.wait(LIMIT_S)
+    assert worker.wait(PATIENCE_S)
     assert not gone(pid, 0.0)
     worker.close()
-    assert gone(pid, 2.0)
+    assert gone(pid, PATIENCE_S)
 
 
 PARENT = """
@@ -213,7 +214,7 @@ def test_children_die_with_their_parent(tmp_path: Path) -> None:
         pid = int(parent.stdout.readline())
         assert not gone(pid, 0.0)
         parent.kill()
-        assert gone(pid, 2.0)
+        assert gone(pid, PATIENCE_S)
     finally:
         parent.kill()
         parent.communicate()
@@ -255,15 +256,16 @@ def test_a_line_without_end_is_dropped() -> None:
     assert received == [b"first", b"last"]
 
 
-def test_a_child_that_writes_endlessly_does_not_block_the_supervisor(start: Start) -> None:
-    """One call reads a bounded number of bytes, however fast the child writes."""
-    worker = start("block = b'y' * 65535 + b'\\n'\nwhile True: os.write(events, block)\n")
-    for _ in range(5):
-        select.select([worker.fds[0]], [], [], LIMIT_S)
-        began_s = time.monotonic()
-        assert worker.messages() == []
-        assert time.monotonic() - began_s < 2.0
-    assert worker.ended() is None
+def test_a_child_that_writes_endlessly_does_not_block_the_supervisor() -> None:
+    """One call reads a bounded number of bytes, even if the pipe is never empty."""
+    pipe = Pipe()
+    blocks = iter([b"y" * (READ_BYTES - 1) + b"\n"] * (READS + 1))
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(pipes, "os", types.SimpleNamespace(read=lambda _fd, _size: next(blocks)))
+        lines = pipe.lines()
+    pipe.close_child()
+    pipe.close()
+    assert len(lines) == READS
     assert READS * READ_BYTES <= MAX_LINE_BYTES
 
 
@@ -283,11 +285,11 @@ def test_noise_on_the_pipe_is_ignored(start: Start) -> None:
 
 def test_a_child_that_closes_its_pipes_is_still_stopped(start: Start) -> None:
     worker = start(f"os.closerange(3, 4096)\n{FOREVER}")
-    assert select.select([worker.fds[0]], [], [], LIMIT_S)[0]
+    assert select.select([worker.fds[0]], [], [], PATIENCE_S)[0]
     assert worker.messages() == []
     assert worker.ended() is None
     worker.ask_to_stop()
-    assert worker.wait(LIMIT_S)
+    assert worker.wait(PATIENCE_S)
     assert cause_of(worker.ended() or 0) == "SIGTERM"
 
 
@@ -300,7 +302,7 @@ def test_stats_and_output_use_separate_channels(start: Start) -> None:
         say(os.environ["PYTHONHASHSEED"] + sys.stdin.read())
         """
     )
-    assert worker.wait(LIMIT_S)
+    assert worker.wait(PATIENCE_S)
     assert worker.messages() == [InternalError("0"), Coverage(2, 3, INITIAL, 1)]
     assert (worker.folder / "log.txt").read_text() == "printed\n"
     worker.send(signal.SIGTERM)  # it has ended, so no process gets it
@@ -350,7 +352,7 @@ def test_a_busy_child_is_not_woken(start: Start, monkeypatch: pytest.MonkeyPatch
         assert worker.ended() is None
         pause(0.02)
     worker.nudge_if_silent(-1.0)
-    assert worker.wait(LIMIT_S)
+    assert worker.wait(PATIENCE_S)
     assert worker.messages() == []
     assert worker.death(worker.ended() or 0).kind == "hang"
 
@@ -373,7 +375,7 @@ def test_a_child_that_ignores_signals_is_killed(
     deaf = "for n in (signal.SIGUSR1, signal.SIGABRT): signal.signal(n, signal.SIG_IGN)\n"
     worker = start(f"{deaf}say()\n{FOREVER}")
     receive(worker)
-    end_s = time.monotonic() + LIMIT_S
+    end_s = time.monotonic() + PATIENCE_S
     while not worker.wait(0.02):
         worker.nudge_if_silent(-1.0)
         assert time.monotonic() < end_s
@@ -391,7 +393,7 @@ def test_a_native_death_is_explained(start: Start) -> None:
         reads_nowhere()
         """
     )
-    assert worker.wait(LIMIT_S)
+    assert worker.wait(PATIENCE_S)
     code = worker.ended()
     assert code is not None
     failure = worker.death(code)

@@ -38,7 +38,7 @@ from fuzzfarm.harness.output import packages
 from fuzzfarm.harness.output.console import DEATHS_SHOWN, Console
 from fuzzfarm.harness.output.findings import Layout
 from fuzzfarm.harness.output.tests.descriptions import description_of
-from fuzzfarm.harness.tests.farm import ROOT
+from fuzzfarm.harness.tests.farm import PATIENCE_S, ROOT
 
 JOB = "resp:parse"
 """A job name with a colon. With another colon after it, `:parse:` looks like an emoji code."""
@@ -318,7 +318,7 @@ def test_a_live_table_on_a_terminal(rows: int, columns: int) -> None:
         shown = read_until(ours, lambda text: text.count("12,345") >= 2)
         process.stdin.write(b"\n")
         process.stdin.flush()
-        stdout, _ = process.communicate(timeout=10)
+        stdout, _ = process.communicate(timeout=PATIENCE_S)
         shown += read_until(ours, lambda _: False)
     finally:
         process.kill()
@@ -339,10 +339,10 @@ def test_a_live_table_on_a_terminal(rows: int, columns: int) -> None:
 
 
 def read_until(fd: int, enough: object) -> str:
-    """Read from a terminal until the text is enough, the terminal closes, or ten seconds pass."""
+    """Read from a terminal until the text is enough, the terminal closes, or the time is up."""
     assert callable(enough)
     shown = b""
-    end_s = time.monotonic() + 10
+    end_s = time.monotonic() + PATIENCE_S
     while not enough(shown.decode("utf-8", "replace")):
         ready, _, _ = select.select([fd], [], [], max(end_s - time.monotonic(), 0))
         if not ready:

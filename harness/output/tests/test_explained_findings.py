@@ -68,7 +68,7 @@ def test_an_extended_violation_keeps_its_values():
 def test_a_run_shows_what_was_sent_expected_and_received(tmp_path):
     example = Example(SUBJECT, seeds=(b"ab", b"123456789"), read=CHECK)
     farm = Farm(tmp_path / "home", write_project(tmp_path / "project", {"double": example}))
-    done = farm.hunt("run", "double", "--minutes", "2", crashes=2)
+    done = farm.fuzz("run", "double", "--executions", "10", "--jobs", "1")
     assert "  sent: ('DOUBLE', 2)\n  expected: 4\n  actual:   5\n" in done.stdout
     assert "  checked at examples/double/check.py:7\n" in done.stdout
     assert "  sent: ('DOUBLE', 9)\n" in done.stdout, "a note survives the death of its process"

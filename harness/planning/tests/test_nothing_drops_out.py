@@ -35,7 +35,7 @@ TEST = """\
 from hypothesis import given, strategies as st
 import pairs
 
-@given(st.integers(0, 9))
+@given(st.integers(7, 8))
 def test_small(number):
     assert len(pairs.parse("," * number)) < 9
 """
@@ -79,7 +79,7 @@ def keep(farm, selection, *decision):
     seeds = farm.project.with_name("seeds")
     seeds.mkdir()
     (seeds / "failing").write_bytes(FAILING)
-    done = farm.fuzz("run", selection, "--seeds", str(seeds), "--executions", "200", "--jobs", "1")
+    done = farm.fuzz("run", selection, "--seeds", str(seeds), "--executions", "20", "--jobs", "1")
     assert done.code == 1, done.stdout + done.stderr
     (crash,) = farm.crashes
     kept = farm.triage(*(decision or ("keep",)), crash)

@@ -7,14 +7,16 @@ import dataclasses
 import shutil
 import subprocess
 import textwrap
+import types
 
 import pytest
 
+from fuzzfarm.harness.confirmation import overtime
 from fuzzfarm.harness.events.events import CrashFound
 from fuzzfarm.harness.planning.options import Options
 from fuzzfarm.harness.runs.run_status import sorted_crashes
 from fuzzfarm.harness.tests import farm as farms
-from fuzzfarm.harness.tests.farm import Farm
+from fuzzfarm.harness.tests.farm import PATIENCE_S, Farm
 from fuzzfarm.targets.frontends.cluster.tests import test_search
 from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import require
 
@@ -66,7 +68,7 @@ def farm(tmp_path):
     (tmp_path / "project" / "seeds" / "failing").write_text("the first")
     farm = Farm(tmp_path / "home", tmp_path / "project")
     yield farm
-    assert farm.wait_until_alone(10.0) == []
+    assert farm.wait_until_alone(PATIENCE_S) == []
 
 
 def marker_file(farm):
@@ -137,11 +139,14 @@ def test_a_native_crash_without_time_for_a_replay_is_stored_under_its_real_name(
 @pytest.mark.integration
 def test_the_next_run_confirms_an_unconfirmed_crash(farm):
     # Only the replay is slow and ends the budget, because it comes after the worker's failure.
-    seen = marker_file(farm).with_name("seen")
-    body = f"if pathlib.Path('{seen}').exists(): MARK.touch(); time.sleep(3)\n"
+    seen, slow = (marker_file(farm).with_name(name) for name in ("seen", "slow"))
+    slow.touch()
+    is_slow = f"pathlib.Path('{seen}').exists() and pathlib.Path('{slow}').exists()"
+    body = f"if {is_slow}: MARK.touch(); time.sleep(3600)\n"
     selection = harness(farm, f"{body}pathlib.Path('{seen}').touch()\nraise KeyError")
     assert run_until_marked(farm, selection, overtime_s=0).code == 1
     assert [it["state"] for it in farm.said("CrashFound")] == ["unconfirmed"]
+    slow.unlink()
     assert farm.fuzz("run", selection, "--executions", "1").code == 0
     assert [it["state"] for it in farm.crashes.values()] == ["confirmed"]
 
@@ -161,6 +166,28 @@ def test_a_known_crash_without_a_replay_leaves_no_verdict(changes, fail_on, unju
     assert sorted_crashes({"crash-1": found._replace(**changes)}, options).unjudged == unjudged
 
 
+@pytest.mark.parametrize(
+    ("state", "end_s"),
+    [
+        ({}, 10.3),
+        ({"is_shortening": True}, 12.5),
+        ({"urgent": 1}, 130.0),
+        ({"urgent": 1, "is_bounded": True}, 10.3),
+        ({"urgent": 1, "is_interrupted": True}, 1.0),
+    ],
+)
+def test_replays_end_soon_unless_they_decide_the_result_of_a_whole_run(monkeypatch, state, end_s):
+    state = {"urgent": 0, "is_shortening": False, "is_interrupted": False, **state}
+    clock = types.SimpleNamespace(monotonic=lambda: 0.0)
+    monkeypatch.setattr(overtime, "time", clock)
+    extra = overtime.Overtime(left_s=10.0, is_bounded=state.pop("is_bounded", False))
+    assert not extra.is_over(**state)
+    clock.monotonic = lambda: end_s - 0.01
+    assert not extra.is_over(**state)
+    clock.monotonic = lambda: end_s + 0.01
+    assert extra.is_over(**state)
+
+
 @pytest.mark.integration
 def test_a_hang_that_began_before_the_end_is_found(farm):
     selection = harness(farm, "time.sleep(1.5)\nMARK.touch()\nwhile True: pass")
@@ -171,7 +198,8 @@ def test_a_hang_that_began_before_the_end_is_found(farm):
 
 @pytest.mark.integration
 def test_a_slow_input_that_passes_is_no_crash(farm):
-    done = run_until_marked(farm, harness(farm, "time.sleep(1.5)\nMARK.touch()\ntime.sleep(1)"))
+    selection = harness(farm, "time.sleep(1.5)\nMARK.touch()\ntime.sleep(1)")
+    done = run_until_marked(farm, selection, "-timeout=60")
     assert (done.code, farm.crashes) == (0, {}), done.stdout + done.stderr
 
 
@@ -183,7 +211,7 @@ def test_a_regression_input_that_was_not_replayed_gives_no_verdict(farm):
     assert farm.triage("keep", crash).code == 0
     (farm.project / "seeds" / "failing").unlink()
     shutil.rmtree(farm.home)
-    harness(farm, "MARK.touch()\ntime.sleep(4)")
+    harness(farm, "MARK.touch()\ntime.sleep(3600)")
     done = run_until_marked(farm, selection, overtime_s=0)
     assert done.code == 3, done.stdout + done.stderr
     assert f"1 regression input could not be replayed, such as {crash}" in done.stderr

@@ -11,6 +11,7 @@ from fuzzfarm.harness.output.findings import Layout
 from fuzzfarm.harness.output.run_record import RunRecord
 from fuzzfarm.harness.output.summary import summary
 from fuzzfarm.harness.runs import health
+from fuzzfarm.harness.tests.farm import PATIENCE_S, Farm, finish
 from fuzzfarm.harness.tests.projects import write_target
 
 FUZZ = "{'one': Fuzz('mine.code:check', 'a check')}"
@@ -128,13 +129,20 @@ def test_omissions_are_named_once_for_each_reason():
 
 @pytest.mark.integration
 def test_the_progress_of_a_suite_shows_its_scenario(tmp_path):
-    code = "import time\ndef check(data, subject): time.sleep(1.3)"
+    code = f"import time\ndef check(data, subject): time.sleep({PATIENCE_S})"
     project = write_target(
         tmp_path, "{'one': Suite('mine.code:check', ('slow',), 'a suite')}", code
     )
-    done = project.command("run", "mine:one")
-    assert "mine:one@own: scenario slow (1 of 1), 0 crashes" in done.stderr
-    assert "0 branches" not in done.stderr
+    command = Farm(tmp_path / "home", project.folder).start("run", "mine:one")
+    lines = []
+    for line in command.stderr:
+        lines.append(line)
+        if "scenario" in line:
+            break
+    command.terminate()
+    done = finish(command, 0.0)
+    assert "mine:one@own: scenario slow (1 of 1), 0 crashes" in lines[-1]
+    assert "0 branches" not in "".join(lines) + done.stderr
 
 
 @pytest.mark.integration

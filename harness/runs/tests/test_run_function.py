@@ -22,6 +22,7 @@ from fuzzfarm import RunRequest, run
 from fuzzfarm.harness.exit_status import InternalError
 from fuzzfarm.harness.tests.farm import (
     LIMIT_S,
+    PATIENCE_S,
     ROOT,
     Example,
     Farm,
@@ -60,7 +61,7 @@ EXAMPLES = {
     "fails": Example(FAILS, seeds=(b"bad",)),
     "writes": Example(WRITES, seeds=(b"bad",)),
 }
-LONG = {"selections": ["passes"], "minutes": 5, "jobs": 1}
+LONG = {"selections": ["passes"], "minutes": 60, "jobs": 1}
 
 
 @pytest.fixture
@@ -74,7 +75,7 @@ def farm(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Fa
     monkeypatch.setenv("TMPDIR", str(tmp_path / "tmp"))
     monkeypatch.setattr(tempfile, "tempdir", None)
     yield farm
-    assert farm.wait_until_alone(2.0) == []
+    assert farm.wait_until_alone(PATIENCE_S) == []
 
 
 def short(name: str, **fields: Any) -> list[dict[str, Any]]:
@@ -151,12 +152,12 @@ def test_concurrent_runs_have_their_own_sandboxes() -> None:
 
 
 def test_a_run_outlives_its_threads_and_does_not_wait_for_its_consumer(farm: Farm) -> None:
-    events = in_thread(lambda: run(RunRequest(selections=["passes"], seconds=4, jobs=1)))
+    events = in_thread(lambda: run(RunRequest(selections=["passes"], executions=2000, jobs=1)))
     first = in_thread(lambda: next(events))
     assert farm.wait_until_alone(LIMIT_S) == []
     received = [first, *in_thread(lambda: list(events))]
     assert received == farm.events()
-    assert (received[-1]["reason"], received[-1]["exit_code"]) == ("budget", 0)
+    assert (received[-1]["reason"], received[-1]["exit_code"]) == ("executions", 0)
     assert not {"WorkerDied", "CrashFound"} & set(kinds(received))
 
 
@@ -206,7 +207,7 @@ def test_a_run_ends_with_its_caller(farm: Farm, end: str) -> None:
         [sys.executable, "-c", code], capture_output=True, timeout=LIMIT_S, check=False
     )
     assert done.stderr == b""
-    farm.wait_until_alone(30.0)
+    farm.wait_until_alone(PATIENCE_S)
     assert_stopped_in_order(farm)
 
 

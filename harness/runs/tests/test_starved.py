@@ -6,15 +6,16 @@ import sys
 import time
 from collections.abc import Iterator
 
+import psutil
 import pytest
 
 from fuzzfarm.harness.runs import health
 from fuzzfarm.harness.tests import starvation
-from fuzzfarm.harness.tests.farm import Farm, finish, pause
+from fuzzfarm.harness.tests.farm import PATIENCE_S, Farm, finish, pause
 from fuzzfarm.targets.support.platform.procfs import starved_s
 
 SPIN = "import os; os.sched_setaffinity(0, {int(os.environ['CPU'])})\nwhile True: pass"
-SLEEP = "import time; print(flush=True); time.sleep(60)"
+SLEEP = "import time; print(flush=True); time.sleep(3600)"
 
 
 @pytest.fixture
@@ -38,8 +39,11 @@ def test_waiting_for_a_processor_is_distinguished_from_silence(
     spinning, _, sleeping = processes
     assert sleeping.stdout is not None
     sleeping.stdout.readline()  # it has finished starting
+    end_s = time.monotonic() + PATIENCE_S
+    while psutil.Process(sleeping.pid).status() != psutil.STATUS_SLEEPING:
+        assert time.monotonic() < end_s
+        pause(0.02)
     before_s = (starved_s(spinning.pid), starved_s(sleeping.pid))
-    end_s = time.monotonic() + 20.0
     while starved_s(spinning.pid) < before_s[0] + 0.3:
         assert time.monotonic() < end_s
         pause(0.02)

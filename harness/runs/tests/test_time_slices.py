@@ -10,14 +10,24 @@ import sys
 
 import pytest
 
+from fuzzfarm.harness.tests.farm import LIMIT_S
+
 pytestmark = pytest.mark.integration
 
 SETTINGS = "[pytest]\nmarkers = alone\n"
 TESTS = """
 import pathlib, time, pytest
 
+def meet():
+    pathlib.Path(f"{__name__}.here").touch()
+    end_s = time.monotonic() + 60
+    while len(list(pathlib.Path().glob("*.here"))) < 2:
+        assert time.monotonic() < end_s
+        time.sleep(0.01)
+
 def stay(name):
     began_s = time.monotonic()
+    meet()  # so that the first tests of both files overlap, whichever process starts later
     time.sleep(0.1)
     pathlib.Path(name).write_text(f"{began_s} {time.monotonic()}")
 
@@ -55,7 +65,7 @@ def test_nothing_runs_beside_a_test_marked_alone(tmp_path: pathlib.Path) -> None
         env={**os.environ, "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"},  # plugins are slow to import
         capture_output=True,
         text=True,
-        timeout=60,
+        timeout=LIMIT_S,
         check=False,
     )
     assert done.returncode == 0, done.stdout + done.stderr

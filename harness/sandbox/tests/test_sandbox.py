@@ -149,7 +149,7 @@ def test_every_command_that_runs_the_code_confines_it(tmp_path):
         ("harness", "replay", crash),
         ("harness", "coverage", "mine"),
         ("triage", "verify", crash, "--times", "1"),
-        ("triage", "minimize", crash, "--seconds", "3"),
+        ("triage", "minimize", crash),
     ]
     for room, *words in commands:
         done = project.command(*words, room=room)
@@ -248,7 +248,7 @@ def test_hypothesis_tests_are_confined_only_on_request(tmp_path, opted_in):
     project = with_notes(write_project(tmp_path, {"one": "pass"}))
     project.allow(f"tests = {json.dumps(opted_in)}")
     (project.folder / "test_mine.py").write_text(HYPOTHESIS_TESTS)
-    run = project.run("test_mine.py", executions=500)
+    run = project.run("test_mine.py", executions=50)
     assert len(run.of("CrashFound")) == 1
     assert len(run.of("AttemptBlocked")) == opted_in
     assert notes(project) == ("precious" if opted_in else "changed")

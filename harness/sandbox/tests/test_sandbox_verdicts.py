@@ -118,7 +118,7 @@ def test_a_run_warns_once_without_landlock(tmp_path):
 
 DAEMON = """
 if not (PROJECT / 'out/pid').exists():
-    script = f'setsid env -i sleep 100 & echo $! > {PROJECT}/out/new; mv {PROJECT}/out/new out/pid'
+    script = f'setsid env -i sleep 3600 & echo $! > {PROJECT}/out/new; mv {PROJECT}/out/new out/pid'
     subprocess.run(script, shell=True)
 """
 
