@@ -27,6 +27,32 @@ _suspended: Final[list[int]] = []
 _current_thread: Final = _thread.get_ident
 
 
+class _Activity:
+    """Whether any thread is instrumenting, for those who judge a server by its CPU time."""
+
+    def __init__(self) -> None:
+        self.listeners: list[Callable[[bool], None]] = []
+        self.depth = 0
+
+    def is_instrumenting(self) -> bool:
+        """Return whether a thread of this process is instrumenting a function now."""
+        return self.depth > 0
+
+    def __enter__(self) -> None:
+        self._change(1)
+
+    def __exit__(self, *_error: object) -> None:
+        self._change(-1)
+
+    def _change(self, step: int) -> None:
+        self.depth += step
+        for listener in self.listeners:
+            listener(self.depth > 0)
+
+
+activity: Final = _Activity()
+
+
 class Suspended:
     """A context in which the stubs of this thread run the plain code."""
 
@@ -42,7 +68,7 @@ def is_suspended() -> bool:
     return _current_thread() in _suspended
 
 
-def is_instrumenting(file: str) -> bool:
+def is_own_file(file: str) -> bool:
     """Return whether a frame of this file shows that the stack is instrumenting a function."""
     return file == run.__code__.co_filename
 
@@ -52,7 +78,7 @@ def run(instrument: Callable[[], object], *, may_run_subject: bool) -> None:
 
     With `may_run_subject`, forget the branches that are counted meanwhile.
     """
-    with _lock, Suspended(), Patches():
+    with _lock, Suspended(), activity, Patches():
         limit, tracer, profiler = sys.getrecursionlimit(), sys.gettrace(), sys.getprofile()
         counts = branch_counts.save() if may_run_subject else None
         began_s = clock.now_s()
@@ -74,9 +100,11 @@ def run(instrument: Callable[[], object], *, may_run_subject: bool) -> None:
             sys.setrecursionlimit(limit)
 
 
-def _unlock() -> None:
+def _forget_other_threads() -> None:
     global _lock  # noqa: PLW0603 - the thread that holds the lock does not exist in a fork
     _lock = _thread.RLock()
+    _suspended[:] = [thread for thread in _suspended if thread == _current_thread()]
+    activity.depth = 0
 
 
-os.register_at_fork(after_in_child=_unlock)
+os.register_at_fork(after_in_child=_forget_other_threads)

@@ -15,6 +15,7 @@ import itertools
 import os
 import pathlib
 import sys
+import time
 import types
 import zlib
 from collections.abc import Callable, Hashable, Iterator
@@ -225,9 +226,13 @@ class Function:
     def find_holders(self) -> None:
         """Search the objects that are not frozen for functions that have the stub."""
         if self.stub is not None:
-            found = (one for one in gc.get_referrers(self.stub) if type(one) is types.FunctionType)
-            self.holders += [function for function in found if function not in self.holders]
-            self._replace_stubs()
+            referrers = gc.get_referrers(self.stub)
+            self.add_holders([one for one in referrers if type(one) is types.FunctionType])
+
+    def add_holders(self, functions: list[types.FunctionType]) -> None:
+        """Note function objects that have the stub, and give them the instrumented code if any."""
+        self.holders += [function for function in functions if function not in self.holders]
+        self._replace_stubs()
 
     def _replace_stubs(self) -> None:
         for function in self.holders:
@@ -298,9 +303,27 @@ def find_holders() -> None:
     for value in gc.get_objects() if by_stub else ():
         if type(value) is types.FunctionType:
             function = by_stub.get(id(value.__code__))
-            if function is not None and value not in function.holders:
-                function.holders.append(value)
-                function._replace_stubs()
+            if function is not None:
+                function.add_holders([value])
+
+
+def instrument_ahead(limit_s: float) -> None:
+    """Instrument functions that have not run yet, for about this many seconds of CPU time.
+
+    A process that forks for each piece of work needs this, because its forks forget their work.
+    """
+    end_s = time.process_time() + limit_s
+
+    def instrument() -> None:
+        for function in waiting:
+            function.instrument()
+            if time.process_time() > end_s:
+                break
+        find_holders()
+
+    functions = (function for source in [*sources.values()] for function in source.functions)
+    if waiting := [function for function in functions if function.code is None]:
+        first_calls.run(instrument, may_run_subject=False)
 
 
 def plain_code(code: types.CodeType) -> types.CodeType:

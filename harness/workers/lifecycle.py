@@ -18,6 +18,7 @@ from fuzzfarm.harness.instrumentation import (
     code_words,
     coverage,
     exclusions,
+    first_calls,
     late_imports,
     misspelled,
     native_counters,
@@ -51,6 +52,7 @@ from fuzzfarm.targets.support import operation_reports
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.toolkit import cpu_time, remarks, vocabulary
 from fuzzfarm.targets.toolkit.kinds import spelled
+from fuzzfarm.targets.toolkit.world import hang_detection
 
 if TYPE_CHECKING:
     from fuzzfarm.targets.frontends.pytest.suite import TestSuite
@@ -103,6 +105,7 @@ def work(drive: Drive, spec: Spec, channel: Channel, loaded: Loaded) -> int:
     operation_reports.success_listeners.append(
         lambda *report: send_soon(Evidence(Owed.SUCCESS, *report))
     )
+    hang_detection.instrumenting.add(first_calls.activity)  # a server may be a thread of the worker
     expect_imports(spec)
     write_faults(spec)
     try:

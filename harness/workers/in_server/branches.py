@@ -12,7 +12,14 @@ from collections.abc import Callable, Sequence
 from typing import Any, Final
 
 from fuzzfarm.harness.injection import canaries
-from fuzzfarm.harness.instrumentation import code_words, import_hook, string_hooks, sys_monitoring
+from fuzzfarm.harness.instrumentation import (
+    code_words,
+    first_calls,
+    import_hook,
+    string_hooks,
+    sys_monitoring,
+    variants,
+)
 from fuzzfarm.harness.instrumentation.patch_cache import CALLS
 from fuzzfarm.harness.instrumentation.variants import Source
 from fuzzfarm.harness.workers.in_server.own_code import OwnCode
@@ -24,6 +31,8 @@ _MOST_KEYS: Final = 32
 """The number of keys of a table that stand for a lookup that has missed."""
 _END: Final = 8
 """The length of the end of a text that marks the place for a missing word."""
+_AHEAD_S: Final = 0.1
+"""The CPU seconds for which each fork may be delayed, until all functions are instrumented."""
 
 
 class Probe(import_hook.Finder):
@@ -90,6 +99,8 @@ class Probe(import_hook.Finder):
 
     def _hook(self) -> None:
         took = self._channel.took
+        first_calls.activity.listeners.append(self._channel.set_instrumenting)
+        os.register_at_fork(before=self._before_fork)
         string_hooks.answer(self._contains, self._asks, self._compares)
         if sys_monitoring.has_atheris():
             vars(sys.modules["atheris"]).update(_trace_branch=took, _trace_cmp=self._compares)
@@ -97,6 +108,11 @@ class Probe(import_hook.Finder):
         sys_monitoring.follow(lambda branch: took(hash((branch, 0))))
         if sys_monitoring.MONITORING is None:
             threading.settrace(sys.gettrace())
+
+    def _before_fork(self) -> None:
+        """Spare a server that forks for each connection from instrumenting in each of them."""
+        if self._channel.is_ready:
+            variants.instrument_ahead(_AHEAD_S)
 
     def _compares(self, left: Any, right: Any, which: int, site: int, _constant: bool) -> Any:
         self._channel.compared(site, left, right)

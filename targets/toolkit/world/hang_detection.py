@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import os
 import threading
-from typing import Final
+import weakref
+from typing import Final, Protocol
 
 from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.toolkit import remarks
@@ -21,6 +22,18 @@ HANGS, SLEEPS, FROZEN = "hangs", "sleeps over a request", "frozen"
 DISTURBED: Final = (
     "another process killed or froze the servers: check whether the machine is out of memory"
 )
+INSTRUMENTING_S: Final = 30.0
+"""The further CPU seconds that a server may use for one reply while it instruments its code."""
+
+instrumenting: Final[weakref.WeakSet[Instrumenting]] = weakref.WeakSet()
+"""The observers of all servers whose Python functions are instrumented at their first calls."""
+
+
+class Instrumenting(Protocol):
+    """An observer of a server's instrumentation."""
+
+    def is_instrumenting(self) -> bool:
+        """Return whether the server is instrumenting a function now."""
 
 
 class Undecided(Exception):
@@ -64,7 +77,7 @@ class Patience:
     def begin(self) -> None:
         """Reset the counters before waiting for another reply."""
         self._last_s: float | None = None
-        self._used_s = 0.0
+        self._used_s = self._excused_s = 0.0
         self._asleep = 0
 
     def look(self) -> str:
@@ -83,7 +96,12 @@ class Patience:
         more_s = 0.0 if self._last_s is None else used_s - self._last_s
         self._last_s = used_s
         # Cap each step, because a pause of a virtual machine is charged to the running process.
-        self._used_s += min(max(more_s, 0.0), 2 * LOOK_S)
+        step_s = min(max(more_s, 0.0), 2 * LOOK_S)
+        is_excused = any(observer.is_instrumenting() for observer in instrumenting)
+        if is_excused and self._excused_s < INSTRUMENTING_S:
+            self._excused_s += step_s
+        else:
+            self._used_s += step_s
         self._asleep = self._asleep + 1 if states == {"S"} else 0
         if states & {"T", "t"}:
             return FROZEN

@@ -129,7 +129,7 @@ class Interruptions:
         while frame is not None:
             if frame.f_code.co_name == "<module>" and frame.f_globals.get("__name__") != "__main__":
                 return False
-            if first_calls.is_instrumenting(frame.f_code.co_filename):
+            if first_calls.is_own_file(frame.f_code.co_filename):
                 return False
             frame = frame.f_back
             if frame is not None and frame.f_code is self._caller:

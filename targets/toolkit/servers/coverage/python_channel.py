@@ -39,6 +39,10 @@ class Channel:
         """Whether the server has finished its start, so that its work is that of an input."""
         return bool(self._view[layout.IS_READY])
 
+    def set_instrumenting(self, is_instrumenting: bool) -> None:
+        """Record whether the server is instrumenting a function, which is no sign of a hang."""
+        self._view[layout.IS_INSTRUMENTING] = is_instrumenting
+
     def took(self, branch: int) -> None:
         """Count a branch."""
         counters, edge = self._counters, branch % layout.PYTHON_EDGES

@@ -10,6 +10,7 @@ from fuzzfarm.targets.toolkit.servers.coverage import programs, shared_memory
 from fuzzfarm.targets.toolkit.servers.coverage.counters import InlineCounters, SharedCounters
 from fuzzfarm.targets.toolkit.servers.coverage.features import KnownFeatures, edges_of, features_of
 from fuzzfarm.targets.toolkit.servers.coverage.shared_memory import MAP_BYTES
+from fuzzfarm.targets.toolkit.world import hang_detection
 
 _SURVEY_INTERVAL: Final = 4096
 """The most executions between two searches for new processes and libraries."""
@@ -28,10 +29,16 @@ class ServerCoverage:
         self._first_edges: dict[object, int] = {}
         self._words: dict[str, list[bytes] | None] = {}
         self._pid = self._executions = self._next_survey = self._afl_bytes = 0
+        hang_detection.instrumenting.add(self)
+
+    def is_instrumenting(self) -> bool:
+        """Return whether a Python server is instrumenting a function now."""
+        return bool(self._memory.view[shared_memory.IS_INSTRUMENTING])
 
     def variables(self) -> Mapping[str, str]:
         """Return the environment variables with which the server must start."""
         self._memory.view[shared_memory.IS_READY] = 0
+        self._memory.view[shared_memory.IS_INSTRUMENTING] = 0
         return self._memory.variables()
 
     def attach(self, pid: int) -> None:
