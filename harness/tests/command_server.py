@@ -182,7 +182,7 @@ def serve(descriptor: int) -> None:
     for name, fd in (("stdout", 1), ("stderr", 2)):
         before = getattr(sys, name)
         buffering = 1 if name == "stderr" else -1
-        stream = open(fd, "w", buffering, before.encoding, before.errors, closefd=False)  # noqa: SIM115
+        stream = os.fdopen(fd, "w", buffering, before.encoding, before.errors, closefd=False)
         setattr(sys, name, stream)
         setattr(sys, f"__{name}__", stream)
     importlib.invalidate_caches()
