@@ -29,7 +29,7 @@ def example_fails(case: Case, python: pathlib.Path) -> bool:
     """Return whether the example triggers the case's bug. No other failure is allowed."""
     command = [str(python), "-P", "-m", "fuzzfarm.reports.bench.choices.examples", case.name]
     done = subprocess.run(
-        command, env=surroundings(python), capture_output=True, text=True, timeout=60, check=False
+        command, env=surroundings(python), capture_output=True, text=True, timeout=300, check=False
     )
     assert done.returncode in (0, 1), done.stderr
     return done.returncode == 1

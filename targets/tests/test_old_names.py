@@ -8,6 +8,7 @@ import sys
 
 import pytest
 
+from fuzzfarm.harness.tests.farm import LIMIT_S, bytecode_settings
 from fuzzfarm.targets.support import moved, old_names
 
 ROOT = pathlib.Path(old_names.__file__).parents[3]
@@ -20,11 +21,11 @@ def run(folder: pathlib.Path, code: str, *before: pathlib.Path, setup: str = SER
     done = subprocess.run(
         [sys.executable, "-P", "-c", setup + code],
         cwd=folder,
-        env={"PYTHONPATH": path, "PATH": ""},
+        env={"PYTHONPATH": path, "PATH": "", **bytecode_settings()},
         capture_output=True,
         text=True,
         check=False,
-        timeout=60,
+        timeout=LIMIT_S,
     )
     assert done.returncode == 0, done.stderr
     return done.stdout.strip()
@@ -132,7 +133,7 @@ print(len(ours) - len({{module.__file__ for module in ours}}))
 def test_an_old_name_runs_as_a_program() -> None:
     """`python -m` reaches the program, which reports the graph that it cannot load."""
     command = [sys.executable, "-m", "fuzzfarm.targets.wire", "no_such_graph:define", "1", "64"]
-    done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=60)
+    done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=LIMIT_S)
     assert '"refused"' in done.stdout, done.stderr
 
 

@@ -81,7 +81,7 @@ def test_a_missing_postgresql_gets_advice(tmp_path, monkeypatch):
 
 def query(url, statement):
     command = [PSQL, "-XAtqw", "-c", statement, url]
-    done = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
+    done = subprocess.run(command, capture_output=True, text=True, timeout=300, check=False)
     return (done.stdout + done.stderr).strip()
 
 

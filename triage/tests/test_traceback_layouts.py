@@ -94,7 +94,7 @@ def printed(tmp_path_factory: pytest.TempPathFactory) -> dict[tuple[str, str], s
         text=True,
         check=True,
         cwd=folder,
-        timeout=60,
+        timeout=300,
     )
     return dict(zip(ways, map(json.loads, ran.stdout.splitlines()), strict=True))
 

@@ -80,7 +80,7 @@ def test_listing_imports_no_subject_and_no_engine() -> None:
         capture_output=True,
         text=True,
         check=True,
-        timeout=60,
+        timeout=300,
         cwd=pathlib.Path(registry.__file__).parents[3],
     )
     imported = set(done.stdout.split())

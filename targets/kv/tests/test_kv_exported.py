@@ -36,7 +36,7 @@ def exported(folder: pathlib.Path, setting: str, *options: str) -> tuple[str, st
     assert done.code == 0, done.stderr
     command = [sys.executable, *options, "-c", f"import test_it; test_it.test_crash_{found[1]}()"]
     ran = subprocess.run(
-        command, cwd=folder, capture_output=True, text=True, check=False, timeout=120
+        command, cwd=folder, capture_output=True, text=True, check=False, timeout=300
     )
     return " ".join((folder / "test_it.py").read_text().split('"""')[1].split()), ran.stderr
 

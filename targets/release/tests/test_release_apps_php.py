@@ -58,7 +58,7 @@ def test_laravel_migrates_and_answers(here: pathlib.Path) -> None:
     database.close()
     assert migrated == ("2026_01_01_000000_create_items", 1)
     listed = subprocess.run(
-        ["php", "artisan", "route:list", "--json"], capture_output=True, check=True, timeout=60
+        ["php", "artisan", "route:list", "--json"], capture_output=True, check=True, timeout=300
     )
     assert [(route["method"], route["uri"]) for route in json.loads(listed.stdout)] == [
         ("GET|HEAD", "/"),

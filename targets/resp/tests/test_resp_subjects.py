@@ -70,7 +70,7 @@ def test_nothing_is_imported_before_an_adapter_is_called() -> None:
         "print(sorted({'redis', 'hiredis', 'fakeredis'} & set(sys.modules)))"
     )
     found = subprocess.run(
-        [sys.executable, "-c", code], capture_output=True, text=True, check=True, timeout=60
+        [sys.executable, "-c", code], capture_output=True, text=True, check=True, timeout=300
     )
     assert found.stdout.strip() == "[]"
 

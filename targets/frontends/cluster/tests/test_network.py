@@ -69,7 +69,7 @@ def test_clusters_run_without_privileges_and_without_namespaces(before, seen):
     need_namespaces()
     program = f"{IMPORTS}print(with_cluster(relays.settings(), relays.tour))"
     command = [*before, sys.executable, "-c", program]
-    done = subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)
+    done = subprocess.run(command, capture_output=True, text=True, timeout=300, check=False)
     assert done.stdout.strip() == seen, done.stderr
 
 

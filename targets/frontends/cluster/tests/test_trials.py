@@ -50,7 +50,7 @@ def test_a_replica_may_lose_its_disk_but_a_majority_may_not():
 @pytest.mark.integration
 def test_a_cluster_that_is_never_healthy_is_one_line_with_its_output():
     with pytest.raises(MissingError, match=r"port 6380.*last output is n1") as caught:
-        trial("0 end", nodes=1, client="resp://{address}:6380", start_seconds=10)
+        trial("0 end", nodes=1, client="resp://{address}:6380", start_seconds=5)
     assert "\n" not in str(caught.value)
 
 
