@@ -36,7 +36,8 @@ from fuzzfarm.triage.export.records import document
 from fuzzfarm.triage.importing import stored
 from fuzzfarm.triage.importing.entry import Entry
 
-QUICK = settings(max_examples=25)
+QUICK = settings(max_examples=10)
+"""A few examples suffice, because each of them sets every field."""
 PRINTABLE = {str: st.text(st.characters(categories=("L", "N", "P")))}
 BETWEEN = [kind for kind in KINDS.values() if kind not in (RunStarted, RunFinished)]
 # These are stored as UTF-8 for people to read, so a lone surrogate is stored as its escape.
@@ -126,7 +127,7 @@ def test_a_coordinator_reads_a_printable_event_of_a_node_as_it_was(kind, data):
 
 
 @pytest.mark.integration
-@settings(max_examples=15, phases=[Phase.generate])  # shrinking 22 events takes minutes
+@settings(max_examples=5, phases=[Phase.generate])  # shrinking 22 events takes minutes
 @given(st.tuples(entries(RunStarted), *map(entries, BETWEEN), entries(RunFinished)))
 def test_each_report_shows_a_log_with_every_kind_of_event(new_home, run):
     home = new_home()

@@ -24,8 +24,9 @@ def record_of(text, count):
 
 
 @pytest.mark.parametrize("character", ["x", "\0", "\N{SNAKE}", '"'])
-def test_a_huge_finding_is_cut(character):
-    record = record_of(character * 3000, 100)
+@pytest.mark.parametrize(("length", "count"), [(3000, 2), (30, 100), (450, 25)])
+def test_a_huge_finding_is_cut(character, length, count):
+    record = record_of(character * length, count)
     assert len(json.dumps(record)) < 2000
     assert record["is_cut"]
     assert record["replay"] == f"fuzz replay {record['id']}"

@@ -100,7 +100,15 @@ def test_a_duplicate_that_cannot_be_followed_is_left_alone(desk: Desk, where: st
 @pytest.mark.integration
 @pytest.mark.parametrize(
     "repo",
-    ["EMU_octo/hello", "octo/pull", "octo/issues", "octo/.github", "octo/octo.github", "a/_b.-c_"],
+    [
+        "EMU_octo/hello",
+        "octo/issues",
+        "octo/.github",
+        *(
+            pytest.param(name, marks=pytest.mark.nightly)
+            for name in ("octo/pull", "octo/octo.github", "a/_b.-c_")
+        ),
+    ],
 )
 def test_any_repository_name_that_github_allows_works(hub: GitHub, desk: Desk, repo: str) -> None:
     """The crash is filed once, found again and counted in one comment. Duplicates are followed."""

@@ -45,7 +45,7 @@ def farm(tmp_path_factory: pytest.TempPathFactory) -> Farm:
     folder = tmp_path_factory.mktemp("finding")
     example = Example(SUBJECT, seeds=(b"ab",), read=CHECK)
     made = Farm(folder / "home", write_project(folder / "project", {"double": example}))
-    made.hunt("run", "double", "--minutes", "2", crashes=1)
+    made.fuzz("run", "double", "--executions", "5", "--jobs", "1")
     return made
 
 

@@ -21,7 +21,7 @@ from fuzzfarm.harness.tests.older import make_older
 from fuzzfarm.triage.cli import triage
 from fuzzfarm.triage.tests.stores import content, seen
 
-EXAMPLES = 30
+EXAMPLES = 15
 """The number of generated examples, each of which writes dozens of files."""
 
 

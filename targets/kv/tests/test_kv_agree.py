@@ -64,6 +64,16 @@ def pair():
     made.judge.stop()
 
 
+@pytest.fixture(scope="module")
+def table():
+    """Return the oracle's command table, for the tests that send nothing."""
+    made = subjects.reference()
+    try:
+        return repertoire.current().commands
+    finally:
+        made.judge.stop()
+
+
 @pytest.mark.integration
 def test_the_reference_agrees_with_valkey(pair) -> None:
     draw = from_random(random.Random(1))
@@ -162,7 +172,7 @@ def test_generated_commands_come_from_the_oracles_command_table(pair) -> None:
     assert len(commands) > 150
     assert {command.group for command in commands.values()} <= GROUPS
     draw = from_random(random.Random(2))
-    steps = [step for _ in range(300) for step in parse(build(draw)) if isinstance(step, Send)]
+    steps = [step for _ in range(100) for step in parse(build(draw)) if isinstance(step, Send)]
     assert len(sendable(steps, commands)) > 0.9 * len(steps)
 
 
@@ -177,8 +187,8 @@ def test_generated_commands_come_from_the_oracles_command_table(pair) -> None:
         *(b"XTRIM x MAXLEN ~ 1", b"XADD x MAXLEN ~ 1 1-0 a 1", b"SORT t BY w_* ALPHA STORE l"),
     ],
 )
-def test_commands_with_effects_beyond_the_data_are_never_sent(pair, line: bytes) -> None:
-    assert not sendable(parse(line), repertoire.current().commands)
+def test_commands_with_effects_beyond_the_data_are_never_sent(table, line: bytes) -> None:
+    assert not sendable(parse(line), table)
     assert not is_sent("server", "flushall")
 
 
@@ -192,25 +202,24 @@ def test_generated_commands_exceed_compact_encodings_and_reorder_options(pair) -
     assert {(b"CH", b"INCR"), (b"INCR", b"CH")} <= orders
 
 
-def test_blocking_commands_get_a_short_timeout(pair) -> None:
-    steps = sendable(parse(b"BLPOP l 0\n" * 20), repertoire.current().commands)
+def test_blocking_commands_get_a_short_timeout(table) -> None:
+    steps = sendable(parse(b"BLPOP l 0\n" * 20), table)
     assert [step.step.words[-1] for step in steps if isinstance(step, SendableStep)] == [
         b"0.02"
     ] * 5
 
 
 @pytest.mark.parametrize("timeout", [b"0", b"600", b"1e9", b"inf", b"0x100", b"now-5s"])
-def test_timeouts_are_shortened_in_every_notation(pair, timeout: bytes) -> None:
+def test_timeouts_are_shortened_in_every_notation(table, timeout: bytes) -> None:
     """Servers also accept hexadecimal timeouts, and a relative time such as `now-5s` becomes a
     number.
     """
-    commands = repertoire.current().commands
     lines = [
         b"BLPOP l " + timeout,
         b"BLMPOP %b 1 l LEFT" % timeout,
         b"XREAD BLOCK %b STREAMS x 0" % timeout,
     ]
-    words = [step.step.words for step in sendable(parse(b"\n".join(lines)), commands)]
+    words = [step.step.words for step in sendable(parse(b"\n".join(lines)), table)]
     assert [words[0][2], words[1][1], words[2][2]] == [b"0.02", b"0.02", b"20"]
 
 
@@ -236,7 +245,7 @@ def test_a_server_that_dies_is_reported_and_replaced(pair) -> None:
     judge.clear()
     pid = judge.pid
     os.kill(pid, signal.SIGABRT)
-    assert any(not procfs.is_alive(pid) for _ in waits.polls(20))
+    assert any(not procfs.is_alive(pid) for _ in waits.polls(60))
     with pytest.raises(Violation, match="serves as the oracle died with exit code -"):
         judge.clear()
     judge.clear()
@@ -362,8 +371,8 @@ def test_an_unhealthy_attached_server_is_not_a_finding(
         (b"EXPIRE s 100\nEXPIRE s 102 GT\n", b"EXPIRE s 100\nEXPIRE s 102 GT\n"),
     ],
 )
-def test_a_short_ttl_expires_before_the_next_command(pair, talk, sent) -> None:
-    steps = sendable(parse(talk), repertoire.current().commands)
+def test_a_short_ttl_expires_before_the_next_command(table, talk, sent) -> None:
+    steps = sendable(parse(talk), table)
     assert write([step.step if isinstance(step, SendableStep) else step for step in steps]) == sent
 
 

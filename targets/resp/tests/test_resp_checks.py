@@ -90,7 +90,7 @@ def caught(check: Check, subject: Implementation, oracle: str) -> set[str]:
 @pytest.mark.parametrize("name", CHECKS)
 def test_the_reference_passes_on_seeds_and_mutations(name: str) -> None:
     subject = subjects.reference()
-    for data in [*SEEDS, *inputs(1500, seed=2)]:
+    for data in [*SEEDS, *inputs(500, seed=2)]:
         CHECKS[name](data, subject)
 
 

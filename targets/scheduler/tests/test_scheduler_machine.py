@@ -13,7 +13,6 @@ from fuzzfarm.targets.scheduler.machine.operations import Add, Fired, Outcome, P
 from fuzzfarm.targets.scheduler.machine.timetable import Part, Timetable
 from fuzzfarm.targets.scheduler.reference.errors import SchedulerError
 from fuzzfarm.targets.scheduler.reference.faults import FAULTS, JOBS
-from fuzzfarm.targets.scheduler.reference.scheduler import Scheduler
 from fuzzfarm.targets.scheduler.reference.store import COPIES, Job, Store
 from fuzzfarm.targets.tests import machines
 from fuzzfarm.targets.toolkit import faults
@@ -60,15 +59,6 @@ def test_an_injected_bug_is_found_within_a_few_sequences(name: str) -> None:
 @pytest.mark.integration
 def test_the_reference_passes() -> None:
     run(REFERENCE, 40)
-
-
-def test_a_tick_that_fires_in_a_different_order_than_it_returns_is_detected(
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
-    fire_all = Scheduler._fire_all
-    monkeypatch.setattr(Scheduler, "_fire_all", lambda self, runs: fire_all(self, runs[::-1]))
-    with pytest.raises(Violation, match="a tick returns different runs than it fired"):
-        run(REFERENCE, 200)
 
 
 @pytest.mark.integration

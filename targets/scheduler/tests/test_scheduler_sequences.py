@@ -16,6 +16,7 @@ from fuzzfarm.targets.scheduler.machine.operations import (
     Update,
 )
 from fuzzfarm.targets.scheduler.machine.timetable import Timetable
+from fuzzfarm.targets.scheduler.reference.scheduler import Scheduler
 from fuzzfarm.targets.scheduler.reference.store import COPIES
 from fuzzfarm.targets.scheduler.tests.test_scheduler_machine import (
     EACH_HALF_HOUR,
@@ -27,6 +28,7 @@ from fuzzfarm.targets.scheduler.tests.test_scheduler_machine import (
     part,
 )
 from fuzzfarm.targets.toolkit import faults
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 Step = tuple[str, dict]
 """The name of a rule and its arguments. `data` lists the values that the rule draws."""
@@ -110,3 +112,12 @@ def test_a_sequence_fails_only_with_its_injected_bug(name: str) -> None:
     play(SHOWN[name])
     with faults.planted(name), pytest.raises(FAILURES):
         play(SHOWN[name])
+
+
+def test_a_tick_that_fires_in_a_different_order_than_it_returns_is_detected(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    fire_all = Scheduler._fire_all
+    monkeypatch.setattr(Scheduler, "_fire_all", lambda self, runs: fire_all(self, runs[::-1]))
+    with pytest.raises(Violation, match="a tick returns different runs than it fired"):
+        play([ADD, operate(Add("b", OFTEN)), wait(1800)])

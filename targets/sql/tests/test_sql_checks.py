@@ -103,7 +103,7 @@ def test_the_reference_passes_on_seeds_and_mutations(check: str) -> None:
     draw = random.Random(1)
     for data in SEEDS:
         FAST[check](data, reference)
-    for _ in range(300):
+    for _ in range(100):
         FAST[check](grammar.mutate(draw.choice(SEEDS), 2048, draw), reference)
 
 

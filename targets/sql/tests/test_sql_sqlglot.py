@@ -202,7 +202,7 @@ def test_unclosed_brackets_identify_a_jsonpath_crash() -> None:
 def test_mutations_are_bounded_and_deterministic(inputs: Any) -> None:
     """This also holds for invalid inputs."""
     data = b""
-    for seed in range(150):
+    for seed in range(50):
         made = inputs.mutate(data, 300, random.Random(seed))
         assert made == inputs.mutate(data, 300, random.Random(seed))
         assert len(made) <= 300

@@ -267,9 +267,12 @@ def test_an_invalid_scenario_is_rejected(data: bytes) -> None:
 
 
 @pytest.mark.integration
-@pytest.mark.parametrize(
-    "name", [pytest.param(it, marks=[pytest.mark.nightly] * (it != "rows")) for it in SCENARIOS]
-)
+def test_the_reference_passes_a_small_scenario() -> None:
+    assert check(b"rows 0.1", reference())
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("name", SCENARIOS)
 def test_the_reference_passes_every_scenario(name: str) -> None:
     assert check(f"{name} 1".encode(), reference())
 

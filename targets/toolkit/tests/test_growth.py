@@ -104,13 +104,11 @@ def nothing(data: bytes) -> None:
     pass
 
 
-LINEAR: list[Callable[[bytes], object]] = [
+LINEAR = [
     split_lines,
     sort_words,
-    count_slowly,
-    read_json,
-    join_all,
     nothing,
+    *(pytest.param(run, marks=pytest.mark.nightly) for run in (count_slowly, read_json, join_all)),
 ]
 INPUTS = [b"a\nb\r\nc", b'[1,{"a":[2.5,"x\\n"]}]', bytes(range(256)) * 4, b"\\", b"((()))"]
 

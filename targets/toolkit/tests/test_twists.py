@@ -28,6 +28,8 @@ def test_each_kind_of_mutation_occurs(made, wanted):
     assert any(re.search(wanted.encode(), one) for one in made)
 
 
-@given(st.binary(), st.from_regex(rb"[0-9k%( )\xff]*", fullmatch=True), st.integers(1, 60))
+@given(
+    st.binary(), st.lists(st.sampled_from(b"0123456789k%( )\xff")).map(bytes), st.integers(1, 60)
+)
 def test_any_input_stays_within_its_limit(decisions, data, size):
     assert len(text_mutations.twisted(drawing.FromBytes(decisions), data, size)) <= size

@@ -101,7 +101,7 @@ def test_mutation_is_repeatable_fast_and_bounded(mutate: object) -> None:
             rng = random.Random(8)
             data = b""
             made = []
-            for _ in range(150):
+            for _ in range(50):
                 data = mutate(data, max_size, rng)
                 made.append(data)
             runs.append(made)

@@ -311,7 +311,7 @@ def test_the_gate_fuzzes_the_targets_that_are_built_from_a_changed_file(server, 
     for name, expected in changes.items():
         with (server / name).open("a") as file:
             file.write("// changed\n")
-        done = farm.fuzz("gate", "--base", "HEAD", "--json", *FUZZ)
+        done = farm.fuzz("gate", "--base", "HEAD", "--json", "--jobs", "1", "--executions", "20")
         assert done.code == 0, done.stderr
         events = map(json.loads, done.stdout.splitlines())
         chosen = [it["target"] for it in events if it["event"] == "TargetChosen" and it["runs"]]
