@@ -188,6 +188,12 @@ def locked() -> list[tuple[Requirement, int]]:
     return [(Requirement(line.split("--hash")[0]), line.count("--hash=sha256:")) for line in lines]
 
 
+def pinned(name: str) -> str:
+    """Return the requirement for a package's version in the lock file."""
+    (pin,) = (pin for pin, _ in locked() if pin.name == name)
+    return f"{name}{pin.specifier}"
+
+
 @pytest.mark.parametrize("python", PYTHONS)
 def test_lock_satisfies_every_dependency(python: str) -> None:
     """On each supported Python, each dependency of each extra has one pin, within its bounds."""

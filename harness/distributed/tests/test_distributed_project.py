@@ -21,6 +21,7 @@ from fuzzfarm.harness.distributed.project.workspace import open_workspace
 from fuzzfarm.harness.planning.request import RunRequest
 from fuzzfarm.harness.project_python.interpreter import probe
 from fuzzfarm.harness.project_python.switch import variables_for
+from fuzzfarm.harness.tests.test_packaging import pinned
 from fuzzfarm.targets.support import user_cache
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.secrets import masking
@@ -43,12 +44,12 @@ version = "1"
 dependencies = [{}]
 
 [build-system]
-requires = ["hatchling"]
+requires = ["BACKEND"]
 build-backend = "hatchling.build"
 
 [tool.hatch.build.targets.wheel]
 packages = ["src/shop"]
-"""
+""".replace("BACKEND", pinned("hatchling"))
 
 
 class Node:
@@ -303,7 +304,8 @@ def test_a_named_environment_imports_the_workspace(project, node):
 
 @pytest.mark.integration
 def test_a_cached_environment_imports_the_new_workspace(project, node):
-    write(project, {"pyproject.toml": PACKAGE.format('"iniconfig"'), "src/shop/__init__.py": ""})
+    settings = PACKAGE.format(json.dumps(pinned("iniconfig")))
+    write(project, {"pyproject.toml": settings, "src/shop/__init__.py": ""})
     (project / "shop.py").unlink()
     for number in (1, 2):
         write(project, {"src/shop/__init__.py": f"NUMBER = {number}"})

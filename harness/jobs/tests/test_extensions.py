@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import hashlib
-import importlib.metadata
 import json
 import os
 import pathlib
@@ -22,6 +21,7 @@ from fuzzfarm.harness.jobs import extension_compiler, instrumented_packages
 from fuzzfarm.harness.tests.extension import SOURCE, require_clang, write_package
 from fuzzfarm.harness.tests.farm import PATIENCE_S, Farm, download_settings, git
 from fuzzfarm.harness.tests.lean import FEW_PLUGINS
+from fuzzfarm.harness.tests.test_packaging import pinned
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.toolkit.binaries.constants import library_words
 
@@ -332,7 +332,7 @@ def test_bisection_builds_each_revision_with_the_sanitizer(farm: Farm) -> None:
     """An ordinary build of the bad revision would pass. The builds download setuptools."""
     farm.variables.update(download_settings(), UV_NO_BUILD_ISOLATION="0")
     library = farm.project / "lib"
-    backend = f"setuptools=={importlib.metadata.version('setuptools')}"
+    backend = pinned("setuptools")
     (library / "pyproject.toml").write_text(f'[build-system]\nrequires = ["{backend}"]\n', "utf-8")
     git(library, "init", "-q")
     fix(farm)
