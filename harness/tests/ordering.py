@@ -9,7 +9,17 @@ import pytest
 from xdist.scheduler import LoadFileScheduling
 
 JOURNEY = "reports/tests/journey/test_journey.py"
-SLOWEST = (JOURNEY,)
+SLOWEST = (
+    "reports/tests/runner/",
+    JOURNEY,
+    "reports/tests/test_action",
+    "reports/tests/test_private_crashes.py",
+    "harness/revisions/",
+    "harness/engines/",
+    "harness/distributed/",
+    "targets/frontends/",
+    "harness/tests/test_tutorial.py",
+)
 """The files and folders that take longest, and so start first. `--slowest-files` lists them."""
 
 
