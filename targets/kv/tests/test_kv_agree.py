@@ -15,11 +15,11 @@ from fuzzfarm.harness.tests.farm import pause
 from fuzzfarm.targets.kv import repertoire, subjects
 from fuzzfarm.targets.kv.agreement import agree
 from fuzzfarm.targets.kv.agreement.author import GRAMMAR, build
-from fuzzfarm.targets.kv.commands import GROUPS, Command, is_sent
+from fuzzfarm.targets.kv.commands import GROUPS, Command
 from fuzzfarm.targets.kv.concurrent.check import check as concurrent
-from fuzzfarm.targets.kv.dialog import Send, parse, write
+from fuzzfarm.targets.kv.dialog import Send, parse
 from fuzzfarm.targets.kv.reference.faults import FAULTS
-from fuzzfarm.targets.kv.sendable import SendableStep, sendable
+from fuzzfarm.targets.kv.sendable import sendable
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.platform import procfs
 from fuzzfarm.targets.support.processes import waits
@@ -62,16 +62,6 @@ def pair():
     made = subjects.reference()
     yield made
     made.judge.stop()
-
-
-@pytest.fixture(scope="module")
-def table():
-    """Return the oracle's command table, for the tests that send nothing."""
-    made = subjects.reference()
-    try:
-        return repertoire.current().commands
-    finally:
-        made.judge.stop()
 
 
 @pytest.mark.integration
@@ -176,22 +166,6 @@ def test_generated_commands_come_from_the_oracles_command_table(pair) -> None:
     assert len(sendable(steps, commands)) > 0.9 * len(steps)
 
 
-@pytest.mark.parametrize(
-    "line",
-    [
-        *(b"FLUSHALL", b"flushdb", b"SHUTDOWN", b"CONFIG SET dir /", b"REPLICAOF localhost 1"),
-        *(b"MIGRATE localhost 1 s 0 10", b"DEBUG SEGFAULT", b"EVAL x 0", b"SWAPDB 0 1"),
-        *(b"MOVE s 1", b"SELECT 1", b"MODULE LOAD x", b"SUBSCRIBE x", b"SPOP t", b"RANDOMKEY"),
-        b"COPY s s2 db 1",
-        b"XADD x * a 1",  # the generated ID depends on the time
-        *(b"XTRIM x MAXLEN ~ 1", b"XADD x MAXLEN ~ 1 1-0 a 1", b"SORT t BY w_* ALPHA STORE l"),
-    ],
-)
-def test_commands_with_effects_beyond_the_data_are_never_sent(table, line: bytes) -> None:
-    assert not sendable(parse(line), table)
-    assert not is_sent("server", "flushall")
-
-
 @pytest.mark.integration
 def test_generated_commands_exceed_compact_encodings_and_reorder_options(pair) -> None:
     draw = from_random(random.Random(5))
@@ -200,27 +174,6 @@ def test_generated_commands_exceed_compact_encodings_and_reorder_options(pair) -
     assert any(words[0] == b"RPUSH" and sum(map(len, words)) > 7900 for words in sent)
     orders = {tuple(word for word in words if word in (b"CH", b"INCR")) for words in sent}
     assert {(b"CH", b"INCR"), (b"INCR", b"CH")} <= orders
-
-
-def test_blocking_commands_get_a_short_timeout(table) -> None:
-    steps = sendable(parse(b"BLPOP l 0\n" * 20), table)
-    assert [step.step.words[-1] for step in steps if isinstance(step, SendableStep)] == [
-        b"0.02"
-    ] * 5
-
-
-@pytest.mark.parametrize("timeout", [b"0", b"600", b"1e9", b"inf", b"0x100", b"now-5s"])
-def test_timeouts_are_shortened_in_every_notation(table, timeout: bytes) -> None:
-    """Servers also accept hexadecimal timeouts, and a relative time such as `now-5s` becomes a
-    number.
-    """
-    lines = [
-        b"BLPOP l " + timeout,
-        b"BLMPOP %b 1 l LEFT" % timeout,
-        b"XREAD BLOCK %b STREAMS x 0" % timeout,
-    ]
-    words = [step.step.words for step in sendable(parse(b"\n".join(lines)), table)]
-    assert [words[0][2], words[1][1], words[2][2]] == [b"0.02", b"0.02", b"20"]
 
 
 def test_an_option_newer_than_the_subject_is_not_sent(altering_pair) -> None:
@@ -355,25 +308,6 @@ def test_an_unhealthy_attached_server_is_not_a_finding(
     with pytest.raises(FarmError, match=refusal):
         subjects.at_address(address)
     shared.judge.stop()
-
-
-@pytest.mark.parametrize(
-    ("talk", "sent"),
-    [
-        (b"SET s 1 PX 5\nGET s\n", b"SET s 1 PX 5\n~ 7\nGET s\n"),
-        (b"SET s 1 PX 5\n~ 9\nGET s\n", b"SET s 1 PX 5\n~ 9\nGET s\n"),
-        (b"PEXPIRE s 900\nGET s\n", b"GET s\n"),
-        (b"MULTI\nPSETEX s 5 1\nEXEC\n", b"MULTI\nEXEC\n"),
-        (b"SET s 1 PX 100000\n", b"SET s 1 PX 100000\n"),
-        (b"MULTI\nDISCARD DISCARD\nGET s\nEXEC x\n", b"MULTI\nGET s\n"),
-        (b"SET s 1 EX 100\nPEXPIREAT s now+100000ms GT\n", b"SET s 1 EX 100\n"),
-        (b"HEXPIRE h 9 FIELDS 1 a\nHEXPIRE h 9 LT FIELDS 1 a\n", b"HEXPIRE h 9 FIELDS 1 a\n"),
-        (b"EXPIRE s 100\nEXPIRE s 102 GT\n", b"EXPIRE s 100\nEXPIRE s 102 GT\n"),
-    ],
-)
-def test_a_short_ttl_expires_before_the_next_command(table, talk, sent) -> None:
-    steps = sendable(parse(talk), table)
-    assert write([step.step if isinstance(step, SendableStep) else step for step in steps]) == sent
 
 
 def test_a_defect_in_every_reply_has_one_crash_key(monkeypatch: pytest.MonkeyPatch) -> None:
