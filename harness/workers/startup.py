@@ -10,10 +10,10 @@ from typing import Any, Final
 
 from fuzzfarm.harness.instrumentation import code_cache
 
-YOUNG: Final = 50_000
+YOUNG: Final = 150_000
 """The number of new objects between two garbage collections during start-up.
 
-It is about as many as a program's imports create, and those objects never become garbage.
+It is more than a program's imports create, and those objects never become garbage.
 """
 _USUAL: Final = gc.get_threshold()
 _FREEZES_ALL_DICTIONARIES: Final = sys.version_info >= (3, 14)
