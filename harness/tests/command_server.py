@@ -164,7 +164,8 @@ def _server_for(variables: Mapping[str, str]) -> socket.socket:
             )
         _servers[key] = process, ours
         atexit.register(process.wait)
-        atexit.register(ours.shutdown, socket.SHUT_RDWR)
+        atexit.register(ours.close)
+        atexit.register(ours.shutdown, socket.SHUT_RDWR)  # a fork of this process may have a copy
     return _servers[key][1]
 
 

@@ -30,7 +30,7 @@ def pytest_collection(session: pytest.Session) -> Generator[None, object, object
     finally:
         folders[:] = usual
         startup.loaded()
-        gc.set_threshold(startup.YOUNG)
+        gc.set_threshold(50_000)  # frequent collections would slow the property tests down
 
 
 def _is_folder(name: str) -> bool:
