@@ -9,6 +9,11 @@ from fuzzfarm.targets.support import farm_packages, output_streams
 if __name__ == "__main__":
     # In the project's interpreter, this must precede the first import of a library such as click.
     farm_packages.prefer_own_libraries()
+    # The code under test can write to the code cache, and this step has a token that may comment.
+    if sys.argv[1:] != ["comment"]:
+        from fuzzfarm.harness.workers import startup
+
+        startup.begin()
     from fuzzfarm.harness import signals
     from fuzzfarm.reports.action.dispatch import SWITCHED, main
 

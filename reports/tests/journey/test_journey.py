@@ -281,6 +281,7 @@ def test_local_data(project, tmp_path, request):
     name = request.node.callspec.id.removeprefix("portable-")
     selection = shlex.quote(project.row.selection)
     careless = careless_project(project.row, tmp_path)
+    careless.runs_advice = project.runs_advice or name == "package"  # its advice is the sandbox's
     with local_redis(tmp_path) as (port, redis):
         command = f"fuzz run {selection} {project.budget} --fail-on new,possible"
         variables = {
