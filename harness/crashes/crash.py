@@ -330,8 +330,9 @@ def merge(a: Crash, b: Crash) -> Crash:
     """Merge two records of the same crash. The operation is commutative, associative and
     idempotent.
 
-    The smaller input is kept (by length, then by bytes), but an input that has reproduced is never
-    replaced by one that was not replayed. Raise ValueError if the records are of different crashes.
+    The shorter input is kept, and at equal length a minimized one, but an input that has reproduced
+    is never replaced by one that was not replayed. Raise ValueError if the records are of different
+    crashes.
     """
     # A user may have merged a server's crash into one that is named after its address.
     packages = {it.package for it in (a, b) if not it.has_address} or {min(a.package, b.package)}

@@ -188,7 +188,13 @@ def serve(descriptor: int) -> None:
         setattr(sys, f"__{name}__", stream)
     importlib.invalidate_caches()
     tempfile.tempdir = None
-    sys.exit(importlib.import_module(f"fuzzfarm.{PROGRAMS[words[0]]}.cli").main())
+    code = importlib.import_module(f"fuzzfarm.{PROGRAMS[words[0]]}.cli").main()
+    # Python's own shutdown would free every object, and so copy all of the server's memory.
+    threading._shutdown()
+    atexit._run_exitfuncs()
+    sys.stdout.flush()
+    sys.stderr.flush()
+    os._exit(code)
 
 
 def _preload() -> None:

@@ -45,7 +45,7 @@ def drawn_by_pytest(folder, seed, **variables):
     folder.mkdir()
     (folder / "pyproject.toml").write_text("[tool.pytest.ini_options]\nfilterwarnings = ['error']")
     (folder / "test_noting.py").write_text(NOTING)
-    options = ["-p", "fuzzfarm.harness.tests.turns", f"--hypothesis-seed={seed}"]
+    options = ["-p", "fuzzfarm.harness.tests.seeding", f"--hypothesis-seed={seed}"]
     plain = {"PATH": os.environ["PATH"], "PYTHONPATH": str(ROOT)}
     done = subprocess.run(
         [sys.executable, "-m", "pytest", *options],

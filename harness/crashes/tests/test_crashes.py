@@ -349,9 +349,9 @@ def test_merging_forgets_nothing(a: Crash, b: Crash) -> None:
     assert {*both.aliases} == {*a.aliases, *b.aliases}
     reliable = [crash for crash in (a, b) if crash.example.failed and not _is_partial(crash)]
     failing = reliable or [crash for crash in (a, b) if crash.example.failed]
-    smallest = min((crash.data for crash in failing or (a, b)), key=lambda x: (len(x), x))
     if failing:
-        assert both.data == smallest
+        sizes = [(len(it.data), it.example.original_bytes is None, it.data) for it in failing]
+        assert both.data == min(sizes)[2], "of inputs with one size, a minimized one is kept"
 
 
 def _is_partial(crash: Crash) -> bool:
