@@ -74,6 +74,12 @@ def stub_of(code: types.CodeType, trigger: Trigger) -> types.CodeType:
     )
 
 
+def trigger_of(code: types.CodeType) -> object:
+    """Return the trigger of a stub. For other code, return None or an ordinary constant."""
+    constants = code.co_consts
+    return constants[-2] if len(constants) > 1 else None
+
+
 def call_of(code: types.CodeType, namespace: dict[str, Any], slots: Sequence[Any]) -> Call:
     """Return the call of this code with the slots that its stub has passed to the trigger."""
     count = _argument_count(code)

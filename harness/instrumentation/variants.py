@@ -299,11 +299,15 @@ instrumented: Final[list[Function]] = []
 
 def find_holders() -> None:
     """Note the function objects of all stubs in one pass. Call this before they are frozen."""
-    by_stub = {id(one.stub): one for source in sources.values() for one in source.functions}
-    for value in gc.get_objects() if by_stub else ():
-        if type(value) is types.FunctionType:
-            function = by_stub.get(id(value.__code__))
-            if function is not None:
+    for value in gc.get_objects() if sources else ():
+        if type(value) is not types.FunctionType:
+            continue
+        # Reading `__code__` raises an audit event, which calls the sandbox.
+        module = dict.get(value.__globals__, "__name__")
+        if type(module) is str and module in sources:
+            code = value.__code__
+            function = _function_of(code)
+            if function is not None and code is function.stub:
                 function.add_holders([value])
 
 
@@ -328,8 +332,14 @@ def instrument_ahead(limit_s: float) -> None:
 
 def plain_code(code: types.CodeType) -> types.CodeType:
     """Return the code that a stub stands for. Any other code is returned as it is."""
-    triggers = (constant for constant in code.co_consts if type(constant) is Function)
-    return next((function.plain for function in triggers), code)
+    function = _function_of(code)
+    return code if function is None else function.plain
+
+
+def _function_of(code: types.CodeType) -> Function | None:
+    """Return the function whose stub this is, or None for other code."""
+    trigger = stubs.trigger_of(code)
+    return trigger if type(trigger) is Function else None
 
 
 def total_branches() -> int:
