@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
+import math
+
 import pytest
 
+from fuzzfarm.harness.engines.choices.suites import suite_entry
+from fuzzfarm.harness.engines.choices.suites.suite_schedule import Purpose, Schedule, Slice
 from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.jobs import suite_groups
 from fuzzfarm.harness.jobs.plan import make_jobs
@@ -57,6 +61,13 @@ def test_only_plain_files_with_one_root_are_grouped(tmp_path, monkeypatch):
     groups = suite_groups.groups_of(jobs)
     assert list(groups) == selections[: len(names)]
     assert set(groups.values()) == {tuple(names[:3]), tuple(names[3:])}
+
+
+def test_the_first_round_of_a_file_fits_into_its_share_of_a_short_run():
+    tests = [suite_entry.Tested(f"test_{number}") for number in range(5)]
+    first = Slice(tests[0], Purpose.START)
+    alone, shared = (Schedule(tests, -1, int, share_s) for share_s in (math.inf, 2.0))
+    assert len(tests) * shared.seconds(first) < 2.0 < len(tests) * alone.seconds(first)
 
 
 def starts_of_pytest(farm):

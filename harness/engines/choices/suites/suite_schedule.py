@@ -9,6 +9,7 @@ from __future__ import annotations
 import collections
 import dataclasses
 import enum
+import math
 from collections.abc import Callable, Sequence
 from typing import Final, NamedTuple
 
@@ -21,6 +22,8 @@ SHORTEST_S: Final = 0.05
 LONGEST_S: Final = 2.0
 FIRST_ROUND_S: Final = 4.0
 """The seconds that the first slices of a small suite may take together."""
+FIRST_ROUND_SHARE: Final = 0.25
+"""The share of a worker's expected time that they may take, so that every test gets to run."""
 MAX_IDLE_SLICES: Final = 3
 """The number of slices without a test case after which a test loses any priority."""
 MAX_LATE_ATTEMPTS: Final = 12
@@ -48,9 +51,19 @@ class Slice(NamedTuple):
 
 
 class Schedule:
-    """The schedule of one worker. `budget` is its number of executions, or negative."""
+    """The schedule of one worker. `budget` is its number of executions, or negative.
 
-    def __init__(self, tests: Sequence[Tested], budget: int, executions: Callable[[], int]) -> None:
+    `share_s` is the time that the worker can expect, if it shares the run with other test files.
+    """
+
+    def __init__(
+        self,
+        tests: Sequence[Tested],
+        budget: int,
+        executions: Callable[[], int],
+        share_s: float = math.inf,
+    ) -> None:
+        self._first_round_s = min(FIRST_ROUND_S, FIRST_ROUND_SHARE * share_s)
         self._tests, self._budget, self._executions = tests, budget, executions
         self._spent_s = dict.fromkeys(Purpose, 0.0)
         self._idle = collections.Counter[str]()
@@ -72,7 +85,7 @@ class Schedule:
         """Return the length of a slice, which leaves time and executions for the other tests."""
         test, count = planned.test, len(self._tests)
         if planned.purpose is Purpose.START:
-            limit_s = max(FIRST_ROUND_S / count, SHORTEST_S * 2.0 ** min(test.turns, 10))
+            limit_s = max(self._first_round_s / count, SHORTEST_S * 2.0 ** min(test.turns, 10))
         else:
             limit_s = 2 * SHORTEST_S * test.weight + test.account.ran_s / 2
         limit_s = min(max(limit_s, SHORTEST_S), LONGEST_S)

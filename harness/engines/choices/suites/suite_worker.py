@@ -94,7 +94,12 @@ class SuiteEngine:
             if count >= suite_order.DEATHS and name in self._by_name:
                 self._by_name[name].note = f"stopped after killing {count} worker processes"
                 self._by_name[name].over = True
-        self._schedule = Schedule(self._tests, spec.executions, lambda: self._around.executions)
+        share_s = math.inf
+        if spec.test_files and not self._is_counted:
+            share_s = spec.budget_s / len(spec.test_files)
+        self._schedule = Schedule(
+            self._tests, spec.executions, lambda: self._around.executions, share_s
+        )
         if context.leaks is not None:
             context.leaks.noise_bytes += min(len(self._tests), MAX_WARM_UP_MIB) << 20
         self._lender = Lender()
