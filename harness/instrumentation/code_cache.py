@@ -27,7 +27,9 @@ from typing import Any, Final
 from fuzzfarm.harness.instrumentation import stale_bytecode
 from fuzzfarm.targets.support.user_cache import SEEDS
 from fuzzfarm.targets.support.user_cache import folder as folder  # noqa: PLC0414 - a re-export
-from fuzzfarm.targets.support.user_cache import portable_folder as portable_folder  # noqa: PLC0414
+from fuzzfarm.targets.support.user_cache import (
+    portable_folder as portable_folder,  # noqa: PLC0414 - a re-export
+)
 from fuzzfarm.targets.support.user_cache import write as write  # noqa: PLC0414 - a re-export
 
 UNUSED_S: Final = 30 * 86400.0

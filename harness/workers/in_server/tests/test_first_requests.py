@@ -42,7 +42,10 @@ def test_a_busy_server_hangs_only_if_it_is_not_instrumenting(
     assert not coverage.is_instrumenting()
 
 
-def test_a_server_instruments_its_functions_before_it_forks(started, tmp_path):  # noqa: F811
+def test_a_server_instruments_its_functions_before_it_forks(
+    started,  # noqa: F811 - the imported fixture
+    tmp_path,
+):
     pytest.importorskip("atheris")
     cache = tmp_path / "cache"
     _, ask = started("forks", environment={user_cache.PORTABLE: str(cache)})
