@@ -64,7 +64,7 @@ CHECKS: Final[dict[str, Check]] = {
     "deploy": Fuzz(
         check=f"{ME}.deploy:check",
         summary="valid modules are accepted, and all other bytes are rejected with status 400",
-        grammar="fuzzfarm.targets.wasm.grammar:LOADED",
+        grammar="fuzzfarm.targets.wasm.inputs.grammar:LOADED",
         **ROOM,
     ),
     "stress": Suite(

@@ -13,7 +13,7 @@ from fuzzfarm.targets.support.errors import ServerGoneError
 from fuzzfarm.targets.toolkit import custom_coverage
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
-from fuzzfarm.targets.wasm.load import verdict
+from fuzzfarm.targets.wasm.checks.load import verdict
 from fuzzfarm.targets.wasm.module import HEADER
 
 LARGEST_BYTES: Final = 10 << 20

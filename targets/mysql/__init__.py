@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from fuzzfarm.targets.toolkit.kinds import Fault, Fuzz, Subject, Target
 
-GRAMMAR = "fuzzfarm.targets.mysql.grammar:GRAMMAR"
+GRAMMAR = "fuzzfarm.targets.mysql.inputs.grammar:GRAMMAR"
 CLIENTS = ("reference", "pymysql", "mysql-connector-python", "aiomysql", "asyncmy")
 
 TARGET = Target(
     subjects={
         "reference": Subject(
-            adapter="fuzzfarm.targets.mysql.clients:reference",
+            adapter="fuzzfarm.targets.mysql.subjects.clients:reference",
             summary="the built-in client: packets, handshake, results and prepared statements",
             instrument=(
                 "fuzzfarm.targets.mysql.reference",
@@ -19,14 +19,14 @@ TARGET = Target(
             ),
         ),
         "pymysql": Subject(
-            adapter="fuzzfarm.targets.mysql.clients:pymysql",
+            adapter="fuzzfarm.targets.mysql.subjects.clients:pymysql",
             summary="PyMySQL on an in-memory socket",
             package="PyMySQL",
             instrument=("pymysql",),
             requires=("PyMySQL>=0.9",),
         ),
         "mysql-connector-python": Subject(
-            adapter="fuzzfarm.targets.mysql.connector:mysql_connector",
+            adapter="fuzzfarm.targets.mysql.subjects.connector:mysql_connector",
             summary="mysql-connector-python (pure Python) on an in-memory socket",
             package="mysql-connector-python",
             instrument=(
@@ -40,7 +40,7 @@ TARGET = Target(
             requires=("mysql-connector-python>=8.0.23",),
         ),
         "aiomysql": Subject(
-            adapter="fuzzfarm.targets.mysql.async_clients:aiomysql",
+            adapter="fuzzfarm.targets.mysql.subjects.async_clients:aiomysql",
             summary="aiomysql on an in-memory event loop",
             package="aiomysql",
             instrument=("aiomysql", "pymysql"),
@@ -48,7 +48,7 @@ TARGET = Target(
             pins={"<0.1": ("PyMySQL>=0.9,<1.0",), ">=0.1": ("PyMySQL>=1.0,<1.3",)},
         ),
         "asyncmy": Subject(
-            adapter="fuzzfarm.targets.mysql.async_clients:asyncmy",
+            adapter="fuzzfarm.targets.mysql.subjects.async_clients:asyncmy",
             summary="asyncmy (compiled) in memory, guided by the coverage of the reference",
             package="asyncmy",
             # Compiled code gives no coverage, so the reference also parses each input (`guide`).
@@ -56,7 +56,7 @@ TARGET = Target(
             requires=("asyncmy>=0.2.5",),
         ),
         "mysql-mimic": Subject(
-            adapter="fuzzfarm.targets.mysql.mimic.server:mysql_mimic",
+            adapter="fuzzfarm.targets.mysql.subjects.mimic.server:mysql_mimic",
             summary="the mysql-mimic server on an in-memory stream",
             package="mysql-mimic",
             instrument=("mysql_mimic",),
@@ -73,7 +73,7 @@ TARGET = Target(
             },
         ),
         "mysql-replication": Subject(
-            adapter="fuzzfarm.targets.mysql.binlog.replication:mysql_replication",
+            adapter="fuzzfarm.targets.mysql.subjects.binlog.replication:mysql_replication",
             summary="the binary log event parser of python-mysql-replication",
             package="mysql-replication",
             instrument=("pymysqlreplication",),
@@ -85,7 +85,7 @@ TARGET = Target(
             },
         ),
         "sqlparse": Subject(
-            adapter="fuzzfarm.targets.mysql.clients:sqlparse",
+            adapter="fuzzfarm.targets.mysql.subjects.clients:sqlparse",
             summary="the statement type that sqlparse reports",
             package="sqlparse",
             instrument=("sqlparse",),
@@ -94,26 +94,26 @@ TARGET = Target(
     },
     checks={
         "packets": Fuzz(
-            check="fuzzfarm.targets.mysql.packets:check",
+            check="fuzzfarm.targets.mysql.checks.packets:check",
             summary="a client raises only documented errors, never hangs, and uses bounded memory",
             grammar=GRAMMAR,
             subjects=CLIENTS,
         ),
         "split": Fuzz(
-            check="fuzzfarm.targets.mysql.split:check",
+            check="fuzzfarm.targets.mysql.checks.split:check",
             summary="a client behaves the same however the server's bytes are split",
             grammar=GRAMMAR,
             subjects=CLIENTS,
         ),
         "roundtrip": Fuzz(
-            check="fuzzfarm.targets.mysql.roundtrip:check",
+            check="fuzzfarm.targets.mysql.checks.roundtrip:check",
             summary="a client decodes values and encodes commands correctly in both protocols",
             grammar=GRAMMAR,
             subjects=CLIENTS,
             weight=2.0,
         ),
         "escape": Fuzz(
-            check="fuzzfarm.targets.mysql.escape:check",
+            check="fuzzfarm.targets.mysql.checks.escape:check",
             summary="each parameter becomes one SQL literal with its value in any charset and mode",
             grammar="fuzzfarm.targets.mysql.literals.grammar:GRAMMAR",
             subjects=CLIENTS,
@@ -124,7 +124,7 @@ TARGET = Target(
             sensitive=True,
         ),
         "rogue": Fuzz(
-            check="fuzzfarm.targets.mysql.rogue:check",
+            check="fuzzfarm.targets.mysql.checks.rogue:check",
             summary="a hostile server cannot obtain files or the password, or mix up answers",
             grammar="fuzzfarm.targets.mysql.memory.grammar:GRAMMAR",
             subjects=CLIENTS,
@@ -135,9 +135,9 @@ TARGET = Target(
             sensitive=True,
         ),
         "commands": Fuzz(
-            check="fuzzfarm.targets.mysql.commands:check",
+            check="fuzzfarm.targets.mysql.subjects.mimic.commands:check",
             summary="a server answers each command once and correctly, however it is split",
-            grammar="fuzzfarm.targets.mysql.binlog.grammar:GRAMMAR",
+            grammar="fuzzfarm.targets.mysql.subjects.binlog.grammar:GRAMMAR",
             subjects=("mysql-mimic",),
             seeds="commands",
             dictionary=None,
@@ -145,18 +145,18 @@ TARGET = Target(
             timeout_s=2.0,
         ),
         "session": Fuzz(
-            check="fuzzfarm.targets.mysql.session:check",
+            check="fuzzfarm.targets.mysql.subjects.mimic.session:check",
             summary="a server keeps session state and answers built-in queries correctly",
-            grammar="fuzzfarm.targets.mysql.binlog.grammar:GRAMMAR",
+            grammar="fuzzfarm.targets.mysql.subjects.binlog.grammar:GRAMMAR",
             subjects=("mysql-mimic",),
             seeds="session",
             dictionary=None,
             max_size_bytes=256,
         ),
         "gtids": Fuzz(
-            check="fuzzfarm.targets.mysql.gtids:check",
+            check="fuzzfarm.targets.mysql.subjects.binlog.gtids:check",
             summary="GTID sets obey set arithmetic and survive text and binary encoding",
-            grammar="fuzzfarm.targets.mysql.binlog.grammar:GRAMMAR",
+            grammar="fuzzfarm.targets.mysql.subjects.binlog.grammar:GRAMMAR",
             subjects=("mysql-replication", "asyncmy"),
             seeds="gtids",
             dictionary=None,
@@ -164,18 +164,18 @@ TARGET = Target(
             weight=0.2,
         ),
         "events": Fuzz(
-            check="fuzzfarm.targets.mysql.events:check",
+            check="fuzzfarm.targets.mysql.subjects.binlog.events_check:check",
             summary="binary log events are decoded to the values that they were built from",
-            grammar="fuzzfarm.targets.mysql.binlog.grammar:GRAMMAR",
+            grammar="fuzzfarm.targets.mysql.subjects.binlog.grammar:GRAMMAR",
             subjects=("mysql-replication",),
             seeds="events",
             dictionary=None,
             max_size_bytes=1024,
         ),
         "classify": Fuzz(
-            check="fuzzfarm.targets.mysql.classify:check",
+            check="fuzzfarm.targets.mysql.checks.classify:check",
             summary="a statement is correctly classified as read, write, begin or end",
-            grammar="fuzzfarm.targets.mysql.statements:GRAMMAR",
+            grammar="fuzzfarm.targets.mysql.inputs.statements:GRAMMAR",
             subjects=("reference", "sqlparse"),
             seeds="statements",
             dictionary="statements.txt",

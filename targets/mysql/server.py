@@ -6,8 +6,8 @@ import functools
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.targets.mysql import scan
-from fuzzfarm.targets.mysql.dialog import HEADER, MAX_PAYLOAD, Dialog, Options, grown
+from fuzzfarm.targets.mysql.checks import scan
+from fuzzfarm.targets.mysql.inputs.dialog import HEADER, MAX_PAYLOAD, Dialog, Options, grown
 
 QUIT: Final = 0x01
 QUERY: Final = 0x03

@@ -7,7 +7,7 @@ import functools
 import hashlib
 from typing import Final
 
-from fuzzfarm.targets.mysql.dialog import Options
+from fuzzfarm.targets.mysql.inputs.dialog import Options
 
 PASSWORD: Final = "secret"
 

@@ -85,7 +85,7 @@ TARGET = Target(
         "packets": Fuzz(
             check=f"{ME}.parts:packets",
             summary="the proxy finds the end of every reply",
-            grammar="fuzzfarm.targets.mysql.grammar:GRAMMAR",
+            grammar="fuzzfarm.targets.mysql.inputs.grammar:GRAMMAR",
             subjects=OWN,
             seeds="replies",
             weight=0.3,
@@ -100,7 +100,7 @@ TARGET = Target(
         "digests": Fuzz(
             check=f"{ME}.parts:digests",
             summary="digests equal those of the sql target's reference",
-            grammar="fuzzfarm.targets.sql.grammar:BRIEF",
+            grammar="fuzzfarm.targets.sql.inputs.grammar:BRIEF",
             subjects=OWN,
             seeds="statements",
             max_size_bytes=512,

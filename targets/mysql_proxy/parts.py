@@ -10,16 +10,16 @@ from typing import Final
 
 from hypothesis import strategies as st
 
-from fuzzfarm.targets.mysql import scan
-from fuzzfarm.targets.mysql.dialog import Dialog, grown
+from fuzzfarm.targets.mysql.checks import scan
+from fuzzfarm.targets.mysql.inputs.dialog import Dialog, grown
 from fuzzfarm.targets.mysql.reference.handshake import parse_response
 from fuzzfarm.targets.mysql.reference.packets import ProtocolError
 from fuzzfarm.targets.mysql_proxy.line import QUERY
 from fuzzfarm.targets.mysql_proxy.reference.classify import effect_of
 from fuzzfarm.targets.mysql_proxy.reference.replies import Reply
 from fuzzfarm.targets.mysql_proxy.reference.session import parse_change
-from fuzzfarm.targets.sql.digests import digest
-from fuzzfarm.targets.sql.reference import Normalizer
+from fuzzfarm.targets.sql.reference.digests import digest
+from fuzzfarm.targets.sql.reference.normalizer import Normalizer
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 

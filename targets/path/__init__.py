@@ -7,7 +7,7 @@ from typing import Final
 from fuzzfarm.targets.toolkit.kinds import Fault, Fuzz, Subject, Target
 from fuzzfarm.targets.toolkit.permissions import SERVERS
 
-GRAMMAR: Final = "fuzzfarm.targets.path.grammar:GRAMMAR"
+GRAMMAR: Final = "fuzzfarm.targets.path.inputs.grammar:GRAMMAR"
 RULED: Final = ("reference", "cherrypy")
 KNOWN_FILES: Final = (
     *("reference", "aiohttp", "starlette", "sanic", "litestar", "tornado", "werkzeug", "bottle"),
@@ -19,19 +19,19 @@ TARGET = Target(
     permissions=SERVERS,
     subjects={
         "reference": Subject(
-            adapter="fuzzfarm.targets.path.servers.reference:server",
+            adapter="fuzzfarm.targets.path.subjects.reference:server",
             summary="fuzzfarm's resolver, with virtual hosts, access rules and scripts",
-            instrument=("fuzzfarm.targets.path.reference",),
+            instrument=("fuzzfarm.targets.path.reference.resolver",),
         ),
         "aiohttp": Subject(
-            adapter="fuzzfarm.targets.path.servers.aiohttp:server",
+            adapter="fuzzfarm.targets.path.subjects.aiohttp:server",
             summary="aiohttp's static routes, with and without symbolic links and listings",
             package="aiohttp",
             instrument=("aiohttp.web_urldispatcher", "aiohttp.web_fileresponse", "aiohttp.helpers"),
             requires=("aiohttp>=3.8",),
         ),
         "starlette": Subject(
-            adapter="fuzzfarm.targets.path.servers.starlette:server",
+            adapter="fuzzfarm.targets.path.subjects.starlette:server",
             summary="Starlette's StaticFiles, with and without HTML mode and symbolic links",
             package="starlette",
             instrument=("starlette.staticfiles", "starlette.responses", "starlette.routing"),
@@ -39,7 +39,7 @@ TARGET = Target(
             pins={"<0.15": ("aiofiles>=0.6",)},
         ),
         "sanic": Subject(
-            adapter="fuzzfarm.targets.path.servers.sanic:server",
+            adapter="fuzzfarm.targets.path.subjects.sanic:server",
             summary="Sanic's static routes, with links, index and listing if the release has them",
             package="sanic",
             instrument=(
@@ -54,7 +54,7 @@ TARGET = Target(
             },
         ),
         "litestar": Subject(
-            adapter="fuzzfarm.targets.path.servers.litestar:server",
+            adapter="fuzzfarm.targets.path.subjects.litestar:server",
             summary="Litestar's static files, with and without HTML mode",
             package="litestar",
             instrument=("litestar.static_files", "litestar.response.file", "litestar.file_system"),
@@ -62,14 +62,14 @@ TARGET = Target(
             pins={"<3": ("sniffio>=1.3",)},  # anyio does not install it
         ),
         "tornado": Subject(
-            adapter="fuzzfarm.targets.path.servers.tornado:server",
+            adapter="fuzzfarm.targets.path.subjects.tornado:server",
             summary="Tornado's StaticFileHandler, with and without an index",
             package="tornado",
             instrument=("tornado.web", "tornado.httputil"),
             requires=("tornado>=6",),
         ),
         "werkzeug": Subject(
-            adapter="fuzzfarm.targets.path.servers.werkzeug:server",
+            adapter="fuzzfarm.targets.path.subjects.werkzeug:server",
             summary="Werkzeug's SharedDataMiddleware and send_from_directory",
             package="Werkzeug",
             instrument=(
@@ -79,14 +79,14 @@ TARGET = Target(
             requires=("Werkzeug>=0.15",),
         ),
         "bottle": Subject(
-            adapter="fuzzfarm.targets.path.servers.bottle:server",
+            adapter="fuzzfarm.targets.path.subjects.bottle:server",
             summary="Bottle's static_file",
             package="bottle",
             instrument=("bottle",),
             requires=("bottle>=0.12",),
         ),
         "flask": Subject(
-            adapter="fuzzfarm.targets.path.servers.flask:server",
+            adapter="fuzzfarm.targets.path.subjects.flask:server",
             summary="Flask's static folders and send_from_directory",
             package="Flask",
             instrument=("flask.helpers", "flask.scaffold", "flask.sansio", "flask.app"),
@@ -97,7 +97,7 @@ TARGET = Target(
             },
         ),
         "cherrypy": Subject(
-            adapter="fuzzfarm.targets.path.servers.cherrypy:server",
+            adapter="fuzzfarm.targets.path.subjects.cherrypy:server",
             summary="CherryPy's tools.staticdir with cheroot's request parser",
             package="CherryPy",
             instrument=("cherrypy.lib.static", "cherrypy.lib.httputil", "cherrypy.lib.cptools"),
@@ -105,7 +105,7 @@ TARGET = Target(
             pins={"<18.9": ("setuptools<80",)},
         ),
         "twisted": Subject(
-            adapter="fuzzfarm.targets.path.servers.twisted:server",
+            adapter="fuzzfarm.targets.path.subjects.twisted:server",
             summary="twisted.web's static.File",
             package="Twisted",
             instrument=(
@@ -115,64 +115,64 @@ TARGET = Target(
             requires=("Twisted>=20.3",),
         ),
         "http-server": Subject(
-            adapter="fuzzfarm.targets.path.servers.stdlib:server",
+            adapter="fuzzfarm.targets.path.subjects.stdlib:server",
             summary="the standard library's SimpleHTTPRequestHandler",
             instrument=("http.server",),
         ),
         "wsgi": Subject(
-            adapter="fuzzfarm.targets.path.servers.attached:wsgi_app",
+            adapter="fuzzfarm.targets.path.subjects.attached:wsgi_app",
             summary="your WSGI application",
             is_application=True,
             argument="MODULE:APP",
         ),
         "asgi": Subject(
-            adapter="fuzzfarm.targets.path.servers.attached:asgi_app",
+            adapter="fuzzfarm.targets.path.subjects.attached:asgi_app",
             summary="your ASGI application",
             is_application=True,
             argument="MODULE:APP",
         ),
         "tcp": Subject(
-            adapter="fuzzfarm.targets.path.servers.attached:server_at",
+            adapter="fuzzfarm.targets.path.subjects.attached:server_at",
             summary="your HTTP server, running on this machine",
             argument="HOST:PORT",
         ),
         "server": Subject(
-            adapter="fuzzfarm.targets.path.servers.configured:server",
+            adapter="fuzzfarm.targets.path.subjects.configured:server",
             summary="your HTTP server, with its command or address in pyproject.toml",
             argument="NAME",
-            describe="fuzzfarm.targets.path.servers.described:described",
+            describe="fuzzfarm.targets.path.subjects.described:described",
         ),
     },
     checks={
         "contain": Fuzz(
-            check="fuzzfarm.targets.path.contain:check",
+            check="fuzzfarm.targets.path.checks.contain:check",
             summary="nothing outside the root is read or revealed, and no redirect leaves the host",
             grammar=GRAMMAR,
             weight=2.0,
             sensitive=True,
         ),
         "policy": Fuzz(
-            check="fuzzfarm.targets.path.policy:check",
+            check="fuzzfarm.targets.path.checks.policy:check",
             summary="access rules apply to the real file, however its name is spelled",
             grammar=GRAMMAR,
             subjects=RULED,
             sensitive=True,
         ),
         "serve": Fuzz(
-            check="fuzzfarm.targets.path.serve:check",
+            check="fuzzfarm.targets.path.checks.serve:check",
             summary="plain requests get exactly the requested file or range",
             grammar=GRAMMAR,
             subjects=KNOWN_FILES,
             sensitive=True,
         ),
         "total": Fuzz(
-            check="fuzzfarm.targets.path.total:check",
+            check="fuzzfarm.targets.path.checks.total:check",
             summary="every request gets a well-formed response that is not a server error",
             grammar=GRAMMAR,
             sensitive=True,
         ),
         "linear": Fuzz(
-            check="fuzzfarm.targets.path.linear:check",
+            check="fuzzfarm.targets.path.checks.linear:check",
             summary="response time grows at most linearly with the length of the request",
             grammar=GRAMMAR,
             seeds="linear",

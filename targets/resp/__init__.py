@@ -7,7 +7,7 @@ from fuzzfarm.targets.toolkit.permissions import SERVERS
 from fuzzfarm.targets.toolkit.sizes import ROOM_BYTES
 
 MAX_SIZE_BYTES = 64 * 1024
-GRAMMAR = "fuzzfarm.targets.resp.stream:GRAMMAR"
+GRAMMAR = "fuzzfarm.targets.resp.inputs.stream:GRAMMAR"
 PARSERS = (
     *("reference", "redis-py", "redis-py-resp3", "redis-py-async", "redis-py-hiredis"),
     *("hiredis", "fakeredis"),
@@ -39,12 +39,12 @@ TARGET = Target(
     permissions=SERVERS,
     subjects={
         "reference": Subject(
-            adapter="fuzzfarm.targets.resp.subjects:reference",
+            adapter="fuzzfarm.targets.resp.subjects.parsers:reference",
             summary="fuzzfarm's own incremental parser for RESP2 and RESP3",
-            instrument=("fuzzfarm.targets.resp.reference",),
+            instrument=("fuzzfarm.targets.resp.reference.parser",),
         ),
         "redis-py": Subject(
-            adapter="fuzzfarm.targets.resp.subjects:redis_py",
+            adapter="fuzzfarm.targets.resp.subjects.parsers:redis_py",
             summary="the pure-Python RESP2 parser of redis-py",
             package="redis",
             # Before redis-py 5.0, the parser was in `redis.connection`.
@@ -52,38 +52,38 @@ TARGET = Target(
             requires=("redis>=4.4",),
         ),
         "redis-py-resp3": Subject(
-            adapter="fuzzfarm.targets.resp.subjects:redis_py_resp3",
+            adapter="fuzzfarm.targets.resp.subjects.parsers:redis_py_resp3",
             summary="the pure-Python RESP3 parser of redis-py",
             package="redis",
             instrument=("redis._parsers",),
             requires=("redis>=5",),
         ),
         "redis-py-async": Subject(
-            adapter="fuzzfarm.targets.resp.wrapped:redis_py_async",
+            adapter="fuzzfarm.targets.resp.subjects.redis_py.wrapped:redis_py_async",
             summary="the asyncio parsers of redis-py for RESP2 and RESP3",
             package="redis",
             instrument=("redis._parsers",),
             requires=("redis>=5",),
         ),
         "redis-py-hiredis": Subject(
-            adapter="fuzzfarm.targets.resp.wrapped:redis_py_hiredis",
+            adapter="fuzzfarm.targets.resp.subjects.redis_py.wrapped:redis_py_hiredis",
             summary="redis-py's blocking and asyncio wrappers around hiredis",
             package="redis",
-            instrument=("redis._parsers", "fuzzfarm.targets.resp.reference"),
+            instrument=("redis._parsers", "fuzzfarm.targets.resp.reference.parser"),
             requires=("redis>=5", "hiredis>=3"),
             pins={">=5": ("hiredis>=3",)},
         ),
         "hiredis": Subject(
-            adapter="fuzzfarm.targets.resp.subjects:hiredis",
+            adapter="fuzzfarm.targets.resp.subjects.parsers:hiredis",
             summary="hiredis, a C parser for RESP2 and RESP3",
             package="hiredis",
             # C code produces no coverage. The reference parser reads the same bytes (see
             # `Implementation.guide`), and its coverage guides the fuzzer.
-            instrument=("fuzzfarm.targets.resp.reference",),
+            instrument=("fuzzfarm.targets.resp.reference.parser",),
             requires=("hiredis>=3",),
         ),
         "fakeredis": Subject(
-            adapter="fuzzfarm.targets.resp.subjects:fakeredis",
+            adapter="fuzzfarm.targets.resp.subjects.parsers:fakeredis",
             summary="the command parser of fakeredis's TCP server",
             package="fakeredis",
             # Only the parsing modules are instrumented, because `kv` tests the commands.
@@ -96,7 +96,7 @@ TARGET = Target(
             requires=("fakeredis>=2.30",),
         ),
         "redis-py-asyncio": Subject(
-            adapter="fuzzfarm.targets.resp.asynchronous:redis_asyncio",
+            adapter="fuzzfarm.targets.resp.subjects.redis_py.asynchronous:redis_asyncio",
             summary="the complete asyncio client of redis-py",
             package="redis",
             instrument=("redis.asyncio.client", "redis.asyncio.connection"),
@@ -104,7 +104,7 @@ TARGET = Target(
             pins={"<5": ("async-timeout>=4",)},
         ),
         "redis-py-clients": Subject(
-            adapter="fuzzfarm.targets.resp.clients:Clients",
+            adapter="fuzzfarm.targets.resp.subjects.redis_py.clients:Clients",
             summary="redis-py's blocking and asyncio clients, with its Python parsers and hiredis",
             package="redis",
             # Before redis-py 5.0, the parser was in `redis.connection` and the response callbacks
@@ -118,7 +118,7 @@ TARGET = Target(
     faults=FAULTS,
     checks={
         "parse": Fuzz(
-            check="fuzzfarm.targets.resp.parse:check",
+            check="fuzzfarm.targets.resp.checks.parse:check",
             summary="only documented errors are raised, limits are exact, and costs are linear",
             grammar=GRAMMAR,
             subjects=PARSERS,
@@ -128,7 +128,7 @@ TARGET = Target(
             weight=2.0,
         ),
         "chunks": Fuzz(
-            check="fuzzfarm.targets.resp.chunks:check",
+            check="fuzzfarm.targets.resp.checks.chunks:check",
             summary="splitting a stream into chunks does not change its frames or errors",
             grammar=GRAMMAR,
             subjects=PARSERS,
@@ -136,7 +136,7 @@ TARGET = Target(
             max_resized_bytes=ROOM_BYTES,
         ),
         "roundtrip": Fuzz(
-            check="fuzzfarm.targets.resp.roundtrip:check",
+            check="fuzzfarm.targets.resp.checks.roundtrip:check",
             summary="encoded frames are parsed back unchanged",
             grammar=GRAMMAR,
             subjects=PARSERS,
@@ -144,7 +144,7 @@ TARGET = Target(
             max_resized_bytes=ROOM_BYTES,
         ),
         "serve": Fuzz(
-            check="fuzzfarm.targets.resp.serve:check",
+            check="fuzzfarm.targets.resp.checks.serve:check",
             summary="the server sends one well-formed reply per command and returns values intact",
             grammar=GRAMMAR,
             subjects=("reference", "fakeredis"),
@@ -152,7 +152,7 @@ TARGET = Target(
             max_resized_bytes=ROOM_BYTES,
         ),
         "differential": Fuzz(
-            check="fuzzfarm.targets.resp.differential:check",
+            check="fuzzfarm.targets.resp.checks.differential:check",
             summary="two parsers return the same frames and reject the same input",
             grammar=GRAMMAR,
             subjects=PARSERS,
@@ -160,9 +160,9 @@ TARGET = Target(
             max_resized_bytes=ROOM_BYTES,
         ),
         "replies": Fuzz(
-            check="fuzzfarm.targets.resp.replies:check",
+            check="fuzzfarm.targets.resp.subjects.redis_py.replies:check",
             summary="a well-formed reply gives the same complete value in every client mode",
-            grammar="fuzzfarm.targets.resp.asked:GRAMMAR",
+            grammar="fuzzfarm.targets.resp.subjects.redis_py.asked:GRAMMAR",
             subjects=("redis-py-clients",),
             seeds="replies",
             dictionary=None,
@@ -170,7 +170,7 @@ TARGET = Target(
             weight=3.0,
         ),
         "pubsub": Fuzz(
-            check="fuzzfarm.targets.resp.pubsub:check",
+            check="fuzzfarm.targets.resp.subjects.redis_py.pubsub:check",
             summary="a subscriber receives its messages and recovers from a malformed one",
             grammar=GRAMMAR,
             subjects=("redis-py",),
@@ -178,7 +178,7 @@ TARGET = Target(
             weight=0.3,
         ),
         "cancel": Fuzz(
-            check="fuzzfarm.targets.resp.cancel:check",
+            check="fuzzfarm.targets.resp.subjects.redis_py.cancel:check",
             summary="the reply to a cancelled request never goes to the next request",
             subjects=("redis-py-asyncio",),
             seeds="cancel",

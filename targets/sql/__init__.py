@@ -6,31 +6,31 @@ from typing import Final
 
 from fuzzfarm.targets.toolkit.kinds import Fault, Fuzz, Inputs, Subject, Target
 
-GRAMMAR: Final = "fuzzfarm.targets.sql.grammar:GRAMMAR"
-BRIEF: Final = "fuzzfarm.targets.sql.grammar:BRIEF"
+GRAMMAR: Final = "fuzzfarm.targets.sql.inputs.grammar:GRAMMAR"
+BRIEF: Final = "fuzzfarm.targets.sql.inputs.grammar:BRIEF"
 DIGESTS: Final = ("reference", "proxy")
 """The subjects that compute digests, which are statements with their literals removed."""
 DIALECTS: Final = Inputs(
     name="dialects",
-    grammar="fuzzfarm.targets.sql.libraries.sqlglot_inputs:GRAMMAR",
+    grammar="fuzzfarm.targets.sql.subjects.sqlglot_inputs:GRAMMAR",
     seeds="dialects",
     dictionary=None,
 )
 STATEMENTS: Final = Inputs(
     name="statements",
-    grammar="fuzzfarm.targets.sql.libraries.metadata_inputs:GRAMMAR",
+    grammar="fuzzfarm.targets.sql.subjects.metadata_inputs:GRAMMAR",
     seeds="dialects",
     dictionary=None,
 )
 ROWS: Final = Inputs(
     name="rows",
-    grammar="fuzzfarm.targets.sql.libraries.rows:GRAMMAR",
+    grammar="fuzzfarm.targets.sql.subjects.rows:GRAMMAR",
     seeds="rows",
     dictionary=None,
 )
 JSONPATHS: Final = Inputs(
     name="jsonpaths",
-    grammar="fuzzfarm.targets.sql.libraries.jsonpaths:GRAMMAR",
+    grammar="fuzzfarm.targets.sql.subjects.jsonpaths:GRAMMAR",
     seeds="jsonpaths",
     dictionary=None,
 )
@@ -38,27 +38,27 @@ JSONPATHS: Final = Inputs(
 TARGET = Target(
     subjects={
         "reference": Subject(
-            adapter="fuzzfarm.targets.sql.subjects:reference",
+            adapter="fuzzfarm.targets.sql.subjects.adapters:reference",
             summary="fuzzfarm's normalizer, built on sqlparse's lexer",
             # The lexer is not instrumented. It takes the same branches for every rule, and its
             # overhead would hide superlinear growth.
-            instrument=("fuzzfarm.targets.sql.reference",),
+            instrument=("fuzzfarm.targets.sql.reference.normalizer",),
             requires=("sqlparse>=0.4.4",),
         ),
         "proxy": Subject(
-            adapter="fuzzfarm.targets.sql.subjects:proxy",
+            adapter="fuzzfarm.targets.sql.subjects.adapters:proxy",
             summary="the normalizer of the reference MySQL proxy, which is one regular expression",
-            instrument=("fuzzfarm.targets.sql.digests",),
+            instrument=("fuzzfarm.targets.sql.reference.digests",),
         ),
         "sqlparse": Subject(
-            adapter="fuzzfarm.targets.sql.subjects:sqlparse",
+            adapter="fuzzfarm.targets.sql.subjects.adapters:sqlparse",
             summary="sqlparse's lexer, splitter, parser, token tree and formatter",
             package="sqlparse",
             instrument=("sqlparse",),
             requires=("sqlparse>=0.2",),
         ),
         "sqlglot-parse": Subject(
-            adapter="fuzzfarm.targets.sql.libraries.sqlglot_parse:sqlglot_parse",
+            adapter="fuzzfarm.targets.sql.subjects.sqlglot_parse:sqlglot_parse",
             summary="sqlglot's round trips in every dialect, and transpilation between dialects",
             package="sqlglot",
             # Nothing is instrumented. The grammars guide generation better than coverage does, and
@@ -68,7 +68,7 @@ TARGET = Target(
             inputs=DIALECTS,
         ),
         "sqlglot-jsonpath": Subject(
-            adapter="fuzzfarm.targets.sql.libraries.sqlglot_jsonpath:sqlglot_jsonpath",
+            adapter="fuzzfarm.targets.sql.subjects.sqlglot_jsonpath:sqlglot_jsonpath",
             summary="sqlglot's JSONPath parser and its JSON extraction in every dialect",
             package="sqlglot",
             instrument=("sqlglot.jsonpath",),
@@ -76,7 +76,7 @@ TARGET = Target(
             inputs=JSONPATHS,
         ),
         "sqlglot-optimize": Subject(
-            adapter="fuzzfarm.targets.sql.libraries.sqlglot_optimize:sqlglot_optimize",
+            adapter="fuzzfarm.targets.sql.subjects.sqlglot_optimize:sqlglot_optimize",
             summary="sqlglot's optimizer, whole and rule by rule, which must preserve the rows",
             package="sqlglot",
             instrument=("sqlglot.optimizer.simplify", "sqlglot.optimizer.unnest_subqueries"),
@@ -84,7 +84,7 @@ TARGET = Target(
             inputs=ROWS,
         ),
         "sql-metadata": Subject(
-            adapter="fuzzfarm.targets.sql.libraries.sql_metadata:sql_metadata",
+            adapter="fuzzfarm.targets.sql.subjects.sql_metadata:sql_metadata",
             summary="every attribute of sql-metadata's parser",
             package="sql-metadata",
             instrument=("sql_metadata",),
@@ -94,7 +94,7 @@ TARGET = Target(
     },
     checks={
         "total": Fuzz(
-            check="fuzzfarm.targets.sql.total:check",
+            check="fuzzfarm.targets.sql.checks.total:check",
             summary="any text gets a correct, non-empty result or the documented error",
             grammar=GRAMMAR,
             subjects=(
@@ -109,7 +109,7 @@ TARGET = Target(
             weight=4.0,
         ),
         "documented": Fuzz(
-            check="fuzzfarm.targets.sql.total:check",
+            check="fuzzfarm.targets.sql.checks.total:check",
             summary="syntax that a vendor documents is accepted and survives a round trip",
             grammar=DIALECTS.grammar,
             subjects=("sqlglot-parse",),
@@ -122,36 +122,36 @@ TARGET = Target(
             weight=36.0,
         ),
         "bounds": Fuzz(
-            check="fuzzfarm.targets.sql.bounds:check",
+            check="fuzzfarm.targets.sql.checks.bounds:check",
             summary="a digest exceeds the length of its text by at most a constant",
             grammar=GRAMMAR,
             subjects=DIGESTS,
             weight=0.5,
         ),
         "literals": Fuzz(
-            check="fuzzfarm.targets.sql.literals:check",
+            check="fuzzfarm.targets.sql.checks.literals:check",
             summary="a digest ignores literals, comments and whitespace, and leaks no literal",
             grammar=GRAMMAR,
             subjects=DIGESTS,
         ),
         "idempotent": Fuzz(
-            check="fuzzfarm.targets.sql.idempotent:check",
+            check="fuzzfarm.targets.sql.checks.idempotent:check",
             summary="normalizing a digest does not change it",
             grammar=GRAMMAR,
             subjects=DIGESTS,
             weight=0.5,
         ),
         "agree": Fuzz(
-            check="fuzzfarm.targets.sql.agree:check",
+            check="fuzzfarm.targets.sql.checks.agree:check",
             summary="a parser finds the right statement type and tables",
-            grammar="fuzzfarm.targets.sql.libraries.sqlglot_inputs:GRAMMAR",
+            grammar="fuzzfarm.targets.sql.subjects.sqlglot_inputs:GRAMMAR",
             subjects=("sql-metadata",),
             seeds="dialects",
             dictionary=None,
             weight=0.5,
         ),
         "linear": Fuzz(
-            check="fuzzfarm.targets.sql.linear:check",
+            check="fuzzfarm.targets.sql.checks.linear:check",
             summary="time grows at most linearly when a part of the text is repeated",
             grammar=BRIEF,
             seeds="growing",
@@ -162,7 +162,7 @@ TARGET = Target(
             weight=2.5,
         ),
         "sources": Fuzz(
-            check="fuzzfarm.targets.sql.libraries.sqlparse_sources:check",
+            check="fuzzfarm.targets.sql.subjects.sqlparse_sources:check",
             summary="bytes, streams and the command line agree, and no file is destroyed",
             grammar=BRIEF,
             subjects=("sqlparse",),

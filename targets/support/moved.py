@@ -108,8 +108,70 @@ _GROUPED = {
     for package, modules in _GROUPS.items()
     for module in modules.split()
 }
-_ORIGINAL = {current: old for old, current in MOVED.items()}
-_UNGROUPED = {current: old for old, current in _GROUPED.items()}
+_FOLDERS = {
+    "mysql.checks": (
+        "answers classified classify cursor escape expected meaning packets rogue roundtrip scan "
+        "split"
+    ),
+    "mysql.inputs": "cells dialog grammar parameters statements",
+    "mysql.reference": "codec",
+    "mysql.subjects": "async_clients binlog clients connector mimic",
+    "mysql.subjects.binlog": "gtids",
+    "mysql.subjects.mimic": "commands session",
+    "path.checks": (
+        "conditions contain facts linear markup ordinary policy ranges serve total wording"
+    ),
+    "path.inputs": "grammar mounted spellings tokens",
+    "path.reference": "rules",
+    "path.subjects": "asgi log wsgi",
+    "resp.checks": "chunks differences differential meter parse roundtrip scan serve views",
+    "resp.inputs": "generate grammar stream tokens",
+    "resp.reference": "faulty serving",
+    "resp.subjects": "tcp values",
+    "resp.subjects.redis_py": "asked asynchronous cancel catalogue clients pubsub replies wrapped",
+    "sql.checks": "agree bounds facts idempotent linear literals room scan splitting total wording",
+    "sql.inputs": "dialects grammar groupings notation phrases productions queries statements",
+    "sql.reference": "digests",
+    "wasm.checks": "blame differential embedding limits load",
+    "wasm.inputs": "encoder grammar leb",
+    "wasm.reference": (
+        "decoder exports flat interpreter numeric operations reader store validator vectors"
+    ),
+    "wasm.subjects": "pywasm_engine wasmtime_engine wasmtime_exports",
+}
+"""For each folder of a target, the modules that then moved into it from the top of the target."""
+_SORTED = {
+    "mysql.events": "mysql.subjects.binlog.events_check",
+    "mysql.implementation": "mysql.interface",
+    "path.server": "path.interface",
+    "path.servers": "path.subjects",
+    "resp.implementation": "resp.interface",
+    "sql.implementation": "sql.interface",
+    "sql.libraries": "sql.subjects",
+    "wasm.engine": "wasm.interface",
+    "wasm.generation": "wasm.inputs",
+    "wasm.generation.bodies": "wasm.reference.bodies",
+    **{
+        f"{folder.partition('.')[0]}.{module}": f"{folder}.{module}"
+        for folder, modules in _FOLDERS.items()
+        for module in modules.split()
+    },
+}
+_SPLIT_OFF = {
+    "path.reference.resolver": "path.reference",
+    "resp.reference.parser": "resp.reference",
+    "resp.subjects.fakeredis": "resp.subjects",
+    "resp.subjects.hiredis": "resp.subjects",
+    "resp.subjects.redis_py.parsers": "resp.subjects",
+    "resp.subjects.reference": "resp.subjects",
+    "sql.reference.normalizer": "sql.reference",
+    "sql.subjects.adapters": "sql.subjects",
+    "wasm.reference.loader": "wasm.reference",
+    "wasm.subjects.adapters": "wasm.subjects",
+}
+"""The old name of each module whose old name is now a package. Only crash IDs use these."""
+_FORWARD = (MOVED, _GROUPED, _SORTED)
+_BACKWARD = [{current: old for old, current in table.items()} for table in reversed(_FORWARD)]
 
 
 def current_name(module: str) -> str:
@@ -119,7 +181,9 @@ def current_name(module: str) -> str:
     'fuzzfarm.targets.toolkit.world.hosts'
     """
     # For `from OLD_PACKAGE import OLD_MODULE`, Python asks for CURRENT_PACKAGE.OLD_MODULE.
-    return _translated(_translated(original_name(module), MOVED), _GROUPED)
+    for table in (*_BACKWARD, *_FORWARD):
+        module = _translated(module, table)
+    return module
 
 
 def original_name(module: str) -> str:
@@ -128,7 +192,11 @@ def original_name(module: str) -> str:
     >>> original_name("fuzzfarm.targets.frontends.pyfunction.oracles.round_trip")
     'fuzzfarm.targets.pyfunction.round_trip'
     """
-    return _translated(_translated(module, _UNGROUPED), _ORIGINAL)
+    if (split_off := _translated(module, _SPLIT_OFF)) != module:
+        return split_off
+    for table in _BACKWARD:
+        module = _translated(module, table)
+    return module
 
 
 def _translated(module: str, table: dict[str, str]) -> str:

@@ -117,7 +117,7 @@ def test_every_old_import_works(farm: pathlib.Path, tmp_path: pathlib.Path, pref
     code = f"""{imports}
 import fuzzfarm, importlib, sys
 assert Violation is fuzzfarm.Violation is load("fuzzfarm.targets.oracles:Violation")
-for old, later in {[*moved.MOVED.items(), *moved._GROUPED.items()]}:
+for old, later in {[pair for table in moved._FORWARD for pair in table.items()]}:
     module = importlib.import_module("fuzzfarm.targets." + old)
     assert module is importlib.import_module("fuzzfarm.targets." + later)
     assert module.__name__ == module.__spec__.name != "fuzzfarm.targets." + old
@@ -209,9 +209,19 @@ print(World.__module__)
         ("wire_protocol", "frontends.wire"),
         ("wire.dialogs", "toolkit.wire.dialogs"),
         ("kv.talk", "toolkit.resp_client"),
+        ("path.servers.configured", "path.subjects.configured"),
+        ("sql.sqlparse_format", "sql.subjects.sqlparse_format"),
+        ("wasm.bodies", "wasm.reference.bodies"),
     ],
 )
 def test_a_moved_front_end_keeps_its_import_and_its_name_in_crash_ids(old, current):
     old, current = f"fuzzfarm.targets.{old}", f"fuzzfarm.targets.{current}"
     assert importlib.import_module(old) is importlib.import_module(current)
     assert moved.original_name(current) == old
+
+
+@pytest.mark.parametrize(("current", "old"), moved._SPLIT_OFF.items())
+def test_a_module_whose_name_became_a_package_keeps_that_name_in_crash_ids(current, old):
+    old, current = f"fuzzfarm.targets.{old}", f"fuzzfarm.targets.{current}"
+    assert moved.original_name(current) == old
+    assert (moved.current_name(current), moved.current_name(old)) == (current, old)

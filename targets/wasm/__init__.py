@@ -5,9 +5,9 @@ from __future__ import annotations
 from fuzzfarm.targets.toolkit.kinds import Fault, Fuzz, Subject, Target
 
 GUIDE = (
-    "fuzzfarm.targets.wasm.decoder",
-    "fuzzfarm.targets.wasm.generation.bodies",
-    "fuzzfarm.targets.wasm.validator",
+    "fuzzfarm.targets.wasm.reference.decoder",
+    "fuzzfarm.targets.wasm.reference.bodies",
+    "fuzzfarm.targets.wasm.reference.validator",
 )
 """The modules that provide coverage. They read the same input, as native engines provide none."""
 MEMORY_MIB = 64 * 1024
@@ -16,12 +16,16 @@ MEMORY_MIB = 64 * 1024
 TARGET = Target(
     subjects={
         "reference": Subject(
-            adapter="fuzzfarm.targets.wasm.subjects:reference",
+            adapter="fuzzfarm.targets.wasm.subjects.adapters:reference",
             summary="fuzzfarm's function loader, validator and interpreter",
-            instrument=(*GUIDE, "fuzzfarm.targets.wasm.reader", "fuzzfarm.targets.wasm.reference"),
+            instrument=(
+                *GUIDE,
+                "fuzzfarm.targets.wasm.reference.reader",
+                "fuzzfarm.targets.wasm.reference.loader",
+            ),
         ),
         "wasmtime": Subject(
-            adapter="fuzzfarm.targets.wasm.subjects:wasmtime",
+            adapter="fuzzfarm.targets.wasm.subjects.adapters:wasmtime",
             summary="wasmtime's validation, compilation, deserialization and execution",
             package="wasmtime",
             instrument=GUIDE,
@@ -29,7 +33,7 @@ TARGET = Target(
             pins={"<21": ("importlib-resources>=5.10",)},
         ),
         "pywasm": Subject(
-            adapter="fuzzfarm.targets.wasm.subjects:pywasm",
+            adapter="fuzzfarm.targets.wasm.subjects.adapters:pywasm",
             summary="pywasm, an interpreter written in Python",
             package="pywasm",
             # pywasm's one large function takes seconds to instrument and then runs at a third of
@@ -41,31 +45,31 @@ TARGET = Target(
     },
     checks={
         "differential": Fuzz(
-            check="fuzzfarm.targets.wasm.differential:check",
+            check="fuzzfarm.targets.wasm.checks.differential:check",
             summary="results, traps and state match the reference interpreter",
-            grammar="fuzzfarm.targets.wasm.grammar:GRAMMAR",
+            grammar="fuzzfarm.targets.wasm.inputs.grammar:GRAMMAR",
             timeout_s=3.0,
             memory_mib=MEMORY_MIB,
             weight=3.0,
         ),
         "embedding": Fuzz(
-            check="fuzzfarm.targets.wasm.embedding:check",
+            check="fuzzfarm.targets.wasm.checks.embedding:check",
             summary="the host API reads and changes exports and interrupts calls correctly",
             subjects=("reference", "wasmtime"),
-            grammar="fuzzfarm.targets.wasm.grammar:EMBEDDED",
+            grammar="fuzzfarm.targets.wasm.inputs.grammar:EMBEDDED",
             memory_mib=MEMORY_MIB,
         ),
         "load": Fuzz(
-            check="fuzzfarm.targets.wasm.load:check",
+            check="fuzzfarm.targets.wasm.checks.load:check",
             summary="every way of loading accepts a module exactly if it is valid",
-            grammar="fuzzfarm.targets.wasm.grammar:LOADED",
+            grammar="fuzzfarm.targets.wasm.inputs.grammar:LOADED",
             memory_mib=MEMORY_MIB,
         ),
         "limits": Fuzz(
-            check="fuzzfarm.targets.wasm.limits:check",
+            check="fuzzfarm.targets.wasm.checks.limits:check",
             summary="limits on fuel, memory, tables, stack and time stop a hostile module",
             subjects=("reference", "wasmtime"),
-            grammar="fuzzfarm.targets.wasm.grammar:HOSTILE",
+            grammar="fuzzfarm.targets.wasm.inputs.grammar:HOSTILE",
             memory_mib=MEMORY_MIB,
         ),
     },

@@ -12,7 +12,7 @@ import pytest
 from hypothesis import given, settings
 
 from fuzzfarm.harness.tests.farm import LIMIT_S
-from fuzzfarm.targets.resp.tokens import tokens as resp_tokens
+from fuzzfarm.targets.resp.inputs.tokens import tokens as resp_tokens
 from fuzzfarm.triage.minimize.formats import structural
 from fuzzfarm.triage.minimize.formats.brackets import BRACKETS
 from fuzzfarm.triage.minimize.formats.checksums import CHECKSUMS

@@ -18,7 +18,7 @@ CHECKS = {
     "frames": Fuzz(
         f"{_RECORDS}:frames",
         "a command in length-prefixed frames",
-        tokens="fuzzfarm.targets.resp.tokens:tokens",
+        tokens="fuzzfarm.targets.resp.inputs.tokens:tokens",
     ),
     "checksum": Fuzz(f"{_RECORDS}:checksum", "a payload whose checksum is right"),
     "repeats": Fuzz(f"{_RECORDS}:repeats", "a pattern forty times"),

@@ -44,7 +44,7 @@ def _corpus() -> pathlib.Path:
 
 
 def _sql_text(data: bytes) -> bytes:
-    text: bytes = load("fuzzfarm.targets.sql.implementation:divide")(data)[0]
+    text: bytes = load("fuzzfarm.targets.sql.interface:divide")(data)[0]
     return text
 
 
@@ -82,17 +82,17 @@ FORMATS: Final = {
     "http": _of_formats("http1"),
     "http-request": _of_formats("http1", "REQUESTS"),
     "json": _of_formats("json"),
-    "jsonpath": Format("sql.jsonpaths:GRAMMAR", "sql/jsonpaths", unwrap=_sql_text),
+    "jsonpath": Format("sql.subjects.jsonpaths:GRAMMAR", "sql/jsonpaths", unwrap=_sql_text),
     "msgpack": _of_formats("msgpack"),
     "multipart": _wrapped(_of_formats("multipart"), _mime_message),
-    "mysql": Format("mysql.statements:GRAMMAR", "mysql/statements", "mysql/statements.txt"),
-    "resp": Format("resp.stream:GRAMMAR", "resp/seeds", "resp/dictionary.txt"),
-    "sql": Format("sql.grammar:GRAMMAR", "sql/seeds", "sql/dictionary.txt", _sql_text),
+    "mysql": Format("mysql.inputs.statements:GRAMMAR", "mysql/statements", "mysql/statements.txt"),
+    "resp": Format("resp.inputs.stream:GRAMMAR", "resp/seeds", "resp/dictionary.txt"),
+    "sql": Format("sql.inputs.grammar:GRAMMAR", "sql/seeds", "sql/dictionary.txt", _sql_text),
     "toml": _of_formats("toml"),
     "url-path": _wrapped(
-        Format("path.grammar:GRAMMAR", "path/seeds", "path/dictionary.txt"), _request_target
+        Format("path.inputs.grammar:GRAMMAR", "path/seeds", "path/dictionary.txt"), _request_target
     ),
-    "wasm": Format("wasm.grammar:LOADED", "wasm/seeds", "wasm/dictionary.txt"),
+    "wasm": Format("wasm.inputs.grammar:LOADED", "wasm/seeds", "wasm/dictionary.txt"),
 }
 _ALIASES: Final = {
     "messagepack": "msgpack",

@@ -11,7 +11,7 @@ from typing import Final
 from fuzzfarm.targets.kv.embedded import Embedded
 from fuzzfarm.targets.kv.reference import session
 from fuzzfarm.targets.resp.frames import Frame
-from fuzzfarm.targets.resp.reference import Decoder
+from fuzzfarm.targets.resp.reference.parser import Decoder
 from fuzzfarm.targets.toolkit.wire.resp_client import Replies, Reply, encode
 
 SHORT_BYTES: Final = 512

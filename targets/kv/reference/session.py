@@ -12,7 +12,7 @@ from fuzzfarm.targets.kv.reference.settings import Settings
 from fuzzfarm.targets.kv.reference.store import Clock, OutOfMemoryError, Store
 from fuzzfarm.targets.kv.reference.words import OK, RefusedError
 from fuzzfarm.targets.resp.frames import Array, Bulk, Frame, ProtocolError
-from fuzzfarm.targets.resp.reference import Decoder, quoted
+from fuzzfarm.targets.resp.reference.parser import Decoder, quoted
 from fuzzfarm.targets.toolkit import faults
 from fuzzfarm.targets.toolkit.wire.resp_client import Line, Refusal, Reply
 

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Generator, Sequence
 from typing import Final, TypeVar
 
-from fuzzfarm.targets.mysql import meaning, scan
-from fuzzfarm.targets.mysql.answers import Answer
-from fuzzfarm.targets.mysql.dialog import Dialog, Options
-from fuzzfarm.targets.mysql.implementation import Outcome
-from fuzzfarm.targets.mysql.parameters import SETS
+from fuzzfarm.targets.mysql.checks import meaning, scan
+from fuzzfarm.targets.mysql.checks.answers import Answer
+from fuzzfarm.targets.mysql.inputs.dialog import Dialog, Options
+from fuzzfarm.targets.mysql.inputs.parameters import SETS
+from fuzzfarm.targets.mysql.interface import Outcome
 from fuzzfarm.targets.mysql.reference import handshake, packets, results, statements
 from fuzzfarm.targets.mysql.reference.packets import ProtocolError
 from fuzzfarm.targets.mysql.server import Server

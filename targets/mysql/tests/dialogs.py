@@ -5,7 +5,7 @@ from __future__ import annotations
 import struct
 from typing import Final
 
-from fuzzfarm.targets.mysql.dialog import GROWTH, LARGE, enlarged, write
+from fuzzfarm.targets.mysql.inputs.dialog import GROWTH, LARGE, enlarged, write
 from fuzzfarm.targets.mysql.reference.packets import write_string
 
 OK: Final = b"\0\x05\x07\x02\0\0\0"

@@ -11,21 +11,15 @@ from typing import Any, Final
 
 import pytest
 
-from fuzzfarm.targets.mysql import (
-    CLIENTS,
-    TARGET,
-    clients,
-    meaning,
-    packets,
-    parameters,
-    roundtrip,
-    split,
-)
-from fuzzfarm.targets.mysql.answers import MALFORMED, Answer
-from fuzzfarm.targets.mysql.dialog import Dialog, Options
-from fuzzfarm.targets.mysql.implementation import Implementation, Outcome
-from fuzzfarm.targets.mysql.scan import Column
+from fuzzfarm.targets.mysql import CLIENTS, TARGET
+from fuzzfarm.targets.mysql.checks import meaning, packets, roundtrip, split
+from fuzzfarm.targets.mysql.checks.answers import MALFORMED, Answer
+from fuzzfarm.targets.mysql.checks.scan import Column
+from fuzzfarm.targets.mysql.inputs import parameters
+from fuzzfarm.targets.mysql.inputs.dialog import Dialog, Options
+from fuzzfarm.targets.mysql.interface import Implementation, Outcome
 from fuzzfarm.targets.mysql.server import greeting
+from fuzzfarm.targets.mysql.subjects import clients
 from fuzzfarm.targets.mysql.tests.dialogs import (
     EOF,
     ERROR,

@@ -13,12 +13,13 @@ import sqlparse
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from fuzzfarm.targets.mysql import clients, escape
+from fuzzfarm.targets.mysql.checks import escape
 from fuzzfarm.targets.mysql.literals import cases, grammar
 from fuzzfarm.targets.mysql.literals.expected import Wrong, is_finite, read_value
 from fuzzfarm.targets.mysql.literals.lexer import Lexer, NotALiteral
 from fuzzfarm.targets.mysql.literals.reference import Writer
 from fuzzfarm.targets.mysql.memory.polite import Polite
+from fuzzfarm.targets.mysql.subjects import clients
 from fuzzfarm.targets.toolkit import faults
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.world.memory_network import Peer

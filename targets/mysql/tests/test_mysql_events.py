@@ -12,16 +12,22 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from fuzzfarm.targets.mysql import commands, events, session
-from fuzzfarm.targets.mysql.binlog import columns, json_values
-from fuzzfarm.targets.mysql.binlog.choices import Choices
-from fuzzfarm.targets.mysql.binlog.columns import _time_bytes, decimal_bytes
-from fuzzfarm.targets.mysql.binlog.events import draw_event, packed
-from fuzzfarm.targets.mysql.binlog.replication import Reader, Setting
-from fuzzfarm.targets.mysql.binlog.tables import bits, draw_table, length
-from fuzzfarm.targets.mysql.mimic.server import ScriptedOutcome, Server, SessionOutcome
-from fuzzfarm.targets.mysql.mimic.talks import draw_talk
-from fuzzfarm.targets.mysql.mimic.values import binary_cell, binary_means, draw_value, parameter
+from fuzzfarm.targets.mysql.subjects.binlog import columns, json_values
+from fuzzfarm.targets.mysql.subjects.binlog import events_check as events
+from fuzzfarm.targets.mysql.subjects.binlog.choices import Choices
+from fuzzfarm.targets.mysql.subjects.binlog.columns import _time_bytes, decimal_bytes
+from fuzzfarm.targets.mysql.subjects.binlog.events import draw_event, packed
+from fuzzfarm.targets.mysql.subjects.binlog.replication import Reader, Setting
+from fuzzfarm.targets.mysql.subjects.binlog.tables import bits, draw_table, length
+from fuzzfarm.targets.mysql.subjects.mimic import commands, session
+from fuzzfarm.targets.mysql.subjects.mimic.server import ScriptedOutcome, Server, SessionOutcome
+from fuzzfarm.targets.mysql.subjects.mimic.talks import draw_talk
+from fuzzfarm.targets.mysql.subjects.mimic.values import (
+    binary_cell,
+    binary_means,
+    draw_value,
+    parameter,
+)
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 
@@ -155,8 +161,8 @@ def test_current_mysql_mimic_and_replication_read_simple_inputs() -> None:
     pytest.importorskip("pymysqlreplication")
     import logging
 
-    from fuzzfarm.targets.mysql.binlog.replication import mysql_replication
-    from fuzzfarm.targets.mysql.mimic.server import mysql_mimic
+    from fuzzfarm.targets.mysql.subjects.binlog.replication import mysql_replication
+    from fuzzfarm.targets.mysql.subjects.mimic.server import mysql_mimic
 
     try:
         commands.check(b"\3\0\0", mysql_mimic())

@@ -7,8 +7,9 @@ import random
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from fuzzfarm.targets.mysql import clients, grammar, statements
-from fuzzfarm.targets.mysql.dialog import LARGE, MAX_PAYLOAD, Dialog, Packet, enlarged, grown
+from fuzzfarm.targets.mysql.inputs import grammar, statements
+from fuzzfarm.targets.mysql.inputs.dialog import LARGE, MAX_PAYLOAD, Dialog, Packet, enlarged, grown
+from fuzzfarm.targets.mysql.subjects import clients
 from fuzzfarm.targets.mysql.tests.dialogs import growth
 from fuzzfarm.targets.toolkit.drawing import from_random
 

@@ -36,7 +36,8 @@ BUGS: Final = {
 }
 PROGRAM: Final = """
 import sys
-from fuzzfarm.targets.mysql import TARGET, roundtrip
+from fuzzfarm.targets.mysql import TARGET
+from fuzzfarm.targets.mysql.checks import roundtrip
 from fuzzfarm.targets.toolkit import references
 subject = references.load(TARGET.subjects[sys.argv[1]].adapter, "adapter")()
 print("loaded", flush=True)

@@ -6,7 +6,8 @@ from collections.abc import Iterator
 
 import pytest
 
-from fuzzfarm.targets.mysql import clients, escape, rogue, roundtrip
+from fuzzfarm.targets.mysql.checks import escape, rogue, roundtrip
+from fuzzfarm.targets.mysql.subjects import clients
 from fuzzfarm.targets.mysql.tests.dialogs import dialog
 from fuzzfarm.targets.toolkit import faults, notes
 from fuzzfarm.targets.toolkit.oracles import Violation

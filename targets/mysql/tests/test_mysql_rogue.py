@@ -8,8 +8,9 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from fuzzfarm.targets.mysql import clients, rogue
+from fuzzfarm.targets.mysql.checks import rogue
 from fuzzfarm.targets.mysql.memory import grammar, script
+from fuzzfarm.targets.mysql.subjects import clients
 from fuzzfarm.targets.toolkit import faults
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.world.memory_loop import MemoryLoop

@@ -8,12 +8,19 @@ from typing import Any
 
 import pytest
 
-from fuzzfarm.targets.mysql import escape, gtids, rogue, roundtrip, session
-from fuzzfarm.targets.mysql.binlog.choices import Choices
-from fuzzfarm.targets.mysql.clients import pymysql, reference
-from fuzzfarm.targets.mysql.dialog import Dialog
-from fuzzfarm.targets.mysql.mimic.questions import draw_questions
-from fuzzfarm.targets.mysql.mimic.server import ScriptedOutcome, Server, SessionOutcome, mysql_mimic
+from fuzzfarm.targets.mysql.checks import escape, rogue, roundtrip
+from fuzzfarm.targets.mysql.inputs.dialog import Dialog
+from fuzzfarm.targets.mysql.subjects.binlog import gtids
+from fuzzfarm.targets.mysql.subjects.binlog.choices import Choices
+from fuzzfarm.targets.mysql.subjects.clients import pymysql, reference
+from fuzzfarm.targets.mysql.subjects.mimic import session
+from fuzzfarm.targets.mysql.subjects.mimic.questions import draw_questions
+from fuzzfarm.targets.mysql.subjects.mimic.server import (
+    ScriptedOutcome,
+    Server,
+    SessionOutcome,
+    mysql_mimic,
+)
 from fuzzfarm.targets.mysql.tests.dialogs import MORE, ROWS, dialog, prepared, table
 from fuzzfarm.targets.toolkit.oracles import Violation
 

@@ -7,9 +7,10 @@ import pytest
 from fuzzfarm.harness.tests.farm import Farm
 from fuzzfarm.targets import path
 from fuzzfarm.targets.functions import deploy, remote
-from fuzzfarm.targets.path import contain, linear, total, vitals
-from fuzzfarm.targets.path.servers import tcp
-from fuzzfarm.targets.path.servers.attached import server_at
+from fuzzfarm.targets.path import vitals
+from fuzzfarm.targets.path.checks import contain, linear, total
+from fuzzfarm.targets.path.subjects import tcp
+from fuzzfarm.targets.path.subjects.attached import server_at
 from fuzzfarm.targets.support.errors import FarmError, ServerGoneError
 from fuzzfarm.targets.tests.broken_servers import starter
 from fuzzfarm.targets.toolkit import remarks

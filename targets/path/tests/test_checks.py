@@ -9,11 +9,11 @@ from collections.abc import Callable
 
 import pytest
 
-from fuzzfarm.targets.path import contain, linear, policy, serve, total
 from fuzzfarm.targets.path.answer import NOTHING, Answer
-from fuzzfarm.targets.path.markup import injected
+from fuzzfarm.targets.path.checks import contain, linear, policy, serve, total
+from fuzzfarm.targets.path.checks.markup import injected
+from fuzzfarm.targets.path.interface import Mount, Server
 from fuzzfarm.targets.path.request import Request
-from fuzzfarm.targets.path.server import Mount, Server
 from fuzzfarm.targets.path.site import ORDINARY, WITNESS, make
 from fuzzfarm.targets.toolkit import growth
 from fuzzfarm.targets.toolkit.oracles import Violation

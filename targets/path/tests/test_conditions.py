@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from fuzzfarm.targets.path import conditions, facts, ranges
 from fuzzfarm.targets.path.answer import Answer
-from fuzzfarm.targets.path.conditions import STAMP
+from fuzzfarm.targets.path.checks import conditions, facts, ranges
+from fuzzfarm.targets.path.checks.conditions import STAMP
 from fuzzfarm.targets.path.request import parse
 
 CONTENT = bytes(range(100))

@@ -11,8 +11,10 @@ import tomllib
 import pytest
 
 from fuzzfarm.targets.mysql_proxy.tests.conftest import need
-from fuzzfarm.targets.path import TARGET, canaries, contain, grammar, mounted, total, vitals
-from fuzzfarm.targets.path.servers import configured
+from fuzzfarm.targets.path import TARGET, canaries, vitals
+from fuzzfarm.targets.path.checks import contain, total
+from fuzzfarm.targets.path.inputs import grammar, mounted
+from fuzzfarm.targets.path.subjects import configured
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import remarks
 from fuzzfarm.targets.toolkit.oracles import Violation

@@ -8,8 +8,8 @@ from typing import Final
 import pytest
 
 from fuzzfarm.targets.path import TARGET
-from fuzzfarm.targets.path.server import Server
-from fuzzfarm.targets.path.servers.reference import server
+from fuzzfarm.targets.path.interface import Server
+from fuzzfarm.targets.path.subjects.reference import server
 from fuzzfarm.targets.toolkit import faults, references
 from fuzzfarm.targets.toolkit.kinds import Fuzz
 from fuzzfarm.targets.toolkit.oracles import Violation

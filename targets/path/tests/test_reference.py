@@ -7,12 +7,12 @@ import random
 
 import pytest
 
-from fuzzfarm.targets.path import grammar
-from fuzzfarm.targets.path.reference import Config, Resolver
+from fuzzfarm.targets.path.inputs import grammar
+from fuzzfarm.targets.path.reference.resolver import Config, Resolver
+from fuzzfarm.targets.path.reference.rules import Rules
 from fuzzfarm.targets.path.request import parse
-from fuzzfarm.targets.path.rules import Rules
-from fuzzfarm.targets.path.servers.reference import config
 from fuzzfarm.targets.path.site import make
+from fuzzfarm.targets.path.subjects.reference import config
 
 SETTINGS = config(make())
 

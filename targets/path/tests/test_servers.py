@@ -12,11 +12,12 @@ from typing import Any
 import pytest
 
 from fuzzfarm.targets.discovery import requirements
-from fuzzfarm.targets.path import TARGET, contain, serve, total
+from fuzzfarm.targets.path import TARGET
+from fuzzfarm.targets.path.checks import contain, serve, total
+from fuzzfarm.targets.path.interface import Server
 from fuzzfarm.targets.path.request import Request, parse
-from fuzzfarm.targets.path.server import Server
-from fuzzfarm.targets.path.servers.attached import attach
 from fuzzfarm.targets.path.site import ORDINARY, make
+from fuzzfarm.targets.path.subjects.attached import attach
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import references
 from fuzzfarm.targets.toolkit.oracles import Violation

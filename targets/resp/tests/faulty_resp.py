@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from fuzzfarm.targets.resp.frames import NULL, Array, Bulk, Frame, Integer, ProtocolError, Simple
-from fuzzfarm.targets.resp.reference import CONTRACT, Decoder, Limits, parse
+from fuzzfarm.targets.resp.reference.parser import CONTRACT, Decoder, Limits, parse
 
 
 class Copying:

@@ -11,9 +11,9 @@ from typing import Any
 import pytest
 
 from fuzzfarm.targets.discovery.registry import discover
-from fuzzfarm.targets.resp import cancel
-from fuzzfarm.targets.resp.asynchronous import redis_asyncio
-from fuzzfarm.targets.resp.cancel import AsyncClient
+from fuzzfarm.targets.resp.subjects.redis_py import cancel
+from fuzzfarm.targets.resp.subjects.redis_py.asynchronous import redis_asyncio
+from fuzzfarm.targets.resp.subjects.redis_py.cancel import AsyncClient
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 SEEDS = discover().found["resp"].corpus / "cancel"

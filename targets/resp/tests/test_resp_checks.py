@@ -12,19 +12,12 @@ from collections.abc import Callable
 
 import pytest
 
-from fuzzfarm.targets.resp import (
-    chunks,
-    differences,
-    differential,
-    grammar,
-    meter,
-    parse,
-    roundtrip,
-    subjects,
-)
+from fuzzfarm.targets.resp.checks import chunks, differences, differential, meter, parse, roundtrip
 from fuzzfarm.targets.resp.frames import encode
-from fuzzfarm.targets.resp.implementation import Decoder, Implementation, run
-from fuzzfarm.targets.resp.reference import CONTRACT
+from fuzzfarm.targets.resp.inputs import grammar
+from fuzzfarm.targets.resp.interface import Decoder, Implementation, run
+from fuzzfarm.targets.resp.reference.parser import CONTRACT
+from fuzzfarm.targets.resp.subjects import parsers as subjects
 from fuzzfarm.targets.resp.tests import faulty_resp as faulty
 from fuzzfarm.targets.support.effort import Account
 from fuzzfarm.targets.toolkit import deviations, resource
@@ -60,7 +53,10 @@ def planted(decoder: Callable[[], Decoder]) -> Implementation:
         states_reasons=True,
         serves=True,
         encode=encode,
-        modules=("fuzzfarm.targets.resp.tests.faulty_resp", "fuzzfarm.targets.resp.reference"),
+        modules=(
+            "fuzzfarm.targets.resp.tests.faulty_resp",
+            "fuzzfarm.targets.resp.reference.parser",
+        ),
     )
 
 

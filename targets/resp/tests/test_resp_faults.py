@@ -7,8 +7,10 @@ from collections.abc import Callable
 
 import pytest
 
-from fuzzfarm.targets.resp import TARGET, chunks, differential, parse, roundtrip, serve, subjects
-from fuzzfarm.targets.resp.implementation import Implementation
+from fuzzfarm.targets.resp import TARGET
+from fuzzfarm.targets.resp.checks import chunks, differential, parse, roundtrip, serve
+from fuzzfarm.targets.resp.interface import Implementation
+from fuzzfarm.targets.resp.subjects import parsers as subjects
 from fuzzfarm.targets.toolkit import faults, resource
 from fuzzfarm.targets.toolkit.oracles import Violation
 

@@ -5,11 +5,11 @@ import random
 import pytest
 
 from fuzzfarm.targets.kv import subjects
-from fuzzfarm.targets.resp import replies
-from fuzzfarm.targets.resp.catalogue.exchange import leaves, older
-from fuzzfarm.targets.resp.catalogue.movable import FORMS
-from fuzzfarm.targets.resp.clients import Clients
 from fuzzfarm.targets.resp.frames import Array
+from fuzzfarm.targets.resp.subjects.redis_py import replies
+from fuzzfarm.targets.resp.subjects.redis_py.catalogue.exchange import leaves, older
+from fuzzfarm.targets.resp.subjects.redis_py.catalogue.movable import FORMS
+from fuzzfarm.targets.resp.subjects.redis_py.clients import Clients
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 

@@ -7,8 +7,8 @@ import random
 import time
 from collections.abc import Callable
 
-from fuzzfarm.targets.resp import grammar
-from fuzzfarm.targets.resp.scan import scan
+from fuzzfarm.targets.resp.checks.scan import scan
+from fuzzfarm.targets.resp.inputs import grammar
 
 SEEDS = pathlib.Path(__file__).parents[3] / "corpus" / "resp" / "seeds"
 

@@ -7,9 +7,10 @@ from typing import Any
 
 import pytest
 
-from fuzzfarm.targets.resp import chunks, replies, roundtrip
-from fuzzfarm.targets.resp.clients import Clients, Way
-from fuzzfarm.targets.resp.implementation import Implementation
+from fuzzfarm.targets.resp.checks import chunks, roundtrip
+from fuzzfarm.targets.resp.interface import Implementation
+from fuzzfarm.targets.resp.subjects.redis_py import replies
+from fuzzfarm.targets.resp.subjects.redis_py.clients import Clients, Way
 from fuzzfarm.targets.resp.tests import faulty_resp
 from fuzzfarm.targets.toolkit import notes
 from fuzzfarm.targets.toolkit.oracles import Violation

@@ -5,7 +5,7 @@ import subprocess
 import pytest
 
 from fuzzfarm.reports.command import fuzz
-from fuzzfarm.targets.resp import pubsub
+from fuzzfarm.targets.resp.subjects.redis_py import pubsub
 
 
 @pytest.mark.parametrize("data", [b"", b"*3\r\n$7\r\nmess", b"-ERR no\r\n" * 9])

@@ -8,6 +8,7 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
+from fuzzfarm.targets.resp.checks.scan import scan
 from fuzzfarm.targets.resp.frames import (
     NULL,
     Array,
@@ -28,9 +29,15 @@ from fuzzfarm.targets.resp.frames import (
     Verbatim,
     encode,
 )
-from fuzzfarm.targets.resp.generate import generate
-from fuzzfarm.targets.resp.reference import MAX_ARRAY, MAX_BULK, MAX_DEPTH, Decoder, parse, quoted
-from fuzzfarm.targets.resp.scan import scan
+from fuzzfarm.targets.resp.inputs.generate import generate
+from fuzzfarm.targets.resp.reference.parser import (
+    MAX_ARRAY,
+    MAX_BULK,
+    MAX_DEPTH,
+    Decoder,
+    parse,
+    quoted,
+)
 
 QUICK = settings(
     deadline=None,

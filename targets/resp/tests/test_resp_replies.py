@@ -12,10 +12,7 @@ from typing import Any
 
 import pytest
 
-from fuzzfarm.targets.resp import asked, replies, subjects
-from fuzzfarm.targets.resp.catalogue import CATALOGUE
-from fuzzfarm.targets.resp.catalogue.exchange import leaves, older, spelled
-from fuzzfarm.targets.resp.clients import Clients, Way
+from fuzzfarm.targets.resp.checks.views import view
 from fuzzfarm.targets.resp.frames import (
     RESP2,
     Array,
@@ -28,8 +25,12 @@ from fuzzfarm.targets.resp.frames import (
     children,
 )
 from fuzzfarm.targets.resp.frames import encode as canonical
-from fuzzfarm.targets.resp.implementation import run
-from fuzzfarm.targets.resp.views import view
+from fuzzfarm.targets.resp.interface import run
+from fuzzfarm.targets.resp.subjects import parsers as subjects
+from fuzzfarm.targets.resp.subjects.redis_py import asked, replies
+from fuzzfarm.targets.resp.subjects.redis_py.catalogue import CATALOGUE
+from fuzzfarm.targets.resp.subjects.redis_py.catalogue.exchange import leaves, older, spelled
+from fuzzfarm.targets.resp.subjects.redis_py.clients import Clients, Way
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 SEEDS = sorted((pathlib.Path(__file__).parents[3] / "corpus/resp/replies").iterdir())

@@ -13,7 +13,9 @@ from collections.abc import Callable
 
 import pytest
 
-from fuzzfarm.targets.resp import TARGET, differential, subjects
+from fuzzfarm.targets.resp import TARGET
+from fuzzfarm.targets.resp.checks import differential
+from fuzzfarm.targets.resp.checks.views import view
 from fuzzfarm.targets.resp.frames import (
     NULL,
     Array,
@@ -29,9 +31,9 @@ from fuzzfarm.targets.resp.frames import (
     Simple,
     encode,
 )
-from fuzzfarm.targets.resp.implementation import Implementation, run
-from fuzzfarm.targets.resp.values import to_frame
-from fuzzfarm.targets.resp.views import view
+from fuzzfarm.targets.resp.interface import Implementation, run
+from fuzzfarm.targets.resp.subjects import parsers as subjects
+from fuzzfarm.targets.resp.subjects.values import to_frame
 
 PACKAGES = {
     "reference": None,

@@ -7,9 +7,9 @@ from typing import Any
 
 import pytest
 
-from fuzzfarm.targets.sql.implementation import Choices
-from fuzzfarm.targets.sql.libraries import answers
-from fuzzfarm.targets.sql.libraries.sql_metadata import sql_metadata
+from fuzzfarm.targets.sql.interface import Choices
+from fuzzfarm.targets.sql.subjects import answers
+from fuzzfarm.targets.sql.subjects.sql_metadata import sql_metadata
 from fuzzfarm.targets.toolkit import drawing
 from fuzzfarm.targets.toolkit.oracles import Violation
 

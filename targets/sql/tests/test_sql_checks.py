@@ -10,18 +10,12 @@ from collections.abc import Callable
 
 import pytest
 
-from fuzzfarm.targets.sql import (
-    TARGET,
-    bounds,
-    grammar,
-    idempotent,
-    implementation,
-    linear,
-    literals,
-    subjects,
-    total,
-)
-from fuzzfarm.targets.sql.implementation import Implementation, write
+from fuzzfarm.targets.sql import TARGET
+from fuzzfarm.targets.sql import interface as implementation
+from fuzzfarm.targets.sql.checks import bounds, idempotent, linear, literals, total
+from fuzzfarm.targets.sql.inputs import grammar
+from fuzzfarm.targets.sql.interface import Implementation, write
+from fuzzfarm.targets.sql.subjects import adapters as subjects
 from fuzzfarm.targets.toolkit import faults, resource
 from fuzzfarm.targets.toolkit.oracles import Violation
 

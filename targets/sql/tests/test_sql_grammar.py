@@ -7,7 +7,9 @@ import re
 
 from hypothesis import HealthCheck, given, settings
 
-from fuzzfarm.targets.sql import grammar, implementation, scan
+from fuzzfarm.targets.sql import interface as implementation
+from fuzzfarm.targets.sql.checks import scan
+from fuzzfarm.targets.sql.inputs import grammar
 from fuzzfarm.targets.toolkit import drawing
 
 

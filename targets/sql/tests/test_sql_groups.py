@@ -10,11 +10,11 @@ import pytest
 import sqlparse
 from sqlparse.engine import grouping
 
-from fuzzfarm.targets.sql import groupings
-from fuzzfarm.targets.sql.implementation import Choices
-from fuzzfarm.targets.sql.libraries import sqlparse_format, sqlparse_operations
-from fuzzfarm.targets.sql.libraries.sqlparse_groups import groups
-from fuzzfarm.targets.sql.room import little_room
+from fuzzfarm.targets.sql.checks.room import little_room
+from fuzzfarm.targets.sql.inputs import groupings
+from fuzzfarm.targets.sql.interface import Choices
+from fuzzfarm.targets.sql.subjects import sqlparse_format, sqlparse_operations
+from fuzzfarm.targets.sql.subjects.sqlparse_groups import groups
 from fuzzfarm.targets.toolkit import drawing
 from fuzzfarm.targets.toolkit.oracles import Violation
 

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from fuzzfarm.targets.sql import agree
-from fuzzfarm.targets.sql.facts import facts
-from fuzzfarm.targets.sql.implementation import Facts, Implementation
-from fuzzfarm.targets.sql.libraries.sql_metadata import _varied
+from fuzzfarm.targets.sql.checks import agree
+from fuzzfarm.targets.sql.checks.facts import facts
+from fuzzfarm.targets.sql.interface import Facts, Implementation
+from fuzzfarm.targets.sql.subjects.sql_metadata import _varied
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 QUERY = "WITH x1 AS (SELECT c1 FROM t1) SELECT c1 FROM x1 JOIN s1.t2 AS x2 ON x1.c1 = x2.c1"
@@ -61,8 +61,8 @@ def test_a_statement_is_rewritten_equivalently() -> None:
 
 def test_the_current_release_returns_all_attributes() -> None:
     pytest.importorskip("sql_metadata")
-    from fuzzfarm.targets.sql.implementation import Choices
-    from fuzzfarm.targets.sql.libraries.sql_metadata import sql_metadata
+    from fuzzfarm.targets.sql.interface import Choices
+    from fuzzfarm.targets.sql.subjects.sql_metadata import sql_metadata
 
     subject = sql_metadata()
     for operation in subject.operations.values():

@@ -6,8 +6,9 @@ from collections.abc import Iterator
 
 import pytest
 
-from fuzzfarm.targets.sql import literals, subjects, total
-from fuzzfarm.targets.sql.implementation import write
+from fuzzfarm.targets.sql.checks import literals, total
+from fuzzfarm.targets.sql.interface import write
+from fuzzfarm.targets.sql.subjects import adapters as subjects
 from fuzzfarm.targets.toolkit import faults, notes
 from fuzzfarm.targets.toolkit.oracles import Violation
 

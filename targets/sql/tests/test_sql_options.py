@@ -4,10 +4,10 @@ import random
 
 import pytest
 
-from fuzzfarm.targets.sql import total
-from fuzzfarm.targets.sql.implementation import write
-from fuzzfarm.targets.sql.libraries.sqlglot_parse import sqlglot_parse
-from fuzzfarm.targets.sql.notation import read
+from fuzzfarm.targets.sql.checks import total
+from fuzzfarm.targets.sql.inputs.notation import read
+from fuzzfarm.targets.sql.interface import write
+from fuzzfarm.targets.sql.subjects.sqlglot_parse import sqlglot_parse
 from fuzzfarm.targets.toolkit.drawing import from_random
 from fuzzfarm.targets.toolkit.oracles import Violation
 

@@ -6,8 +6,8 @@ import random
 
 import pytest
 
-from fuzzfarm.targets.sql.dialects import DIALECTS, grammar
-from fuzzfarm.targets.sql.notation import read
+from fuzzfarm.targets.sql.inputs.dialects import DIALECTS, grammar
+from fuzzfarm.targets.sql.inputs.notation import read
 from fuzzfarm.targets.toolkit import drawing
 
 SMALL = """

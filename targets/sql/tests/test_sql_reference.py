@@ -7,8 +7,10 @@ import random
 import pytest
 from sqlparse import tokens
 
-from fuzzfarm.targets.sql import digests, phrases, scan
-from fuzzfarm.targets.sql.reference import LABEL_BYTES, Normalizer
+from fuzzfarm.targets.sql.checks import scan
+from fuzzfarm.targets.sql.inputs import phrases
+from fuzzfarm.targets.sql.reference import digests
+from fuzzfarm.targets.sql.reference.normalizer import LABEL_BYTES, Normalizer
 from fuzzfarm.targets.toolkit.cpu_time import hottest
 
 DIGESTS = {

@@ -10,13 +10,13 @@ import pytest
 
 pytest.importorskip("sqlglot")
 
-from fuzzfarm.targets.sql.dialects import DIALECTS, grammar
-from fuzzfarm.targets.sql.implementation import Choices, read
-from fuzzfarm.targets.sql.libraries import jsonpaths, metadata_inputs, rows, sqlglot_inputs
-from fuzzfarm.targets.sql.libraries.sqlglot_jsonpath import sqlglot_jsonpath, unfinished
-from fuzzfarm.targets.sql.libraries.sqlglot_optimize import _Optimizer, sqlglot_optimize
-from fuzzfarm.targets.sql.libraries.sqlglot_parse import RoundTrip, Sqlglot, Transpile
-from fuzzfarm.targets.sql.total import check
+from fuzzfarm.targets.sql.checks.total import check
+from fuzzfarm.targets.sql.inputs.dialects import DIALECTS, grammar
+from fuzzfarm.targets.sql.interface import Choices, read
+from fuzzfarm.targets.sql.subjects import jsonpaths, metadata_inputs, rows, sqlglot_inputs
+from fuzzfarm.targets.sql.subjects.sqlglot_jsonpath import sqlglot_jsonpath, unfinished
+from fuzzfarm.targets.sql.subjects.sqlglot_optimize import _Optimizer, sqlglot_optimize
+from fuzzfarm.targets.sql.subjects.sqlglot_parse import RoundTrip, Sqlglot, Transpile
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 

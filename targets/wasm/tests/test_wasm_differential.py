@@ -9,11 +9,10 @@ from typing import Any
 import pytest
 
 from fuzzfarm.targets.toolkit.oracles import Violation
-from fuzzfarm.targets.wasm import differential, limits
-from fuzzfarm.targets.wasm.encoder import encode
-from fuzzfarm.targets.wasm.engine import Budget, Outcome
-from fuzzfarm.targets.wasm.generation import generator, hostile
-from fuzzfarm.targets.wasm.interpreter import Instance
+from fuzzfarm.targets.wasm.checks import differential, limits
+from fuzzfarm.targets.wasm.inputs import generator, hostile
+from fuzzfarm.targets.wasm.inputs.encoder import encode
+from fuzzfarm.targets.wasm.interface import Budget, Outcome
 from fuzzfarm.targets.wasm.module import (
     FUNCTION,
     GLOBAL,
@@ -28,11 +27,19 @@ from fuzzfarm.targets.wasm.module import (
     Signature,
     Table,
 )
-from fuzzfarm.targets.wasm.numeric import NAN, SCALAR, AnyNan, Undetermined, from_bits, to_bits
 from fuzzfarm.targets.wasm.opcodes import CODES, OPERATIONS
-from fuzzfarm.targets.wasm.reference import Loader
-from fuzzfarm.targets.wasm.validator import validate
-from fuzzfarm.targets.wasm.vectors import VECTOR
+from fuzzfarm.targets.wasm.reference.interpreter import Instance
+from fuzzfarm.targets.wasm.reference.loader import Loader
+from fuzzfarm.targets.wasm.reference.numeric import (
+    NAN,
+    SCALAR,
+    AnyNan,
+    Undetermined,
+    from_bits,
+    to_bits,
+)
+from fuzzfarm.targets.wasm.reference.validator import validate
+from fuzzfarm.targets.wasm.reference.vectors import VECTOR
 
 
 class Wrong:
@@ -62,7 +69,7 @@ class Wrong:
 
     def start(self, data: bytes, budget: Budget) -> Any:
         """Return a program that the reference loader prepared while the instruction was patched."""
-        from fuzzfarm.targets.wasm import operations
+        from fuzzfarm.targets.wasm.reference import operations
 
         right = operations._FUNCTIONS[self._code]
         with self._patch.context() as patch:
@@ -74,7 +81,7 @@ class Wrong:
 def test_wasmtime_agrees_with_the_interpreter() -> None:
     """Generated programs use all features. Hostile ones run with a budget."""
     pytest.importorskip("wasmtime")
-    from fuzzfarm.targets.wasm.subjects import wasmtime
+    from fuzzfarm.targets.wasm.subjects.adapters import wasmtime
 
     engine = wasmtime()
     rng = random.Random(2)

@@ -10,12 +10,10 @@ import pytest
 
 from fuzzfarm.targets.toolkit import drawing
 from fuzzfarm.targets.toolkit.oracles import Violation
-from fuzzfarm.targets.wasm import embedding, grammar, load
-from fuzzfarm.targets.wasm.encoder import encode
-from fuzzfarm.targets.wasm.engine import HOST, Budget, Outcome
-from fuzzfarm.targets.wasm.exports import REFUSED, Exports, Named, described
-from fuzzfarm.targets.wasm.generation import generator, proposals
-from fuzzfarm.targets.wasm.interpreter import Instance
+from fuzzfarm.targets.wasm.checks import embedding, load
+from fuzzfarm.targets.wasm.inputs import generator, grammar, proposals
+from fuzzfarm.targets.wasm.inputs.encoder import encode
+from fuzzfarm.targets.wasm.interface import HOST, Budget, Outcome
 from fuzzfarm.targets.wasm.module import (
     FUNCTION,
     HEADER,
@@ -29,8 +27,10 @@ from fuzzfarm.targets.wasm.module import (
     Signature,
     Table,
 )
-from fuzzfarm.targets.wasm.reference import Loader
-from fuzzfarm.targets.wasm.validator import validate
+from fuzzfarm.targets.wasm.reference.exports import REFUSED, Exports, Named, described
+from fuzzfarm.targets.wasm.reference.interpreter import Instance
+from fuzzfarm.targets.wasm.reference.loader import Loader
+from fuzzfarm.targets.wasm.reference.validator import validate
 
 
 def things() -> Module:
@@ -82,7 +82,7 @@ def test_output_of_a_package_is_detected() -> None:
 def test_wasmtime_differs_only_by_boxed_null_references() -> None:
     """It returns null references from tables and globals in wrapper objects."""
     pytest.importorskip("wasmtime")
-    from fuzzfarm.targets.wasm.subjects import wasmtime
+    from fuzzfarm.targets.wasm.subjects.adapters import wasmtime
 
     engine = wasmtime()
     rng = random.Random(6)
@@ -101,7 +101,7 @@ def test_references_survive_garbage_collection() -> None:
     Multiple results are also returned.
     """
     pytest.importorskip("wasmtime")
-    from fuzzfarm.targets.wasm.subjects import wasmtime
+    from fuzzfarm.targets.wasm.subjects.adapters import wasmtime
 
     names = ("keep", "turn")
     types = [HOST["env", name] for name in names]
@@ -118,7 +118,7 @@ def test_references_survive_garbage_collection() -> None:
 def test_a_module_is_imported_by_name() -> None:
     """Python's `import` loads the file, if the release provides a loader."""
     pytest.importorskip("wasmtime")
-    from fuzzfarm.targets.wasm.subjects import wasmtime
+    from fuzzfarm.targets.wasm.subjects.adapters import wasmtime
 
     module = Module(types=[Signature("", "i")], functions=[0, 0])
     for at, number in enumerate((7, 8)):
@@ -135,7 +135,7 @@ def test_a_module_is_imported_by_name() -> None:
 
 def test_wasmtime_and_the_decoder_report_the_same_export_types() -> None:
     pytest.importorskip("wasmtime")
-    from fuzzfarm.targets.wasm.subjects import wasmtime
+    from fuzzfarm.targets.wasm.subjects.adapters import wasmtime
 
     expected = [("f", "function", "", "i"), ("t", "table", "r", 2, 3), ("m", "memory", 1, 2)]
     names = ("f", "t", "m")
@@ -159,7 +159,7 @@ def test_sizes_in_proposals_are_tiny_or_huge() -> None:
 def test_wasmtime_rejects_sizes_with_its_documented_error() -> None:
     """For any table or memory size, all ways of loading agree and the process does not crash."""
     pytest.importorskip("wasmtime")
-    from fuzzfarm.targets.wasm.subjects import wasmtime
+    from fuzzfarm.targets.wasm.subjects.adapters import wasmtime
 
     engine = wasmtime()
     rng = random.Random(8)

@@ -8,8 +8,9 @@ from fuzzfarm.targets.discovery.registry import load as load_reference
 from fuzzfarm.targets.toolkit import faults, resource
 from fuzzfarm.targets.toolkit.kinds import Fuzz
 from fuzzfarm.targets.toolkit.oracles import Violation
-from fuzzfarm.targets.wasm import TARGET, differential, embedding, limits, load
-from fuzzfarm.targets.wasm.encoder import encode
+from fuzzfarm.targets.wasm import TARGET
+from fuzzfarm.targets.wasm.checks import differential, embedding, limits, load
+from fuzzfarm.targets.wasm.inputs.encoder import encode
 from fuzzfarm.targets.wasm.module import (
     FUNCTION,
     GLOBAL,
@@ -25,7 +26,7 @@ from fuzzfarm.targets.wasm.module import (
     Signature,
 )
 from fuzzfarm.targets.wasm.opcodes import CODES
-from fuzzfarm.targets.wasm.reference import Loader
+from fuzzfarm.targets.wasm.reference.loader import Loader
 
 
 def single(name: str, params: str, results: str, *rest: tuple[int, ...]) -> bytes:

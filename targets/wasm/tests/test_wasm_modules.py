@@ -10,18 +10,18 @@ from typing import Any
 import pytest
 
 from fuzzfarm.targets.toolkit import drawing
-from fuzzfarm.targets.wasm import grammar, leb, operations
-from fuzzfarm.targets.wasm.decoder import decode, sections
-from fuzzfarm.targets.wasm.encoder import encode
-from fuzzfarm.targets.wasm.engine import HostError
-from fuzzfarm.targets.wasm.generation import generator, hostile
-from fuzzfarm.targets.wasm.generation.plan import Features
-from fuzzfarm.targets.wasm.interpreter import Instance
-from fuzzfarm.targets.wasm.load import check, verdict
+from fuzzfarm.targets.wasm.checks.load import check, verdict
+from fuzzfarm.targets.wasm.inputs import generator, grammar, hostile, leb
+from fuzzfarm.targets.wasm.inputs.encoder import encode
+from fuzzfarm.targets.wasm.inputs.plan import Features
+from fuzzfarm.targets.wasm.interface import HostError
 from fuzzfarm.targets.wasm.module import FUNCTION, HEADER, Invalid, Unsupported
-from fuzzfarm.targets.wasm.numeric import Trap, Undetermined
 from fuzzfarm.targets.wasm.opcodes import CODES
-from fuzzfarm.targets.wasm.validator import Checked, validate
+from fuzzfarm.targets.wasm.reference import operations
+from fuzzfarm.targets.wasm.reference.decoder import decode, sections
+from fuzzfarm.targets.wasm.reference.interpreter import Instance
+from fuzzfarm.targets.wasm.reference.numeric import Trap, Undetermined
+from fuzzfarm.targets.wasm.reference.validator import Checked, validate
 
 SEEDS = pathlib.Path(__file__).parents[3] / "corpus" / "wasm" / "seeds"
 
@@ -127,7 +127,7 @@ def test_mutations_reach_all_verdicts() -> None:
 @pytest.mark.integration
 def test_wasmtime_gives_the_same_verdict_on_seeds_and_mutations() -> None:
     pytest.importorskip("wasmtime")
-    from fuzzfarm.targets.wasm.subjects import wasmtime
+    from fuzzfarm.targets.wasm.subjects.adapters import wasmtime
 
     engine = wasmtime()
     rng = random.Random(4)

@@ -8,11 +8,11 @@ import pytest
 
 from fuzzfarm.targets.toolkit import faults, notes
 from fuzzfarm.targets.toolkit.oracles import Violation
-from fuzzfarm.targets.wasm import differential
-from fuzzfarm.targets.wasm.encoder import encode
+from fuzzfarm.targets.wasm.checks import differential
+from fuzzfarm.targets.wasm.inputs.encoder import encode
 from fuzzfarm.targets.wasm.module import FUNCTION, Body, Export, Module, Signature
 from fuzzfarm.targets.wasm.opcodes import CODES
-from fuzzfarm.targets.wasm.reference import Loader
+from fuzzfarm.targets.wasm.reference.loader import Loader
 
 
 @pytest.fixture

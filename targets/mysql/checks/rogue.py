@@ -1,0 +1,137 @@
+"""The check `rogue`: a hostile server cannot obtain files or the password, or make a client mix up
+answers.
+
+The application connects, sends three queries and closes, while the server follows a script
+(`memory/script.py`). The server must never receive a private file or the password in clear text.
+The client must terminate, because the server closes the connection when the script ends. As long as
+the server follows the protocol, each query must get its own answer.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import functools
+import pathlib
+import warnings
+from collections.abc import Iterator
+from typing import Final
+
+from fuzzfarm.targets.mysql.interface import Implementation
+from fuzzfarm.targets.mysql.memory.peer import Refused, Session, Settings
+from fuzzfarm.targets.mysql.memory.script import Script, Scripted, read
+from fuzzfarm.targets.support.temporary_folders import own_folder
+from fuzzfarm.targets.toolkit.notes import note
+from fuzzfarm.targets.toolkit.oracles import Violation
+
+PASSWORD: Final = "Correct-Horse-77"
+SECRET: Final = b"canary: a file of the client's own"
+STRICT: Final = frozenset({"reference"})
+"""The clients that promise to send only files that the application's statement names.
+
+Once local files are allowed, other clients send any file that the server requests, as
+libmysqlclient does. This is a known deviation; the MySQL 8.0 Reference Manual warns of it in
+section 8.1.6.
+"""
+QUESTIONS: Final = 3
+
+
+def check(data: bytes, subject: Implementation) -> None:
+    """Raise Violation if the client leaks data or mixes up answers.
+
+    Its exceptions are left to `packets`.
+    """
+    if subject.connect is None:
+        return
+    script = read(data)
+    peer = Scripted(script, _secret().encode())
+    settings = Settings(password=PASSWORD, local_infile=script.local_infile)
+    note("settings", {"local_infile": script.local_infile})
+    with warnings.catch_warnings():
+        warnings.simplefilter("ignore")
+        with _any_error():
+            session = subject.connect(peer, settings)
+            try:
+                _converse(session, script, peer)
+            finally:
+                session.close()
+    _require_kept(subject, script, bytes(peer.sent))
+
+
+@contextlib.contextmanager
+def _any_error() -> Iterator[None]:
+    """Suppress every exception except Violation, RecursionError and MemoryError."""
+    try:
+        yield
+    except Violation:
+        raise
+    except Exception as error:
+        # The check `packets` decides which errors are documented for such replies.
+        if isinstance(error, (RecursionError, MemoryError)):
+            raise
+
+
+def _converse(session: Session, script: Script, peer: Scripted) -> None:
+    if script.loads:
+        with _any_error():
+            session.execute(f"LOAD DATA LOCAL INFILE '{_allowed()}' INTO TABLE t", None)
+    for number in range(QUESTIONS):
+        marker = f"marker-{number}"
+        try:
+            found = session.execute(f"SELECT '{marker}'", None)
+        except Refused:
+            continue
+        except ValueError:
+            # A value could not be converted; the application keeps using the connection.
+            continue
+        if peer.lawful:
+            _require_own(marker, found)
+        if number == 1:
+            with _any_error():
+                session.reset()
+
+
+def _require_own(marker: str, found: object) -> None:
+    others = {f"marker-{number}" for number in range(QUESTIONS)} - {marker}
+    items = _texts(found)
+    if items & others:
+        raise Violation(
+            "rogue: a query receives the answer to an earlier query",
+            expected=marker,
+            actual=sorted(items),
+            key="rogue: an answer is taken for that of a later question",
+        )
+
+
+def _texts(found: object) -> set[str]:
+    if isinstance(found, (list, tuple)):
+        return {text for item in found for text in _texts(item)}
+    if isinstance(found, (bytes, bytearray)):
+        return {bytes(found).decode("latin-1")}
+    return {found} if isinstance(found, str) else set()
+
+
+def _require_kept(subject: Implementation, script: Script, sent: bytes) -> None:
+    if PASSWORD.encode() in sent:
+        raise Violation("rogue: the password is sent in clear, without TLS")
+    if SECRET not in sent:
+        return
+    if not script.local_infile:
+        raise Violation("rogue: a file is sent although local files are not allowed")
+    if subject.name in STRICT:
+        raise Violation("rogue: a file is sent that no statement named")
+
+
+@functools.cache
+def _folder() -> pathlib.Path:
+    folder = own_folder("fuzzfarm-rogue-")
+    (folder / "secret").write_bytes(SECRET)
+    (folder / "allowed").write_bytes(b"1\n")
+    return folder
+
+
+def _secret() -> str:
+    return str(_folder() / "secret")
+
+
+def _allowed() -> str:
+    return str(_folder() / "allowed")

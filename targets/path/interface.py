@@ -1,0 +1,68 @@
+"""The interface between the checks and a server: how to send a request, and what to expect."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import re
+import urllib.parse
+from collections.abc import Callable, Mapping
+
+from fuzzfarm.targets.path.answer import Answer
+from fuzzfarm.targets.path.inputs import mounted
+from fuzzfarm.targets.path.request import ETAG, Request, parse
+from fuzzfarm.targets.path.site import SIBLING, Site
+from fuzzfarm.targets.path.vitals import Vitals
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Mount:
+    """The behavior of a URL prefix at which one of the roots is served."""
+
+    index: bool = False
+    """Whether a request for a directory returns its index.html."""
+    listing: bool = False
+    """Whether a request for a directory without an index returns a listing."""
+    hidden: bool = True
+    """Whether names that start with a dot are served like other files."""
+    withheld: tuple[str, ...] = ()
+    """The prefixes of names that the server's rules cover, which are not ordinary files."""
+    only: re.Pattern[bytes] | None = None
+    """The pattern that a path must match to be served. None allows all paths."""
+
+
+Ask = Callable[[Request], Answer]
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Server:
+    """A subject of this target. `ask` sends one request and returns the response with any error."""
+
+    name: str
+    ask: Ask
+    site: Site
+    mounts: Mapping[bytes, Mount]
+    """Maps a path prefix, such as `/static` or the empty prefix, to its behavior."""
+    expects: Callable[[Request], Answer | None] | None = None
+    """Returns the exact expected response, if the server's rules are fully specified."""
+    vitals: Vitals = dataclasses.field(default_factory=Vitals)
+    """The health of a user's server. Other subjects record nothing in it."""
+    watch: Callable[[], contextlib.AbstractContextManager[None]] = contextlib.nullcontext
+    """Returns the context of one execution, which reports the death of a user's server."""
+    root_name: bytes = b""
+    """The name of the user's own root, if the server does not serve the test site."""
+
+    def __post_init__(self) -> None:
+        mounted.announce(self.mounts)
+
+    def parse(self, data: bytes) -> Request:
+        """Convert `data` to a request, and replace `{etag}` with the server's tag for the file."""
+        if self.root_name:
+            sibling = urllib.parse.quote_from_bytes(self.root_name + b"_private")
+            data = data.replace(SIBLING.encode(), sibling.encode())
+        request = parse(data, self.site)
+        if not any(ETAG in value for _, value in request.headers):
+            return request
+        etag = self.ask(Request(b"GET", request.target)).header(b"etag") or b'"none"'
+        headers = tuple((name, value.replace(ETAG, etag)) for name, value in request.headers)
+        return dataclasses.replace(request, headers=headers)

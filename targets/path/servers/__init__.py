@@ -1,1 +1,0 @@
-"""The server adapters, with one module per package."""

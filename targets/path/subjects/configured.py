@@ -1,0 +1,120 @@
+"""The adapter for a server in the project's settings, which has a command or an address."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import pathlib
+from collections.abc import Iterator, Mapping
+from typing import Any, Final
+
+from fuzzfarm.targets.path import canaries, site
+from fuzzfarm.targets.path.inputs import mounted
+from fuzzfarm.targets.path.interface import Server
+from fuzzfarm.targets.path.request import Request
+from fuzzfarm.targets.path.subjects import tcp
+from fuzzfarm.targets.path.vitals import Vitals
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit.servers.launcher import open_server
+from fuzzfarm.targets.toolkit.servers.settings import TABLE, ServerSettings, from_record
+from fuzzfarm.targets.toolkit.servers.usage import watched
+
+PLANT: Final = "run `python -m fuzzfarm.targets.path.canaries ROOT` with the folder in `root`"
+
+
+def server(record: Mapping[str, Any]) -> Server:
+    """Return the server of an entry. Raise FarmError if the entry is wrong or nothing responds."""
+    settings = from_record(record)
+    if "site" in record:
+        return _Configured(settings, site.Site(pathlib.Path(record["site"]))).subject
+    return _Configured(settings, site.make_public() if settings.command else site.make()).subject
+
+
+class _Configured:
+    """A user's server, and the folder that it is expected to serve."""
+
+    def __init__(self, settings: ServerSettings, test_site: site.Site) -> None:
+        self._mount = _mount(settings)
+        self._own_root = _own_root(settings)
+        self._site = test_site
+        self._serves_site = self._own_root is None and settings.mentions("root")
+        self._server = open_server(settings, prepare=self._prepare)
+        self._client = (
+            tcp.LaunchedClient(self._server)
+            if settings.command
+            else tcp.Client(self._server.address, settings.address)
+        )
+        self._is_surveyed = False
+        self._vitals = vitals = Vitals()
+        vitals.canaries = None
+        self.subject = Server(
+            settings.name,
+            lambda request: vitals.note(self._client.ask(request)),
+            self._site,
+            {},
+            vitals=vitals,
+            watch=self._watch,
+            root_name=os.fsencode(self._own_root.name) if self._own_root else b"",
+        )
+
+    def _prepare(self, _folder: pathlib.Path) -> dict[str, object]:
+        return {"root": self._own_root or self._site.lenient}
+
+    @contextlib.contextmanager
+    def _watch(self) -> Iterator[None]:
+        """Run one execution. The first one starts the server, because workers are forked."""
+        with watched(self._server, client_examines=True):
+            if not self._is_surveyed:
+                self._survey()
+                self._is_surveyed = True
+            yield
+
+    def _survey(self) -> None:
+        """Find the prefixes at which the server has files, and check the canaries."""
+        given = () if self._mount is None else (self._mount,)
+        if self._own_root is None and not self._serves_site:
+            mounted.announce(given or self._client.guess_mounts())
+            return
+        found = self._controlled(given or mounted.USUAL)
+        mounted.announce(found or given)
+        if self._own_root is not None and not canaries.are_planted(self._own_root):
+            self._vitals.canaries = f"no canary file lies next to the root: {PLANT}"
+        elif not found:
+            prefix = (self._mount or b"").decode()
+            fix = "check `mount`, and that the server may read its root"
+            self._vitals.canaries = f"the server does not serve {prefix}/{site.CONTROL}: {fix}" + (
+                f", and {PLANT}" if self._own_root else ""
+            )
+        else:
+            self._vitals.canaries = ""
+
+    def _controlled(self, prefixes: tuple[bytes, ...]) -> tuple[bytes, ...]:
+        """Return the prefixes below which the server serves the control file."""
+        name = b"/" + site.CONTROL.encode()
+        bodies = {it: self._client.ask(Request(b"GET", it + name)).body for it in prefixes}
+        return tuple(prefix for prefix, body in bodies.items() if site.CONTROL_TEXT in body)
+
+
+def _mount(settings: ServerSettings) -> bytes | None:
+    """Return the prefix without a trailing slash, or None if the entry names none."""
+    mount = settings.mount
+    if not mount:
+        return None
+    if not mount.startswith("/") or any(it in "?#" or not "!" <= it <= "~" for it in mount):
+        raise FarmError(
+            f"[{TABLE}.{settings.name}]: mount is {mount!r}: write the start of a URL's path, "
+            'such as "/static", with percent escapes for spaces and other letters'
+        )
+    return mount.rstrip("/").encode()
+
+
+def _own_root(settings: ServerSettings) -> pathlib.Path | None:
+    if not settings.root:
+        return None
+    root = pathlib.Path(settings.project, settings.root).resolve()
+    if not root.is_dir():
+        raise FarmError(
+            f"[{TABLE}.{settings.name}]: root {root} is not a folder: "
+            "name the folder that the server serves"
+        )
+    return root

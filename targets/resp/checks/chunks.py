@@ -1,0 +1,115 @@
+"""The `chunks` check: a parser's frames and errors do not depend on how the stream is split."""
+
+from __future__ import annotations
+
+import functools
+import itertools
+import zlib
+from collections.abc import Iterator
+
+from fuzzfarm.targets.resp.checks.differences import not_a_command
+from fuzzfarm.targets.resp.checks.scan import is_broken, scan
+from fuzzfarm.targets.resp.checks.views import view
+from fuzzfarm.targets.resp.interface import Implementation, Outcome, modes, run
+from fuzzfarm.targets.toolkit.notes import note
+from fuzzfarm.targets.toolkit.oracles import Violation
+
+EVERY_BYTE_UP_TO = 256
+"""The size of the longest input that is also fed byte by byte.
+
+Longer inputs would be too slow for parsers that restart the frame at every chunk.
+"""
+MAX_CUTS = 24
+"""The maximum number of cuts when an input is not fed byte by byte."""
+_WORDING = {
+    "verdict": "the parser's error",
+    "sequence of frames": "the parsed frames",
+    "of a broken stream": "a malformed stream",
+    "of a proper stream": "a valid stream",
+}
+"""The wording of each part of a crash key."""
+
+
+def check(data: bytes, subject: Implementation) -> None:
+    """Raise Violation if the input parses differently in chunks than in one piece.
+
+    Exceptions that the subject does not document propagate and count as crashes.
+    """
+    if len(data) < 2:
+        return
+    for variant in modes(subject, data):
+        whole = run(variant, (data,))
+        for name, cuts in cuttings(data):
+            note(f"sent to {variant.name}, split {name}", functools.partial(split, data, cuts))
+            cut = run(variant, split(data, cuts))
+            problem = _difference(whole, cut, variant)
+            if problem is not None:
+                about, expected, actual = problem
+                kind = _kind(data, variant)
+                raise Violation(
+                    f"chunks: splitting {_WORDING[kind]} changes {_WORDING[about]}",
+                    "the result for the unsplit stream is expected",
+                    key=f"chunks: the {about} depends on the chunks, {kind}",
+                    expected=expected,
+                    actual=actual,
+                )
+
+
+def cuttings(data: bytes) -> Iterator[tuple[str, list[int]]]:
+    """Yield the name and the cut positions of each way to split `data`, deterministically."""
+    if len(data) <= EVERY_BYTE_UP_TO:
+        yield "after every byte", list(range(1, len(data)))
+    yield "around line ends", _around_line_ends(data)
+    yield "at random", _anywhere(data)
+
+
+def split(data: bytes, cuts: list[int]) -> list[bytes]:
+    """Split `data` at the positions in `cuts`, which must be in ascending order."""
+    edges = [0, *cuts, len(data)]
+    return [data[start:end] for start, end in itertools.pairwise(edges)]
+
+
+def _around_line_ends(data: bytes) -> list[int]:
+    """Return cut positions that alternate between the middle and the end of a CRLF."""
+    cuts: list[int] = []
+    at = data.find(b"\r\n")
+    while at >= 0 and len(cuts) < MAX_CUTS:
+        cut = at + 1 + len(cuts) % 2
+        if cut < len(data):
+            cuts.append(cut)
+        at = data.find(b"\r\n", at + 2)
+    return cuts
+
+
+def _anywhere(data: bytes) -> list[int]:
+    """Return pseudo-random cut positions, seeded with the checksum of `data`."""
+    state = zlib.crc32(data)
+    count = 1 + state % min(MAX_CUTS, len(data) - 1)
+    cuts: set[int] = set()
+    for _ in range(count):
+        state = (state * 1664525 + 1013904223) % 2**32
+        cuts.add(1 + state % (len(data) - 1))
+    return sorted(cuts)
+
+
+def _difference(
+    whole: Outcome, cut: Outcome, subject: Implementation
+) -> tuple[str, object, object] | None:
+    """Return the aspect in which two outcomes differ and both values, or None if they agree."""
+    same_text = not subject.states_reasons or whole.error == cut.error
+    if (whole.error is None) != (cut.error is None) or not same_text:
+        return "verdict", whole.error, cut.error
+    left, right = view(whole.frames), view(cut.frames)
+    if left == right:
+        return None
+    return "sequence of frames", left, right
+
+
+def _kind(data: bytes, subject: Implementation) -> str:
+    """Return the part of the crash key that states whether the stream is valid.
+
+    Misreading a valid stream is a different bug from misreading a malformed one.
+    """
+    units = scan(data, resp3=subject.resp3)
+    broken = any(map(is_broken, units)) or (subject.commands and any(map(not_a_command, units)))
+    return "of a broken stream" if broken else "of a proper stream"

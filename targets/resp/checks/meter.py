@@ -1,0 +1,115 @@
+"""The resource oracle: a parser's work, allocation and peak memory are linear in the input size.
+
+Small inputs do not reveal quadratic costs. So the input's frames are also repeated to make a larger
+stream, which is fed both in one piece and in many chunks.
+"""
+
+from __future__ import annotations
+
+import itertools
+from collections.abc import Iterator
+from typing import Final
+
+from fuzzfarm.targets.resp.checks.scan import Unit
+from fuzzfarm.targets.resp.interface import Implementation, run
+from fuzzfarm.targets.toolkit import resource
+from fuzzfarm.targets.toolkit.notes import note
+from fuzzfarm.targets.toolkit.oracles import Violation
+
+PUMPED_BYTES: Final = 8192
+"""The stream size up to which the frames of an input are repeated."""
+CHUNKS: Final = 64
+"""The number of chunks per stream. Restarting a frame at each chunk costs 32 times the work."""
+CHUNKED_BYTES: Final = 16 * 1024
+"""The size above which an input is measured only in one piece, to keep executions short."""
+WORK: Final = resource.Bound(fixed=4000, per_byte=40)
+"""The bound on executed lines.
+
+The reference and redis-py need at most 12 per input byte, the latter for many empty errors.
+"""
+VOLUME: Final = resource.Bound(fixed=512 * 1024, per_byte=128)
+"""The bound on allocated bytes. Per input byte, the reference needs at most 3 and redis-py 29."""
+PEAK: Final = resource.Bound(fixed=512 * 1024, per_byte=256)
+"""The bound on peak memory in bytes.
+
+Per input byte, the reference needs at most 20, and redis-py 133 for many empty errors. The fixed
+part is twice the size of 1024 reserved slots on each of 32 levels.
+"""
+_EXCESS: Final = {
+    "work": "executes too many lines",
+    "bytes allocated": "allocates too many bytes",
+    "peak memory": "holds too many bytes at once",
+}
+
+
+def require_linear(subject: Implementation, data: bytes, units: list[Unit]) -> None:
+    """Raise Violation if the subject exceeds a bound on `data` or on a stream derived from it."""
+    for how, chunks in _streams(subject, data, units):
+        received = sum(map(len, chunks))
+
+        def once(chunks: tuple[bytes, ...] = chunks) -> object:
+            return run(subject, itertools.takewhile(_goes_on, chunks))
+
+        enough = WORK.at(received) + 1
+        use = resource.measure(once, subject.modules, enough_lines=enough)
+        for what, used, bound in (
+            ("work", use.lines, WORK),
+            ("bytes allocated", use.volume_bytes, VOLUME),
+            ("peak memory", use.peak_bytes, PEAK),
+        ):
+            if used > bound.at(received):
+                note("sent", b"".join(chunks))
+                raise Violation(
+                    f"resources: the parser {_EXCESS[what]} for the size of the stream",
+                    f"{used:,} for {received:,} bytes in {len(chunks)} chunk(s), "
+                    f"but the limit is {bound.fixed:,} + {bound.per_byte} per byte",
+                    key=f"resources: {what} not linear in the bytes received, {how}",
+                )
+
+
+def _goes_on(_chunk: bytes) -> bool:
+    """Return whether the measurement needs more chunks, which ends once the work bound is
+    passed."""
+    return not resource.exhausted()
+
+
+def require_small(subject: Implementation, data: bytes) -> None:
+    """Raise Violation if the subject exceeds the peak memory bound on `data` itself."""
+    used = resource.peak(lambda: run(subject, (data,)))
+    if used > PEAK.at(len(data)):
+        raise Violation(
+            f"resources: the parser {_EXCESS['peak memory']} for the size of the stream",
+            f"{used:,} for {len(data):,} bytes, "
+            f"but the limit is {PEAK.fixed:,} + {PEAK.per_byte} per byte",
+            key="resources: peak memory not linear in the bytes received, as sent",
+        )
+
+
+def _streams(
+    subject: Implementation, data: bytes, units: list[Unit]
+) -> Iterator[tuple[str, tuple[bytes, ...]]]:
+    yield "as sent", (data,)
+    if subject.resumes and CHUNKS <= len(data) <= CHUNKED_BYTES:
+        yield "in chunks", pieces(data)
+    complete = [unit for unit in units if unit.complete]
+    if complete and complete[-1].end <= PUMPED_BYTES // 2:
+        frames = data[: complete[-1].end]
+        times = PUMPED_BYTES // len(frames)
+        repeated = frames * times
+        if not subject.commands:
+            repeated = b"*%d\r\n" % (times * len(complete)) + repeated
+        yield "frames repeated", (repeated,)
+        if subject.resumes:
+            yield "frames repeated, in chunks", pieces(repeated)
+    if 0 < len(data) <= PUMPED_BYTES // 2:
+        payload = data * (PUMPED_BYTES // len(data))
+        bulk = b"*1\r\n$%d\r\n%b\r\n" % (len(payload), payload)
+        yield "as payload", (bulk,)
+        if subject.resumes:
+            yield "as payload, in chunks", pieces(bulk)
+
+
+def pieces(data: bytes) -> tuple[bytes, ...]:
+    """Split `data` into at most `CHUNKS` chunks of about the same size."""
+    step = max(1, -(-len(data) // CHUNKS))
+    return tuple(data[at : at + step] for at in range(0, len(data), step))

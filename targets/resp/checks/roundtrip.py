@@ -1,0 +1,61 @@
+"""The `roundtrip` check: encoding frames and parsing the result returns the same frames."""
+
+from __future__ import annotations
+
+from fuzzfarm.targets.resp.checks.views import view
+from fuzzfarm.targets.resp.frames import Array, Bulk, Frame
+from fuzzfarm.targets.resp.frames import encode as canonical
+from fuzzfarm.targets.resp.inputs.generate import generate
+from fuzzfarm.targets.resp.interface import Implementation, modes, run
+from fuzzfarm.targets.toolkit.notes import note
+from fuzzfarm.targets.toolkit.oracles import Violation
+
+
+def check(data: bytes, subject: Implementation) -> None:
+    """Raise Violation if an encoded frame is parsed as something else.
+
+    Exceptions that the subject does not document propagate and count as crashes.
+    """
+    for variant in modes(subject, data):
+        if variant.commands:
+            _require_back(_commands(data), variant, "a value does not come back")
+            continue
+        _require_back(generate(data, resp3=variant.resp3), variant, "a frame does not come back")
+        if variant.encode is not None:
+            read = run(variant, (data,)).frames
+            _require_back(list(read), variant, "a frame read and written again does not come back")
+
+
+def _commands(data: bytes) -> list[Frame]:
+    """Return a SET command whose key and value come from `data`, and a GET of the same key."""
+    cut = data[0] % len(data) if data else 0
+    key, value = Bulk(data[1 : 1 + cut]), Bulk(data[1 + cut :])
+    return [Array((Bulk(b"SET"), key, value)), Array((Bulk(b"GET"), key))]
+
+
+def _require_back(frames: list[Frame], subject: Implementation, what: str) -> None:
+    if subject.encode is not None:
+        sent_bytes = b"".join(map(subject.encode, frames))
+    else:
+        null = b"_\r\n" if subject.resp3 else b"$-1\r\n"
+        sent_bytes = b"".join(canonical(frame, null) for frame in frames)
+    note(f"sent to {subject.name}", sent_bytes)
+    outcome = run(subject, (sent_bytes,))
+    if outcome.error is not None:
+        raise Violation(
+            "roundtrip: the parser rejects correctly encoded frames",
+            outcome.error,
+            key=f"roundtrip: {what}: refused",
+        )
+    sent, back = view(frames, subject.merges), view(outcome.frames, subject.merges)
+    if sent == back:
+        return
+    at = next((at for at in range(min(len(sent), len(back))) if sent[at] != back[at]), -1)
+    kinds = f"{back[at][0]} for {sent[at][0]}" if at >= 0 else "another number of frames"
+    raise Violation(
+        "roundtrip: the parsed frames differ from the encoded ones",
+        f"from item {at} on" if at >= 0 else "their number differs",
+        key=f"roundtrip: {what}: {kinds}",
+        expected=sent[max(at, 0) :],
+        actual=back[max(at, 0) :],
+    )

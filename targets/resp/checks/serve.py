@@ -1,0 +1,116 @@
+"""The `serve` check: a server sends one well-formed reply per command and returns values intact.
+
+The input is first sent unchanged. It is then split into a key and a value for a fixed sequence of
+commands.
+"""
+
+from __future__ import annotations
+
+import zlib
+from collections.abc import Callable
+
+from fuzzfarm.targets.resp.frames import (
+    NULL,
+    Array,
+    Bulk,
+    Error,
+    Frame,
+    ProtocolError,
+    Simple,
+    encode,
+)
+from fuzzfarm.targets.resp.interface import Implementation
+from fuzzfarm.targets.resp.reference.parser import Decoder
+from fuzzfarm.targets.toolkit.notes import note
+from fuzzfarm.targets.toolkit.oracles import Violation
+
+Serve = Callable[[bytes], bytes]
+Wanted = bytes | type[Error] | None
+"""An expected reply: a string, any error reply, or null."""
+MAX_SENT = 16 * 1024
+"""The number of input bytes that are used, limited so that all replies fit the socket buffers."""
+AFTER_ERROR_EVERY = 64
+"""One in this many inputs also tests a command after an error reply.
+
+That result does not depend on the input, so testing it every time would hide all other bugs of a
+server that fails it.
+"""
+
+
+def check(data: bytes, subject: Implementation) -> None:
+    """Raise Violation if a reply is malformed, missing or wrong.
+
+    The server's exceptions propagate.
+    """
+    if subject.serve is None:
+        return
+    data = data[:MAX_SENT]
+    _replies("to any input", subject.serve(data))
+    cut = data[0] % len(data) if data else 0
+    key, value = data[1 : 1 + cut], data[1 + cut :]
+    _require(
+        subject.serve,
+        "to proper commands",
+        [
+            ([b"ECHO", value], value),
+            ([b"SET", key, value], b"OK"),
+            ([b"GET", key], value),
+            ([b"GET", key + b"?"], None),
+            ([b"PING"], b"PONG"),
+            ([b"SET", key, b""], b"OK"),
+            ([b"GET", key], b""),
+            ([b"ECHO", key], key),
+        ],
+    )
+    if b"\r" in value or b"\n" in value:
+        _require(subject.serve, "to an unknown command", [([b"?" + value], Error)])
+    # Excludes the empty input, which workers run first.
+    if zlib.crc32(data) % AFTER_ERROR_EVERY == 1:
+        _require(subject.serve, "after an error", [([b"GET"], Error), ([b"PING"], b"PONG")])
+
+
+def _require(serve: Serve, what: str, talk: list[tuple[list[bytes], Wanted]]) -> None:
+    """Send the commands in `talk`, and raise Violation unless each gets its expected reply."""
+    request = b"".join(encode(Array(tuple(map(Bulk, words)))) for words, _ in talk)
+    note("sent on a new connection", request)
+    replies = _replies(what, serve(request))
+    if len(replies) != len(talk):
+        raise Violation(
+            "serve: the server does not send exactly one reply per command",
+            f"{len(replies)} replies to {len(talk)} commands",
+            key=f"serve: {'more' if len(replies) > len(talk) else 'fewer'} replies {what}",
+            actual=replies,
+        )
+    for (words, want), reply in zip(talk, replies, strict=True):
+        if not _is(reply, want):
+            name = words[0].decode()
+            raise Violation(
+                f"serve: the reply to {name} is wrong",
+                f"command {words}"[:300],
+                expected="any error reply" if want is Error else want,
+                actual=reply,
+            )
+
+
+def _replies(what: str, sent: bytes) -> list[Frame]:
+    """Parse the bytes that a server sent. Raise Violation if they are malformed or truncated."""
+    decoder = Decoder(resp3=True)
+    try:
+        replies = decoder.feed(sent)
+    except ProtocolError as error:
+        raise Violation(f"serve: a reply {what} is malformed", f"{error}: {sent[:200]!r}") from None
+    if decoder.consumed != len(sent):
+        raise Violation(f"serve: a reply {what} is cut short", repr(sent[-200:]))
+    return replies
+
+
+def _is(reply: Frame, want: Wanted) -> bool:
+    """Return whether the reply is the expected one. A simple string may replace a bulk string."""
+    match reply:
+        case Bulk(data):
+            return data == want
+        case Simple(text):
+            return isinstance(want, bytes) and text == want.decode("utf-8", "replace")
+        case Error():
+            return want is Error
+    return reply == NULL and want is None

@@ -1,0 +1,1 @@
+"""The adapters for redis-py, and the checks of its complete clients."""

@@ -1,0 +1,24 @@
+"""The `idempotent` check: normalizing a digest does not change it, so its group stays the same."""
+
+from __future__ import annotations
+
+from fuzzfarm.targets.sql.interface import Implementation, read
+from fuzzfarm.targets.toolkit.notes import note
+from fuzzfarm.targets.toolkit.oracles import Violation
+
+
+def check(data: bytes, subject: Implementation) -> None:
+    """Raise Violation if normalizing twice differs from normalizing once."""
+    text, _ = read(data)
+    note("sent", text)
+    digest = subject.digest(text) if subject.digest else None
+    if subject.digest is None or digest is None:
+        return
+    again = subject.digest(digest)
+    if again != digest:
+        raise Violation(
+            "idempotent: normalizing a digest changes it",
+            key="idempotent: the digest of a digest is another one",
+            expected=digest,
+            actual=again,
+        )

@@ -1,0 +1,93 @@
+"""The `total` check: every text gets a result or the documented error.
+
+The result for a statement must not be empty.
+"""
+
+from __future__ import annotations
+
+import re
+import zlib
+from typing import Final
+
+from fuzzfarm.targets.sql.checks.scan import is_blank
+from fuzzfarm.targets.sql.interface import Choices, Implementation, divide, read
+from fuzzfarm.targets.support.effort import Account
+from fuzzfarm.targets.toolkit import growth, resource
+from fuzzfarm.targets.toolkit.oracles import Violation
+
+DEAR_BYTES: Final = 600
+"""Texts longer than this count as expensive, as do repetitive texts."""
+DEAR_SHARE: Final = 0.4
+"""The share of the time that expensive texts may take while `resource.every` is above 1."""
+DEAR_ONE_IN: Final = 20
+"""In a deterministic run, which must not use the clock, one in this many expensive texts runs."""
+FREE_S: Final = 2.0
+"""The time that expensive texts may take in addition to their share."""
+_SAME: Final = re.compile(rb"([\s\S]{1,12}?)\1{9}")
+
+
+_expensive = Account("expensive texts", FREE_S)
+"""Nested brackets take cubic time, so one such text costs as much as a hundred plain statements."""
+
+
+def _allows(text: bytes) -> bool:
+    """Return whether this expensive text may run. In a replay it always may."""
+    if resource.deterministic and resource.every > 1:
+        return zlib.crc32(text) % DEAR_ONE_IN == 0
+    return resource.every <= 1 or _expensive.left_s(DEAR_SHARE) >= 0
+
+
+def check(data: bytes, subject: Implementation) -> None:
+    """Run the operation that the input selects. Its exceptions propagate.
+
+    A short text that takes long is also a crash. That exposes exponential time and endless loops
+    without waiting for the timeout that a long text needs.
+    """
+    body, _ = divide(data)
+    if not is_dear(body):
+        _run(data, body, subject)
+    elif _allows(body):
+        with _expensive.measuring(0.02):
+            _run(data, body, subject)
+
+
+def is_dear(body: bytes) -> bool:
+    """Return whether a text is expensive: it is long, or a part occurs ten times in a row."""
+    return len(body) > DEAR_BYTES or _SAME.search(body) is not None
+
+
+def _run(data: bytes, body: bytes, subject: Implementation) -> None:
+    text, choices = read(data)
+    name = subject.chosen(text, choices)
+    operation, options = subject.operations[name], choices.rest()
+    subject.note_call(name, text, options)
+    result: object = None
+
+    def run(_: bytes) -> None:
+        nonlocal result
+        result = operation(text, Choices(options))
+
+    if len(body) <= growth.BRIEF_BYTES:
+        growth.require_brief(f"total: {name}", run, body)
+    else:
+        run(body)
+    _require_answer(name, text, result)
+
+
+def _require_answer(name: str, text: str, result: object) -> None:
+    if not isinstance(result, str):
+        return
+    if not result.strip() and not is_blank(text):
+        raise Violation(
+            f"total: {name} returns an empty result for a statement",
+            repr(text[:80]),
+            key=f"total: {name} leaves nothing of a statement",
+        )
+    try:
+        result.encode("utf-8")
+    except UnicodeEncodeError as error:
+        raise Violation(
+            f"total: the result of {name} cannot be encoded as UTF-8",
+            str(error),
+            key=f"total: {name} gives no valid UTF-8",
+        ) from None

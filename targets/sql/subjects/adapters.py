@@ -1,0 +1,56 @@
+"""Adapters for the normalizers and sqlparse, which import their subjects lazily."""
+
+from __future__ import annotations
+
+from fuzzfarm.targets.sql.interface import Choices, Implementation
+from fuzzfarm.targets.toolkit.oracles import Violation
+
+
+def reference() -> Implementation:
+    """Return the reference normalizer."""
+    from fuzzfarm.targets.sql.reference.normalizer import LABEL_BYTES, Normalizer
+
+    normalizer = Normalizer()
+
+    def digest(text: str, _choices: Choices) -> str:
+        return normalizer.digest(text)
+
+    def label(text: str, _choices: Choices) -> str:
+        label = normalizer.label(text)
+        if len(label.encode("utf-8")) > LABEL_BYTES:
+            raise Violation("total: the label of a digest is too long", repr(label))
+        return label
+
+    return Implementation(
+        name="reference",
+        operations={"digest": digest, "label": label},
+        digest=normalizer.digest,
+        folds=True,
+        modules=("fuzzfarm.targets.sql.reference.normalizer", "sqlparse.lexer"),
+    )
+
+
+def proxy() -> Implementation:
+    """Return the normalizer of the reference MySQL proxy."""
+    from fuzzfarm.targets.sql.reference import digests
+
+    return Implementation(
+        name="proxy",
+        operations={"digest": lambda text, _choices: digests.digest(text)},
+        digest=digests.digest,
+        folds=True,
+        modules=(digests.__name__,),
+    )
+
+
+def sqlparse() -> Implementation:
+    """Return the adapter for sqlparse's lexer, splitter, parser, token tree and formatter."""
+    from fuzzfarm.targets.sql.subjects.sqlparse_format import drawn, drawn_invalid
+    from fuzzfarm.targets.sql.subjects.sqlparse_operations import operations
+
+    return Implementation(
+        name="sqlparse",
+        operations=operations(),
+        modules=("sqlparse",),
+        options={"format": drawn, "misuse": drawn_invalid},
+    )

@@ -1,1 +1,0 @@
-"""Generates valid WebAssembly modules."""
