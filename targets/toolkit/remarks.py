@@ -27,6 +27,8 @@ _untested: Final[collections.Counter[str]] = collections.Counter()
 _COUNTERS: Final[tuple[collections.Counter[Any], ...]] = (_counts, _untested, _rejected)
 _LEFT_OUT: Final = "left out as unsupported: "
 """The start of the keys in `_counts` that name a feature, and whose counts are not shown."""
+UNCHECKED: Final = "not checked, unless declared: "
+"""The start of the keys in `_counts` that name a feature which the user can declare."""
 MOST_NAMED: Final = 40
 """The number of features that the summary names as left out. It counts the others."""
 
@@ -44,14 +46,22 @@ def leave_out(feature: str) -> None:
     _counts[_LEFT_OUT + feature] = 1
 
 
+def unchecked(what: str, declaration: str) -> None:
+    """Name a property in the run's summary as unchecked, with the setting that switches it on."""
+    _counts[f"{UNCHECKED}{what} ({declaration})"] = 1
+
+
 def describe() -> str:
     """Return this process's remarks and their counts as one line, which is empty if it has none."""
-    counts = sorted(item for item in _counts.items() if not item[0].startswith(_LEFT_OUT))
+    uncounted = (_LEFT_OUT, UNCHECKED)
+    counts = sorted(item for item in _counts.items() if not item[0].startswith(uncounted))
     counted = ", ".join(f"{count} {what}" for what, count in counts)
     features = [what.removeprefix(_LEFT_OUT) for what in _counts if what.startswith(_LEFT_OUT)]
     named, more = ", ".join(sorted(features[:MOST_NAMED])), len(features[MOST_NAMED:])
     left_out = named and _LEFT_OUT + named + f" and {more} more" * bool(more)
-    return "; ".join(filter(None, (counted, left_out)))
+    undeclared = [what.removeprefix(UNCHECKED) for what in _counts if what.startswith(UNCHECKED)]
+    not_checked = UNCHECKED + ", ".join(sorted(undeclared)) if undeclared else ""
+    return "; ".join(filter(None, (counted, left_out, not_checked)))
 
 
 def untested(reason: str) -> None:
