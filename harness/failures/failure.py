@@ -20,6 +20,7 @@ from fuzzfarm.harness.failures import case_report, masking_note, ownership
 from fuzzfarm.harness.failures.handled_errors import is_known
 from fuzzfarm.harness.failures.native_stack import native_calls
 from fuzzfarm.harness.failures.statement import failing
+from fuzzfarm.harness.failures.suppressed import suppressed_by
 from fuzzfarm.targets.support.private_copies import usual_module
 from fuzzfarm.targets.toolkit import trial_evidence
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -64,6 +65,7 @@ _OPTIONAL = (
     "evidence",
     "case",
     "application",
+    "suppressed",
 )
 """The fields that a record lacks if they are empty."""
 
@@ -110,6 +112,8 @@ class Failure:
     - `case`: the test and the test case, once a failure of a Hypothesis test has been replayed.
     - `application`: the modules of the web application that has failed. They count as the
       subject's, even if they are installed.
+    - `suppressed`: the exception that a violation has replaced with `from None`. Only groups use
+      it, so it has no part in the crash ID.
     """
 
     kind: str
@@ -131,6 +135,7 @@ class Failure:
     evidence: trial_evidence.Evidence | None = None
     case: case_report.CaseReport | None = None
     application: tuple[str, ...] = ()
+    suppressed: Failure | None = None
 
     @property
     def short_text(self) -> str:
@@ -153,10 +158,8 @@ def to_record(failure: Failure) -> dict[str, Any]:
     record["culprit"] = failure.culprit and plain(failure.culprit)
     record["evidence"] = failure.evidence and failure.evidence.to_record()
     record["case"] = failure.case and case_report.to_record(failure.case)
-    for name in _OPTIONAL:
-        if not record[name]:
-            del record[name]
-    return record
+    record["suppressed"] = failure.suppressed and to_record(failure.suppressed)
+    return {name: value for name, value in record.items() if value or name not in _OPTIONAL}
 
 
 def plain(fact: Any) -> dict[str, Any]:
@@ -192,6 +195,7 @@ def from_record(record: dict[str, Any]) -> Failure:
         evidence=trial_evidence.from_record(record["evidence"]) if "evidence" in record else None,
         case=case_report.from_record(record["case"]) if "case" in record else None,
         application=tuple(map(str, record.get("application", ()))),
+        suppressed=from_record(record["suppressed"]) if "suppressed" in record else None,
     )
 
 
@@ -231,6 +235,8 @@ def qualified(cls: type) -> str:
 def from_exception(error: BaseException) -> Failure:
     """Return the failure for a live exception, including its chain and the members of groups."""
     failure = dataclasses.replace(_describe(error, set(), 0), text=_text(error))
+    if (hidden := suppressed_by(error, MAX_CHAIN)) is not None:
+        failure = dataclasses.replace(failure, suppressed=_describe(hidden, set(), 0))
     evidence = getattr(error, "__dict__", {}).get("evidence")  # a compiled class may have none
     has_evidence = isinstance(evidence, trial_evidence.Evidence)
     return dataclasses.replace(failure, evidence=evidence) if has_evidence else failure

@@ -192,8 +192,14 @@ def _texts(failure: Failure) -> Iterator[str]:
     yield from _code(failure)
 
 
+def _stored(failure: Failure) -> Iterator[Failure]:
+    yield from links(failure)
+    if failure.suppressed is not None:
+        yield from links(failure.suppressed)
+
+
 def _outputs(failure: Failure) -> Iterator[str]:
-    for link in links(failure):
+    for link in _stored(failure):
         yield from (link.type, link.about, link.message, link.text, link.former)
         if link.evidence is not None:  # the text may be cut, and it indents the logs
             yield from (*link.evidence.lines(), *(log for _, log in link.evidence.logs))
@@ -202,7 +208,7 @@ def _outputs(failure: Failure) -> Iterator[str]:
 def _code(failure: Failure) -> Iterator[str]:
     if failure.case is not None:
         yield from failure.case.texts()
-    for link in links(failure):
+    for link in _stored(failure):
         for frame in (*link.frames, *filter(None, [link.culprit])):
             yield from (frame.module, frame.function, frame.file, frame.statement, frame.source)
 
@@ -210,7 +216,7 @@ def _code(failure: Failure) -> Iterator[str]:
 def _variables(failure: Failure, masker: Masker) -> set[str]:
     """Return the variables whose secrets are in the failure. One search covers most failures."""
     found = masker.find("\n".join(dict.fromkeys(_texts(failure))))
-    for link in links(failure):
+    for link in _stored(failure):
         for text, limit in ((link.message, MAX_MESSAGE), (link.text, MAX_TEXT)):
             found += masker.find(text, cut=True) if len(text) >= limit else []
     return {one.variable for one in found}
@@ -231,6 +237,7 @@ def _replaced(failure: Failure, masker: Masker) -> Failure:
         former=masker.text(failure.former),
         chain=tuple(_replaced(link, masker) for link in failure.chain),
         members=tuple(_replaced(link, masker) for link in failure.members),
+        suppressed=failure.suppressed and _replaced(failure.suppressed, masker),
     )
 
 

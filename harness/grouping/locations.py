@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 import collections
+import dataclasses
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.failures import databases
-from fuzzfarm.harness.failures.failure import NATIVE, Frame
-from fuzzfarm.harness.failures.fingerprint import blamed, template
-from fuzzfarm.harness.failures.frames import Sieve, is_test_code, qualified_place
+from fuzzfarm.harness.failures.failure import NATIVE, Failure, Frame
+from fuzzfarm.harness.failures.fingerprint import blamed, fingerprint, template
+from fuzzfarm.harness.failures.frames import OURS, Sieve, is_test_code, qualified_place
 from fuzzfarm.harness.failures.origin import origin, replaced_error, resolved
 from fuzzfarm.harness.failures.ownership import INSTALLED_FILE, is_under_test
 from fuzzfarm.harness.failures.statement import raises
@@ -47,14 +48,16 @@ class Site(NamedTuple):
 
 
 def site_of(crash: Crash) -> Site | None:
-    """Return where a crash began. A violation is raised by its check, so it has no site."""
+    """Return where a crash began. A violation has a site only if it stands for an exception."""
     failure, own = resolved(crash.example.failure), crash.example.own
     if error := replaced_error(failure):
         frame = blamed(failure, own)
         # A framework rejects the different mistakes of all handlers in one `raise`.
         return Site(frame, error.type, "") if frame and not raises(frame.source) else None
     if crash.kind == "oracle":
-        return None
+        site = _raised_in_subject(crash)
+        # One `raise` rejects many inputs, rightly or for different wrong reasons.
+        return site._replace(message="") if site and not raises(site.frame.source) else None
     if crash.kind != "exception" or failure.tool:
         frame = blamed(failure, own)
         return Site(frame, failure.type, "") if frame else None
@@ -67,18 +70,70 @@ def site_of(crash: Crash) -> Site | None:
     return Site(frame, link.type, template(link.message))
 
 
+def _exception_of(crash: Crash) -> Failure | None:
+    """Return the exception of a crash, or the one that its check has reported as a violation."""
+    failure = resolved(crash.example.failure)
+    if failure.tool or _is_of_request(crash):
+        return None
+    if failure.suppressed is not None:
+        failure = resolved(failure.suppressed)
+    links = (failure, *failure.chain)
+    for at, link in enumerate(links):
+        if link.kind != "oracle":
+            error = dataclasses.replace(link, chain=links[at + 1 :], via="")
+            return error if link.kind == "exception" else None
+    return None
+
+
+def _raised_in_subject(crash: Crash) -> Site | None:
+    """Return the innermost line of the subject's packages that an exception passed, with its
+    whole message.
+
+    Subjects of one package instrument different modules of it, so all its modules count.
+    """
+    if (error := _exception_of(crash)) is None:
+        return None
+    own = tuple(it if it.startswith(OURS) else it.partition(".")[0] for it in crash.example.own)
+    sieve = Sieve(error, own)
+    link = origin(error, sieve)
+    names = sieve.names(link.frames, also_raisers=True)
+    frame = databases.sender(link, names) or next(reversed(names), None)
+    if frame is None or not (frame.project or is_under_test(frame.module, frame.file, own)):
+        return None
+    return Site(frame, link.type, link.message)
+
+
+def _exception_facts(crash: Crash) -> Iterator[tuple[str, float]]:
+    """Yield the facts that hold however a check has reached or worded an exception."""
+    site, error = _raised_in_subject(crash), _exception_of(crash)
+    if site is None or error is None or not site.frame.source:
+        return
+    if site.type == "RecursionError":  # its innermost line is arbitrary
+        yield f"exceed the stack in a {fingerprint(error, ()).rpartition('|')[2]}", 3.0
+    elif raises(site.frame.source):
+        yield f'raise {site.type} "{site.message}" in {site.place}', 3.0
+    else:
+        yield _in_line(site), 3.0
+
+
+def _in_line(site: Site) -> str:
+    return f"begin in the line `{site.frame.source}` of {site.place}"
+
+
 def same_location(crashes: Sequence[Crash]) -> Iterator[Clue]:
     """Yield the clues from the stacks of crashes."""
     sites = {crash.id: site for crash in crashes if (site := site_of(crash))}
     inexact = {crash.id for crash in crashes if not _is_of_request(crash)}
 
     def facts(crash: Crash) -> Iterator[tuple[str, float]]:
-        site = sites[crash.id]
+        yield from _exception_facts(crash)
+        if (site := sites.get(crash.id)) is None:
+            return
         if is_in_framework(crash, site.frame):
             # One line passes on each handler's status, headers and body, whatever is wrong.
             yield f"raise {site.type} in line {site.frame.line} of {site.place}", 3.0
         elif site.frame.source:
-            yield f"begin in the line `{site.frame.source}` of {site.place}", 3.0
+            yield _in_line(site), 3.0
         elif site.frame.line:
             yield f"begin in line {site.frame.line} of {site.place}", 3.0
         if crash.id in inexact and site.message and site.type != "AssertionError":
@@ -87,8 +142,7 @@ def same_location(crashes: Sequence[Crash]) -> Iterator[Clue]:
             # One function often has several bugs, so this only supports other evidence.
             yield f"begin in the function {site.place}", 0.0
 
-    located = [crash for crash in crashes if crash.id in sites]
-    for (fact, weight), members in sharing(located, facts):
+    for (fact, weight), members in sharing(crashes, facts):
         yield Clue(ids(members), fact, weight)
     yield from _near({crash: site for crash, site in sites.items() if crash in inexact})
 

@@ -61,4 +61,5 @@ class Translator:
             culprit=failure.culprit and frames[failure.culprit],
             chain=tuple(map(self.failure, failure.chain)),
             members=tuple(map(self.failure, failure.members)),
+            suppressed=failure.suppressed and self.failure(failure.suppressed),
         )

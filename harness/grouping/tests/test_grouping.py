@@ -2,6 +2,7 @@
 
 import dataclasses
 import json
+import linecache
 import random
 
 import pytest
@@ -9,7 +10,7 @@ import pytest
 from fuzzfarm.harness.crashes import rulings, store
 from fuzzfarm.harness.crashes.crash import Bisection, Occurrence, Trial, of, tried
 from fuzzfarm.harness.crashes.rulings import Accepted, Rulings, Split, Ungrouped
-from fuzzfarm.harness.failures.failure import Failure, Frame, from_exception
+from fuzzfarm.harness.failures.failure import Failure, Frame, from_exception, from_record, to_record
 from fuzzfarm.harness.grouping import traces
 from fuzzfarm.harness.grouping.groups import SEVERITIES, SuspiciousLine, groups_of
 from fuzzfarm.harness.home import open_home
@@ -219,3 +220,59 @@ def test_decisions_overrule_groups(home, tmp_path, monkeypatch):
     assert [len(group.members) for group in groups] == [2, 1, 1, 1]
     assert groups[-1].simplest.id == found[0].id
     assert "ungrouped" not in rulings.write(tmp_path, rulings.NONE).read_text()
+
+
+SHOP = """
+def item(text):
+    return text[9]
+def parse(text):
+    return item(text) if text else int(text)
+def expect(text):
+    raise_error(text)
+def raise_error(text):
+    raise ValueError(f"cannot parse {text}")
+def descend(text):
+    return descend(text) if text else descend(text)
+"""
+
+
+def reported(function, text, key="", *, hides=True):
+    """Return the crash of a check that calls the subject, and may reword its exception."""
+    linecache.cache["shop.py"] = (0, None, SHOP.splitlines(keepends=True), "shop.py")
+    exec(compile(SHOP, "shop.py", "exec"), shop := {"__name__": "shop"})
+    try:
+        try:
+            shop[function](text)
+        except Exception as error:
+            if not key:
+                raise
+            raise Violation(key) from (None if hides else error)
+    except Exception as error:
+        return crash(from_record(json.loads(json.dumps(to_record(from_exception(error))))))
+
+
+def test_one_exception_is_one_group_however_checks_word_it(home):
+    same = [
+        reported("parse", "a"),
+        reported("parse", "b", "a bracket is open"),
+        reported("item", "c", "the walk fails", hides=False),
+    ]
+    group, _ = groups_of(home, [*same, reported("parse", "", "nothing is read")])
+    assert {it.id for it in group.members} == {it.id for it in same}
+    assert group.evidence[0] == "All 3 crashes begin in the line `return text[9]` of shop.item."
+    assert same[1].id == violation("a bracket is open").id
+    assert sizes(home, [reported("descend", "a"), reported("descend", "", "too deep")]) == [2]
+
+
+def test_one_raise_statement_joins_only_equal_errors(home):
+    found = [reported("expect", text, key) for text, key in ("ax", "ay", "bz")]
+    assert sizes(home, found) == [1, 2]
+
+
+def test_subjects_that_instrument_different_modules_share_a_line_of_their_package(home):
+    inner = Frame("shop.text", "item", 3, "shop/text.py", "text[9]", "return text[9]")
+    found = []
+    for name in ("shop.reader", "shop.writer"):
+        frames = (Frame(name, "run", 5, f"{name}.py", "item(a)", "item(a)"), inner)
+        found.append(crash(Failure("exception", "IndexError", frames=frames), own=(name,)))
+    assert (len({it.id for it in found}), sizes(home, found)) == (2, [2])
