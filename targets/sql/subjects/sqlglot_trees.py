@@ -22,6 +22,10 @@ OPERATORS: Final = frozenset(
         *("JSONBContains", "ArrayContainsAll", "AtTimeZone", "Collate", "Bracket", "Dot", "Cast"),
     )
 )
+_TRANSPARENT: Final = frozenset(
+    ("Paren", "Column", "Identifier", "Literal", "Var", "Parameter", "Placeholder")
+)
+"""The nodes whose shape is that of their content."""
 _NAME: Final = re.compile(r"(?<![A-Za-z0-9_$])(?:[tcxfs][1-3])(?![A-Za-z0-9_$])", re.IGNORECASE)
 """A name that the grammars generate. A tag between dollar signs is not a name."""
 COMMENT: Final = re.compile(r"/\*.*?\*/|--[^\n]*", re.DOTALL)
@@ -51,39 +55,48 @@ def _flat(shapes: collections.Counter[str]) -> list[str]:
     return re.findall(r"[\w.']+", " ".join(shapes.elements()))
 
 
-def _outermost(value: Any) -> Iterator[str]:
-    if isinstance(value, list):
-        for item in value:
-            yield from _outermost(item)
-    elif hasattr(value, "args"):
-        if type(value).__name__ in OPERATORS:
+def _outermost(tree: Any) -> Iterator[str]:
+    """Yield the shapes in a tree. A chain of operators is as deep as it is long, so this loops."""
+    waiting = [tree]
+    while waiting:
+        value = waiting.pop()
+        if isinstance(value, list):
+            waiting += reversed(value)
+        elif type(value).__name__ in OPERATORS:
             inner: list[Any] = []
             yield _shape(value, inner)
-            yield from _outermost(inner)
-        else:
-            for item in value.args.values():
-                yield from _outermost(item)
+            waiting.append(inner)
+        elif hasattr(value, "args"):
+            waiting += reversed(value.args.values())
 
 
-def _shape(value: Any, inner: list[Any]) -> str:
+def _shape(root: Any, inner: list[Any]) -> str:
     """Return the operator structure as text. Children of other nodes are appended to `inner`."""
-    name = type(value).__name__
-    if name in ("Paren", "Column", "Identifier", "Literal", "Var", "Parameter", "Placeholder"):
-        this = value.args.get("this")
-        if hasattr(this, "args"):
-            return _shape(this, inner)
-        return str(this).lower().replace(" ", "_") or "''"
-    if name not in OPERATORS:
-        inner.append(list(value.args.values()))
-        return "_"
-    operands = []
-    for key, item in value.args.items():
-        if key in ("to", "format"):
-            continue  # a type or format is not an operand
-        for operand in item if isinstance(item, list) else [item]:
-            if hasattr(operand, "args"):
-                operands.append(_shape(operand, inner))
-    return f"{name}({' '.join(operands)})"
+    parts: list[str] = []
+    waiting = [root]
+    while waiting:
+        value = waiting.pop()
+        name = type(value).__name__
+        if isinstance(value, str):
+            parts.append(value)
+        elif name in _TRANSPARENT:
+            this = value.args.get("this")
+            is_node = hasattr(this, "args")
+            waiting.append(this if is_node else str(this).lower().replace(" ", "_") or "''")
+        elif name in OPERATORS:
+            spaced = [part for operand in _operands(value) for part in (" ", operand)][1:]
+            waiting += [")", *reversed(spaced), f"{name}("]
+        else:
+            inner.append(list(value.args.values()))
+            parts.append("_")
+    return "".join(parts)
+
+
+def _operands(operator: Any) -> Iterator[Any]:
+    for key, item in operator.args.items():
+        if key not in ("to", "format"):  # a type or format is not an operand
+            items = item if isinstance(item, list) else [item]
+            yield from (operand for operand in items if hasattr(operand, "args"))
 
 
 def lost_names(text: str, written: str) -> list[str]:

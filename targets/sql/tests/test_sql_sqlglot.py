@@ -17,6 +17,7 @@ from fuzzfarm.targets.sql.subjects import jsonpaths, metadata_inputs, rows, sqlg
 from fuzzfarm.targets.sql.subjects.sqlglot_jsonpath import sqlglot_jsonpath, unfinished
 from fuzzfarm.targets.sql.subjects.sqlglot_optimize import _Optimizer, sqlglot_optimize
 from fuzzfarm.targets.sql.subjects.sqlglot_parse import RoundTrip, Sqlglot, Transpile
+from fuzzfarm.targets.sql.subjects.sqlglot_trees import regrouped
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 
@@ -226,3 +227,10 @@ def test_the_current_release_runs(make: Any, inputs: Any) -> None:
             check(inputs.mutate(b"", 300, rng), subject)
         except (Violation, ValueError, IndexError):
             continue  # a bug in the subject
+
+
+def test_trees_of_any_depth_are_compared() -> None:
+    chain = "SELECT c1" + " - 1" * 3000
+    plain, bracketed = (Sqlglot().parse(chain + end, "") for end in (" - 2 - 3", " - (2 - 3)"))
+    assert regrouped(plain, plain) is None
+    assert regrouped(plain, bracketed) == "Sub over Sub"
