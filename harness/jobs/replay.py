@@ -8,6 +8,7 @@ import pathlib
 import select
 from collections.abc import Sequence
 
+from fuzzfarm.harness.exit_status import BrokenCheckError
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.masked import remember
 from fuzzfarm.harness.jobs.plan import Job
@@ -127,6 +128,8 @@ class Replayer(abc.ABC):
 
     def error_of(self, outcome: Outcome) -> FarmError:
         """Return the error for an input that could not be run."""
+        if outcome.exit_code == BrokenCheckError.exit_code:
+            return BrokenCheckError(outcome.refused)
         kind = MissingError if outcome.exit_code == MissingError.exit_code else FarmError
         is_given = self._job.selected.subject.argument
         looked = f"; the working directory was {pathlib.Path.cwd()}" if is_given else ""

@@ -15,6 +15,8 @@ class Owed(enum.StrEnum):
     """A regression input of a test that the job's own paths or options leave out."""
     FINDING = "finding"
     """A failure that still had to be confirmed, or a program that had to be compared."""
+    CHECK = "check"
+    """An exception of a built-in check itself, which has left inputs without a verdict."""
     FILE = "changed file"
     STATEMENT = "changed statement"
     """Evidence names it by its index in `Focus.points`."""

@@ -134,7 +134,15 @@ class Account:
                 if success is not None and not success["tested"]:
                     item["never_succeeded"] = success["detail"]
                 yield item
-        yield from (*self._plan.omitted, *concluded)
+        yield from (*self._check_errors(), *self._plan.omitted, *concluded)
+
+    def _check_errors(self) -> Iterable[Item]:
+        """Return one item for each bug of a check, however many jobs have met it."""
+        found: dict[str, Item] = {}
+        for (kind, job, name), item in sorted(self._reports.items()):
+            if kind == Owed.CHECK:
+                found.setdefault(name, not_tested(kind, name, item["detail"], BROKEN, job))
+        return found.values()
 
     def _job(self, job: Job, code: int) -> Item:
         name = job.name

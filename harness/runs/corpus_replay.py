@@ -26,6 +26,7 @@ from fuzzfarm.harness.events.events import (
     Noticed,
     Progress,
 )
+from fuzzfarm.harness.exit_status import BROKEN
 from fuzzfarm.harness.home import Home, home_option
 from fuzzfarm.harness.jobs import input_files, replay_cases
 from fuzzfarm.harness.jobs.input_files import Input
@@ -126,7 +127,11 @@ class CorpusReplay:
         return any(map(path.is_relative_to, (*self._files, *self._options.seeds)))
 
     def _judge(self, job: Job, item: Input, outcome: Outcome) -> Iterator[Event]:
-        if outcome.refused is not None:
+        if outcome.refused is not None and outcome.exit_code == BROKEN:
+            name, _, detail = outcome.refused.partition(": ")
+            yield Evidence(Owed.CHECK, (name,), False, detail)
+            yield Noticed(f"{item.name} has no verdict, because of a bug in fuzzfarm")
+        elif outcome.refused is not None:
             yield Noticed(f"{item.name} was not run: {outcome.refused}")
         if outcome.failure is None:
             return

@@ -13,16 +13,18 @@ from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING
 
 from fuzzfarm.harness.failures.case_report import CaseReport, Cause
+from fuzzfarm.harness.failures.check_errors import check_error
 from fuzzfarm.harness.failures.failure import Failure, to_record
 from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.harness.failures.unnamed import Variety
 from fuzzfarm.harness.protocol.channel import Channel
-from fuzzfarm.harness.protocol.messages import Blocked, Occurrence
+from fuzzfarm.harness.protocol.evidence import Owed
+from fuzzfarm.harness.protocol.messages import Blocked, Evidence, Occurrence
 from fuzzfarm.harness.workers import confinement, servers
 from fuzzfarm.harness.workers.failing_inputs import FailingInputs
 from fuzzfarm.harness.workers.failure_paths import MAX_PATHS, path_of
 from fuzzfarm.harness.workers.leak_detection import leaks
-from fuzzfarm.targets.toolkit import doubts, input_sequences
+from fuzzfarm.targets.toolkit import doubts, input_sequences, remarks
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.workers.stopped_executions import Aftermath
@@ -71,6 +73,7 @@ class FailureRecorder:
         self._smallest: dict[str, int] = {}
         self._reports: dict[str, int] = {}
         self._variety = Variety()
+        self._check_errors: set[str] = set()
         self._blocked = self._blocked_reported = 0
         self._aftermath: Aftermath | None = None
         confinement.on_block(self._follow_block)
@@ -150,7 +153,7 @@ class FailureRecorder:
 
         End the worker instead if the error comes from a resource that a leak has used up.
         """
-        if servers.is_undecided(error) or self.is_expected(error):
+        if servers.is_undecided(error) or self.is_expected(error) or self._is_of_check(error):
             return True
         if self._leaks is not None and isinstance(error, leaks.SHORTAGES):
             let_go(error)
@@ -159,6 +162,16 @@ class FailureRecorder:
             return False
         if self._aftermath is None or not self._aftermath.has_counted:
             self._count_blocked()
+        return True
+
+    def _is_of_check(self, error: BaseException) -> bool:
+        """Return whether the error is a bug of a built-in check, and report it the first time."""
+        if (found := check_error(error, self._own)) is None:
+            return False
+        remarks.untested(f"of a bug in fuzzfarm: {found.name}")
+        if found.name not in self._check_errors:
+            self._check_errors.add(found.name)
+            self._channel.send(Evidence(Owed.CHECK, (found.name,), False, found.detail))
         return True
 
     def _follow_block(self) -> None:

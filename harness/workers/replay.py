@@ -24,6 +24,7 @@ import traceback
 from collections.abc import Callable
 from typing import Any, TextIO
 
+from fuzzfarm.harness.failures.check_errors import check_error
 from fuzzfarm.harness.failures.failure import to_record
 from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.harness.protocol import case_log, last_input, outlines
@@ -156,6 +157,9 @@ def _report(
         let_go(error)
         if blocked := confinement.blocked_attempt(error):  # it neither passed nor failed
             channel.send(Refused(f"{UNFINISHED}: {blocked}", MissingError.exit_code))
+            return
+        if found := check_error(error, loaded.own):
+            channel.send(Refused(f"{found.name}: {found.detail}", INTERNAL_ERROR))
             return
     failure = None if error is None else servers.failure_of(error)
     if failure is None:

@@ -18,6 +18,7 @@ from fuzzfarm.harness.commands.sandbox_option import consent, no_sandbox
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.crash_json import to_json
 from fuzzfarm.harness.crashes.folder import read
+from fuzzfarm.harness.exit_status import BROKEN
 from fuzzfarm.harness.home import Home, default_root, home_option, open_home
 from fuzzfarm.harness.output.presentation import presenting
 from fuzzfarm.targets.discovery.registry import discover
@@ -103,6 +104,8 @@ def command(
         click.echo(json.dumps(_record(intake.account, store), indent=1))
     else:
         _print_result(intake.account, store, home)
+    if intake.account.has_check_error:
+        return BROKEN
     return 2 if intake.account.refused else 0
 
 

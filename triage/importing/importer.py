@@ -12,6 +12,7 @@ from fuzzfarm.harness.crashes import rulings
 from fuzzfarm.harness.crashes.crash import AS, Crash, Seen
 from fuzzfarm.harness.crashes.rulings import Rulings
 from fuzzfarm.harness.crashes.store import Problem, advice, bring_up_to_date, crashes, join
+from fuzzfarm.harness.exit_status import BrokenCheckError
 from fuzzfarm.harness.grouping import traces
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.plan import Job
@@ -38,6 +39,13 @@ class Account:
     passed: list[str] = dataclasses.field(default_factory=list)
     """The names of the raw inputs that did not fail."""
     refused: list[Refused] = dataclasses.field(default_factory=list)
+    has_check_error: bool = False
+    """Whether a bug of fuzzfarm has kept an input from being judged."""
+
+    def add_check_error(self, label: str, error: BrokenCheckError) -> None:
+        """Record an input on which a built-in check has failed by its own fault."""
+        self.refused.append(Refused(label, str(error)))
+        self.has_check_error = True
 
     def report(self, crash: str, *, new: bool = False, changed: bool = False) -> None:
         """Record the outcome for a crash. Within one import, new outranks changed and unchanged."""
@@ -158,7 +166,13 @@ class Intake:
                 run = run_of(job, data)
                 if run in known and _covers(known[run][1], entry.time_s):
                     account.report(known[run][0])
-                elif found := crash_of(self._home, job, replayer, entry, data):
+                    continue
+                try:
+                    found = crash_of(self._home, job, replayer, entry, data)
+                except BrokenCheckError as error:
+                    account.add_check_error(entry.label, error)
+                    continue
+                if found:
                     known |= _occurrences(self._merged(found))
                 else:
                     account.passed.append(entry.label)
@@ -171,7 +185,13 @@ class Intake:
         A report of a crash that the job already has is not stored.
         """
         data = report.data
-        if data is not None and (found := crash_of(self._home, job, replayer, report.entry, data)):
+        try:
+            entry = report.entry
+            found = None if data is None else crash_of(self._home, job, replayer, entry, data)
+        except BrokenCheckError as error:
+            self.account.add_check_error(report.entry.label, error)
+            return
+        if found:
             self._merged(found)
             return
         name = occurrence(job, report.failure, b"", report.run, report.entry.time_s).crash
