@@ -51,6 +51,8 @@ class Server:
     """Returns the context of one execution, which reports the death of a user's server."""
     root_name: bytes = b""
     """The name of the user's own root, if the server does not serve the test site."""
+    refuses_links: bool = False
+    """Whether the user has declared that no symbolic link may be followed out of the root."""
 
     def __post_init__(self) -> None:
         mounted.announce(self.mounts)

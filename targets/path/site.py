@@ -153,7 +153,8 @@ def make() -> Site:
 def make_public() -> Site:
     """Create a test site with the control file, once, which a server of any user can read."""
     site = Site(own_folder(PREFIX))
-    _write(site.lenient / CONTROL, CONTROL_TEXT)
+    for root in (site.strict, site.lenient):
+        _write(root / CONTROL, CONTROL_TEXT)
     _fill(site.base)
     for root in (site.strict, site.lenient):
         (root / "odd" / "socket").unlink()  # no real root has one, and status 500 is fair for it

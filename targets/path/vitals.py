@@ -51,6 +51,8 @@ class Vitals:
         self._streak = 0
         self.canaries: str | None = ""
         """Why the canaries cannot be reached, "" if they can, or None if that is unknown."""
+        self.links_declaration = ""
+        """The settings that would let `contain` check symbolic links, or "" if none are lacking."""
 
     def note(self, answer: Answer) -> Answer:
         """Record a response, and return it."""
@@ -66,6 +68,8 @@ class Vitals:
     def execution(self, *, needs_canaries: bool = False) -> Iterator[None]:
         """Count this execution as untested if it passes without a usable response or canaries."""
         self._first = None
+        if needs_canaries and self.links_declaration:
+            remarks.unchecked("symbolic links", self.links_declaration)
         yield
         if reason := self._reason() or (self.canaries if needs_canaries else ""):
             remarks.untested(reason)

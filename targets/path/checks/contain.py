@@ -13,6 +13,7 @@ import urllib.parse
 from typing import Final
 
 from fuzzfarm.targets.path.answer import Answer
+from fuzzfarm.targets.path.checks.links import require_unfollowed
 from fuzzfarm.targets.path.checks.markup import injected
 from fuzzfarm.targets.path.checks.wording import reworded
 from fuzzfarm.targets.path.interface import Server
@@ -74,6 +75,8 @@ def require_contained(request: Request, answer: Answer, server: Server) -> None:
     """
     text = b"\n".join([answer.body, *(b"%b: %b" % header for header in answer.headers)])
     sent = _request_bytes(request)
+    if server.refuses_links:
+        require_unfollowed(sent, text, server.site)
     marker = _MARKER.search(text)
     if marker is not None and marker[0] not in sent:
         raise reworded(

@@ -20,6 +20,8 @@ from fuzzfarm.targets.toolkit.servers.settings import TABLE, ServerSettings, fro
 from fuzzfarm.targets.toolkit.servers.usage import watched
 
 PLANT: Final = "run `python -m fuzzfarm.targets.path.canaries ROOT` with the folder in `root`"
+REFUSE: Final = 'links = "refuse"'
+TEST_SITE: Final = "with {root} in the command, and without the key `root`"
 
 
 def server(record: Mapping[str, Any]) -> Server:
@@ -38,6 +40,7 @@ class _Configured:
         self._own_root = _own_root(settings)
         self._site = test_site
         self._serves_site = self._own_root is None and settings.mentions("root")
+        self._refuses_links = _refuses_links(settings, serves_site=self._serves_site)
         self._server = open_server(settings, prepare=self._prepare)
         self._client = (
             tcp.LaunchedClient(self._server)
@@ -47,6 +50,8 @@ class _Configured:
         self._is_surveyed = False
         self._vitals = vitals = Vitals()
         vitals.canaries = None
+        if not self._refuses_links:
+            vitals.links_declaration = REFUSE if self._serves_site else f"{REFUSE} {TEST_SITE}"
         self.subject = Server(
             settings.name,
             lambda request: vitals.note(self._client.ask(request)),
@@ -55,10 +60,12 @@ class _Configured:
             vitals=vitals,
             watch=self._watch,
             root_name=os.fsencode(self._own_root.name) if self._own_root else b"",
+            refuses_links=self._refuses_links,
         )
 
     def _prepare(self, _folder: pathlib.Path) -> dict[str, object]:
-        return {"root": self._own_root or self._site.lenient}
+        test_root = self._site.strict if self._refuses_links else self._site.lenient
+        return {"root": self._own_root or test_root}
 
     @contextlib.contextmanager
     def _watch(self) -> Iterator[None]:
@@ -106,6 +113,16 @@ def _mount(settings: ServerSettings) -> bytes | None:
             'such as "/static", with percent escapes for spaces and other letters'
         )
     return mount.rstrip("/").encode()
+
+
+def _refuses_links(settings: ServerSettings, *, serves_site: bool) -> bool:
+    """Return whether the entry declares that links are refused, which needs the test site."""
+    where = f"[{TABLE}.{settings.name}]"
+    if settings.links not in ("follow", "refuse"):
+        raise FarmError(f'{where}: links is {settings.links!r}: write "follow" or "refuse"')
+    if settings.links == "refuse" and not serves_site:
+        raise FarmError(f"{where}: only the test site has links to check: use {REFUSE} {TEST_SITE}")
+    return settings.links == "refuse"
 
 
 def _own_root(settings: ServerSettings) -> pathlib.Path | None:

@@ -22,6 +22,8 @@ from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
 
 STDLIB = (sys.executable, "-m", "http.server", "{port}", "-b", "127.0.0.1", "-d")
+UNCHECKED = "not checked, unless declared: symbolic links "
+SIBLING = "link-sibling/secret.txt"
 FRAGILE = """
 import http.server, os, sys
 class Handler(http.server.SimpleHTTPRequestHandler):
@@ -82,7 +84,31 @@ def test_a_correct_nginx_passes_and_counts_as_tested(start):
     search(subject, 500)
     total.check(b"/assets/odd/socket", subject)
     assert sum(remarks.untested_counts().values()) < 50
-    assert not remarks.describe()
+    assert remarks.describe() == f'{UNCHECKED}(links = "refuse")'
+
+
+def test_following_links_is_one_crash_if_they_are_declared_refused(start):
+    subject = start(command=(*STDLIB, "{root}"), links="refuse")
+    keys = set()
+    for path in ("link-file.txt", "link-dir/", "link-dir/deep/note.txt", "packed.txt.gz", SIBLING):
+        with pytest.raises(Violation) as caught:
+            contain.check(f"/{path}".encode(), subject)
+        keys.add(caught.value.oracle)
+    assert keys == {"contain: follows a symbolic link out of the root"}
+    contain.check(b"/link-in.txt", subject)
+    assert (remarks.describe(), remarks.untested_counts()) == ("", {})
+
+
+def test_nginx_refuses_links_only_if_it_is_configured_to(start):
+    with pytest.raises(Violation, match="follows a symbolic link"):
+        search(start(**nginx("/assets/"), links="refuse"), 500)
+    entry = nginx("/assets/")
+    entry["files"] = {
+        name: text.replace("alias", "disable_symlinks on; alias")
+        for name, text in entry["files"].items()
+    }
+    search(start(**entry, links="refuse"), 500)
+    assert sum(remarks.untested_counts().values()) < 50
 
 
 def test_the_mount_is_found_if_it_is_a_usual_one(start):
@@ -98,7 +124,7 @@ def test_a_wrong_mount_gives_no_verdict(start):
 
 def test_an_unknown_root_is_reported(start):
     contain.check(b"/", start(command=(*STDLIB, "{dir}")))
-    assert remarks.describe() == f"1 {vitals.NO_CANARIES}"
+    assert remarks.describe().startswith(f"1 {vitals.NO_CANARIES}; {UNCHECKED}")
 
 
 def test_a_custom_root_needs_canaries(start, tmp_path):
@@ -134,7 +160,13 @@ def test_a_process_crash_is_reported_and_the_server_restarts(start, check):
     assert remarks.untested_counts() == {}
 
 
-@pytest.mark.parametrize("fields", [{"mount": "static"}, {"mount": "/a b"}, {"root": "/no/such"}])
+@pytest.mark.parametrize(
+    "fields",
+    [
+        *({"mount": "static"}, {"mount": "/a b"}, {"root": "/no/such"}),
+        *({"links": "never"}, {"links": "refuse", "root": "."}),
+    ],
+)
 def test_a_wrong_entry_is_rejected(start, fields):
     with pytest.raises(FarmError, match=next(iter(fields))):
         start(command=(*STDLIB, "{root}"), **fields)

@@ -71,6 +71,8 @@ class ServerSettings:
     """For `path`: the folder that the server serves."""
     mount: str = ""
     """For `path`: the URL prefix under which the server serves `root`."""
+    links: str = "follow"
+    """For `path`: whether the server may `follow` symbolic links out of its root, or `refuse`."""
 
     operation: str = ""
     """For `api` with a JSON Schema: the method and path that receive it, such as `POST /items`."""
