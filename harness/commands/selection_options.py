@@ -29,7 +29,7 @@ SAME_AS = (
     "Check that the function agrees with this one, which may be of another version: "
     "MODULE:FUNCTION, followed by @PACKAGE==VERSION or by @REVISION of Git."
 )
-FORMAT = "Generate a function's input with a built-in grammar, such as json, toml, sql or cron."
+FORMAT = "Generate the input of a function or harness with a built-in grammar, such as sql."
 ROOT = "Report input that makes a function or harness open a path outside DIR. Can be repeated."
 NO_DETECT = "Turn off an injection detector: shell, eval, pickle, path or all. Can be repeated."
 _FIELDS: Final = (

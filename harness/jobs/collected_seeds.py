@@ -1,4 +1,7 @@
-"""Writes the seeds that a subject collects from archives or from source code into a folder."""
+"""Writes the seeds that a subject collects from archives or from source code into a folder.
+
+A dictionary that is merged from two files is stored in the same way.
+"""
 
 from __future__ import annotations
 
@@ -9,19 +12,36 @@ import os
 import pathlib
 import shutil
 import tempfile
+from collections.abc import Iterable
 
 from fuzzfarm.harness.jobs import environment_locks
+from fuzzfarm.targets.toolkit import dictionaries, formats
 from fuzzfarm.targets.toolkit.kinds import Reference, Subject
 from fuzzfarm.targets.toolkit.references import load
 
 
 @functools.cache
 def folder_of(collect: Reference, subject: Subject, root: pathlib.Path) -> pathlib.Path:
-    """Return a folder below `root` with one file for each seed.
+    """Return a folder below `root` with one file for each seed."""
+    return _stored(load(collect)(subject), root)
+
+
+@functools.cache
+def merged_dictionary(own: pathlib.Path, format_name: str, root: pathlib.Path) -> pathlib.Path:
+    """Return a file below `root` with the words of a dictionary and those of a format.
+
+    Raise FarmError if the dictionary is malformed.
+    """
+    words = dict.fromkeys((*dictionaries.read(own), *formats.words_of(format_name)))
+    return next(_stored([dictionaries.written(words).encode()], root).iterdir())
+
+
+def _stored(contents: Iterable[bytes], root: pathlib.Path) -> pathlib.Path:
+    """Return a folder below `root` with one file for each content.
 
     The folder is named after its content and never changes, so parallel runs can share it.
     """
-    seeds = {hashlib.sha256(data).hexdigest(): data for data in load(collect)(subject)}
+    seeds = {hashlib.sha256(data).hexdigest(): data for data in contents}
     folder = root / hashlib.sha256("".join(sorted(seeds)).encode()).hexdigest()[:16]
     if environment_locks.use(folder):
         with contextlib.suppress(OSError):  # `fuzz clean` reads the time of the last use

@@ -22,7 +22,7 @@ from fuzzfarm.targets.discovery.requirements import installed, is_third_party, r
 from fuzzfarm.targets.discovery.selection import Selected, select
 from fuzzfarm.targets.frontends.cluster import describing as clusters
 from fuzzfarm.targets.support.platform import IS_LINUX
-from fuzzfarm.targets.toolkit import dictionaries, front_ends
+from fuzzfarm.targets.toolkit import dictionaries, formats, front_ends
 from fuzzfarm.targets.toolkit.front_ends import CommonSettings
 from fuzzfarm.targets.toolkit.kinds import (
     Inputs,
@@ -236,11 +236,25 @@ class Job:
         return self.selected.corpus
 
     @property
-    def dictionary(self) -> pathlib.Path | None:
+    def own_dictionary(self) -> pathlib.Path | None:
         """The path of the hand-written libFuzzer dictionary, or None if there is none."""
         name = self.inputs.dictionary
         path = self.selected.found.corpus / name if name else None
         return path if path is not None and path.is_file() else None
+
+    @property
+    def dictionary(self) -> pathlib.Path | None:
+        """The path of a dictionary with the job's own words and those of its format, if any."""
+        own, name = self.own_dictionary, CommonSettings.of_subject(self.selected.subject).format
+        path = formats.FORMATS[name].dictionary_path() if name else None
+        if path is None or own is None or own == pathlib.Path(path) or self.home is None:
+            return own or (pathlib.Path(path) if path else None)
+        from fuzzfarm.harness.jobs import collected_seeds
+
+        return collected_seeds.merged_dictionary(own, name, self._collected_in(self.home))
+
+    def _collected_in(self, home: pathlib.Path) -> pathlib.Path:
+        return home / "seeds" / self.selected.found.name / self.corpus
 
     @property
     def seeds(self) -> pathlib.Path:
@@ -248,7 +262,7 @@ class Job:
         if self.inputs.collect is not None and self.home is not None:
             from fuzzfarm.harness.jobs import collected_seeds
 
-            root = self.home / "seeds" / self.selected.found.name / self.corpus
+            root = self._collected_in(self.home)
             return collected_seeds.folder_of(self.inputs.collect, self.selected.subject, root)
         return self.selected.found.corpus / self.inputs.seeds
 
@@ -320,7 +334,7 @@ def make_remote_jobs(
 def _check_settings(jobs: Sequence[Job]) -> None:
     for job in jobs[:1]:
         job.sandbox()  # a mistake in the settings is reported before anything starts
-    for path in dict.fromkeys(job.dictionary for job in jobs if job.selected.is_users):
+    for path in dict.fromkeys(job.own_dictionary for job in jobs if job.selected.is_users):
         if path is not None:
             dictionaries.read(path)  # report a syntax error once, not in each worker
 

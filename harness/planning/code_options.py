@@ -40,8 +40,8 @@ def require_use(request: RunRequest, selections: Sequence[str]) -> None:
         if name == harness_arguments.OPTION or any(name in it.options for it in chosen):
             continue
         takers = [it for it in map(front_ends.named, front_ends.FRONT_ENDS) if name in it.options]
-        kinds = " or ".join("a function" if it.generates_calls else "a harness" for it in takers)
+        kinds = sorted({"a function" if it.generates_calls else "a harness" for it in takers})
         raise FarmError(
-            f"--{name} applies only to {kinds}, and none is selected: name one, as in fuzz run "
-            f"mylib:parse --{name} ..."
+            f"--{name} applies only to {' or '.join(kinds)}, and none is selected: name one, as in "
+            f"fuzz run mylib:parse --{name} ..."
         )

@@ -13,7 +13,7 @@ from collections.abc import Collection, Iterator, Mapping
 from typing import Any
 
 from fuzzfarm.targets.discovery import attached_servers, ignored
-from fuzzfarm.targets.discovery.own_code import selections_of
+from fuzzfarm.targets.discovery.own_code import recognized, selections_of
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.project import find_project
@@ -28,7 +28,7 @@ def notices() -> list[str]:
             hint = _hint(root, entry, _names(table), "remove it once the gate's base lacks it too")
             found.append(f"{ignored.SETTING}: {entry!r} matches nothing: {hint}")
     for setting, entry in _paths(table):
-        if not _exists(root, entry):
+        if not _exists(root, entry) and not (setting == "formats" and _is_in_folder(root, entry)):
             hint = _hint(root, entry, (), "correct the path, or remove it")
             found.append(f"`{setting}` in [tool.fuzzfarm]: {entry!r} matches nothing: {hint}")
     for entry in _strings(_table(table.get("distributed")).get("exclude")):
@@ -44,9 +44,10 @@ def _paths(table: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
     """Yield each path that the settings expect to exist, with the name of its setting."""
     builds = _tables(table.get("builds"))
     binaries = [path for build in builds for path in _strings(build.get("binaries"))]
-    for path in _table(table.get("arguments")):
-        if not any(ignored.covers(path, binary) for binary in binaries):  # it is yet to be built
-            yield "arguments", path
+    for setting in ("arguments", "formats"):
+        for path in _table(table.get(setting)):
+            if not any(ignored.covers(path, it) for it in binaries):  # it is yet to be built
+                yield setting, path
     for build in builds:
         yield from (("builds.sources", path) for path in _strings(build.get("sources")))
     for function in _tables(table.get("functions")):
@@ -113,6 +114,14 @@ def _is_name(entry: str, table: Mapping[str, Any]) -> bool:
         return pathlib.Path(name.partition("::")[0]).exists()
     try:
         return selections_of(name) != (name,)
+    except FarmError:
+        return False
+
+
+def _is_in_folder(root: pathlib.Path, entry: str) -> bool:
+    """Return whether `FOLDER:NAME` is a Go function or a cargo-fuzz target."""
+    try:
+        return ":" in entry and bool(recognized(f"{root}/{entry}"))
     except FarmError:
         return False
 

@@ -14,8 +14,8 @@ from fuzzfarm.targets.support.text_encoding import text_of
 SETTINGS = (
     *("targets", "tests", "servers", "nightly", "release", "audit", "apps"),
     *("sandbox", "secrets", "functions", "harnesses", "builds", "clusters", "distributed"),
-    "package",
-    *("arguments", "ignore"),
+    *("package", "subjects"),
+    *("arguments", "formats", "ignore"),
 )
 """The valid keys of the `[tool.fuzzfarm]` table."""
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import pathlib
 import re
+from collections.abc import Iterable
 from typing import Final
 
 from fuzzfarm.targets.support.errors import FarmError
@@ -45,6 +46,16 @@ def entries(text: str) -> list[bytes]:
                 f"line {number}: unknown escape in {line[:80]}: write {known}"
             ) from None
     return found
+
+
+def written(words: Iterable[bytes]) -> str:
+    r"""Return the text of a dictionary that libFuzzer accepts. Empty words are left out.
+
+    >>> print(written([b"a\n", b""]), end="")
+    "\x61\x0a"
+    """
+    escaped = ("".join(map("\\x{:02x}".format, word)) for word in words)
+    return "".join(f'"{word}"\n' for word in escaped if word)
 
 
 def _unescaped(escape: re.Match[bytes]) -> bytes:

@@ -60,6 +60,8 @@ class CommonSettings(Settings):
     """The modules of a harness in Python and of its helpers, which are not under test."""
     seeds: Sequence[str] = ()
     """The folders and zip files with the user's own seeds."""
+    format: str = ""
+    """The name of the built-in format whose seeds and words are added to the user's own."""
     flags: Mapping[str, int] | None = None
     """libFuzzer's flags, or None if the subject takes none."""
     companions_of: str = ""

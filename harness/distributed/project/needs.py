@@ -88,7 +88,7 @@ def needs_of(job: Job) -> Needs:
         needs.files.append(item.found.corpus)
     if described is not None:
         needs.files += map(pathlib.Path, (*described.files, *settings.seeds))
-        needs.files += filter(None, [job.dictionary])
+        needs.files += filter(None, [job.own_dictionary])
         options = user_code.split_options(parse(item.name).argument)[1]
         needs.files += map(user_code.located, options.get("dict", ()))
     if described is not None and (compiler := front_ends.compiler_of(item.name)):

@@ -21,8 +21,7 @@ def dictionary(spec: Spec, binary: Binary) -> pathlib.Path | None:
     if not spec.plain_mutations:
         words += sorted(set(strings(binary.elf)), key=lambda word: (len(word), word))[:MAX_WORDS]
         words += sorted(set(short_constants(binary.elf)))[:MAX_WORDS]
-    escaped = ("".join(map("\\x{:02x}".format, it)) for it in words if len(it) <= _LONGEST_BYTES)
-    text = "".join(f'"{word}"\n' for word in escaped if word)
+    text = dictionaries.written(word for word in words if len(word) <= _LONGEST_BYTES)
     path = pathlib.Path(spec.folder, "dictionary.txt")
     path.write_text(text, encoding="ascii")
     return path if text else None

@@ -6,6 +6,7 @@ import functools
 import pathlib
 from typing import Final
 
+from fuzzfarm.targets.discovery import harness_formats
 from fuzzfarm.targets.frontends.gofuzz import source
 from fuzzfarm.targets.support import user_code
 from fuzzfarm.targets.support.errors import FarmError
@@ -58,6 +59,7 @@ def _described(argument: str, root: pathlib.Path) -> Subject:
                 "function": function,
                 "memory_mib": memory_mib,
                 "seeds": [*map(str, seeds)],
+                "format": harness_formats.chosen_in(options),
                 "flags": {},
             },
             # The process reports its own limit, with a stack. The supervisor's is the last resort.

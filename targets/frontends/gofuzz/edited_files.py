@@ -69,9 +69,9 @@ def review(data: bytes, types: Sequence[str], *, is_seed: bool) -> str:
 
     `types` are those of the function's arguments, or empty if they are not known.
     """
-    wanted = [_SAME_TYPE.get(it, it) for it in types]
-    if is_seed and is_raw(data) and wanted in ([], ["[]byte"], ["string"]):
+    if is_seed and is_raw(data) and takes_raw(types):
         return ""
+    wanted = [_SAME_TYPE.get(it, it) for it in types]
     found = [_SAME_TYPE.get(it.type, it.type) for it in read(data)]
     if wanted and found != wanted:
         numbers = [number for number, _ in _lines(text_of(data))]
@@ -83,6 +83,11 @@ def review(data: bytes, types: Sequence[str], *, is_seed: bool) -> str:
     if data.startswith(HEADER):
         return ""
     return "line 1: `go test` would reject this file; save it as UTF-8, with the header first"
+
+
+def takes_raw(types: Sequence[str]) -> bool:
+    """Return whether raw bytes may fit arguments of these types, which are empty if unknown."""
+    return [_SAME_TYPE.get(it, it) for it in types] in ([], ["[]byte"], ["string"])
 
 
 def types_in(parameters: str) -> list[str]:

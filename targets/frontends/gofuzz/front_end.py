@@ -12,7 +12,7 @@ from typing import Final
 from fuzzfarm.targets.discovery.patterns import parse
 from fuzzfarm.targets.frontends.gofuzz import values
 from fuzzfarm.targets.frontends.gofuzz.settings import GoSettings
-from fuzzfarm.targets.frontends.gofuzz.source import functions_in, skipping_source
+from fuzzfarm.targets.frontends.gofuzz.source import files_with, skipping_source
 from fuzzfarm.targets.support.user_code import located, split_options
 from fuzzfarm.targets.toolkit.front_ends import BuildFiles, FailingInput, FrontEnd
 from fuzzfarm.targets.toolkit.kinds import Described
@@ -24,6 +24,7 @@ class GoPackages(FrontEnd):
     """The front end for the Fuzz functions of Go."""
 
     is_compiled = True
+    options = ("format",)
 
     def compiler(self, _subject: str) -> str:
         """Return `go`."""
@@ -49,12 +50,8 @@ class GoPackages(FrontEnd):
 
     def harness_files(self, described: Described) -> list[pathlib.Path]:
         """Return the test file that defines the Fuzz function."""
-        files = pathlib.Path(GoSettings.of(described.settings).folder).glob("*_test.go")
-        return [
-            file
-            for file in files
-            if GoSettings.of(described.settings).function in functions_in(file)
-        ]
+        settings = GoSettings.of(described.settings)
+        return files_with(pathlib.Path(settings.folder), settings.function)
 
     def reproduce_command(self, failing: FailingInput, folder: pathlib.Path) -> str:
         """Return the commands that install the input as a seed, and run it with `go test`."""

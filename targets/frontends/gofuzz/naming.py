@@ -7,7 +7,10 @@ import pathlib
 import re
 from typing import Final
 
+from fuzzfarm.targets.discovery import harness_formats
+from fuzzfarm.targets.discovery.harness_formats import Location
 from fuzzfarm.targets.discovery.own_code import Options
+from fuzzfarm.targets.frontends.gofuzz import edited_files, source
 from fuzzfarm.targets.frontends.gofuzz.source import TAGS_ADVICE, functions_in, is_test_file
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.inventory.roles import is_foreign
@@ -46,11 +49,40 @@ def recognize(text: str, options: Options) -> list[str]:
         fix = TAGS_ADVICE if functions_in(path, all_builds=True) else _EXAMPLE
         raise FarmError(f"{text} has no Fuzz function in this build: {fix}")
     own = {name: options[name] for name in FLAGS if options.get(name)}
+    located = [Location(it if it.is_dir() else it.parent, name) for it, name in chosen]
+    if options.get(harness_formats.OPTION) and located and not any(map(_takes_format, located)):
+        raise _unfit(located[0], "leave out --format, or name such a function")
     return [
         "gofuzz:fuzz@package://"
-        + with_options(portable(it if it.is_dir() else it.parent), {**own, "func": [name]})
-        for it, name in chosen
+        + with_options(portable(it.path), {**own, **_format_of(it, options), "func": [it.name]})
+        for it in located
     ]
+
+
+def _format_of(function: Location, options: Options) -> Options:
+    """Return the option with a function's format. A package's format skips unfit functions."""
+    file = next(iter(source.files_with(*function)), function.path)
+    found = harness_formats.options_for(file, options, function)
+    if not found or _takes_format(function):
+        return found
+    if Location(function.path.resolve(), function.name) in harness_formats.in_settings():
+        raise _unfit(function, f"remove it from [{harness_formats.TABLE}]")
+    return {}
+
+
+def _types(function: Location) -> list[str]:
+    return edited_files.types_in(source.parameters_of(str(function.path.resolve()), function.name))
+
+
+def _takes_format(function: Location) -> bool:
+    return edited_files.takes_raw(_types(function))
+
+
+def _unfit(function: Location, fix: str) -> FarmError:
+    return FarmError(
+        f"{function.name} takes ({', '.join(_types(function))}), but a format needs one []byte or "
+        f"string: {fix}"
+    )
 
 
 def packages_in(folder: pathlib.Path) -> list[pathlib.Path]:

@@ -48,6 +48,11 @@ def functions_in(path: pathlib.Path, *, all_builds: bool = False) -> list[str]:
     return [name for name in dict.fromkeys(names) if not name[4:5].islower()]
 
 
+def files_with(folder: pathlib.Path, function: str) -> list[pathlib.Path]:
+    """Return the test files of a package that define a Fuzz function in this build."""
+    return [file for file in sorted(folder.glob("*_test.go")) if function in functions_in(file)]
+
+
 @functools.lru_cache(maxsize=64)
 def parameters_of(folder: str, function: str) -> str:
     """Return the fuzzed parameters of a Fuzz function, or "" unless its source is plain to see."""

@@ -7,7 +7,7 @@ import pathlib
 import re
 from typing import Final
 
-from fuzzfarm.targets.discovery import harness_arguments
+from fuzzfarm.targets.discovery import harness_arguments, harness_formats
 from fuzzfarm.targets.discovery.own_code import Options
 from fuzzfarm.targets.frontends.libfuzzer import cargo_folders
 from fuzzfarm.targets.frontends.libfuzzer.cargo_folders import MANIFEST, Binary, Folder
@@ -30,6 +30,9 @@ def recognize(text: str, options: Options) -> list[str]:
             {
                 **flags,
                 **harness_arguments.options_for(binary.source, options),
+                **harness_formats.options_for(
+                    binary.source, options, harness_formats.Location(folder.path, binary.name)
+                ),
                 "bin": [binary.name],
             },
         )
@@ -69,6 +72,7 @@ def describe(argument: str) -> Subject:
                 "cargo_folder": str(folder.path),
                 "bin": binary.name,
                 "arguments": options.get(harness_arguments.OPTION, []),
+                "format": harness_formats.chosen_in(options),
                 **found.settings(),
             },
             limits=found.limits(),

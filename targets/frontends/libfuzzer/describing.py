@@ -6,7 +6,7 @@ import configparser
 import pathlib
 from typing import Final
 
-from fuzzfarm.targets.discovery import harness_arguments
+from fuzzfarm.targets.discovery import harness_arguments, harness_formats
 from fuzzfarm.targets.frontends.libfuzzer import build_settings
 from fuzzfarm.targets.support import user_code
 from fuzzfarm.targets.support.text_encoding import text_of
@@ -28,6 +28,7 @@ def describe(argument: str) -> Subject:
     found = companions.of(path, given)
     settings = {"binary": str(path), "environment": _sanitizer_options(path), **found.settings()}
     settings["arguments"] = options.get(harness_arguments.OPTION, [])
+    settings["format"] = harness_formats.chosen_in(options)
     settings |= build_settings.settings_of(path)
     return Subject(
         adapter="fuzzfarm.targets.frontends.libfuzzer.elf:read",

@@ -24,6 +24,7 @@ class Binaries(FrontEnd):
     is_compiled = True
     needs_symbolizer = True
     takes_arguments = True
+    options = ("format",)
 
     def compiler(self, subject: str) -> str:
         """Return `cargo` for a cargo-fuzz target. Any other binary is built by the user."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import pathlib
 
-from fuzzfarm.targets.discovery.harness_arguments import options_for
+from fuzzfarm.targets.discovery import harness_arguments, harness_formats
 from fuzzfarm.targets.discovery.own_code import Options
 from fuzzfarm.targets.frontends.libfuzzer import build_settings
 from fuzzfarm.targets.frontends.libfuzzer.content import (
@@ -42,7 +42,15 @@ def recognize(text: str, options: Options) -> list[str]:
     else:  # it may be an input for a parser of executables
         return []
     own = {name: options[name] for name in companions.FLAGS if options.get(name)}
-    named = (with_options(portable(it), own | options_for(it, options)) for it in files)
+    named = (
+        with_options(
+            portable(it),
+            own
+            | harness_arguments.options_for(it, options)
+            | harness_formats.options_for(it, options),
+        )
+        for it in files
+    )
     return [f"libfuzzer:fuzz@file://{argument}" for argument in named]
 
 

@@ -12,7 +12,6 @@ from typing import Any, Final
 from fuzzfarm.targets.frontends.pyfunction import (
     METHODS,
     TARGET,
-    formats,
     names,
     preparation,
     seeds,
@@ -29,7 +28,7 @@ from fuzzfarm.targets.support import user_code
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.inventory.project_files import Inventory
 from fuzzfarm.targets.support.source import locating
-from fuzzfarm.targets.toolkit import injection
+from fuzzfarm.targets.toolkit import formats, injection
 from fuzzfarm.targets.toolkit.kinds import Described, Inputs, Subject
 from fuzzfarm.targets.toolkit.references import is_dotted
 

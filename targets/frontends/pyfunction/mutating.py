@@ -8,13 +8,11 @@ from collections.abc import Sequence
 from typing import Final
 
 from fuzzfarm.targets.frontends.pyfunction.arguments import Plan
-from fuzzfarm.targets.frontends.pyfunction.formats import FORMATS
 from fuzzfarm.targets.frontends.pyfunction.layout import FIELD
 from fuzzfarm.targets.toolkit import drawing
+from fuzzfarm.targets.toolkit.formats import FORMATS
 from fuzzfarm.targets.toolkit.generation import swarm
 from fuzzfarm.targets.toolkit.generation.fields import Field
-from fuzzfarm.targets.toolkit.grammar import Grammar
-from fuzzfarm.targets.toolkit.references import load
 
 OTHERS: Final = 0.15
 """The weight of all further arguments together, relative to that of the main one."""
@@ -44,7 +42,7 @@ def fields_of(data: bytes, plan: Plan) -> list[Field]:
 def of_format(name: str, data: bytes, max_size: int, rng: random.Random) -> bytes:
     """Return the input with a main argument from the grammar of a format."""
     form, (main, marker, rest) = FORMATS[name], data.partition(FIELD)
-    grammar = _grammar(form.grammar)
+    grammar = form.loaded()
     is_changed = form.mutates and main
     made = (
         grammar.mutate(main, max_size, rng)
@@ -52,12 +50,6 @@ def of_format(name: str, data: bytes, max_size: int, rng: random.Random) -> byte
         else grammar.build(drawing.from_random(rng))
     )
     return (form.plain(made) + marker + rest)[:max_size]
-
-
-@functools.cache
-def _grammar(reference: str) -> Grammar:
-    grammar: Grammar = load(f"fuzzfarm.targets.{reference}")
-    return grammar
 
 
 def _with(parts: Sequence[bytes], index: int, content: bytes) -> bytes:

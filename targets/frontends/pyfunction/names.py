@@ -8,6 +8,7 @@ from collections.abc import Iterable
 from typing import Any, Final
 
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.spelling import did_you_mean
 from fuzzfarm.targets.toolkit.references import import_module
 
 FORM: Final = "MODULE:FUNCTION, FILE.py:FUNCTION or MODULE:FUNCTION@PACKAGE==VERSION"
@@ -99,11 +100,3 @@ def unknown_function(name: Name, holder: str, missing: str, known: Iterable[str]
     package = name.module.partition(".")[0]
     hint = did_you_mean(missing, public) or f"`fuzz suggest {package}` lists functions to fuzz"
     return FarmError(f"{holder} has no {missing!r}: {hint}")
-
-
-def did_you_mean(word: str, known: Iterable[str], cutoff: float = 0.6) -> str:
-    """Return a question that offers the closest of the known words, or "" if none is close."""
-    import difflib
-
-    near = difflib.get_close_matches(word, sorted(set(known)), n=3, cutoff=cutoff)
-    return f"did you mean {' or '.join(near)}?" if near else ""

@@ -10,14 +10,15 @@ from typing import Final
 
 from fuzzfarm.targets.discovery.own_code import Options
 from fuzzfarm.targets.discovery.registry import discover
-from fuzzfarm.targets.frontends.pyfunction import METHODS, formats, names
+from fuzzfarm.targets.frontends.pyfunction import METHODS, names
 from fuzzfarm.targets.frontends.pyfunction.definitions import Sources
 from fuzzfarm.targets.frontends.pyfunction.names import Name
 from fuzzfarm.targets.frontends.pyfunction.seeds import examples
 from fuzzfarm.targets.support import user_code
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.source import locating
-from fuzzfarm.targets.toolkit import injection
+from fuzzfarm.targets.support.spelling import did_you_mean
+from fuzzfarm.targets.toolkit import formats, injection
 from fuzzfarm.targets.toolkit.references import is_dotted
 
 FOLDER: Final = "in"
@@ -38,7 +39,7 @@ def recognize(text: str, options: Options) -> list[str]:
     if _is_misspelled_target(name):
         return []
     folders: list[str] = []
-    name = _located(name, folders)
+    name = located(name, folders)
     kept = {key: list(options.get(key, ())) for key in ("root", "no-detect")}
     injection.limits_of(kept)  # here, the caller still knows where a wrong value comes from
     kept |= {key: exception_names(key, options.get(key, ())) for key in ("allow", "only-allow")}
@@ -92,11 +93,11 @@ def _is_misspelled_target(name: Name) -> bool:
     if names.canonical(name.module) in name.package:
         return False
     found = discover().found
-    similar = [it for it in found if names.did_you_mean(name.module.casefold(), [it], 0.7)]
-    return any(names.did_you_mean(name.qualname, found[it].target.checks) for it in similar)
+    similar = [it for it in found if did_you_mean(name.module.casefold(), [it], 0.7)]
+    return any(did_you_mean(name.qualname, found[it].target.checks) for it in similar)
 
 
-def _located(name: Name, folders: list[str]) -> Name:
+def located(name: Name, folders: list[str]) -> Name:
     """Return the name with a module in place of a file, and add the folder that it needs, if any.
 
     Raise FarmError if there is no such module, or if it certainly lacks the function.
@@ -105,7 +106,7 @@ def _located(name: Name, folders: list[str]) -> Name:
     path = pathlib.Path(name.module)
     if name.module.endswith(".py") and (path.is_file() or not _exists(name.module)):
         if not path.is_file():
-            hint = names.did_you_mean(str(path), map(str, path.parent.glob("*.py")))
+            hint = did_you_mean(str(path), map(str, path.parent.glob("*.py")))
             raise FarmError(f"{name}: there is no file {path}: {hint or 'correct the path'}")
         module_name, folder = locating.module_of_file(path)
         name, candidates = dataclasses.replace(name, module=module_name), (str(folder),)
@@ -133,13 +134,13 @@ def _unknown_module(name: Name, folders: Sequence[str]) -> FarmError:
     missing = next(it for it in prefixes if locating.find(it, folders) is None)
     known = locating.names_near(missing, folders)
     if "." in missing:
-        hint = names.did_you_mean(missing, known, 0.8) or "correct the name"
+        hint = did_you_mean(missing, known, 0.8) or "correct the name"
         return FarmError(f"unknown module {missing!r}: {hint}")
     install = f"install its package, or name a release as {name}@PACKAGE==VERSION"
     if len(parts) > 1:
-        hint = names.did_you_mean(missing, known, 0.75) or install
+        hint = did_you_mean(missing, known, 0.75) or install
         return FarmError(f"unknown module {missing!r}: {hint}")
-    hint = names.did_you_mean(missing, (*known, *discover().found), 0.75)
+    hint = did_you_mean(missing, (*known, *discover().found), 0.75)
     return FarmError(
         f"unknown target {missing!r}, and no module has that name: "
         + (hint or f"'fuzz list' shows the targets; for a module, {install}")
@@ -155,7 +156,7 @@ def _partner(option: str, text: str, function: Name, folders: list[str]) -> Name
     if function.version and not name.module.endswith(".py"):
         return name  # it may exist only in the pinned environment
     try:
-        return _located(name, folders)
+        return located(name, folders)
     except FarmError as error:
         raise FarmError(f"--{option} {text}: {error}") from None
 

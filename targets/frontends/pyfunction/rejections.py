@@ -19,9 +19,10 @@ from types import CodeType, FrameType, TracebackType
 from typing import Any, Final, Protocol, TypeGuard
 
 from fuzzfarm.targets.frontends.pyfunction.callee import Callee
-from fuzzfarm.targets.frontends.pyfunction.names import Name, did_you_mean
+from fuzzfarm.targets.frontends.pyfunction.names import Name
 from fuzzfarm.targets.frontends.pyfunction.option_errors import blaming
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.spelling import did_you_mean
 from fuzzfarm.targets.toolkit import remarks
 from fuzzfarm.targets.toolkit.oracles import Violation
 

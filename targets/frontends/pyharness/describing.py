@@ -9,7 +9,7 @@ import re
 import sys
 from typing import Final
 
-from fuzzfarm.targets.discovery import harness_arguments
+from fuzzfarm.targets.discovery import harness_arguments, harness_formats
 from fuzzfarm.targets.frontends.pyharness import source
 from fuzzfarm.targets.support import user_code
 from fuzzfarm.targets.support.errors import FarmError
@@ -81,6 +81,7 @@ def _described(argument: str, root: pathlib.Path) -> Subject:
                 "tested": [it for it in tested if it not in sys.stdlib_module_names],
                 "scaffolding": sorted(_scaffolding(module, files[1:]) - {main} | {module}),
                 "arguments": options.get(harness_arguments.OPTION, []),
+                "format": harness_formats.chosen_in(options),
                 "given": sorted(given),
                 **found.settings(),
                 **_reading(sources),

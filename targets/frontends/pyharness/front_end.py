@@ -20,7 +20,7 @@ class Harnesses(FrontEnd):
 
     takes_arguments = True
     records_calls = True
-    options = ("root", "no-detect")
+    options = ("format", "root", "no-detect")
     command_label = "with atheris"
 
     def harness_files(self, described: Described) -> list[pathlib.Path]:

@@ -7,7 +7,7 @@ import pathlib
 import re
 from typing import Final
 
-from fuzzfarm.targets.discovery.harness_arguments import options_for
+from fuzzfarm.targets.discovery import harness_arguments, harness_formats
 from fuzzfarm.targets.discovery.hypothesis_files import is_test
 from fuzzfarm.targets.discovery.own_code import Options
 from fuzzfarm.targets.frontends.pyharness.source import is_harness
@@ -31,7 +31,15 @@ def recognize(text: str, options: Options) -> list[str]:
         path, version, own["package"] = pathlib.Path(pinned[1]), f"=={pinned[3]}", [pinned[2]]
     is_folder = os.path.isdir(path)  # noqa: PTH112 - pathlib raises an error for a very long text
     files = harnesses_in(path) if is_folder else filter(_is_harness, [path])
-    named = (with_options(portable(it), own | options_for(it, options)) for it in files)
+    named = (
+        with_options(
+            portable(it),
+            own
+            | harness_arguments.options_for(it, options)
+            | harness_formats.options_for(it, options),
+        )
+        for it in files
+    )
     return [f"pyharness:atheris@file://{argument}{version}" for argument in named]
 
 

@@ -25,6 +25,7 @@ class HarnessSettings(Settings):
     given: Sequence[str] = ()
     """The names of the `flags` that the command line sets."""
     seeds: Sequence[str] = ()
+    format: str = ""
     has_mutator: bool = False
     entry: str = ""
     """The name of the function under test, by which example inputs are found."""

@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 from fuzzfarm.targets.frontends.pyharness.settings import HarnessSettings
-from fuzzfarm.targets.toolkit import dictionaries
+from fuzzfarm.targets.toolkit import dictionaries, formats
 from fuzzfarm.targets.toolkit.binaries import companions
 
 
@@ -39,7 +39,7 @@ def read(arguments: Sequence[object], settings: HarnessSettings) -> SetupFlags:
         elif name == "dict":
             files = filter(pathlib.Path.is_file, (pathlib.Path(value), path.parent / value))
             if file := next(files, None):
-                words = tuple(dictionaries.read(file))
+                words = (*dictionaries.read(file), *formats.words_of(settings.format))
             else:
                 unused.append(f"{argument}, which does not exist")
         elif name not in companions.FLAGS:

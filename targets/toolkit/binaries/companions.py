@@ -17,6 +17,7 @@ from typing import Any, Final
 from fuzzfarm.targets.support.errors import FarmError, one_line
 from fuzzfarm.targets.support.folder_walk import files_below
 from fuzzfarm.targets.support.text_encoding import text_of
+from fuzzfarm.targets.toolkit import formats
 from fuzzfarm.targets.toolkit.front_ends import CommonSettings
 from fuzzfarm.targets.toolkit.kinds import Subject
 
@@ -120,10 +121,15 @@ def given_flags(options: Mapping[str, Sequence[str]]) -> dict[str, str]:
 
 
 def collect(subject: Subject) -> Iterator[bytes]:
-    """Yield the seeds in the folders and zip files of a described subject."""
+    """Yield the samples of a described subject's format, and its seeds in folders and zip files."""
     settings = CommonSettings.of_subject(subject)
+    flags = settings.flags or {}
+    if settings.format:
+        # A longer sample would raise the length of all inputs, which slows the search down.
+        samples = formats.samples(settings.format, flags.get("max_len") or USUAL_BYTES)
+        yield from (data for data in samples if data.isascii() or not flags.get("only_ascii"))
     left = MOST_SEED_BYTES
-    largest = max((settings.flags or {}).get("max_len", 0), LARGEST_BYTES)
+    largest = max(flags.get("max_len", 0), LARGEST_BYTES)
     for source in map(pathlib.Path, settings.seeds):
         for data in _in_folder(source, largest) if source.is_dir() else _in_zip(source, largest):
             left -= len(data)

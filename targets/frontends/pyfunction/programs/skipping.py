@@ -13,7 +13,6 @@ import types
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any, Final
 
-from fuzzfarm.targets.frontends.pyfunction import names
 from fuzzfarm.targets.frontends.pyfunction.definitions import Sources
 from fuzzfarm.targets.frontends.pyfunction.programs import properties
 from fuzzfarm.targets.frontends.pyfunction.programs.api import Api
@@ -21,6 +20,7 @@ from fuzzfarm.targets.frontends.pyfunction.settings import TABLE, FunctionSettin
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.inventory.roles import is_foreign
 from fuzzfarm.targets.support.source import locating
+from fuzzfarm.targets.support.spelling import did_you_mean
 from fuzzfarm.targets.toolkit import remarks
 
 _DEFINITION: Final = re.compile(r"^([ \t]*)(?:async +)?(?:def|class) +(\w+)", re.MULTILINE)
@@ -65,7 +65,7 @@ class Skipped:
         """
         for entry, pattern in self._unmatched.items():
             if not self._settings.is_release:
-                hint = names.did_you_mean(pattern, self._known, 0.75) or self._by_last_name(pattern)
+                hint = did_you_mean(pattern, self._known, 0.75) or self._by_last_name(pattern)
                 raise FarmError(
                     f"`skip` in [{TABLE}]: {entry!r} matches nothing, so nothing was fuzzed: "
                     + (hint or "write MODULE:NAME, or remove the entry")
@@ -131,8 +131,8 @@ class Skipped:
 
     def _by_last_name(self, pattern: str) -> str:
         last = pattern.rpartition(".")[2]
-        near = (name for name in self._known if names.did_you_mean(last, name.split(".")[-1:], 0.8))
-        return names.did_you_mean(pattern, near, 0.0)
+        near = (name for name in self._known if did_you_mean(last, name.split(".")[-1:], 0.8))
+        return did_you_mean(pattern, near, 0.0)
 
     def _covers(self, name: str) -> bool:
         if not self._patterns:
@@ -141,7 +141,7 @@ class Skipped:
         if any(_matches_any(spellings, pattern) for pattern in self._patterns):
             return True
         # A release may lack a name, so a typo is no error there, but must not cause a call either.
-        if any(names.did_you_mean(typo, spellings, 0.9) for typo in self._unmatched.values()):
+        if any(did_you_mean(typo, spellings, 0.9) for typo in self._unmatched.values()):
             return True
         inherited = [*self._inherited_names(name)]
         return any(fnmatch.filter(inherited, pattern) for pattern in self._patterns)

@@ -12,14 +12,14 @@ from fuzzfarm.harness.failures.failure import qualified
 from fuzzfarm.targets.discovery.own_code import selections_of
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.discovery.selection import select
-from fuzzfarm.targets.frontends.pyfunction import calling, exporting, formats
+from fuzzfarm.targets.frontends.pyfunction import calling, exporting
 from fuzzfarm.targets.frontends.pyfunction.callee import MAX_ITEMS
 from fuzzfarm.targets.frontends.pyfunction.layout import FIELD
 from fuzzfarm.targets.frontends.pyfunction.old_inputs import typed
 from fuzzfarm.targets.frontends.pyfunction.tests import named_functions
 from fuzzfarm.targets.frontends.pyfunction.tests.named_functions import Mode, Span
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.toolkit import notes, resource
+from fuzzfarm.targets.toolkit import formats, notes, resource
 from fuzzfarm.targets.toolkit.large_growth import REPEAT
 from fuzzfarm.targets.toolkit.oracles import Violation
 

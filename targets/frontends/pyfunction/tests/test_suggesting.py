@@ -8,9 +8,9 @@ import tomllib
 import pytest
 
 from fuzzfarm.targets.discovery.project_functions import Entry, entries_in
-from fuzzfarm.targets.frontends.pyfunction import formats
 from fuzzfarm.targets.frontends.pyfunction.suggesting import oracles, packages, ranking, saving
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit import formats
 
 
 @pytest.fixture(autouse=True)

@@ -3,14 +3,23 @@
 from __future__ import annotations
 
 import dataclasses
+import functools
 import importlib
 import pathlib
+import random
 from collections.abc import Callable, Iterator
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
-from fuzzfarm.targets.frontends.pyfunction.names import did_you_mean
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.spelling import did_you_mean
+from fuzzfarm.targets.toolkit import dictionaries
 from fuzzfarm.targets.toolkit.references import load
+
+if TYPE_CHECKING:
+    from fuzzfarm.targets.toolkit.grammar import Grammar
+
+GENERATED: Final = 2000
+"""The number of inputs that a grammar generates for a fuzzer which cannot call it."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -29,6 +38,10 @@ class Format:
         """Return an input of the grammar's own target as a function would take it."""
         return data if self.unwrap is None else self.unwrap(data)
 
+    def loaded(self) -> Grammar:
+        """Import the grammar and return it."""
+        return _grammar(self.grammar)
+
     def seed_inputs(self) -> Iterator[bytes]:
         """Yield the seeds."""
         files = sorted((_corpus() / self.seeds).iterdir()) if self.seeds else ()
@@ -39,6 +52,12 @@ class Format:
         return str(_corpus() / self.dictionary) if self.dictionary else None
 
 
+@functools.cache
+def _grammar(reference: str) -> Grammar:
+    grammar: Grammar = load(f"fuzzfarm.targets.{reference}")
+    return grammar
+
+
 def _corpus() -> pathlib.Path:
     return pathlib.Path(importlib.import_module("fuzzfarm.corpus").__path__[0])
 
@@ -46,6 +65,11 @@ def _corpus() -> pathlib.Path:
 def _sql_text(data: bytes) -> bytes:
     text: bytes = load("fuzzfarm.targets.sql.interface:divide")(data)[0]
     return text
+
+
+def _mysql_packets(data: bytes) -> bytes:
+    packets: bytes = load("fuzzfarm.targets.mysql.inputs.commands:wire")(data)
+    return packets
 
 
 def _field_value(data: bytes) -> bytes:
@@ -86,6 +110,10 @@ FORMATS: Final = {
     "msgpack": _of_formats("msgpack"),
     "multipart": _wrapped(_of_formats("multipart"), _mime_message),
     "mysql": Format("mysql.inputs.statements:GRAMMAR", "mysql/statements", "mysql/statements.txt"),
+    "mysql-packets": _wrapped(
+        Format("mysql.inputs.commands:GRAMMAR", "mysql/streams", "mysql/statements.txt"),
+        _mysql_packets,
+    ),
     "resp": Format("resp.inputs.stream:GRAMMAR", "resp/seeds", "resp/dictionary.txt"),
     "sql": Format("sql.inputs.grammar:GRAMMAR", "sql/seeds", "sql/dictionary.txt", _sql_text),
     "toml": _of_formats("toml"),
@@ -104,14 +132,38 @@ _ALIASES: Final = {
 }
 
 
-def named(text: str) -> str:
-    """Return the name of a format in `FORMATS`. Raise FarmError if the text names none."""
+def named(text: str, source: str = "--format") -> str:
+    """Return the name of a format in `FORMATS`. Raise FarmError if the text names none.
+
+    The message starts with `source`, which is the option or the setting with the text.
+    """
     name = _ALIASES.get(text.casefold(), text.casefold())
     if name not in FORMATS:
         hint = did_you_mean(name, FORMATS, 0.8)
         raise FarmError(
-            f"--format {text}: there is no such grammar: "
+            f"{source} {text}: there is no such grammar: "
             + (f"{hint} The formats are " if hint else "choose from ")
             + ", ".join(FORMATS)
         )
     return name
+
+
+def words_of(name: str) -> list[bytes]:
+    """Return the words in the dictionary of a format. An empty name has none."""
+    path = FORMATS[name].dictionary_path() if name else None
+    return dictionaries.read(pathlib.Path(path)) if path else []
+
+
+@functools.cache
+def samples(name: str, max_size_bytes: int) -> tuple[bytes, ...]:
+    """Return the seeds of a format and inputs from its grammar, without those that are too long.
+
+    They are the same in every run. Fuzzers do not copy seeds to the corpus, so other samples would
+    lose the coverage that these have reached.
+    """
+    from fuzzfarm.targets.toolkit import drawing  # most commands only need the names
+
+    form, rng = FORMATS[name], random.Random(0)
+    made = (form.plain(form.loaded().build(drawing.from_random(rng))) for _ in range(GENERATED))
+    unique = dict.fromkeys((*form.seed_inputs(), *made))
+    return tuple(data for data in unique if 0 < len(data) <= max_size_bytes)

@@ -1,0 +1,241 @@
+"""`--format` and `[tool.fuzzfarm.formats]` give harnesses in any language a format's inputs."""
+
+from __future__ import annotations
+
+import json
+import pathlib
+import subprocess
+import sys
+
+import pytest
+
+from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.jobs.plan import make_jobs
+from fuzzfarm.harness.planning import unmatched_settings
+from fuzzfarm.harness.tests.farm import Farm
+from fuzzfarm.reports.nightly import jobs
+from fuzzfarm.targets.discovery.own_code import named_in, replay_form, selections_of
+from fuzzfarm.targets.discovery.registry import discover
+from fuzzfarm.targets.frontends.libfuzzer.tests import rust_server
+from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import require
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit import dictionaries, formats
+
+# Each harness fails on a long WASM module, which only the grammar generates.
+C = """#include <stdlib.h>
+#include <string.h>
+int LLVMFuzzerTestOneInput(const char *data, size_t size) {
+    if (size > 800 && !memcmp(data, "\\0asm", 4)) abort();
+    return 0;
+}
+"""
+GO = """package loader
+
+import (
+	"strings"
+	"testing"
+)
+
+func load(text string) {
+	if len(text) > 800 && strings.HasPrefix(text, "\\x00asm") {
+		panic("too long")
+	}
+}
+
+func FuzzBytes(f *testing.F) { f.Fuzz(func(t *testing.T, data []byte) { load(string(data)) }) }
+func FuzzText(f *testing.F) { f.Fuzz(func(t *testing.T, text string) { load(text) }) }
+func FuzzPair(f *testing.F) { f.Fuzz(func(t *testing.T, text string, n int) { load(text) }) }
+"""
+RUST = """#![no_main]
+libfuzzer_sys::fuzz_target!(|data: &[u8]| {
+    assert!(data.len() <= 800 || !data.starts_with(b"\\0asm"));
+});
+"""
+PYTHON = """import sys
+import atheris
+
+def load(data):
+    assert len(data) <= 800 or not data.startswith(b"\\0asm")
+
+atheris.Setup(sys.argv, load)
+atheris.Fuzz()
+"""
+HARNESS = "python/fuzz_load.py"
+FILES = {
+    **rust_server.files(("frame", "header")),
+    "fuzz/fuzz_targets/frame.rs": RUST,
+    "load.c": C,
+    "loader/go.mod": "module example.test/loader\n\ngo 1.22\n",
+    "loader/loader_test.go": GO,
+    HARNESS: PYTHON,
+    "pyproject.toml": "",
+}
+BRIEFLY = ("--jobs", "1", "--executions", "2500")
+
+
+@pytest.fixture
+def farm(tmp_path, monkeypatch):
+    monkeypatch.chdir(rust_server.repository(tmp_path / "project", FILES))
+    return Farm(tmp_path / "home", tmp_path / "project")
+
+
+def configure(entries):
+    pathlib.Path("pyproject.toml").write_text(f"[tool.fuzzfarm.formats]\n{entries}\n")
+
+
+def formats_of(text, **options):
+    return [named_in(it)[1].get("format", [""])[0] for it in selections_of(text, options)]
+
+
+def job_of(farm, **options):
+    (job,), _ = make_jobs(selections_of(HARNESS, options), discover(), Home(farm.home), (), 1)
+    return job
+
+
+def seeds_of(job):
+    return {path.read_bytes() for path in job.seeds.iterdir()}
+
+
+def compile_c():
+    require("clang")
+    subprocess.run(["clang", "-g", "-fsanitize=fuzzer,address", "load.c", "-o", "load"], check=True)
+
+
+@pytest.mark.integration
+def test_every_format_has_many_samples_which_are_the_same_in_each_process(farm):
+    code = f"""import hashlib, {formats.__name__} as formats
+for name in formats.FORMATS:
+    samples = formats.samples(name, 4096)
+    assert len(samples) > 500, name
+    print(name, hashlib.sha256(repr(samples).encode()).hexdigest())
+"""
+    first, second = (
+        subprocess.check_output(
+            [sys.executable, "-c", code], env=farm.environment() | {"PYTHONHASHSEED": seed}
+        )
+        for seed in "12"
+    )
+    assert first == second
+
+
+def test_mysql_packets_are_wire_bytes_and_mysql_is_text():
+    def is_framed(data):
+        while len(data) >= 4 + (size := int.from_bytes(data[:3], "little")):
+            data = data[4 + size :]
+        return not data
+
+    packets = formats.samples("mysql-packets", 4096)
+    assert sum(map(is_framed, packets)) > len(packets) / 2
+    assert any(data[3:11].upper() == b"\x00\x03SELECT" for data in packets)
+    assert not any(map(is_framed, formats.samples("mysql", 4096)))
+
+
+def test_a_format_adds_to_the_own_seeds_and_words_and_keeps_the_corpus(farm):
+    pathlib.Path("python/fuzz_load.dict").write_text('"mine"\n')
+    pathlib.Path("python/fuzz_load_seed_corpus").mkdir()
+    pathlib.Path("python/fuzz_load_seed_corpus/one").write_bytes(b"my seed")
+    plain, job = job_of(farm), job_of(farm, format=["resp"])
+    assert job.corpus == plain.corpus
+    assert seeds_of(job) == {b"my seed", *formats.samples("resp", 4096)}
+    assert set(dictionaries.read(job.dictionary)) == {b"mine", *formats.words_of("resp")}
+    assert job.dictionary.is_relative_to(farm.home)
+    assert job.seeds.is_relative_to(farm.home)
+
+
+def test_the_samples_respect_the_flags(farm):
+    job = job_of(farm, format=["resp"], max_len=["20"], only_ascii=["1"])
+    assert max(map(len, seeds_of(job))) == 20
+    assert all(data.isascii() for data in seeds_of(job))
+    assert dictionaries.read(job.dictionary) == formats.words_of("resp")
+
+
+@pytest.mark.parametrize(
+    ("entries", "text", "expected"),
+    [
+        ('"fuzz" = "resp"', "fuzz", ["resp", "resp"]),
+        ('"." = "resp"\n"fuzz/fuzz_targets/header.rs" = "http1"', "fuzz", ["resp", "http"]),
+        ('"./fuzz:frame" = "wasm"', "fuzz", ["wasm", ""]),
+        ('"loader" = "sql"\n"./loader:FuzzText" = "path"', "loader", ["sql", "url-path", ""]),
+        ('"loader/loader_test.go" = "sql"', "loader:FuzzText", ["sql"]),
+        (f'"{HARNESS}" = "json"', "python", ["json"]),
+    ],
+)
+def test_the_most_specific_setting_counts_unless_the_option_is_given(farm, entries, text, expected):
+    configure(entries)
+    assert formats_of(text) == expected
+    assert formats_of(text, format=["toml"])[0] == "toml"
+    assert unmatched_settings.notices() == []
+
+
+def test_nightly_jobs_get_the_format_of_the_settings(farm):
+    configure('"./fuzz:frame" = "wasm"\n"./loader:FuzzText" = "sql"')
+    planned = jobs.plan(discover(), jobs.settings())
+    found = [name for job in planned for text in job.select for name in formats_of(text) if name]
+    assert sorted(found) == ["sql", "wasm"]
+
+
+@pytest.mark.parametrize("entry", ["./loader:FuzzTxet", "./fuzz:farme", "fuzz/absent.rs"])
+def test_an_entry_that_matches_nothing_is_named(farm, entry):
+    configure(f'"{entry}" = "sql"')
+    (notice,) = unmatched_settings.notices()
+    assert notice.startswith(f"`formats` in [tool.fuzzfarm]: {entry!r} matches nothing")
+
+
+@pytest.mark.parametrize(
+    ("entries", "text", "given", "message"),
+    [
+        ("", "loader:FuzzPair", ["sql"], r"takes \(string, int\), but .* leave out --format"),
+        ('"loader:FuzzPair" = "sql"', "loader", [], r"FuzzPair takes .* \[tool.fuzzfarm.formats\]"),
+        ("", "fuzz", ["rsp"], "--format rsp: there is no such grammar: did you mean resp"),
+        ('fuzz = "rsp"', "fuzz", [], r"formats\]: fuzz = rsp: there is no such grammar"),
+        ('fuzz = ["resp"]', "fuzz", [], "must be a path with a format"),
+    ],
+)
+def test_a_mistake_gets_one_line(farm, entries, text, given, message):
+    configure(entries)
+    with pytest.raises(FarmError, match=message):
+        formats_of(text, format=given)
+
+
+def test_a_printed_command_has_the_option_unless_the_settings_supply_it(farm):
+    (selection,) = selections_of("loader:FuzzText", {"format": ["sql"]})
+    assert replay_form(selection, b"") == "./loader:FuzzText --format sql"
+    configure('loader = "sql"')
+    assert replay_form(selection, b"") == "./loader:FuzzText"
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("name", ["./load", "./fuzz:frame", "./loader:FuzzBytes", HARNESS])
+def test_a_generated_input_finds_a_crash_that_replays_and_leaves_no_file(farm, name):
+    if name == "./load":
+        compile_c()
+    elif name == "./fuzz:frame":
+        require("cargo", "clang")
+    elif name != HARNESS:
+        require("go")
+        farm.variables.update(
+            json.loads(subprocess.check_output(["go", "env", "-json", "GOCACHE", "GOPATH"]))
+        )
+    rust_server.commit(farm.project, "start")
+    done = farm.fuzz("run", name, "--format", "wasm", *BRIEFLY)
+    assert done.code == 1, done.stderr
+    (crash,) = farm.crashes
+    assert "matches the stored crash" in farm.fuzz("replay", crash, name).stdout
+    assert rust_server.git(farm.project, "status", "--short") in ("", "?? fuzz/Cargo.lock\n")
+
+
+@pytest.mark.integration
+def test_the_gate_uses_the_setting_and_the_crash_id_does_not_depend_on_it(farm):
+    compile_c()
+    rust_server.commit(farm.project, "start")
+    configure('load = "wasm"')
+    done = farm.fuzz("gate", "./load")
+    assert done.code == 1, done.stderr
+    gate = Farm(farm.home / "gate", farm.project)
+    (crash,) = gate.crashes
+    assert gate.triage("minimize", crash).code == 0
+    configure("")
+    pathlib.Path("load_seed_corpus").mkdir()
+    pathlib.Path("load_seed_corpus/long").write_bytes(b"\0asm" * 300)
+    assert farm.fuzz("run", "./load", *BRIEFLY).code == 1
+    assert [*farm.crashes] == [crash]
