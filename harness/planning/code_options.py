@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import pathlib
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 
 from fuzzfarm.harness.planning.request import RunRequest
-from fuzzfarm.targets.discovery import harness_arguments
+from fuzzfarm.targets.discovery import harness_arguments, harness_formats
+from fuzzfarm.targets.discovery.own_code import named_in, short_form
 from fuzzfarm.targets.support import user_code
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import front_ends
@@ -27,6 +28,16 @@ def options_of(request: RunRequest) -> dict[str, Sequence[str]]:
         harness_arguments.OPTION: request.arguments,
     }
     return {name: values for name, values in options.items() if values}
+
+
+def warn_of_unfit(
+    request: RunRequest, selections: Sequence[str], warn: Callable[[str], None]
+) -> None:
+    """Name each compiled function that `--format` has skipped, among others that take it."""
+    for text in selections if request.format else ():
+        is_skipped = harness_formats.OPTION not in named_in(text)[1]
+        if is_skipped and front_ends.of(text).is_compiled and text not in request.selections:
+            warn(f"{short_form(text)} runs without --format, which needs one []byte or string")
 
 
 def require_use(request: RunRequest, selections: Sequence[str]) -> None:

@@ -100,6 +100,7 @@ def _plan(request: RunRequest, command: str, warn: Callable[[str], None], make: 
     given = {**flags, **code_options.options_of(request)}
     selections = selected(named, tuple(map(str, request.pytest)), given, warn, for_nodes)
     code_options.require_use(request, selections)
+    code_options.warn_of_unfit(request, selections, warn)
     parallel = request.jobs or len(host.cores())
     seeds = _seed_folders((*folders, *map(pathlib.Path, request.seeds)))
     home = open_home(default_root() if request.home is None else pathlib.Path(request.home))

@@ -11,11 +11,13 @@ import pytest
 
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.plan import make_jobs
-from fuzzfarm.harness.planning import unmatched_settings
+from fuzzfarm.harness.planning import code_options, unmatched_settings
+from fuzzfarm.harness.planning.request import RunRequest
 from fuzzfarm.harness.tests.farm import Farm
 from fuzzfarm.reports.nightly import jobs
 from fuzzfarm.targets.discovery.own_code import named_in, replay_form, selections_of
 from fuzzfarm.targets.discovery.registry import discover
+from fuzzfarm.targets.frontends.gofuzz import describing, seeds, values
 from fuzzfarm.targets.frontends.libfuzzer.tests import rust_server
 from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import require
 from fuzzfarm.targets.support.errors import FarmError
@@ -195,6 +197,19 @@ def test_a_mistake_gets_one_line(farm, entries, text, given, message):
     configure(entries)
     with pytest.raises(FarmError, match=message):
         formats_of(text, format=given)
+
+
+@pytest.mark.parametrize(("function", "kind"), [("FuzzBytes", "[]byte"), ("FuzzText", "string")])
+def test_go_gets_corpus_files_with_the_type_of_the_argument(farm, function, kind):
+    subject = describing.describe(f"loader?format=resp&func={function}")
+    expected = [((kind, data),) for data in formats.samples("resp", 4096)]
+    assert [*map(values.read, seeds.collect(subject))] == expected
+
+
+def test_an_unfit_go_function_among_others_is_named(farm):
+    lines, selections = [], selections_of("loader", {"format": ["sql"]})
+    code_options.warn_of_unfit(RunRequest(format="sql"), selections, lines.append)
+    assert lines == ["./loader:FuzzPair runs without --format, which needs one []byte or string"]
 
 
 def test_a_printed_command_has_the_option_unless_the_settings_supply_it(farm):

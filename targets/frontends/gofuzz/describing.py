@@ -49,7 +49,7 @@ def _described(argument: str, root: pathlib.Path) -> Subject:
         inputs=Inputs(
             user_code.corpus_name(function, identity),
             dictionary=str(found.dictionary) if found.dictionary else None,
-            collect="fuzzfarm.targets.toolkit.binaries.companions:collect",
+            collect="fuzzfarm.targets.frontends.gofuzz.seeds:collect",
         ),
         described=Described(
             project=path,

@@ -121,15 +121,26 @@ def given_flags(options: Mapping[str, Sequence[str]]) -> dict[str, str]:
 
 
 def collect(subject: Subject) -> Iterator[bytes]:
-    """Yield the samples of a described subject's format, and its seeds in folders and zip files."""
+    """Yield the samples of a described subject's format, and its own seeds."""
+    yield from format_samples(subject)
+    yield from own_seeds(subject)
+
+
+def format_samples(subject: Subject) -> Iterator[bytes]:
+    """Yield those samples of a described subject's format, if any, that its flags allow."""
     settings = CommonSettings.of_subject(subject)
     flags = settings.flags or {}
     if settings.format:
         # A longer sample would raise the length of all inputs, which slows the search down.
         samples = formats.samples(settings.format, flags.get("max_len") or USUAL_BYTES)
         yield from (data for data in samples if data.isascii() or not flags.get("only_ascii"))
+
+
+def own_seeds(subject: Subject) -> Iterator[bytes]:
+    """Yield the seeds in the folders and zip files of a described subject."""
+    settings = CommonSettings.of_subject(subject)
     left = MOST_SEED_BYTES
-    largest = max(flags.get("max_len", 0), LARGEST_BYTES)
+    largest = max((settings.flags or {}).get("max_len", 0), LARGEST_BYTES)
     for source in map(pathlib.Path, settings.seeds):
         for data in _in_folder(source, largest) if source.is_dir() else _in_zip(source, largest):
             left -= len(data)
