@@ -35,9 +35,10 @@ MOST_PARTS: Final = 16
 VERBOSE = "List all parts of the project, and all targets with their checks and subjects."
 _OVERVIEW: Final = (
     *(PartKind.PACKAGE, PartKind.APPLICATION, PartKind.TARGET, PartKind.FUNCTION),
-    *(PartKind.HARNESS, PartKind.TESTS, PartKind.SERVER, PartKind.CLUSTER),
+    *(PartKind.SUBJECT, PartKind.HARNESS, PartKind.TESTS, PartKind.SERVER, PartKind.CLUSTER),
 )
 _HEADINGS: Final = {
+    PartKind.SUBJECT: "your subjects of built-in targets",
     PartKind.HARNESS: "your harnesses and functions",
     PartKind.FUNCTION: "your harnesses and functions",
     PartKind.TESTS: "your Hypothesis tests",
@@ -128,7 +129,7 @@ def _overview(project: Parts) -> Iterator[str]:
     parts = project.of(*_OVERVIEW)
     yield "your project"
     yield from _project_lines(parts)
-    listed = {part.name for part in parts if part.kind is PartKind.TARGET}
+    listed = {part.name for part in parts if part.kind in (PartKind.TARGET, PartKind.SUBJECT)}
     others = sorted(project.registry.found.keys() - listed)
     names = [name for name in others if not front_ends.named(name).is_internal]
     are_built_in = all(project.registry.found[name].built_in for name in names)

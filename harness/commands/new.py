@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import json
+import os
 import pathlib
 
 import click
@@ -27,14 +29,23 @@ def command(name: str, package: str) -> None:
     NAME is the name of the new target: a lowercase letter followed by lowercase letters, digits or
     underscores. The target is registered in pyproject.toml, so that `fuzz run NAME` finds it.
     Replace the sample code with your own.
+
+    For resp, sql, path, mysql and wasm, it writes the outline of an adapter for that target.
     """
     from fuzzfarm.harness import scaffold
     from fuzzfarm.targets.discovery import registry, selection
 
     here = pathlib.Path.cwd()
-    scaffold.check_name(name, registry.discover(here))
+    known = registry.discover(here)
+    taken = known.found.get(name)
+    is_adapter = taken is not None and any(it.of_target for it in taken.target.subjects.values())
+    if not is_adapter:
+        scaffold.check_name(name, known)
     file = scaffold.project_file(here)
     module = scaffold.module_of(package, file.parent)
+    if is_adapter:
+        _explain_adapter(name, *scaffold.write_adapter(name, file.parent / package), file)
+        return
     folder = scaffold.write(name, file.parent / package, module)
     line = scaffold.register(file, module)
     shown = folder.relative_to(here) if folder.is_relative_to(here) else folder
@@ -47,3 +58,17 @@ def command(name: str, package: str) -> None:
         "replace sample.py with your own code, then adapt subjects.py and parse.py", err=True
     )
     click.echo(f"fuzz run {name}")
+
+
+def _explain_adapter(
+    target: str, adapter: pathlib.Path, names: list[str], settings: pathlib.Path
+) -> None:
+    from fuzzfarm.targets.discovery.default_subjects import TABLE
+
+    codes = [f"{adapter.relative_to(settings.parent)}:{name}" for name in names]
+    line = f"{target} = {json.dumps(codes if codes[1:] else codes[0])}"
+    click.echo(f"wrote {os.path.relpath(adapter)}", err=True)
+    click.echo(
+        f"fill it in, and put this line in [{TABLE}] of {settings}:\n\n    {line}\n", err=True
+    )
+    click.echo(f"fuzz run {target}")

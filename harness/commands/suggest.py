@@ -18,6 +18,7 @@ from fuzzfarm.targets.support.errors import FarmError
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.gaps.brief_records import Brief
+    from fuzzfarm.targets.frontends.pyfunction.suggesting.packages import Source
     from fuzzfarm.targets.frontends.pyfunction.suggesting.ranking import Suggestion
 
 LIMIT: Final = 8
@@ -127,9 +128,35 @@ def _print_functions(package: str | None, limit: int, *, write: bool, as_json: b
         "suggestions": [_suggestion(it) for it in safe],
         "unsafe": [{"name": it.entry.name, "reason": it.unsafe} for it in unsafe],
         "harnesses": harnesses,
+        "subjects": _subjects(sources),
         "written": _write(safe) if write else [],
     }
     click.echo(json.dumps(record, indent=2) if as_json else _text(record, hint=not write))
+
+
+def _subjects(sources: Sequence[Source]) -> list[dict[str, str]]:
+    """Return the code that may fit a built-in target, unless the settings have it already."""
+    from fuzzfarm.targets.discovery import default_subjects
+    from fuzzfarm.targets.frontends.pyfunction.suggesting import subjects
+
+    known = {entry.subject for found in default_subjects.entries().values() for entry in found}
+    return [
+        {**fit._asdict(), "command": _command([f"{fit.target}@{fit.code}"])}
+        for fit in subjects.fits(sources)
+        if fit.code not in known
+    ]
+
+
+def _subject_lines(subjects: Sequence[dict[str, str]]) -> list[str]:
+    from fuzzfarm.targets.discovery.default_subjects import TABLE
+
+    lines = ["These look like subjects of built-in targets, which also find wrong answers:"]
+    lines += [f"  {it['command']}" for it in subjects]
+    lines += ["", "To make them the defaults, add this to pyproject.toml:", f"  [{TABLE}]"]
+    for target in dict.fromkeys(it["target"] for it in subjects):
+        codes = [it["code"] for it in subjects if it["target"] == target]
+        lines.append(f"  {target} = {json.dumps(codes if codes[1:] else codes[0])}")
+    return lines
 
 
 def _harnesses(package: str | None) -> list[dict[str, str]]:
@@ -182,6 +209,8 @@ def _text(record: dict[str, Any], *, hint: bool) -> str:
         if record["whole"]
         else []
     )
+    if record["subjects"]:
+        sections.append(_subject_lines(record["subjects"]))
     if record["suggestions"]:
         lines = [f"Functions of {names}, best first:"]
         for it in record["suggestions"]:

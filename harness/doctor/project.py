@@ -43,6 +43,7 @@ _OTHER_TABLES: Final = {
 """The functions that read the tables which a plain run ignores."""
 _HEADINGS: Final = {
     PartKind.TARGET: "targets",
+    PartKind.SUBJECT: "subjects",
     PartKind.HARNESS: "harnesses",
     PartKind.FUNCTION: "functions",
     PartKind.TESTS: "tests",

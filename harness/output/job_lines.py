@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import Final
@@ -15,9 +16,11 @@ from fuzzfarm.harness.output.suite_counts import with_xfail_notes
 from fuzzfarm.harness.output.wording import counted, slowest
 from fuzzfarm.targets.discovery.own_code import with_short_names
 from fuzzfarm.targets.toolkit import front_ends
+from fuzzfarm.targets.toolkit.remarks import UNCHECKED
 
 MOST_ALIKE: Final = 3
 """The number of jobs or tests with the same remark that still get a line each."""
+_CHECK_OR_LANE: Final = re.compile(r":[\w-]+(?=@)|#\d+$")
 
 
 def brief(record: RunRecord) -> Iterator[str]:
@@ -39,7 +42,16 @@ def brief(record: RunRecord) -> Iterator[str]:
     # The results of scenarios are what their suite is run for.
     has_scenarios = any(_is_scenarios(record, job) for job in record.finished)
     yield from _tests(record.tests, is_complete=has_scenarios)
-    yield from _folded(remarks, "job")
+    yield from _folded(_by_subject(remarks), "job")
+
+
+def _by_subject(remarks: Sequence[tuple[str, str]]) -> list[tuple[str, str]]:
+    """Return the remarks with one line for what all checks of a subject have left unchecked."""
+    merged: dict[tuple[str, str], None] = {}
+    for job, text in remarks:
+        is_of_subject = text.startswith(UNCHECKED)
+        merged[_CHECK_OR_LANE.sub("", job) if is_of_subject else job, text] = None
+    return list(merged)
 
 
 def shared_lines(record: RunRecord) -> Iterator[str]:
@@ -71,9 +83,15 @@ def shortcomings(record: RunRecord, *, is_verbose: bool = False) -> Iterator[str
     """Yield what was left out, the jobs that could not run, and those that tested nothing."""
     problems = {job.partition("#")[0]: problem for job, problem in record.not_tested.items()}
     remarks = []
-    for job, message in sorted(record.refusals().items()):
+    refusals = record.refusals()
+    for job, message in sorted(refusals.items()):
         if job not in problems:
-            remarks.append((job, f"did not run: {message}"))
+            subject = _CHECK_OR_LANE.sub("", job)
+            alike = [it for it in refusals if _CHECK_OR_LANE.sub("", it) == subject]
+            # All checks fail alike on code of the wrong shape, so one line is enough.
+            is_shared = ":" in subject.partition("@")[2] and len({*map(refusals.get, alike)}) == 1
+            remarks.append((subject if is_shared and alike[1:] else job, f"did not run: {message}"))
+    remarks = list(dict.fromkeys(remarks))
     for job, problem in sorted(problems.items()):
         remarks.append((job, f"did not test its subject: {problem.text}"))
     lines = [*record.omissions.lines()]

@@ -16,7 +16,7 @@ _OWN_CODE: Final = re.compile(
 _OF_METHODS: Final = re.compile(r"^([^=#]+)")
 """The class in the short name of a job on its methods, which is shown as `mylib:Parser.*`."""
 _PREFIX: Final = re.compile(r"(?:api:\w+@app|pytest:tests@suite)://")
-_CONFIGURED: Final = re.compile(r"@(?:server|cluster)://")
+_CONFIGURED: Final = re.compile(r"@(?:server|cluster|code)://")
 _IN_FOLDER: Final = re.compile(
     r"\w+:fuzz@(?:package|cargo)://([^?]+)\?(?:.*&)?(?:func|bin)=([\w-]+)[^#]*(#\d+)?"
 )

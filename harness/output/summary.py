@@ -26,10 +26,13 @@ from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.harness.project_python import finding
 from fuzzfarm.targets.discovery import real_subjects
 from fuzzfarm.targets.discovery.own_code import command_form
+from fuzzfarm.targets.discovery.patterns import names_in
 from fuzzfarm.targets.discovery.project_code import with_settings
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.discovery.selection import select
+from fuzzfarm.targets.frontends import tested_code
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit import front_ends
 
 SCREEN_LINES: Final = 40
 """The length of a summary beyond which further crashes are shown briefly."""
@@ -44,7 +47,7 @@ def summary(
     lines += job_lines.verbose(record) if layout.is_verbose else job_lines.brief(record)
     lines += job_lines.shortcomings(record, is_verbose=layout.is_verbose)
     lines += account_lines.never_planned(record.items, record.omissions.reasons)
-    lines += [*remarks, *_references(record, layout)]
+    lines += [*remarks, *_tested_code(record)]
     ending = [*account_lines.lines(record.items, record.omissions.reasons)]
     ending += [*open_crashes.of_run(record, run), _last(run)]
     if command := _next_command(record, run):
@@ -59,14 +62,18 @@ def summary(
         yield from job_rows.arranged(found, lines, ending)
 
 
-def _references(record: RunRecord, layout: findings.Layout) -> Iterator[str]:
-    """Yield a line about the jobs on references, unless a brief summary has other jobs, too."""
-    references = record.references & record.finished.keys()
-    if references and (layout.is_verbose or len(references) == len(record.finished)):
-        yield (
-            f"{len(references)} of {len(record.finished)} jobs tested a built-in reference "
-            "implementation, where no bug is expected"
-        )
+def _tested_code(record: RunRecord) -> list[str]:
+    """Return the lines that state whose code the jobs of built-in targets have tested."""
+    jobs = {
+        record.full_names.get(job, job) for job, end in record.finished.items() if end.executions
+    }
+    names = sorted({re.sub(r"#\d+$", "", job) for job in jobs})
+    if all(front_ends.of(name).is_internal for name in names):
+        return []
+    try:
+        return tested_code.lines(select(names, discover(names=names_in(names))))
+    except FarmError:  # the project has changed during the run
+        return []
 
 
 def _next_command(record: RunRecord, run: RunFinished) -> str:

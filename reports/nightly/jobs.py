@@ -128,7 +128,7 @@ def plan(registry: Registry, config: Settings, scale: float = 1.0) -> list[Job]:
     minutes = config.minutes * scale
     jobs = [job for text in config.select for job in _of_text(text, registry, minutes)]
     for part in parts:
-        if part.kind in (PartKind.TARGET, PartKind.SERVER, PartKind.CLUSTER):
+        if part.kind in (PartKind.TARGET, PartKind.SUBJECT, PartKind.SERVER, PartKind.CLUSTER):
             jobs += _of_text(part.selections[0], registry, minutes)
         elif part.kind is not PartKind.TESTS:
             jobs.append(_of_own(part, minutes))

@@ -21,6 +21,7 @@ from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.discovery.requirements import PROGRAM
 from fuzzfarm.targets.discovery.selection import Selected, select
+from fuzzfarm.targets.frontends import tested_code
 from fuzzfarm.targets.frontends.cluster import describing as clusters
 from fuzzfarm.targets.support import git
 from fuzzfarm.targets.support.errors import FarmError, MissingExtraError
@@ -90,6 +91,8 @@ def _workflow(
     lines, items = _jobs(selections, is_matrix=is_matrix)
     heading = "found to fuzz, in a job each:" if is_matrix else "found to fuzz:"
     click.echo("\n  ".join([heading, *lines]), err=prints)
+    for line in _tested_code(items):
+        click.echo(line, err=prints)
     action = address.installed(root) if action is None else address.checked(action)
     setup = []
     if any(clusters.entry_of(item.subject) for item in items):
@@ -134,6 +137,17 @@ def _jobs(selections: tuple[str, ...], *, is_matrix: bool) -> tuple[list[str], l
         with contextlib.suppress(MissingExtraError):  # the action installs it
             items += select([text], registry)
     return lines, items
+
+
+def _tested_code(items: Sequence[Selected]) -> list[str]:
+    """Return the lines about whose code is tested, and about each target that skips the project."""
+    lines = tested_code.lines(items, "the workflow tests")
+    if tested_code.is_projects(items):
+        for name in dict.fromkeys(item.found.name for item in items):
+            of_target = [item for item in items if item.found.name == name]
+            if not tested_code.is_projects(of_target):
+                lines += tested_code.lines(of_target, f"{name} tests")[:1]
+    return lines
 
 
 def _write_workflow(text: str) -> pathlib.Path | None:

@@ -45,7 +45,7 @@ _IN_FOLDER: Final = re.compile(rf"{_FOLDER}(.+?)()(#\d+)?")
 """A Go function or a cargo-fuzz target, which users write as `./FOLDER:NAME`."""
 _SUITE: Final = re.compile(rf"pytest{_CHECK}@suite://")
 _APPLICATION: Final = re.compile(rf"api{_CHECK}@app://")
-_CONFIGURED: Final = re.compile(r"@(?:server|cluster)://")
+_CONFIGURED: Final = re.compile(r"@(?:server|cluster|code)://")
 _INTERNAL: Final = f"(?:{_NAMED}|{_FOLDER}|{_SUITE.pattern}|{_APPLICATION.pattern})"
 _IN_TEXT: Final = re.compile(
     rf"'({_INTERNAL}[^']+)'|\b({_INTERNAL}(?:[^\s`]*(?:\(\)|[^\s`,;:.()]))?)"

@@ -2,6 +2,7 @@
 
 The subject is a name, a glob, or a package name, which selects all subjects from that package.
 `+FAULT` after the subject injects a bug, and `name://ARGUMENT` passes an argument to its adapter.
+`MODULE:NAME` is short for `code://MODULE:NAME`, the user's own function or class.
 """
 
 from __future__ import annotations
@@ -14,12 +15,13 @@ import urllib.parse
 from collections.abc import Iterable
 
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.toolkit.kinds import Spelled, spelled
+from fuzzfarm.targets.toolkit.kinds import CODE, Spelled, spelled
 
 FORM = "write target[:check][@subject[==version]], e.g. resp, 'resp:*', resp:parse@redis-py==5.0.0"
 _PART = re.compile(r"[A-Za-z0-9_.*?\[\]!-]+")
-_PINNED_CODE = re.compile(r"((?:file|name)://.+)==([\w.!+-]+)")
+_PINNED_CODE = re.compile(r"((?:file|name|code)://.+)==([\w.!+-]+)")
 """A harness or a function with a version. Other arguments may contain `==` for other reasons."""
+_CODE = re.compile(r"[^:@?]+:[^\W\d][\w.]*(?:\?.*|==.*)?")
 _GLOB = re.compile(r"[*?\[]")
 
 
@@ -53,6 +55,8 @@ def parse(text: str) -> Pattern:
             raise _malformed(text, f"{part!r} is not a name or a glob")
     if not at:
         return Pattern(text, target, check or None)
+    if "://" not in right and _CODE.fullmatch(right):
+        right = f"{CODE}://{right}"
     if "://" in right:
         pinned_code = _PINNED_CODE.fullmatch(right)
         made = spelled(pinned_code[1] if pinned_code else right)

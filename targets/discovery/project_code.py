@@ -51,6 +51,7 @@ class PartKind(enum.StrEnum):
     """The kinds of things that a project has to fuzz. The values appear in JSON."""
 
     TARGET = "target"
+    SUBJECT = "subject"
     PACKAGE = "package"
     HARNESS = "harness"
     FUNCTION = "function"
@@ -162,6 +163,8 @@ def is_discovered(item: Selected) -> bool:
     """Return whether a default selection is a harness that the settings do not name."""
     if item.subject.described is None or CommonSettings.of_subject(item.subject).build:
         return False  # a manifest or the settings name whatever has a build
+    if item.subject.of_target:
+        return False  # the settings name it
     if item.check_name == front_ends.named(item.found.name).package_check:
         return False  # a package runs only if nothing else does
     project = find_project(pathlib.Path.cwd())

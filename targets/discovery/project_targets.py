@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+import difflib
 import os
 import pathlib
 
+from fuzzfarm.targets.discovery import default_subjects
 from fuzzfarm.targets.discovery.hypothesis_files import tests_in
 from fuzzfarm.targets.discovery.ignored import is_ignored
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.discovery.server_subjects import takes_servers
+from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.project import find_project
 from fuzzfarm.targets.support.settings_tables import as_strings
 from fuzzfarm.targets.support.user_code import ROOT_MARKERS
@@ -22,6 +25,20 @@ def own_targets(registry: Registry) -> tuple[str, ...]:
         it.name for it in own if takes_servers(it.target) and len(it.target.subjects) == 1
     }
     return tuple(it.name for it in own if it.name not in only_served)
+
+
+def targets_of_own_code(registry: Registry) -> tuple[str, ...]:
+    """Return the built-in targets whose default subject is a function or class of the project.
+
+    Raise FarmError if the settings name an unknown target.
+    """
+    entries = default_subjects.entries()
+    known = {*registry.found, *(broken.name for broken in registry.broken)}
+    for name in entries.keys() - known:
+        near = difflib.get_close_matches(name.lower(), known, n=1)
+        fix = f"write {near[0]}" if near else "`fuzz list` shows the targets"
+        raise FarmError(f"[{default_subjects.TABLE}]: there is no target {name}: {fix}")
+    return tuple(name for name in entries if any(entry.is_code for entry in entries[name]))
 
 
 def own_tests(start: pathlib.Path | None = None) -> tuple[str, ...]:

@@ -5,15 +5,21 @@ from __future__ import annotations
 import dataclasses
 import difflib
 import fnmatch
+import pathlib
 import re
 from collections.abc import Collection, Iterable
 
-from fuzzfarm.targets.discovery import attached_servers, cluster_tables, server_subjects
+from fuzzfarm.targets.discovery import (
+    attached_servers,
+    cluster_tables,
+    default_subjects,
+    server_subjects,
+)
 from fuzzfarm.targets.discovery.patterns import FORM, Pattern, is_glob, parse
 from fuzzfarm.targets.discovery.registry import Found, Registry
 from fuzzfarm.targets.discovery.server_subjects import SUBJECT
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.toolkit.kinds import Check, Subject, for_check, for_subject, spelled
+from fuzzfarm.targets.toolkit.kinds import CODE, Check, Subject, for_check, for_subject, spelled
 from fuzzfarm.targets.toolkit.servers.settings import TABLE, ServerSettings
 
 _LISTED = 8
@@ -81,6 +87,12 @@ def _expand(pattern: Pattern, registry: Registry) -> list[Selected]:
         check_name = _cased(pattern.check, names)
         _must_match(check_name, names, "check", of=_those(targets))
         pattern = dataclasses.replace(pattern, check=check_name)
+    if pattern.subject is None and not pattern.fault:
+        if configured := _with_defaults(pattern, targets, registry):
+            return configured
+    elif pattern.subject == CODE and pattern.argument:
+        code = default_subjects.importable(pattern.argument, pathlib.Path.cwd())
+        pattern = dataclasses.replace(pattern, argument=code)
     pattern = _of_cluster(pattern, targets) or _of_server(pattern, targets, registry)
     if pattern.argument:
         _must_take(pattern, targets)
@@ -117,6 +129,55 @@ def _expand(pattern: Pattern, registry: Registry) -> list[Selected]:
         )
         raise FarmError(f"{pattern.text!r} selects nothing: {applies or FORM}")
     return selected
+
+
+def _with_defaults(pattern: Pattern, targets: list[Found], registry: Registry) -> list[Selected]:
+    """Return the jobs of a pattern without a subject, if the settings name one for a target.
+
+    A check that applies to none of those subjects keeps its usual one.
+    """
+    try:
+        entries = default_subjects.entries()
+    except FarmError:
+        if any(broken.name == "pyproject.toml" for broken in registry.broken):
+            return []  # the registry reports the unreadable file, and built-in targets still run
+        raise
+    if not any(entries.get(found.name) for found in targets):
+        return []
+    selected = []
+    for found in targets:
+        own = [
+            item
+            for entry in entries.get(found.name, ())
+            for item in _of(entry, found, registry, pattern)
+        ]
+        selected += own or [
+            item
+            for name, check in found.target.checks.items()
+            if _is_wanted(pattern, name, check)
+            for item in _on_subjects(pattern, found, name, check)
+        ]
+    return selected
+
+
+def _of(
+    entry: default_subjects.Entry, found: Found, registry: Registry, pattern: Pattern
+) -> list[Selected]:
+    """Return the jobs of one default subject whose checks the pattern matches."""
+    try:
+        whole = dataclasses.replace(parse(f"{found.name}@{entry.subject}"), suites=pattern.suites)
+        items = _expand(whole, registry)  # this also reports a mistake in the entry
+    except FarmError as error:
+        if str(error).startswith(entry.where):
+            raise
+        raise type(error)(f"{entry.where}: {error}") from None
+    if pattern.check is not None:
+        try:
+            items = _expand(dataclasses.replace(whole, check=pattern.check), registry)
+        except FarmError:  # the check does not apply to this subject
+            return []
+    # A built-in subject that is not installed is left out, as it is for a glob.
+    return [dataclasses.replace(item, named=item.is_users) for item in items]
 
 
 def _suites_of(pattern: Pattern, targets: list[Found]) -> str:
@@ -205,6 +266,11 @@ def _must_take(pattern: Pattern, targets: list[Found]) -> None:
         for name, item in found.target.subjects.items()
         if item.argument
     }
+    if pattern.subject == CODE and not any(spelled(text).name == CODE for text in known):
+        raise FarmError(
+            f"{pattern.text!r}: {_those(targets)} takes no function or class as its subject: "
+            f"`fuzz list {targets[0].name}` shows what it takes"
+        )
     if not any(spelled(text).name == pattern.subject for text in known):
         takes = (
             f"takes {', '.join(sorted(known))}" if known else "takes no subject with an argument"
@@ -260,10 +326,12 @@ def _on_subjects(pattern: Pattern, found: Found, check_name: str, check: Check) 
     named = (
         not is_glob(pattern.target) and pattern.subject is not None and not is_glob(pattern.subject)
     )
-    return [
+    items = (
         resolved(found, check_name, _spelling(pattern, name), pattern.version, named)
         for name in names
-    ]
+    )
+    is_named = pattern.check == check_name
+    return [item for item in items if is_named or check_name not in item.subject.by_name]
 
 
 def resolved(

@@ -12,13 +12,18 @@ from typing import Final
 from fuzzfarm.targets.discovery import project_code, server_subjects
 from fuzzfarm.targets.discovery.own_code import Options, suite_of
 from fuzzfarm.targets.discovery.project_code import Part, PartKind, Warn
-from fuzzfarm.targets.discovery.project_targets import own_targets, own_tests
+from fuzzfarm.targets.discovery.project_targets import own_targets, own_tests, targets_of_own_code
 from fuzzfarm.targets.discovery.registry import Registry, discover
 from fuzzfarm.targets.frontends.cluster import describing as clusters
 from fuzzfarm.targets.support.errors import FarmError
 
 WRITTEN: Final = (
-    *(PartKind.TARGET, PartKind.SERVER, PartKind.HARNESS, PartKind.FUNCTION, PartKind.TESTS),
+    PartKind.TARGET,
+    PartKind.SUBJECT,
+    PartKind.SERVER,
+    PartKind.HARNESS,
+    PartKind.FUNCTION,
+    PartKind.TESTS,
 )
 """The kinds that somebody has written or configured for fuzzing, and that can share a run."""
 DISCOVERED: Final = (PartKind.PACKAGE, PartKind.APPLICATION)
@@ -63,6 +68,8 @@ class Parts:
         match kind:
             case PartKind.TARGET:
                 return _named(kind, own_targets(self.registry))
+            case PartKind.SUBJECT:
+                return _named(kind, targets_of_own_code(self.registry))
             case PartKind.SERVER:
                 return _named(kind, server_subjects.own_selections(self.registry.found))
             case PartKind.CLUSTER:

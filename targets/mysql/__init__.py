@@ -2,9 +2,15 @@
 
 from __future__ import annotations
 
-from fuzzfarm.targets.toolkit.kinds import Fault, Fuzz, Subject, Target
+from fuzzfarm.targets.toolkit.kinds import CODE, Fault, Fuzz, Inputs, Subject, Target, code_subject
 
 GRAMMAR = "fuzzfarm.targets.mysql.inputs.grammar:GRAMMAR"
+COMMANDS = Inputs(
+    name="commands",
+    grammar="fuzzfarm.targets.mysql.inputs.commands:GRAMMAR",
+    seeds="streams",
+    dictionary="statements.txt",
+)
 CLIENTS = ("reference", "pymysql", "mysql-connector-python", "aiomysql", "asyncmy")
 
 TARGET = Target(
@@ -85,19 +91,25 @@ TARGET = Target(
             },
         ),
         "sqlparse": Subject(
-            adapter="fuzzfarm.targets.mysql.subjects.clients:sqlparse",
+            adapter="fuzzfarm.targets.mysql.subjects.sqlparse_types:sqlparse",
             summary="the statement type that sqlparse reports",
             package="sqlparse",
             instrument=("sqlparse",),
             requires=("sqlparse>=0.4",),
         ),
+        CODE: code_subject(
+            "mysql",
+            "your packet reader, statement-ID parser or classifier",
+            ("classify",),
+            COMMANDS,
+        ),
     },
     checks={
         "packets": Fuzz(
             check="fuzzfarm.targets.mysql.checks.packets:check",
-            summary="a client raises only documented errors, never hangs, and uses bounded memory",
+            summary="packets are read correctly, in bounded memory and with only documented errors",
             grammar=GRAMMAR,
-            subjects=CLIENTS,
+            subjects=(*CLIENTS, CODE),
         ),
         "split": Fuzz(
             check="fuzzfarm.targets.mysql.checks.split:check",
@@ -176,7 +188,7 @@ TARGET = Target(
             check="fuzzfarm.targets.mysql.checks.classify:check",
             summary="a statement is correctly classified as read, write, begin or end",
             grammar="fuzzfarm.targets.mysql.inputs.statements:GRAMMAR",
-            subjects=("reference", "sqlparse"),
+            subjects=("reference", "sqlparse", CODE),
             seeds="statements",
             dictionary="statements.txt",
             max_size_bytes=1024,

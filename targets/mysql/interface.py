@@ -1,14 +1,47 @@
-"""The interface between the checks and a subject, and the outcome of one connection."""
+"""What a MySQL subject provides and can declare, and the outcome of one connection."""
 
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 
 from fuzzfarm.targets.mysql.checks.expected import Expected
 from fuzzfarm.targets.mysql.inputs.dialog import Dialog
 from fuzzfarm.targets.mysql.memory.peer import Connect
 from fuzzfarm.targets.mysql.subjects.binlog.gtids import Gtids
+from fuzzfarm.targets.toolkit.features import feature
+from fuzzfarm.targets.toolkit.results import Reading
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Features:
+    """The promises of a packet reader or a classifier that go beyond the simplest cases."""
+
+    max_payload_bytes: int = feature(0)
+    """The size of the largest payload that a reader accepts."""
+    joins: bool = feature(False)
+    """Whether a reader joins the packets of a payload of 16 MiB or more."""
+    locks: bool = feature(False)
+    """Whether a classifier counts a SELECT that locks rows as no read."""
+    multi_statements: bool = feature(False)
+    """Whether a classifier looks at each statement of a query."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Parts:
+    """The parsers of a server or a proxy. A subject may have any of them."""
+
+    read_packets: Callable[[Iterable[bytes]], Reading] | None = None
+    """Reads a stream that arrives in these chunks. Each value has a payload somewhere in it."""
+    has_numbers: bool = False
+    """Whether each of those values also has its sequence number."""
+    statement_id: Callable[[bytes], int | None] | None = None
+    """Returns the statement ID in the payload of a command, or None to reject it."""
+    label: Callable[[str], object] | None = None
+    """Returns anything that distinguishes a read from a write, or None to reject the statement."""
+    read_label: object = None
+    """The label of a read."""
+    features: Features = dataclasses.field(default_factory=Features)
 
 
 @dataclasses.dataclass(slots=True, unsafe_hash=True)  # frozen instances are slow to create
@@ -28,7 +61,7 @@ class Implementation:
     """The adapter of one implementation under test."""
 
     name: str
-    converse: Callable[[Dialog, Sequence[int]], Outcome]
+    converse: Callable[[Dialog, Sequence[int]], Outcome] = lambda _dialog, _sizes: Outcome()
     """A function that plays a dialog on a new connection and lets undocumented errors propagate.
 
     The peer delivers its bytes in chunks, cycling through the given sizes, or all at once if there
@@ -54,6 +87,19 @@ class Implementation:
     coverage."""
     classify: Callable[[bytes], str] | None = None
     """A function that classifies a statement as `read`, `write`, `begin` or `end`."""
+    expected_class: Callable[[bytes], str | None] | None = None
+    """A function that returns what `classify` must return, or None if that is open."""
+    parts: Parts | None = None
+    is_client: bool = True
+    """Whether it has `converse`."""
+    require_own: Callable[[bytes], None] | None = None
+    """A part of the check `packets` that suits only this subject."""
+    sends_only_named_files: bool = False
+    """Whether the client promises to send only the files that the application's statement names.
+
+    Once local files are allowed, other clients send any file that the server requests, as
+    libmysqlclient does. The MySQL 8.0 Reference Manual warns of that in section 8.1.6.
+    """
     connect: Connect | None = None
     """A function that connects to an in-memory server, or None if the subject is not a client."""
     gtids: Gtids | None = None

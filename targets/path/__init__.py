@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from typing import Final
 
-from fuzzfarm.targets.toolkit.kinds import Fault, Fuzz, Subject, Target
+from fuzzfarm.targets.toolkit.kinds import CODE, Fault, Fuzz, Inputs, Subject, Target, code_subject
 from fuzzfarm.targets.toolkit.permissions import SERVERS
 
 GRAMMAR: Final = "fuzzfarm.targets.path.inputs.grammar:GRAMMAR"
+PATHS: Final = Inputs("paths", grammar="fuzzfarm.targets.path.inputs.grammar:PATHS")
 RULED: Final = ("reference", "cherrypy")
 KNOWN_FILES: Final = (
     *("reference", "aiohttp", "starlette", "sanic", "litestar", "tornado", "werkzeug", "bottle"),
@@ -142,6 +143,7 @@ TARGET = Target(
             argument="NAME",
             describe="fuzzfarm.targets.path.subjects.described:described",
         ),
+        CODE: code_subject("path", "your resolver: resolve(root, url_path)", inputs=PATHS),
     },
     checks={
         "contain": Fuzz(
@@ -162,7 +164,7 @@ TARGET = Target(
             check="fuzzfarm.targets.path.checks.serve:check",
             summary="plain requests get exactly the requested file or range",
             grammar=GRAMMAR,
-            subjects=KNOWN_FILES,
+            subjects=(*KNOWN_FILES, CODE),
             sensitive=True,
         ),
         "total": Fuzz(
@@ -175,6 +177,7 @@ TARGET = Target(
             check="fuzzfarm.targets.path.checks.linear:check",
             summary="response time grows at most linearly with the length of the request",
             grammar=GRAMMAR,
+            subjects=(*KNOWN_FILES, "wsgi", "asgi", "tcp", "server"),
             seeds="linear",
             max_size_bytes=1024,
             timeout_s=20.0,

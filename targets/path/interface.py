@@ -1,18 +1,43 @@
-"""The interface between the checks and a server: how to send a request, and what to expect."""
+"""What a subject provides: a resolver with its features, or a server that answers requests."""
 
 from __future__ import annotations
 
 import contextlib
 import dataclasses
+import pathlib
 import re
 import urllib.parse
 from collections.abc import Callable, Mapping
+from typing import Final
 
 from fuzzfarm.targets.path.answer import Answer
 from fuzzfarm.targets.path.inputs import mounted
 from fuzzfarm.targets.path.request import ETAG, Request, parse
 from fuzzfarm.targets.path.site import SIBLING, Site
 from fuzzfarm.targets.path.vitals import Vitals
+from fuzzfarm.targets.toolkit.features import feature
+
+FOLLOW: Final = "follow"
+REFUSE: Final = "refuse"
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Features:
+    """The promises of a resolver that go beyond keeping the spelling of a path below its root."""
+
+    links: str = feature(FOLLOW, "symbolic links", REFUSE, (FOLLOW, REFUSE))
+    """Whether a symbolic link may lead out of the root."""
+    decodes: bool = feature(False, "percent-decoding")
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Resolver:
+    """A subject that maps the path of a URL to a file below `site.strict`, without HTTP."""
+
+    resolve: Callable[[str], pathlib.Path | None]
+    """Returns the file for a path that starts with a slash, or None to reject it."""
+    site: Site
+    features: Features
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

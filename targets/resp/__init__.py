@@ -1,8 +1,8 @@
-"""Redis protocol (RESP2, RESP3) parsers: a built-in reference, redis-py, hiredis and fakeredis."""
+"""Redis protocol (RESP2, RESP3) parsers: yours, a reference, redis-py, hiredis and fakeredis."""
 
 from __future__ import annotations
 
-from fuzzfarm.targets.toolkit.kinds import Fault, Fuzz, Subject, Target
+from fuzzfarm.targets.toolkit.kinds import CODE, Fault, Fuzz, Subject, Target, code_subject
 from fuzzfarm.targets.toolkit.permissions import SERVERS
 from fuzzfarm.targets.toolkit.sizes import ROOM_BYTES
 
@@ -39,12 +39,12 @@ TARGET = Target(
     permissions=SERVERS,
     subjects={
         "reference": Subject(
-            adapter="fuzzfarm.targets.resp.subjects.parsers:reference",
+            adapter="fuzzfarm.targets.resp.subjects.reference:reference",
             summary="fuzzfarm's own incremental parser for RESP2 and RESP3",
             instrument=("fuzzfarm.targets.resp.reference.parser",),
         ),
         "redis-py": Subject(
-            adapter="fuzzfarm.targets.resp.subjects.parsers:redis_py",
+            adapter="fuzzfarm.targets.resp.subjects.redis_py.parsers:redis_py",
             summary="the pure-Python RESP2 parser of redis-py",
             package="redis",
             # Before redis-py 5.0, the parser was in `redis.connection`.
@@ -52,7 +52,7 @@ TARGET = Target(
             requires=("redis>=4.4",),
         ),
         "redis-py-resp3": Subject(
-            adapter="fuzzfarm.targets.resp.subjects.parsers:redis_py_resp3",
+            adapter="fuzzfarm.targets.resp.subjects.redis_py.parsers:redis_py_resp3",
             summary="the pure-Python RESP3 parser of redis-py",
             package="redis",
             instrument=("redis._parsers",),
@@ -74,7 +74,7 @@ TARGET = Target(
             pins={">=5": ("hiredis>=3",)},
         ),
         "hiredis": Subject(
-            adapter="fuzzfarm.targets.resp.subjects.parsers:hiredis",
+            adapter="fuzzfarm.targets.resp.subjects.hiredis:hiredis",
             summary="hiredis, a C parser for RESP2 and RESP3",
             package="hiredis",
             # C code produces no coverage. The reference parser reads the same bytes (see
@@ -83,7 +83,7 @@ TARGET = Target(
             requires=("hiredis>=3",),
         ),
         "fakeredis": Subject(
-            adapter="fuzzfarm.targets.resp.subjects.parsers:fakeredis",
+            adapter="fuzzfarm.targets.resp.subjects.fakeredis:fakeredis",
             summary="the command parser of fakeredis's TCP server",
             package="fakeredis",
             # Only the parsing modules are instrumented, because `kv` tests the commands.
@@ -114,6 +114,7 @@ TARGET = Target(
             # The check also runs these clients with the C parser, hiredis.
             pins={"<5": ("async-timeout>=4",), ">=5": ("hiredis>=3",)},
         ),
+        CODE: code_subject("resp", "your parser: parse(bytes), or a class with feed(bytes)"),
     },
     faults=FAULTS,
     checks={
@@ -121,7 +122,7 @@ TARGET = Target(
             check="fuzzfarm.targets.resp.checks.parse:check",
             summary="only documented errors are raised, limits are exact, and costs are linear",
             grammar=GRAMMAR,
-            subjects=PARSERS,
+            subjects=(*PARSERS, CODE),
             max_size_bytes=MAX_SIZE_BYTES,
             max_resized_bytes=ROOM_BYTES,
             timeout_s=10.0,
@@ -131,7 +132,7 @@ TARGET = Target(
             check="fuzzfarm.targets.resp.checks.chunks:check",
             summary="splitting a stream into chunks does not change its frames or errors",
             grammar=GRAMMAR,
-            subjects=PARSERS,
+            subjects=(*PARSERS, CODE),
             max_size_bytes=MAX_SIZE_BYTES,
             max_resized_bytes=ROOM_BYTES,
         ),
@@ -139,7 +140,7 @@ TARGET = Target(
             check="fuzzfarm.targets.resp.checks.roundtrip:check",
             summary="encoded frames are parsed back unchanged",
             grammar=GRAMMAR,
-            subjects=PARSERS,
+            subjects=(*PARSERS, CODE),
             max_size_bytes=MAX_SIZE_BYTES,
             max_resized_bytes=ROOM_BYTES,
         ),

@@ -1,17 +1,41 @@
-"""The interface through which checks use a parser, and a helper that runs it on one stream."""
+"""What a RESP parser provides, and the features that it can declare."""
 
 from __future__ import annotations
 
 import dataclasses
 import re
 from collections.abc import Callable, Iterable
-from typing import Final, Protocol
+from typing import Any, Final, Protocol
 
 from fuzzfarm.targets.resp.frames import Frame, ProtocolError
 from fuzzfarm.targets.resp.reference.parser import Limits
 from fuzzfarm.targets.toolkit.deviations import Exemption, declare
+from fuzzfarm.targets.toolkit.features import feature
 
 _RESP3: Final = re.compile(rb"[_,#(!=%~>|]")
+
+
+COMMANDS: Final = "commands"
+REPLIES: Final = "replies"
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Features:
+    """The promises of a parser that go beyond reading small, valid RESP2 frames."""
+
+    reads: str = feature("", choices=(COMMANDS, REPLIES))
+    """Whether it reads all frames or only arrays of bulk strings. By default, samples decide."""
+    resp3: bool = feature(False, "RESP3")
+    strict: bool = feature(False, "the rejection of all malformed input")
+    max_depth: int = feature(0, "limits", 32)
+    """The number of arrays that may enclose a value."""
+    max_elements: int = feature(0)
+    max_bulk_bytes: int = feature(0)
+    linear: bool = feature(False, "linear cost")
+
+
+RESP2: Final = Features(linear=True)
+RESP3: Final = Features(resp3=True, linear=True)
 
 
 class Decoder(Protocol):
@@ -24,13 +48,59 @@ class Decoder(Protocol):
         """
 
 
+@dataclasses.dataclass(slots=True)  # not frozen, because that would cost 3 % of an execution
+class Outcome:
+    """What a parser returned for one stream, and its error message if it failed."""
+
+    frames: tuple[Any, ...]
+    """One `Frame` for each top-level frame, or a value of any class if the parser has a `Style`."""
+    error: str | None
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Style:
+    """The way in which a parser represents frames, if it has classes of its own."""
+
+    is_plain: bool = False
+    """Whether its values hold nothing but the data of the frames."""
+    decodes: bool = False
+    """Whether it returns bulk strings as text, so that it may reject other bytes."""
+    hides_null: bool = False
+    """Whether a top-level null looks like the lack of a value."""
+    error_class: type | None = None
+    """The class of an error reply, which may also stand for malformed input."""
+
+
+Read = Callable[[Iterable[bytes]], Outcome]
+
+
+def incremental(decoder: Callable[[], Decoder]) -> Read:
+    """Return a function that feeds chunks to a new decoder. Only ProtocolError is a rejection."""
+
+    def read(chunks: Iterable[bytes]) -> Outcome:
+        made = decoder()
+        frames: list[Frame] = []
+        try:
+            for chunk in chunks:
+                frames += made.feed(chunk)
+        except ProtocolError as error:
+            frames += error.frames
+            return Outcome(tuple(frames), str(error))
+        return Outcome(tuple(frames), None)
+
+    return read
+
+
 @dataclasses.dataclass(frozen=True, slots=True)
 class Implementation:
-    """A parser under test, with the facts about it that the checks need."""
+    """A parser under test. Only `name` and `read` are required."""
 
     name: str
-    decoder: Callable[[], Decoder]
-    resp3: bool = False
+    read: Read
+    """Parses one stream, which arrives in these chunks."""
+    features: Features = RESP2
+    style: Style | None = None
+    """None if `read` returns frames, which can be compared exactly."""
     limits: Limits | None = None
     """The limits of a parser that follows the contract in `scan.py` exactly, and None for
     others."""
@@ -38,8 +108,6 @@ class Implementation:
     """Whether its error messages must begin as the contract specifies."""
     serves: bool = False
     """Whether it belongs to a server, which sends its error messages to the client."""
-    commands: bool = False
-    """Whether it reads only commands, which are arrays of bulk strings."""
     resumes: bool = True
     """Whether it continues a frame when more bytes arrive.
 
@@ -58,18 +126,28 @@ class Implementation:
     """A function that sends bytes to a new server on one connection and returns all its replies."""
     guide: Implementation | None = None
     """A Python parser that reads the same bytes to provide coverage for a parser written in C."""
+    baselines: tuple[Callable[[], Implementation], ...] = ()
+    """The adapters of the parsers with which `differential` compares this one."""
+    deviations: tuple[Exemption, ...] = ()
+    """The frames on which it may differ from another parser. Each predicate takes a `Unit`."""
+    shared_deviations: tuple[Exemption, ...] = ()
+    """The frames on which it may differ from another parser that lists them too."""
+    defects: tuple[Exemption, ...] = ()
+    """Its known bugs, which are excused only while it is the baseline."""
+
+    @property
+    def resp3(self) -> bool:
+        """Whether it reads RESP3."""
+        return self.features.resp3
+
+    @property
+    def commands(self) -> bool:
+        """Whether it reads only commands, which are arrays of bulk strings."""
+        return self.features.reads == COMMANDS
 
     def __post_init__(self) -> None:
         """Register the `declines` exemption, so that it is reported if it is never used."""
         declare(() if self.declines is None else (self.declines,))
-
-
-@dataclasses.dataclass(slots=True)  # not frozen, because that would cost 3 % of an execution
-class Outcome:
-    """The frames that a parser returned for one stream, and its error message if it failed."""
-
-    frames: tuple[Frame, ...]
-    error: str | None
 
 
 def modes(subject: Implementation, data: bytes) -> tuple[Implementation, ...]:
@@ -89,13 +167,5 @@ def modes(subject: Implementation, data: bytes) -> tuple[Implementation, ...]:
 
 
 def run(subject: Implementation, chunks: Iterable[bytes]) -> Outcome:
-    """Feed the chunks to a new decoder. Any exception other than ProtocolError propagates."""
-    decoder = subject.decoder()
-    frames: list[Frame] = []
-    try:
-        for chunk in chunks:
-            frames += decoder.feed(chunk)
-    except ProtocolError as error:
-        frames += error.frames
-        return Outcome(tuple(frames), str(error))
-    return Outcome(tuple(frames), None)
+    """Parse one stream. An exception that the subject does not document propagates."""
+    return subject.read(chunks)

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import Final
 
-from fuzzfarm.targets.toolkit.kinds import Fault, Fuzz, Inputs, Subject, Target
+from fuzzfarm.targets.toolkit.kinds import CODE, Fault, Fuzz, Inputs, Subject, Target, code_subject
 
 GRAMMAR: Final = "fuzzfarm.targets.sql.inputs.grammar:GRAMMAR"
 BRIEF: Final = "fuzzfarm.targets.sql.inputs.grammar:BRIEF"
-DIGESTS: Final = ("reference", "proxy")
+DIGESTS: Final = ("reference", "proxy", CODE)
 """The subjects that compute digests, which are statements with their literals removed."""
 DIALECTS: Final = Inputs(
     name="dialects",
@@ -91,6 +91,7 @@ TARGET = Target(
             requires=("sql-metadata>=2",),
             inputs=STATEMENTS,
         ),
+        CODE: code_subject("sql", "your normalizer: normalize(str)", ("idempotent", "linear")),
     },
     checks={
         "total": Fuzz(

@@ -1,4 +1,4 @@
-"""The interface of this target's subjects, and the input format: SQL text and option bytes."""
+"""What a SQL subject provides and can declare, and the input format: text and option bytes."""
 
 from __future__ import annotations
 
@@ -7,11 +7,33 @@ from collections.abc import Callable, Mapping
 from typing import Final
 
 from fuzzfarm.targets.toolkit.drawing import FromBytes
+from fuzzfarm.targets.toolkit.features import feature
 from fuzzfarm.targets.toolkit.notes import note
 
 SEPARATOR: Final = b"\0"
 MAX_CHOICES: Final = 16
 """The maximum number of option bytes. They follow a NUL; an earlier NUL is part of the text."""
+MYSQL: Final = "mysql"
+POSTGRESQL: Final = "postgresql"
+COMMENTS, WHITESPACE, CASE, LIST_LENGTH = "comments", "whitespace", "case", "list-length"
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Features:
+    """The promises of a normalizer that go beyond hiding the literals of standard SQL."""
+
+    dialect: str = feature("", "the literals of a dialect", MYSQL, (MYSQL, POSTGRESQL))
+    ignores: tuple[str, ...] = feature(
+        (),
+        "what else a digest ignores",
+        (COMMENTS, WHITESPACE, CASE, LIST_LENGTH),
+        (COMMENTS, WHITESPACE, CASE, LIST_LENGTH),
+    )
+    keeps_names: bool = feature(False, "that every name and operator matters")
+    idempotent: bool = feature(False, "idempotence")
+    linear: bool = feature(False, "linear time")
+    growth: float = feature(1.0)
+    """The factor by which a digest may be longer than its text, apart from a constant."""
 
 
 class Choices(FromBytes):
@@ -75,8 +97,11 @@ class Implementation:
     """The operations by name. An input without option bytes runs the first."""
     digest: Callable[[str], str | None] | None = None
     """Returns the statement without its literals, or None after a documented error."""
-    folds: bool = False
-    """Whether the digest ignores the number of constants after IN and of rows after VALUES."""
+    features: Features = dataclasses.field(default_factory=Features)
+    is_exact: bool = True
+    """Whether it splits every text as `scan` does. Otherwise only clear tokens are judged."""
+    timed_as: Mapping[str, str] = dataclasses.field(default_factory=dict)
+    """For each operation that is superlinear by design, the one that `linear` times instead."""
     facts: Callable[[str], Facts | None] | None = None
     """Returns a statement's type and tables, or None if the subject does not support it."""
     modules: tuple[str, ...] = ()

@@ -164,6 +164,10 @@ class Subject:
     """The modules that `fuzz coverage` measures if `instrument` is empty."""
     is_application: bool = False
     """Whether the subject is the user's web application, which is called in process."""
+    of_target: str = ""
+    """The name of the target, if the subject is a function or class that the user names."""
+    by_name: tuple[str, ...] = ()
+    """The checks that run on this subject only if a selection names them."""
 
 
 class Running:
@@ -183,10 +187,33 @@ class Running:
 
 DESCRIBE_SERVER: Final = "fuzzfarm.targets.discovery.server_subjects:described"
 """The `Subject.describe` of the subject `server://NAME`."""
+DESCRIBE_CODE: Final = "fuzzfarm.targets.frontends.pyfunction.as_subject.describing:describe"
+"""The `Subject.describe` of the subject `code://MODULE:NAME`."""
+CODE: Final = "code"
+"""The name of that subject, which users select as `TARGET@MODULE:NAME`."""
 OBJECT: Final = "MODULE:APP"
 """The `Subject.argument` of a subject that wraps an object from one of the user's modules."""
 CHOICES_BYTES: Final = 1 << 16
 """The size limit of a stored test case. Hypothesis itself limits a test case to 8 KiB of values."""
+
+
+def code_subject(
+    target: str, summary: str, by_name: tuple[str, ...] = (), inputs: Inputs | None = None
+) -> Subject:
+    """Return the subject through which a built-in target tests the user's function or class.
+
+    The target needs `Features` in `interface.py`, and `adapt` in `subjects/code.py`. A check in
+    `by_name` also runs if the user declares the feature of the same name.
+    """
+    return Subject(
+        adapter=f"fuzzfarm.targets.{target}.subjects.code:adapt",
+        summary=summary,
+        inputs=inputs,
+        argument="MODULE:NAME",
+        describe=DESCRIBE_CODE,
+        of_target=target,
+        by_name=by_name,
+    )
 
 
 @dataclasses.dataclass(frozen=True, slots=True, kw_only=True)
@@ -623,8 +650,8 @@ class Target:
         made = spelled(spelling)
         found = self.subjects[made.name]
         if found.describe is not None and made.argument:
-            # All targets share the function for servers, so it needs to know their subject.
-            context = (found,) if found.describe == DESCRIBE_SERVER else ()
+            # All targets share these functions, which therefore need to know the subject.
+            context = (found,) if found.describe in (DESCRIBE_SERVER, DESCRIBE_CODE) else ()
             described: Subject = load(found.describe)(*context, made.argument)
             return described
         if found.argument != OBJECT or not made.argument or found.instrument:

@@ -1,8 +1,8 @@
-"""WebAssembly engines: a reference function loader, wasmtime and pywasm."""
+"""WebAssembly loaders and engines: yours, a reference, wasmtime and pywasm."""
 
 from __future__ import annotations
 
-from fuzzfarm.targets.toolkit.kinds import Fault, Fuzz, Subject, Target
+from fuzzfarm.targets.toolkit.kinds import CODE, Fault, Fuzz, Subject, Target, code_subject
 
 GUIDE = (
     "fuzzfarm.targets.wasm.reference.decoder",
@@ -42,11 +42,13 @@ TARGET = Target(
             requires=("pywasm>=0.4.1",),
             pins={"<2": ("numpy>=1.23",)},
         ),
+        CODE: code_subject("wasm", "your loader: load(bytes)"),
     },
     checks={
         "differential": Fuzz(
             check="fuzzfarm.targets.wasm.checks.differential:check",
             summary="results, traps and state match the reference interpreter",
+            subjects=("reference", "wasmtime", "pywasm"),
             grammar="fuzzfarm.targets.wasm.inputs.grammar:GRAMMAR",
             timeout_s=3.0,
             memory_mib=MEMORY_MIB,

@@ -1,4 +1,4 @@
-"""The interface between the checks and an engine: instances, budgets and comparable outcomes."""
+"""What a loader provides and can declare, and what an engine adds: instances and outcomes."""
 
 from __future__ import annotations
 
@@ -6,9 +6,22 @@ import dataclasses
 from collections.abc import Mapping, Sequence
 from typing import Any, Final, Protocol
 
+from fuzzfarm.targets.toolkit.features import feature
 from fuzzfarm.targets.wasm.module import Signature
 from fuzzfarm.targets.wasm.reference.numeric import is_nan
 
+NOTHING, HEADER, SECTIONS, ALL = "nothing", "header", "sections", "all"
+"""The depths to which a loader validates a module."""
+MVP: Final = "mvp"
+PROPOSALS: Final = (
+    "bulk-memory",
+    "multi-value",
+    "reference-types",
+    "saturating",
+    "sign-extension",
+    "simd",
+    "tail-call",
+)
 FAILED: Final = "trap: host"
 OUT_OF_FUEL: Final = "stopped: fuel"
 OUT_OF_TIME: Final = "stopped: epoch"
@@ -111,24 +124,47 @@ class Program(Protocol):
         """Return the number of elements in an exported table."""
 
 
-class WasmEngine(Protocol):
-    """A subject of this target."""
+@dataclasses.dataclass(frozen=True, slots=True)
+class Features:
+    """The promises of a loader that go beyond rejecting what has no WebAssembly header."""
 
-    name: str
-    validates: bool
-    """Whether the engine must reject every invalid module."""
-    lives_on: bool
-    """Whether an instance can be used after a trap."""
+    validates: str = feature(
+        HEADER, "that invalid modules are rejected", SECTIONS, (NOTHING, HEADER, SECTIONS, ALL)
+    )
+    accepts: tuple[str, ...] = feature(
+        (), "that valid modules are accepted", (MVP,), (MVP, *PROPOSALS)
+    )
+    """The parts of the specification of which it accepts every module."""
+
+
+class ModuleLoader(Protocol):
+    """A subject of the check `load`."""
 
     @property
-    def features(self) -> frozenset[str]:
-        """The names of the features that the engine supports (see `validator.Checked`)."""
+    def declared(self) -> Features:
+        """The loader's promises."""
+
+    @property
+    def has_policy(self) -> bool:
+        """Whether it may reject a valid module for its imports, its exports or its sizes."""
 
     def verdicts(self, data: bytes) -> Mapping[str, bool]:
         """Return, for each way of loading a module, whether it accepts the bytes."""
 
     def proposed(self, data: bytes) -> Mapping[str, bool]:
         """Return `verdicts` with proposals enabled, and instantiate an accepted module."""
+
+
+class WasmEngine(ModuleLoader, Protocol):
+    """A subject that also runs modules."""
+
+    name: str
+    lives_on: bool
+    """Whether an instance can be used after a trap."""
+
+    @property
+    def features(self) -> frozenset[str]:
+        """The names of the proposals that the engine supports (see `validator.Checked`)."""
 
     def imported(self, data: bytes) -> Program | None:
         """Load the module through Python's `import`. Return None if the engine cannot do that."""

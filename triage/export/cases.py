@@ -146,6 +146,9 @@ def case_of(
     if engine_of(check).inputs.is_choices and not front_ends.named(found.name).generates_calls:
         case = Case(crash, pattern, found, cast("Fuzz", check), subject)
         return _with_examples(case, registry, home or open_home(default_root()), shared)
+    if subject.of_target:
+        (item,) = select([crash.example.selection.partition("==")[0]], registry)
+        return Case(crash, pattern, found, cast("Fuzz", check), item.subject)
     if found.runs_named_code and not is_server and is_repeatable:
         return _named_case(crash, pattern, registry, home)
     if what := engine_of(check).not_exportable:

@@ -77,7 +77,7 @@ def call_of(crash: Crash, registry: Registry, home: Home) -> Call:
     subject = job.selected.subject
     django = FunctionSettings.of_subject(subject).django
     top = (
-        _search(subject.described),
+        search_path(subject.described),
         django and _DJANGO.format(django),
         "\n".join(script["imports"]),
         script["helpers"],
@@ -85,7 +85,7 @@ def call_of(crash: Crash, registry: Registry, home: Home) -> Call:
     return Call(tuple(filter(None, top)), "\n".join(script["body"]))
 
 
-def _search(described: Described | None) -> str:
+def search_path(described: Described | None) -> str:
     """Return the statements that make code importable which is not installed."""
     if described is None or not described.folders:
         return ""

@@ -12,6 +12,7 @@ import importlib.metadata
 import importlib.resources
 import os
 import pathlib
+import pprint
 import re
 import shlex
 import sys
@@ -33,7 +34,7 @@ from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.secrets.publishing import published
 from fuzzfarm.targets.toolkit import input_sequences, notes
 from fuzzfarm.targets.toolkit.kinds import for_check
-from fuzzfarm.triage.export import isolated, layout, printable, properties, servers
+from fuzzfarm.triage.export import function_calls, isolated, layout, printable, properties, servers
 from fuzzfarm.triage.export.cases import Case, case_of
 from fuzzfarm.triage.export.closure import Closure, Library
 from fuzzfarm.triage.export.dependencies import below
@@ -109,11 +110,16 @@ def _with_copied_code(case: Case, closure: Closure) -> str:
     if case.server:
         constants["SERVER"] = servers.record(case.server)
         modules.append("os")
+    search = ""
+    if case.subject.of_target:
+        constants["SUBJECT"] = _subject_settings(case)
+        search = function_calls.search_path(case.subject.described)
     if case.is_isolated:
         modules += isolated.modules(crash.kind)
     awaits = _may_be_asynchronous(case, closure)
     modules += isolated.AWAITED_MODULES if awaits else []
     reserved = frozenset({*constants, *modules, *isolated.NAMES, *isolated.AWAITED_NAMES * awaits})
+    reserved |= {"folders", "root"} if search else set()
     metered = any(module.name == _METER for module in closure.modules)
     # The resource meter identifies code by module name, so the modules must stay separate.
     plain = None if metered else layout.flat(closure, reserved)
@@ -131,6 +137,7 @@ def _with_copied_code(case: Case, closure: Closure) -> str:
     own = [
         _docstring(case, closure),
         *([layout.import_lines(imports)] if imports else []),
+        *filter(None, [search]),
         *(f"{name} = {value}" for name, value in constants.items()),
         *(isolated.AWAITED if awaits else ()),
         *_test(
@@ -145,6 +152,13 @@ def _with_copied_code(case: Case, closure: Closure) -> str:
     if (shown := published(source)) != source:  # the copied code contains a secret
         _require_python(crash, shown, shown)
     return printable.python(shown)
+
+
+def _subject_settings(case: Case) -> str:
+    """Return the source of the argument for the adapter of the user's code, without local paths."""
+    settings = case.subject.described.settings if case.subject.described else {}
+    keys = ("module", "qualname", "own", "allow", "only-allow", "django", "features")
+    return pprint.pformat({key: settings[key] for key in keys if settings.get(key)}, width=90)
 
 
 def file_name(crash: Crash) -> str:
@@ -204,6 +218,8 @@ def _calls(case: Case, *, flat: bool, metered: bool) -> isolated.Calls:
     made = f"{adapter}({case.pattern.argument!r})" if case.subject.argument else f"{adapter}()"
     if case.server:
         made = f"{adapter}(SERVER)"
+    if case.subject.of_target:
+        made = f"{adapter}(SUBJECT)"
     if case.harness:
         arguments = "".join(f", {word!r}" for word in case.arguments)
         made = f"{adapter}({case.harness!r}, __file__{arguments})"
@@ -355,9 +371,8 @@ def _others(case: Case, closure: Closure) -> dict[str, str]:
     environment contained only the subject's requirements.
     """
     subject, with_ = case.subject, case.crash.example.requirements
-    if (
-        case.harness or case.starts_server
-    ):  # without atheris or fuzzfarm, the test must fail and not be skipped
+    # Without atheris, fuzzfarm or the user's own dependencies, the test must fail and not skip.
+    if case.harness or case.starts_server or subject.of_target:
         return {}
     if subject.package is not None and (
         with_ or _version(subject.package, tuple(sys.path)) != case.pattern.version

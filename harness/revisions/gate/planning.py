@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator, Sequence
 
 from fuzzfarm.harness.changes.changed_files import Changes
 from fuzzfarm.harness.engines.python_program import outside_python
-from fuzzfarm.harness.events.events import Compared, Event, LeftOut, TargetChosen
+from fuzzfarm.harness.events.events import Compared, Event, LeftOut, Noticed, TargetChosen
 from fuzzfarm.harness.events.records import Item
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
@@ -25,6 +25,7 @@ from fuzzfarm.harness.runs.run_status import NOT_TESTED
 from fuzzfarm.targets.discovery import harness_arguments, ignored
 from fuzzfarm.targets.discovery.project_code import Part
 from fuzzfarm.targets.discovery.registry import Registry, discover
+from fuzzfarm.targets.frontends import tested_code
 from fuzzfarm.targets.frontends.project_parts import DISCOVERED, Parts
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.source import locating
@@ -100,6 +101,8 @@ class Gate:
         files = tuple(str(file.relative_to(self._changes.root)) for file in self._changes.files)
         opening: list[Event] = [Compared(self._changes.base, files, self._changes.unknown)]
         opening += (TargetChosen(choice.name, choice.runs, choice.why) for choice in choices)
+        if not tested_code.is_projects(items := [job.selected for job in jobs]):
+            opening += map(Noticed, tested_code.lines(items, "the gate tests"))
         return self._with_omissions(plan, code), opening, code
 
     def _usual_jobs(self, home: Home) -> list[Job]:

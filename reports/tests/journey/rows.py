@@ -122,6 +122,17 @@ def adapter():
 def check(data, value_of):
     value_of(data.decode("latin-1"))
 '''
+SUBJECT = f'{PROJECT}\n[tool.fuzzfarm.subjects]\nsql = "pairs:normalize"\n'
+NORMALIZER = r"""import re
+
+NUMBER = r"(?:\b\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?"
+
+
+def normalize(sql: str) -> str:
+    if not sql.strip():
+        return ""
+    return re.sub(rf"(?s)/\*.*?\*/|--[^\n]*|'(?:[^']|'')*'|{NUMBER}", "?", sql)
+"""
 C_SOURCE = """\
 #include <stdint.h>
 #include <stdlib.h>
@@ -337,6 +348,18 @@ ROWS = {
             "export_pytest": "is a fault schedule for a cluster",
             "corpus": "none for a cluster",
         },
+    ),
+    "subject": Row(
+        {"pyproject.toml": SUBJECT, "pairs.py": NORMALIZER},
+        "pairs.py",
+        "sql:literals",
+        "sql",
+        "literals",
+        correct="|'')*",
+        bug=")*",
+        executions=300,
+        minimal_bytes=8,
+        has_line=False,
     ),
     "built-in": Row(
         {"pyproject.toml": PROJECT, "files.py": APPLICATION},

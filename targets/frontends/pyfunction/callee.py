@@ -56,7 +56,7 @@ class Callee:
         self.name = name
         owner, self.function = names.resolve(name)
         self.attribute = name.qualname.rpartition(".")[2]
-        is_method = makes_instance and _needs_instance(owner, self.attribute)
+        is_method = makes_instance and needs_instance(owner, self.attribute)
         self.owner: Any = owner if is_method else None
         """The class whose instance the method needs, or None."""
         self.is_property = False
@@ -113,6 +113,11 @@ def completed(result: Any, most: int) -> tuple[str, Any]:
     return "", result
 
 
+def applied(function: Callable[..., Any], arguments: tuple[object, ...]) -> Any:
+    """Call a function. An error that is raised in this module's frame comes from native code."""
+    return function(*arguments)
+
+
 def _apply(function: Callable[..., Any], arguments: Arguments, *, of_constructor: bool) -> Any:
     positional, named = [], {}
     for parameter, given in arguments.items():
@@ -143,7 +148,8 @@ def _event_loop() -> Any:
     return event_loop
 
 
-def _needs_instance(owner: object, attribute: str) -> bool:
+def needs_instance(owner: object, attribute: str) -> bool:
+    """Return whether an attribute is a method that cannot be called through its class."""
     if not isinstance(owner, type):
         return False
     found = inspect.getattr_static(owner, attribute, None)

@@ -18,7 +18,7 @@ from collections.abc import Iterator, Sequence
 from types import CodeType, FrameType, TracebackType
 from typing import Any, Final, Protocol, TypeGuard
 
-from fuzzfarm.targets.frontends.pyfunction.callee import Callee
+from fuzzfarm.targets.frontends.pyfunction.callee import applied
 from fuzzfarm.targets.frontends.pyfunction.names import Name
 from fuzzfarm.targets.frontends.pyfunction.option_errors import blaming
 from fuzzfarm.targets.support.errors import FarmError
@@ -29,6 +29,7 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 ALLOWED, OWN, DOCUMENTED, RAISED = "allowed", "own", "documented", "raised"
 NATIVE, DEPENDENCY = "native", "dependency"
 MAX_MESSAGE: Final = 60
+_FRONT_END: Final = "fuzzfarm.targets.frontends.pyfunction"
 _RAISE: Final = dis.opmap["RAISE_VARARGS"]
 _DEFECTS: Final = (AssertionError, SystemError)
 """The errors that show a defect even if the code raises them itself."""
@@ -152,7 +153,7 @@ class Rejections:
         if isinstance(error, _LIMITS):
             is_named = _source_line(entry).startswith(f"raise {type(error).__name__}")
             return RAISED if is_named and self._is_own(frame) else ""
-        if frame.f_globals.get("__name__") == Callee.__module__:  # the function is written in C
+        if frame.f_globals.get("__name__") == applied.__module__:  # the function is written in C
             return NATIVE
         if not self._is_own(frame):
             return DEPENDENCY if self._is_passed_on(error, entry) else ""
@@ -301,7 +302,7 @@ def rejection_of(error: BaseException, rule: str) -> remarks.Rejection:
     depth = module.count(".") + 1 + (file[-1] == "__init__.py")
     location = (
         ""
-        if module.startswith(__package__) and ".tests." not in module
+        if module.startswith(_FRONT_END) and ".tests." not in module
         else f"{'/'.join(file[-depth:])}:{entry.tb_lineno}"
     )
     try:

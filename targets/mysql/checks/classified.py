@@ -1,9 +1,8 @@
-"""Two independent statement classifiers: a literal reading of the contract, and sqlparse."""
+"""A literal reading of the reference's contract for classifying statements."""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Callable
 from typing import Final
 
 TOO_COMPLEX: Final = "too complex"
@@ -30,22 +29,3 @@ def by_contract(statement: bytes) -> str:
     if kind == "read" and ("FOR UPDATE" in upper or "FOR SHARE" in upper):
         return "write"
     return kind
-
-
-def by_sqlparse() -> Callable[[bytes], str]:
-    """Return a classifier that uses sqlparse and returns "read", "write", or "" for other
-    statements.
-    """
-    import sqlparse
-
-    def classify(statement: bytes) -> str:
-        try:
-            found = sqlparse.parse(statement.decode("utf-8", "replace"))
-        except sqlparse.exceptions.SQLParseError:
-            return TOO_COMPLEX
-        kind = found[0].get_type() if found else "UNKNOWN"
-        if kind == "SELECT":
-            return "read"
-        return "write" if kind in ("INSERT", "UPDATE", "DELETE", "REPLACE") else ""
-
-    return classify

@@ -2,28 +2,22 @@
 
 from __future__ import annotations
 
-import re
-from typing import Final
-
-from fuzzfarm.targets.mysql.checks.classified import TOO_COMPLEX, by_contract
+from fuzzfarm.targets.mysql.checks import proxy_parts
+from fuzzfarm.targets.mysql.checks.classified import TOO_COMPLEX
+from fuzzfarm.targets.mysql.inputs import commands
 from fuzzfarm.targets.mysql.interface import Implementation
+from fuzzfarm.targets.toolkit import remarks
 from fuzzfarm.targets.toolkit.oracles import Violation
-
-_PLAIN: Final = re.compile(rb"(?i)(?:select|insert|update|delete|replace)[ \t\r\n][^;(\\'\"`#/-]*")
-"""Statements on which sqlparse and the contract must agree: a leading keyword and no nesting."""
-_OPERAND: Final = re.compile(r"(?i)\w+\s+(?:\.(?!\d)|:[:=]|AT\s+TIME\s+ZONE\b)")
-"""A first word that is an operand, as in `SELECT . a` or `SELECT :: a`. That is no statement."""
 
 
 def check(data: bytes, subject: Implementation) -> None:
     """Raise Violation if the subject classifies the statement differently from the contract."""
-    if subject.classify is None:
+    if subject.classify is None or subject.expected_class is None:
+        _check_label(data, subject)
         return
-    expected = by_contract(data)
-    if subject.name != "reference":
-        if _PLAIN.fullmatch(data) is None or _OPERAND.match(data.decode("utf-8", "replace")):
-            return
-        expected = "read" if data[:6].lower() == b"select" else "write"
+    expected = subject.expected_class(data)
+    if expected is None:
+        return
     found = subject.classify(data)
     if found not in (expected, TOO_COMPLEX):
         raise Violation(
@@ -33,3 +27,10 @@ def check(data: bytes, subject: Implementation) -> None:
             actual=found,
             key=f"classify: {expected} taken for {found or 'nothing'}",
         )
+
+
+def _check_label(data: bytes, subject: Implementation) -> None:
+    if subject.parts is None or subject.parts.label is None:
+        remarks.untested("the subject is no classifier: select the check packets")
+    else:
+        proxy_parts.require(commands.wire(data), subject.parts)  # its inputs are commands

@@ -8,11 +8,11 @@ import dataclasses
 import zlib
 from typing import Final
 
+from fuzzfarm.targets.mysql.checks import proxy_parts
 from fuzzfarm.targets.mysql.checks.expected import keeps_protocol
-from fuzzfarm.targets.mysql.inputs import parameters
+from fuzzfarm.targets.mysql.inputs import commands, parameters
 from fuzzfarm.targets.mysql.inputs.dialog import GROWTH, Dialog, note_dialog
 from fuzzfarm.targets.mysql.interface import Implementation
-from fuzzfarm.targets.mysql.reference import codec
 from fuzzfarm.targets.toolkit import resource
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -28,6 +28,8 @@ The in-memory server stores all that it receives in a growing buffer, and return
 Measured over 100 executions, that takes three times the bytes sent. The client's encoding is the
 fourth copy.
 """
+PARTS_ONE_IN: Final = 8
+"""The share of a client's inputs that also go to its parts, which the dialogs exercise anyway."""
 MEASURED_BYTES: Final = 1 << 16
 """The largest input whose memory use is measured. Larger ones are slow and reveal nothing new."""
 
@@ -38,14 +40,21 @@ def check(data: bytes, subject: Implementation) -> None:
 
     Packets of 16 MiB are left to the checks `roundtrip` and `split`.
     """
+    if subject.is_client:
+        _check_client(data, subject)
+    if subject.parts is not None and not (subject.is_client and zlib.crc32(data) % PARTS_ONE_IN):
+        proxy_parts.require(commands.wire(data), subject.parts)
+
+
+def _check_client(data: bytes, subject: Implementation) -> None:
     dialog = subject.read(data)
     note_dialog(dialog)
     if dialog.large or (subject.fragile and zlib.crc32(data) % 4 and not keeps_protocol(dialog)):
         return
     if subject.guide is not None:
         subject.guide.converse(dialog, ())
-    if subject.name == "reference":
-        codec.require(data)
+    if subject.require_own is not None:
+        subject.require_own(data)
     if len(data) > MEASURED_BYTES or not (resource.due() or resource.due_peak()):
         _converse(dialog, subject)
         return

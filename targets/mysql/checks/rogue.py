@@ -25,13 +25,6 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 
 PASSWORD: Final = "Correct-Horse-77"
 SECRET: Final = b"canary: a file of the client's own"
-STRICT: Final = frozenset({"reference"})
-"""The clients that promise to send only files that the application's statement names.
-
-Once local files are allowed, other clients send any file that the server requests, as
-libmysqlclient does. This is a known deviation; the MySQL 8.0 Reference Manual warns of it in
-section 8.1.6.
-"""
 QUESTIONS: Final = 3
 
 
@@ -117,7 +110,7 @@ def _require_kept(subject: Implementation, script: Script, sent: bytes) -> None:
         return
     if not script.local_infile:
         raise Violation("rogue: a file is sent although local files are not allowed")
-    if subject.name in STRICT:
+    if subject.sends_only_named_files:
         raise Violation("rogue: a file is sent that no statement named")
 
 

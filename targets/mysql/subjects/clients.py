@@ -1,4 +1,4 @@
-"""Adapters for the reference client, PyMySQL and sqlparse, and helpers for the other adapters.
+"""Adapters for the reference client and PyMySQL, and helpers for the other adapters.
 
 Each client runs against an in-memory server. An error that the server reported becomes an `Answer`.
 Any other documented error ends the connection and is stored in the `Outcome`. All remaining
@@ -12,18 +12,19 @@ import functools
 import inspect
 import io
 import warnings
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any, Final
 
 from fuzzfarm.targets.mysql.checks import classified, meaning
 from fuzzfarm.targets.mysql.checks.answers import Answer
 from fuzzfarm.targets.mysql.checks.expected import expect
 from fuzzfarm.targets.mysql.inputs.dialog import Dialog, Options
-from fuzzfarm.targets.mysql.interface import Implementation, Outcome
+from fuzzfarm.targets.mysql.interface import Features, Implementation, Outcome, Parts
 from fuzzfarm.targets.mysql.memory import reference as own_client
 from fuzzfarm.targets.mysql.memory import sessions
 from fuzzfarm.targets.mysql.server import Server
 from fuzzfarm.targets.mysql.user import PASSWORD, user
+from fuzzfarm.targets.toolkit.results import Reading
 from fuzzfarm.targets.toolkit.world.memory_network import MemorySocket
 
 PACKET_BYTES: Final = (1 << 24) + (1 << 20)
@@ -33,9 +34,20 @@ advance."""
 
 def reference() -> Implementation:
     """Return the adapter for fuzzfarm's reference client."""
+    from fuzzfarm.targets.mysql.reference import codec, packets
     from fuzzfarm.targets.mysql.reference.classify import classify_mysql_query
     from fuzzfarm.targets.mysql.reference.client import RULES, converse
 
+    def read_packets(chunks: Iterable[bytes]) -> Reading:
+        reader = packets.PacketReader()
+        return Reading(tuple(packet for chunk in chunks for packet in reader.feed(chunk)))
+
+    parts = Parts(
+        read_packets,
+        has_numbers=True,
+        statement_id=packets.parse_stmt_id,
+        features=Features(max_payload_bytes=1 << 30, joins=True),
+    )
     return Implementation(
         name="reference",
         connect=own_client.connect,
@@ -43,16 +55,11 @@ def reference() -> Implementation:
         expect=functools.partial(expect, rules=RULES),
         modules=("fuzzfarm.targets.mysql.reference",),
         classify=classify_mysql_query,
+        expected_class=classified.by_contract,
+        parts=parts,
+        require_own=codec.require,
+        sends_only_named_files=True,
     )
-
-
-def sqlparse() -> Implementation:
-    """Return an adapter that only classifies statements, using sqlparse."""
-    return Implementation(name="sqlparse", converse=_silent, classify=classified.by_sqlparse())
-
-
-def _silent(_dialog: Dialog, _sizes: Sequence[int]) -> Outcome:
-    return Outcome()
 
 
 def known(call: Callable[..., Any], options: dict[str, Any]) -> dict[str, Any]:

@@ -19,7 +19,7 @@ from fuzzfarm.targets.mysql.inputs import parameters
 from fuzzfarm.targets.mysql.inputs.dialog import Dialog, Options
 from fuzzfarm.targets.mysql.interface import Implementation, Outcome
 from fuzzfarm.targets.mysql.server import greeting
-from fuzzfarm.targets.mysql.subjects import clients
+from fuzzfarm.targets.mysql.subjects import clients, sqlparse_types
 from fuzzfarm.targets.mysql.tests.dialogs import (
     EOF,
     ERROR,
@@ -104,10 +104,10 @@ def test_every_seed_passes_on_the_reference(path: pathlib.Path) -> None:
 
 
 def test_an_operand_or_a_rejected_statement_need_not_be_classified() -> None:
-    undecided = dataclasses.replace(clients.sqlparse(), classify=lambda _: "")
+    undecided = dataclasses.replace(sqlparse_types.sqlparse(), classify=lambda _: "")
     _check("classify")(b"SELECT\t. a", undecided)
     _check("classify")(b"UPDATE :: a", undecided)
-    _check("classify")(b"SELECT " + b"a[" * 150 + b"]" * 150, clients.sqlparse())
+    _check("classify")(b"SELECT " + b"a[" * 150 + b"]" * 150, sqlparse_types.sqlparse())
     with pytest.raises(Violation, match="read taken for nothing"):
         _check("classify")(b"SELECT .5", undecided)
 

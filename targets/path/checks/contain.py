@@ -13,10 +13,11 @@ import urllib.parse
 from typing import Final
 
 from fuzzfarm.targets.path.answer import Answer
+from fuzzfarm.targets.path.checks import resolving
 from fuzzfarm.targets.path.checks.links import require_unfollowed
 from fuzzfarm.targets.path.checks.markup import injected
 from fuzzfarm.targets.path.checks.wording import reworded
-from fuzzfarm.targets.path.interface import Server
+from fuzzfarm.targets.path.interface import Resolver, Server
 from fuzzfarm.targets.path.request import Request
 from fuzzfarm.targets.path.site import MARKERS, PREFIX, WITNESS, system_markers
 from fuzzfarm.targets.toolkit.notes import note
@@ -54,9 +55,12 @@ _LINKABLE = re.compile(rb"[\x21-\x5b\x5d-\x7e]*")
 """The paths that a link can have. Browsers turn a backslash into a slash and escape the rest."""
 
 
-def check(data: bytes, server: Server) -> None:
+def check(data: bytes, server: Server | Resolver) -> None:
     """Raise Violation if the response leaks outside data, redirects elsewhere or has an
     injection."""
+    if isinstance(server, Resolver):
+        resolving.require_contained(data, server)
+        return
     with server.watch(), server.vitals.execution(needs_canaries=True):
         request = server.parse(data)
         note("sent", request.wire)

@@ -12,10 +12,10 @@ import urllib.parse
 from typing import Final
 
 from fuzzfarm.targets.path.answer import Answer
-from fuzzfarm.targets.path.checks import conditions, facts, ranges
+from fuzzfarm.targets.path.checks import conditions, facts, ranges, resolving
 from fuzzfarm.targets.path.checks.ordinary import CONDITIONS, Ordinary, ordinary
 from fuzzfarm.targets.path.checks.wording import reworded
-from fuzzfarm.targets.path.interface import Server
+from fuzzfarm.targets.path.interface import Resolver, Server
 from fuzzfarm.targets.path.request import Request
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -27,8 +27,11 @@ _HREF = re.compile(rb"<a[^>]*? href=(?:\"([^\"]*)\"|'([^']*)'|([^\"'>\s]+))", re
 _UNREADABLE = re.compile(rb"(?:socket|dangling|loop|\.\.|link-|bytes|packed|\?)")
 
 
-def check(data: bytes, server: Server) -> None:
+def check(data: bytes, server: Server | Resolver) -> None:
     """Raise Violation if a plain request does not get the expected response."""
+    if isinstance(server, Resolver):
+        resolving.require_served(data, server)
+        return
     request = server.parse(data)
     wanted = ordinary(request, server)
     if wanted is None:

@@ -6,8 +6,9 @@ import re
 from typing import Final
 
 from fuzzfarm.targets.path.answer import Answer
+from fuzzfarm.targets.path.checks import resolving
 from fuzzfarm.targets.path.checks.wording import reworded
-from fuzzfarm.targets.path.interface import Server
+from fuzzfarm.targets.path.interface import Resolver, Server
 from fuzzfarm.targets.path.vitals import KilledError
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -17,8 +18,11 @@ REFUSALS: Final = frozenset({501, 505})
 _PROPER = re.compile(rb"/[\x21-\x7e]*")
 
 
-def check(data: bytes, server: Server) -> None:
+def check(data: bytes, server: Server | Resolver) -> None:
     """Raise Violation, or the exception with which the server failed."""
+    if isinstance(server, Resolver):
+        resolving.resolve_all(data, server)
+        return
     with server.watch(), server.vitals.execution():
         request = server.parse(data)
         # The target of CONNECT is not a path.

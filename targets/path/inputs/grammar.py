@@ -14,6 +14,7 @@ from typing import Final
 from fuzzfarm.targets.path.inputs import mounted
 from fuzzfarm.targets.path.inputs import spellings as words
 from fuzzfarm.targets.path.inputs.tokens import tokens
+from fuzzfarm.targets.path.request import parse
 from fuzzfarm.targets.toolkit import drawing, vocabulary
 from fuzzfarm.targets.toolkit.drawing import Draw
 from fuzzfarm.targets.toolkit.grammar import Grammar
@@ -41,6 +42,22 @@ def mutate(data: bytes, max_size: int, random: randomness.Random) -> bytes:
         else:
             method = draw.choice(words.METHODS)
     return _request(method, target, headers)[:max_size]
+
+
+def mutate_path(data: bytes, max_size: int, random: randomness.Random) -> bytes:
+    """Return a mutation of the request's target or a new one, without a method or headers."""
+    draw = drawing.from_random(random)
+    if not data or draw.chance(0.5):
+        return build_path(draw)[:max_size]
+    target = parse(data).target
+    for _ in range(1 + draw.integer(0, 2)):
+        target = draw.choice(CHANGES)(draw, target)
+    return target[:max_size]
+
+
+def build_path(draw: Draw) -> bytes:
+    """Generate a request that has only a target."""
+    return _request(b"GET", _target(draw), [])
 
 
 def _fitting(draw: Draw, max_size: int) -> bytes:
@@ -375,3 +392,5 @@ CHANGES: Final[tuple[Callable[[Draw, bytes], bytes], ...]] = (
 
 
 GRAMMAR: Final = Grammar(build, tokens=tokens, change=mutate)
+PATHS: Final = Grammar(build_path, tokens=tokens, change=mutate_path)
+"""The grammar for a resolver, which sees no headers."""

@@ -123,7 +123,7 @@ def test_a_useless_response_gives_no_verdict(
 
 def test_serve_applies_only_where_the_files_are_known() -> None:
     known = {name for name, subject in path.TARGET.subjects.items() if not subject.argument}
-    assert set(path.TARGET.checks["serve"].subjects) == known
+    assert set(path.TARGET.checks["serve"].subjects) == {*known, "code"}
 
 
 @pytest.mark.integration

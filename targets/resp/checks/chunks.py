@@ -7,10 +7,11 @@ import itertools
 import zlib
 from collections.abc import Iterator
 
+from fuzzfarm.targets.resp.checks import owed
 from fuzzfarm.targets.resp.checks.differences import not_a_command
 from fuzzfarm.targets.resp.checks.scan import is_broken, scan
 from fuzzfarm.targets.resp.checks.views import view
-from fuzzfarm.targets.resp.interface import Implementation, Outcome, modes, run
+from fuzzfarm.targets.resp.interface import Implementation, Outcome, Style, modes, run
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -39,6 +40,9 @@ def check(data: bytes, subject: Implementation) -> None:
         return
     for variant in modes(subject, data):
         whole = run(variant, (data,))
+        if variant.style is not None:
+            _require_owed(data, whole, variant, variant.style)
+            continue
         for name, cuts in cuttings(data):
             note(f"sent to {variant.name}, split {name}", functools.partial(split, data, cuts))
             cut = run(variant, split(data, cuts))
@@ -53,6 +57,18 @@ def check(data: bytes, subject: Implementation) -> None:
                     expected=expected,
                     actual=actual,
                 )
+
+
+def _require_owed(data: bytes, whole: Outcome, subject: Implementation, style: Style) -> None:
+    """Hold each way of splitting to the same demands.
+
+    The values themselves are not compared, because they may record offsets or buffers.
+    """
+    frames = owed.frames(data, subject.features, style)
+    owed.require_frames(frames, whole, style)
+    for name, cuts in cuttings(data):
+        note(f"sent to {subject.name}, split {name}", functools.partial(split, data, cuts))
+        owed.require_frames(frames, run(subject, split(data, cuts)), style)
 
 
 def cuttings(data: bytes) -> Iterator[tuple[str, list[int]]]:

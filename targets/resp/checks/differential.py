@@ -11,37 +11,9 @@ from fuzzfarm.targets.resp.checks.differences import comparable, repeated_keys
 from fuzzfarm.targets.resp.checks.scan import Unit, scan
 from fuzzfarm.targets.resp.checks.views import view
 from fuzzfarm.targets.resp.interface import Implementation, Outcome, modes, run
-from fuzzfarm.targets.resp.subjects import parsers as subjects
-from fuzzfarm.targets.resp.subjects.redis_py import wrapped
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
-ADAPTERS: Final[dict[str, Callable[[], Implementation]]] = {
-    "reference": subjects.reference,
-    "reference-resp3": subjects.reference_resp3,
-    "redis-py": subjects.redis_py,
-    "redis-py-resp3": subjects.redis_py_resp3,
-    "redis-py-async": wrapped.redis_py_async,
-    "redis-py-async-resp3": wrapped.redis_py_async_resp3,
-    "redis-py-hiredis": wrapped.redis_py_hiredis,
-    "hiredis": subjects.hiredis,
-    "fakeredis": subjects.fakeredis,
-}
-PAIRS: Final = (
-    ("reference", "hiredis"),
-    ("reference-resp3", "hiredis"),
-    ("redis-py", "reference"),
-    ("redis-py", "redis-py-resp3"),
-    ("redis-py-resp3", "reference-resp3"),
-    ("redis-py-resp3", "hiredis"),
-    ("redis-py-async", "redis-py"),
-    ("redis-py-async-resp3", "redis-py-resp3"),
-    ("redis-py-hiredis", "hiredis"),
-    ("redis-py-hiredis-async", "hiredis"),
-    ("hiredis", "reference-resp3"),
-    ("fakeredis", "reference"),
-)
-"""Pairs of a subject and a baseline. A run compares its subject with each of its baselines."""
 KINDS: Final = {
     **{43: "simple", 45: "error", 58: "integer", 36: "bulk", 42: "array", 95: "null", 44: "double"},
     **{35: "boolean", 40: "big number", 33: "bulk error", 61: "verbatim", 37: "map", 126: "set"},
@@ -57,27 +29,20 @@ def check(data: bytes, subject: Implementation) -> None:
     Exceptions that the subject does not document propagate and count as crashes.
     """
     for left in modes(subject, data):
-        partners = [right for name, right in PAIRS if name == left.name]
-        if not partners:
-            continue
-        units = {flag: scan(data, resp3=flag) for flag in {left.resp3, *_modes(partners)}}
-        for name in partners:
-            right = partner(name)
-            if right is not None:
-                _compare(data, units[left.resp3 or right.resp3], left, right)
+        partners = [right for right in map(partner, left.baselines) if right is not None]
+        flags = {left.resp3 or right.resp3 for right in partners}
+        units = {flag: scan(data, resp3=flag) for flag in flags}
+        for right in partners:
+            _compare(data, units[left.resp3 or right.resp3], left, right)
 
 
 @functools.cache
-def partner(name: str) -> Implementation | None:
-    """Return the baseline parser with this name, or None if it is not installed."""
+def partner(adapter: Callable[[], Implementation]) -> Implementation | None:
+    """Return a baseline parser, or None if it is not installed."""
     try:
-        return ADAPTERS[name]()
+        return adapter()
     except ImportError:
         return None
-
-
-def _modes(partners: list[str]) -> set[bool]:
-    return {found.resp3 for name in partners if (found := partner(name)) is not None}
 
 
 def _compare(data: bytes, units: list[Unit], left: Implementation, right: Implementation) -> None:

@@ -3,6 +3,7 @@ linearly."""
 
 from __future__ import annotations
 
+from fuzzfarm.targets.resp.checks import owed
 from fuzzfarm.targets.resp.checks.meter import require_linear, require_small
 from fuzzfarm.targets.resp.checks.scan import Unit, scan
 from fuzzfarm.targets.resp.interface import Implementation, Outcome, modes, run
@@ -25,11 +26,15 @@ def check(data: bytes, subject: Implementation) -> None:
 
 def _check(data: bytes, subject: Implementation) -> None:
     outcome = run(subject, (data,))
+    if subject.style is not None:
+        owed.require(data, outcome, subject.features, subject.style)
     if subject.serves and outcome.error is not None:
         _require_harmless(outcome.error)
     if subject.limits is not None:
         units = scan(data, resp3=subject.resp3, limits=subject.limits, with_tokens=False)
         _require_verdict(subject, outcome, units)
+    if not subject.features.linear:
+        return
     if resource.due():
         units = scan(data, resp3=subject.resp3, limits=subject.limits or CONTRACT)
         require_linear(subject, data, units)

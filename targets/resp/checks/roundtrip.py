@@ -2,13 +2,30 @@
 
 from __future__ import annotations
 
+from typing import Final
+
+from fuzzfarm.targets.resp.checks import owed
 from fuzzfarm.targets.resp.checks.views import view
 from fuzzfarm.targets.resp.frames import Array, Bulk, Frame
 from fuzzfarm.targets.resp.frames import encode as canonical
 from fuzzfarm.targets.resp.inputs.generate import generate
-from fuzzfarm.targets.resp.interface import Implementation, modes, run
+from fuzzfarm.targets.resp.interface import Implementation, Style, modes, run
 from fuzzfarm.targets.toolkit.notes import note
-from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.oracles import Violation, shown
+from fuzzfarm.targets.toolkit.values import flattened
+
+_LOOK_ALIKES: Final = (
+    ("a null and an empty string", b"*1\r\n$-1\r\n", b"*1\r\n$0\r\n\r\n"),
+    ("a null and an empty array", b"*1\r\n*-1\r\n", b"*1\r\n*0\r\n"),
+    ("a null and no element", b"*1\r\n$-1\r\n", b"*0\r\n"),
+    ("an array and its element", b"*1\r\n*1\r\n:1\r\n", b"*1\r\n:1\r\n"),
+    (
+        "differently nested arrays",
+        b"*2\r\n*1\r\n:1\r\n:2\r\n",
+        b"*1\r\n*2\r\n:1\r\n:2\r\n",
+    ),
+)
+"""Frames that hold the same data, and that a parser must still distinguish."""
 
 
 def check(data: bytes, subject: Implementation) -> None:
@@ -17,6 +34,9 @@ def check(data: bytes, subject: Implementation) -> None:
     Exceptions that the subject does not document propagate and count as crashes.
     """
     for variant in modes(subject, data):
+        if variant.style is not None:
+            _require_owed(data, variant, variant.style)
+            continue
         if variant.commands:
             _require_back(_commands(data), variant, "a value does not come back")
             continue
@@ -24,6 +44,34 @@ def check(data: bytes, subject: Implementation) -> None:
         if variant.encode is not None:
             read = run(variant, (data,)).frames
             _require_back(list(read), variant, "a frame read and written again does not come back")
+
+
+def _require_owed(data: bytes, subject: Implementation, style: Style) -> None:
+    """Send the frames that the subject must read as one stream, and one of the others alone."""
+    features = subject.features
+    frames = _commands(data) if subject.commands else generate(data, resp3=features.resp3)
+    null = b"_\r\n" if features.resp3 else b"$-1\r\n"
+    required, optional = [], []
+    for encoded in (canonical(frame, null) for frame in frames):
+        if owed.frames(encoded, features, style)[0].demand is owed.Demand.RETURN:
+            required.append(encoded)
+        else:
+            optional.append(encoded)
+    for stream in (b"".join(required), *optional[:1]):
+        note(f"sent to {subject.name}", stream)
+        owed.require(stream, run(subject, (stream,)), features, style)
+    if frames and not subject.commands:
+        _require_distinct(_LOOK_ALIKES[len(data) % len(_LOOK_ALIKES)], subject)
+
+
+def _require_distinct(pair: tuple[str, bytes, bytes], subject: Implementation) -> None:
+    what, *streams = pair
+    first, second = (run(subject, (stream,)).frames for stream in streams)
+    if first and flattened(first) == flattened(second):
+        raise Violation(
+            f"the parser returns the same value for {what}",
+            f"{streams[0]!r} and {streams[1]!r} both give {shown(first[0])}",
+        )
 
 
 def _commands(data: bytes) -> list[Frame]:

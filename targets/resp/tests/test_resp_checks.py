@@ -12,12 +12,19 @@ from collections.abc import Callable
 
 import pytest
 
-from fuzzfarm.targets.resp.checks import chunks, differences, differential, meter, parse, roundtrip
+from fuzzfarm.targets.resp.checks import chunks, differential, meter, parse, roundtrip
 from fuzzfarm.targets.resp.frames import encode
 from fuzzfarm.targets.resp.inputs import grammar
-from fuzzfarm.targets.resp.interface import Decoder, Implementation, run
+from fuzzfarm.targets.resp.interface import (
+    COMMANDS,
+    Decoder,
+    Features,
+    Implementation,
+    incremental,
+    run,
+)
 from fuzzfarm.targets.resp.reference.parser import CONTRACT
-from fuzzfarm.targets.resp.subjects import parsers as subjects
+from fuzzfarm.targets.resp.tests import adapters as subjects
 from fuzzfarm.targets.resp.tests import faulty_resp as faulty
 from fuzzfarm.targets.support.effort import Account
 from fuzzfarm.targets.toolkit import deviations, resource
@@ -48,7 +55,8 @@ def planted(decoder: Callable[[], Decoder]) -> Implementation:
     """Return a subject that uses `decoder` but claims to be the reference."""
     return Implementation(
         name="reference",
-        decoder=decoder,
+        read=incremental(decoder),
+        baselines=subjects.reference().baselines,
         limits=CONTRACT,
         states_reasons=True,
         serves=True,
@@ -146,7 +154,7 @@ def test_a_stream_of_non_commands_is_invalid_for_a_server(data: bytes, kind: str
     with pytest.raises(Violation, match="splitting a valid stream"):
         chunks.check(data, client)
     with pytest.raises(Violation) as found:
-        chunks.check(data, dataclasses.replace(client, commands=True))
+        chunks.check(data, dataclasses.replace(client, features=Features(reads=COMMANDS)))
     assert found.value.oracle.endswith(f"of a {kind} stream")
 
 
@@ -264,9 +272,8 @@ def test_every_known_deviation_is_triggered() -> None:
     for package in ("redis", "hiredis", "fakeredis"):
         pytest.importorskip(package)
     deviations.fired.clear()
-    deviations.declare((*differences.DIFFERENCES, differences.CLAIMS))
     names = ("reference", "redis-py", "redis-py-resp3", "redis-py-async", "redis-py-hiredis")
-    made = [differential.ADAPTERS[name]() for name in (*names, "hiredis", "fakeredis")]
+    made = [subjects.BY_NAME[name]() for name in (*names, "hiredis", "fakeredis")]
     for data in inputs(1500, seed=4):
         for subject in made:
             # Findings in real subjects are irrelevant here.

@@ -10,7 +10,7 @@ import pytest
 from fuzzfarm.targets.resp import TARGET
 from fuzzfarm.targets.resp.checks import chunks, differential, parse, roundtrip, serve
 from fuzzfarm.targets.resp.interface import Implementation
-from fuzzfarm.targets.resp.subjects import parsers as subjects
+from fuzzfarm.targets.resp.tests import adapters as subjects
 from fuzzfarm.targets.toolkit import faults, resource
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -86,7 +86,7 @@ def test_a_server_with_wrong_replies_is_detected(
     good = subjects.reference()
     assert good.serve is not None
     honest = good.serve
-    bad = Implementation("bad", good.decoder, serve=lambda data: replies(honest(data)))
+    bad = Implementation("bad", good.read, serve=lambda data: replies(honest(data)))
     with pytest.raises(Violation) as caught:
         serve.check(AFTER_ERROR, bad)
     assert re.search(message, caught.value.oracle)
@@ -103,7 +103,7 @@ def test_an_error_that_echoes_a_line_ending_is_detected() -> None:
     data = b"\x00a\r\n+OK\r\n"
     serve.check(data, good)
     with pytest.raises(Violation, match="a reply to an unknown command is malformed"):
-        serve.check(data, Implementation("bad", good.decoder, serve=serve_raw))
+        serve.check(data, Implementation("bad", good.read, serve=serve_raw))
 
 
 def test_an_injected_bug_is_removed_after_its_context() -> None:

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from fuzzfarm.targets.resp.checks import chunks, roundtrip
-from fuzzfarm.targets.resp.interface import Implementation
+from fuzzfarm.targets.resp.interface import Implementation, incremental
 from fuzzfarm.targets.resp.subjects.redis_py import replies
 from fuzzfarm.targets.resp.subjects.redis_py.clients import Clients, Way
 from fuzzfarm.targets.resp.tests import faulty_resp
@@ -63,7 +63,7 @@ def test_replies_shows_the_reply_on_which_a_client_raises(noted: list[str]) -> N
 
 def test_chunks_shows_the_chunks(noted: list[str]) -> None:
     with pytest.raises(Violation, match="splitting a valid stream changes the parsed frames"):
-        chunks.check(b"*1\r\n+\r\n", Implementation("bad", faulty_resp.Forgetting))
+        chunks.check(b"*1\r\n+\r\n", Implementation("bad", incremental(faulty_resp.Forgetting)))
     assert noted == [
         r"sent to bad, split after every byte: [b'*', b'1', b'\r', b'\n', b'+', b'\r', b'\n']"
     ]
@@ -71,5 +71,5 @@ def test_chunks_shows_the_chunks(noted: list[str]) -> None:
 
 def test_roundtrip_shows_the_generated_stream(noted: list[str]) -> None:
     with pytest.raises(Violation, match=r"expected: .*-1\)\]\n  actual: .* 1\)\]"):
-        roundtrip.check(b"\x04\x7f", Implementation("bad", faulty_resp.Unsigned))
+        roundtrip.check(b"\x04\x7f", Implementation("bad", incremental(faulty_resp.Unsigned)))
     assert noted == [r"sent to bad: b':-1\r\n'"]

@@ -26,11 +26,11 @@ from fuzzfarm.targets.resp.frames import (
 )
 from fuzzfarm.targets.resp.frames import encode as canonical
 from fuzzfarm.targets.resp.interface import run
-from fuzzfarm.targets.resp.subjects import parsers as subjects
 from fuzzfarm.targets.resp.subjects.redis_py import asked, replies
 from fuzzfarm.targets.resp.subjects.redis_py.catalogue import CATALOGUE
 from fuzzfarm.targets.resp.subjects.redis_py.catalogue.exchange import leaves, older, spelled
 from fuzzfarm.targets.resp.subjects.redis_py.clients import Clients, Way
+from fuzzfarm.targets.resp.tests import adapters as subjects
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 SEEDS = sorted((pathlib.Path(__file__).parents[3] / "corpus/resp/replies").iterdir())

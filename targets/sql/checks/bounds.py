@@ -9,6 +9,8 @@ from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 SLACK: Final = 16
+OTHERS_SLACK: Final = 128
+"""The constant for a normalizer of unknown design, which may return a hash."""
 REPEATED_CHARACTERS: Final = 1024
 """The size to which a text is repeated, so that small growth per list or string adds up."""
 
@@ -21,8 +23,21 @@ def check(data: bytes, subject: Implementation) -> None:
     for how, statement in (("as sent", text), ("repeated", copies)):
         note("sent", statement)
         digest = subject.digest(statement) if subject.digest else None
-        if digest is not None and len(digest) > len(statement) + SLACK:
+        if digest is not None and not subject.is_exact:
+            _require_declared(statement, digest, subject.features.growth)
+        elif digest is not None and len(digest) > len(statement) + SLACK:
             raise Violation(
                 f"bounds: the digest is longer than its text, {how}",
                 f"the digest has {len(digest)} characters, and the text has {len(statement)}",
             )
+
+
+def _require_declared(statement: str, digest: str, growth: float) -> None:
+    # A change of case lengthens some letters, such as the German sharp s.
+    length = len(statement.encode("utf-8", "replace"))
+    if len(digest) > growth * length + OTHERS_SLACK:
+        raise Violation(
+            "bounds: the digest is longer than its text",
+            f"the digest has {len(digest)} characters for {length} bytes; if that is by design, "
+            f"declare a factor such as growth = {len(digest) // max(length, 1) + 1}",
+        )

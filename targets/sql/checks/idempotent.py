@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from fuzzfarm.targets.sql.checks import portable
 from fuzzfarm.targets.sql.interface import Implementation, read
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -10,12 +11,14 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 def check(data: bytes, subject: Implementation) -> None:
     """Raise Violation if normalizing twice differs from normalizing once."""
     text, _ = read(data)
+    if not subject.is_exact:
+        text = portable.written(portable.tokens(text, subject.features.dialect))
     note("sent", text)
     digest = subject.digest(text) if subject.digest else None
     if subject.digest is None or digest is None:
         return
     again = subject.digest(digest)
-    if again != digest:
+    if again != digest and (again is not None or subject.is_exact):
         raise Violation(
             "idempotent: normalizing a digest changes it",
             key="idempotent: the digest of a digest is another one",

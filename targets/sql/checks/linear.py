@@ -65,9 +65,7 @@ def check(data: bytes, subject: Implementation) -> None:
     large = large_growth.requested(data)
     text, choices = read(data if large is None else large.at(0))
     name = choices.choice(tuple(subject.operations))
-    # `walk` is quadratic by its own design, so only the subject's parsing is timed.
-    if name == "walk":
-        name = "parse"
+    name = subject.timed_as.get(name, name)
     grown = choices.choice((_whole, _explicit_range, _tokens, _between))(text, choices)
     run = functools.partial(_run, subject.operations[name], choices.rest())
     subject.note_call(name, text, choices.rest())

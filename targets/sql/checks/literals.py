@@ -9,10 +9,10 @@ import zlib
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from fuzzfarm.targets.sql.checks import scan
+from fuzzfarm.targets.sql.checks import owed, scan
 from fuzzfarm.targets.sql.checks.scan import Piece
 from fuzzfarm.targets.sql.checks.wording import reworded
-from fuzzfarm.targets.sql.interface import Implementation, read
+from fuzzfarm.targets.sql.interface import LIST_LENGTH, Implementation, read
 from fuzzfarm.targets.toolkit.notes import note
 
 WORDS: Final = ("zqvjx", "wkzpq", "xjqwz", "qzkvw")
@@ -25,6 +25,9 @@ FORMS: Final = ("{}", "{}.25", "{}e7", "{}.5E-3", "{}e+12")
 def check(data: bytes, subject: Implementation) -> None:
     """Raise Violation if the digest depends on a literal or contains it."""
     text, _ = read(data)
+    if not subject.is_exact and subject.digest is not None:
+        owed.require(text, subject.digest, subject.features)
+        return
     note("sent", text)
     digest = subject.digest(text) if subject.digest else None
     if subject.digest is None or digest is None:
@@ -47,7 +50,7 @@ def check(data: bytes, subject: Implementation) -> None:
         raise reworded(
             f"literals: another {kind} changes the digest", expected=digest, actual=changed_digest
         )
-    if subject.folds:
+    if LIST_LENGTH in subject.features.ignores:
         _require_folded(pieces, digest, subject)
 
 

@@ -23,6 +23,8 @@ DEAR_ONE_IN: Final = 20
 """In a deterministic run, which must not use the clock, one in this many expensive texts runs."""
 FREE_S: Final = 2.0
 """The time that expensive texts may take in addition to their share."""
+_STATEMENT: Final = re.compile(r"(?i)\s*(?:select|insert|update|delete) +\w", re.ASCII)
+"""The beginning of a text that is a statement, and no comment, in every dialect."""
 _SAME: Final = re.compile(rb"([\s\S]{1,12}?)\1{9}")
 
 
@@ -71,13 +73,13 @@ def _run(data: bytes, body: bytes, subject: Implementation) -> None:
         growth.require_brief(f"total: {name}", run, body)
     else:
         run(body)
-    _require_answer(name, text, result)
+    _require_answer(name, text, result, is_exact=subject.is_exact)
 
 
-def _require_answer(name: str, text: str, result: object) -> None:
+def _require_answer(name: str, text: str, result: object, *, is_exact: bool) -> None:
     if not isinstance(result, str):
         return
-    if not result.strip() and not is_blank(text):
+    if not result.strip() and (not is_blank(text) if is_exact else _STATEMENT.match(text)):
         raise Violation(
             f"total: {name} returns an empty result for a statement",
             repr(text[:80]),

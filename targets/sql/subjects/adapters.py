@@ -2,8 +2,17 @@
 
 from __future__ import annotations
 
-from fuzzfarm.targets.sql.interface import Choices, Implementation
+from fuzzfarm.targets.sql.interface import (
+    COMMENTS,
+    LIST_LENGTH,
+    WHITESPACE,
+    Choices,
+    Features,
+    Implementation,
+)
 from fuzzfarm.targets.toolkit.oracles import Violation
+
+_FEATURES = Features(ignores=(COMMENTS, WHITESPACE, LIST_LENGTH), idempotent=True, linear=True)
 
 
 def reference() -> Implementation:
@@ -25,7 +34,7 @@ def reference() -> Implementation:
         name="reference",
         operations={"digest": digest, "label": label},
         digest=normalizer.digest,
-        folds=True,
+        features=_FEATURES,
         modules=("fuzzfarm.targets.sql.reference.normalizer", "sqlparse.lexer"),
     )
 
@@ -38,7 +47,7 @@ def proxy() -> Implementation:
         name="proxy",
         operations={"digest": lambda text, _choices: digests.digest(text)},
         digest=digests.digest,
-        folds=True,
+        features=_FEATURES,
         modules=(digests.__name__,),
     )
 
@@ -52,5 +61,6 @@ def sqlparse() -> Implementation:
         name="sqlparse",
         operations=operations(),
         modules=("sqlparse",),
+        timed_as={"walk": "parse"},
         options={"format": drawn, "misuse": drawn_invalid},
     )

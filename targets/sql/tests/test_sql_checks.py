@@ -172,7 +172,7 @@ def test_nothing_is_timed_if_measurement_is_disabled(monkeypatch: pytest.MonkeyP
 def test_fuzzfarms_own_walk_operation_is_never_timed() -> None:
     seen = set()
     operations = {name: lambda *_, name=name: seen.add(name) for name in ("walk", "parse")}
-    subject = dataclasses.replace(subjects.reference(), operations=operations)
+    subject = dataclasses.replace(subjects.sqlparse(), operations=operations)
     for choice in (b"\0", b"\1"):
         linear.check(b"SELECT 1\0" + choice, subject)
     assert seen == {"parse"}

@@ -1,27 +1,29 @@
-"""The `load` check: every way of loading accepts a module exactly if it is valid.
+"""The `load` check: a loader accepts and rejects modules as far as it promises to.
 
 The reference validator decides validity. If it has no verdict, the ways of loading must still agree
-and raise only documented errors. The reference loader is also checked against its contract for
-size, magic bytes, imports, hash and a missing handler.
+and raise only documented errors.
 """
 
 from __future__ import annotations
 
-import hashlib
-import zlib
-from collections.abc import Mapping
-from typing import Any, Final
+from collections.abc import Iterator, Mapping
+from typing import Final
 
-from fuzzfarm.targets.toolkit import resource
+from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
-from fuzzfarm.targets.wasm.interface import HOST, WasmEngine
-from fuzzfarm.targets.wasm.module import FUNCTION, MAGIC, Invalid, Unsupported
-from fuzzfarm.targets.wasm.reference.decoder import decode
-from fuzzfarm.targets.wasm.reference.loader import HANDLER, MISSING, Loader, Rejected
+from fuzzfarm.targets.wasm.inputs import leb
+from fuzzfarm.targets.wasm.interface import ALL, MVP, NOTHING, SECTIONS, Features, ModuleLoader
+from fuzzfarm.targets.wasm.module import HEADER, MAGIC, Invalid, Unsupported
+from fuzzfarm.targets.wasm.reference.decoder import ORDER, decode, sections
+from fuzzfarm.targets.wasm.reference.reader import Reader
 from fuzzfarm.targets.wasm.reference.validator import Checked, validate
 
-PEAK: Final = resource.Bound(fixed=2 << 20, per_byte=2000)
-"""The memory that loading may use."""
+MODEST_PAGES: Final = 16
+MODEST_ELEMENTS: Final = 1000
+"""The sizes of a memory and of a table above which a loader may have limits."""
+_COMPONENT: Final = b"\0asm\x0d\0\1\0"
+_LATER_RULES: Final = ("multiple memories", "index of a memory is not zero")
+"""The rules that version 3 of the specification has dropped."""
 
 
 def verdict(data: bytes) -> Checked | str | None:
@@ -34,26 +36,96 @@ def verdict(data: bytes) -> Checked | str | None:
         return None
 
 
-def check(data: bytes, subject: WasmEngine) -> None:
+def check(data: bytes, subject: ModuleLoader) -> None:
     """Raise Violation for a wrong verdict or a broken contract. Undocumented errors propagate."""
     expected = verdict(data)
-    if isinstance(subject, Loader):
-        _contract(data, subject, expected)
+    if (require_contract := getattr(subject, "require_contract", None)) is not None:
+        require_contract(data, expected)
         return
     found = subject.verdicts(data)
-    first = next(iter(found.values()))
+    is_accepted = next(iter(found.values()))
     _require_agreement(found)
     if isinstance(expected, Checked):
-        if not first and expected.features <= subject.features:
-            raise Violation(
-                "load: rejects a valid module",
-                f"it uses the features {sorted(expected.features)}",
-                key="load: refuses a valid module",
-            )
+        _require_accepted(data, expected, subject, is_accepted=is_accepted)
     elif expected is None:
         _require_agreement(subject.proposed(data))
-    elif first and subject.validates:
-        raise Violation(f"load: accepts an invalid module: {expected}")
+    rule = _broken_rule(data, expected, subject.declared) if is_accepted else ""
+    if rule and not (subject.has_policy and rule in _LATER_RULES):
+        raise Violation(f"load: accepts an invalid module: {rule}")
+
+
+def _require_accepted(
+    data: bytes, valid: Checked, subject: ModuleLoader, *, is_accepted: bool
+) -> None:
+    accepts = subject.declared.accepts
+    is_promised = MVP in accepts and valid.features <= set(accepts)
+    if not is_accepted and is_promised and (not subject.has_policy or _is_modest(valid)):
+        raise Violation(
+            "load: rejects a valid module",
+            f"it uses the features {sorted(valid.features)}",
+            key="load: refuses a valid module",
+        )
+    if is_accepted and subject.has_policy:
+        for change, same in _respelled(data):
+            note(f"sent with {change}", same)
+            if not all(subject.verdicts(same).values()):
+                raise Violation(f"load: rejects a valid module only with {change}")
+
+
+def _is_modest(valid: Checked) -> bool:
+    """Return whether a module asks for so little that no limit on sizes would reject it."""
+    memories, tables = valid.module.all_memories(), valid.module.all_tables()
+    sizes = [(memory, MODEST_PAGES) for memory in memories]
+    sizes += [(table.limits, MODEST_ELEMENTS) for table in tables]
+    has_few_locals = all(sum(run[0] for run in body.locals) <= 100 for body in valid.module.bodies)
+    return has_few_locals and all((it.maximum or it.minimum) <= most for it, most in sizes)
+
+
+def _respelled(data: bytes) -> Iterator[tuple[str, bytes]]:
+    """Yield the same module in other spellings, which no policy of a loader distinguishes."""
+    parts = sections(data)
+    custom = (0, b"\4note" + bytes(len(data) % 200))
+    middle = len(data) % (len(parts) + 1)
+    yield "a custom section", _joined([*parts[:middle], custom, *parts[middle:]], 1)
+    yield "padded section sizes", _joined(parts, 5)
+
+
+def _joined(parts: list[tuple[int, bytes]], width: int) -> bytes:
+    encoded = (bytes([id_]) + leb.unsigned(len(content), width) + content for id_, content in parts)
+    return HEADER + b"".join(encoded)
+
+
+def _broken_rule(data: bytes, expected: Checked | str | None, declared: Features) -> str:
+    """Return the rule that a module breaks, if the loader validates that deeply, or else ""."""
+    if declared.validates == ALL:
+        return expected if isinstance(expected, str) else ""
+    if declared.validates == NOTHING or data.startswith(_COMPONENT):
+        return ""
+    if not data.startswith(MAGIC):
+        # Some loaders also take the text format.
+        return "" if data.lstrip().startswith((b"(", b";;")) else "magic header not detected"
+    if declared.validates != SECTIONS:
+        return ""
+    return _framing_error(data) if data.startswith(HEADER) else "unknown binary version"
+
+
+def _framing_error(data: bytes) -> str:
+    """Return what is wrong with the IDs, sizes or order of the sections, or ""."""
+    reader, last = Reader(data, len(HEADER)), -1
+    while reader.at < reader.end:
+        try:
+            id_ = reader.byte()
+            reader.take(reader.u32())
+        except Invalid as invalid:
+            return f"a malformed section size ({invalid})"
+        if not id_:
+            continue
+        if id_ not in ORDER:
+            return "malformed section id"
+        if ORDER[id_] <= last:
+            return "section out of order"
+        last = ORDER[id_]
+    return ""
 
 
 def _require_agreement(found: Mapping[str, bool]) -> None:
@@ -61,79 +133,3 @@ def _require_agreement(found: Mapping[str, bool]) -> None:
     for way, accepted in found.items():
         if accepted != first:
             raise Violation(f"load: {next(iter(found))} and {way} disagree", str(found))
-
-
-def _contract(data: bytes, loader: Loader, expected: Checked | str | None) -> None:
-    if expected is None:
-        return
-    reason = _reason(data, expected)
-    if resource.due() or resource.due_peak():
-        used = resource.peak(lambda: loader.verdicts(data))
-        if used > PEAK.at(len(data)):
-            raise Violation(
-                "load: memory use is out of proportion to the module's size",
-                f"loading {len(data)} bytes uses {used} bytes",
-                key="load: memory is not bounded by the bytes given",
-            )
-    try:
-        deployed = loader.deploy(data)
-    except Rejected as rejected:
-        if not reason:
-            raise Violation(
-                "load: rejects a valid module", str(rejected), key="load: refuses a valid module"
-            ) from rejected
-        if rejected.status != 400:
-            raise Violation(
-                "load: a rejection has the wrong status",
-                rejected.reason,
-                key="load: wrong status of a rejection",
-                expected=400,
-                actual=rejected.status,
-            ) from rejected
-        return
-    if reason:
-        raise Violation(
-            f"load: accepts a module that must be rejected: {reason}",
-            key=f"load: accepts what must be rejected: {reason}",
-        )
-    if deployed.wasm_hash != hashlib.sha256(data).hexdigest():
-        raise Violation(
-            "load: the hash is not the SHA-256 of the module",
-            key="load: the hash is not that of the bytes",
-            expected=hashlib.sha256(data).hexdigest(),
-            actual=deployed.wasm_hash,
-        )
-    _sizes(data, loader)
-    exports = [(item.name, item.kind) for item in deployed.checked.module.exports]
-    if (HANDLER, FUNCTION) not in exports:
-        outcome = loader.invoke(deployed)
-        if outcome != MISSING and outcome.kind == "values":
-            raise Violation("load: calling a handler that is missing succeeds")
-
-
-def _reason(data: bytes, expected: Checked | str) -> str:
-    """Return why the loader's contract rejects the bytes, or "" if it accepts them."""
-    if data[:4] != MAGIC:
-        return "not a binary"
-    if not isinstance(expected, Checked):
-        return expected
-    for item in expected.module.imports:
-        if item.kind != FUNCTION:
-            return "an import that is no function"
-        signature: Any = HOST.get((item.module, item.name))
-        if signature != expected.module.types[item.description]:
-            return "an unknown function is imported"
-    return ""
-
-
-def _sizes(data: bytes, loader: Loader) -> None:
-    """Check that the size limit is exact, with limits at and just below the input's size."""
-    if zlib.crc32(data) % 8 and resource.every > 1:
-        return
-    if not loader.limited(len(data)).verdicts(data)["deploy"]:
-        raise Violation(
-            "load: rejects a module of exactly the maximum size",
-            key="load: refuses a module of exactly the largest size",
-        )
-    if loader.limited(len(data) - 1).verdicts(data)["deploy"]:
-        raise Violation("load: accepts a module above the largest size")

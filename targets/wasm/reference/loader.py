@@ -14,10 +14,13 @@ from typing import Any, Final
 
 from fuzzfarm.targets.toolkit import faults
 from fuzzfarm.targets.wasm.interface import (
+    ALL,
     HOST,
+    MVP,
     OUT_OF_FUEL,
     OUT_OF_STACK,
     Budget,
+    Features,
     Outcome,
     Refused,
 )
@@ -64,7 +67,7 @@ class Loader:
     """The loader as an `Engine`. It also rejects modules on which the validator has no verdict."""
 
     name = "reference"
-    validates = True
+    has_policy = True
     lives_on = True
     has_epochs = False
     has_limits = True
@@ -124,6 +127,11 @@ class Loader:
                 zeros = [None if letter in "rx" else 0 for letter in signature.params]
                 return program.call(HANDLER, zeros)
         return Outcome("values") if self._fault == "missing-export" else MISSING
+
+    @property
+    def declared(self) -> Features:
+        """The depth of validation, and the proposals that are accepted."""
+        return Features(ALL, (MVP, *self.features))
 
     def verdicts(self, data: bytes) -> Mapping[str, bool]:
         """Return whether the module can be deployed."""

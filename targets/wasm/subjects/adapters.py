@@ -1,15 +1,15 @@
-"""The adapters, which return each subject as an `engine.Engine`."""
+"""The adapters, which return each subject as a `WasmEngine`."""
 
 from __future__ import annotations
 
-from fuzzfarm.targets.wasm.reference.loader import Loader
+from fuzzfarm.targets.wasm.reference.contract import CheckedLoader
 from fuzzfarm.targets.wasm.subjects.pywasm_engine import Pywasm
 from fuzzfarm.targets.wasm.subjects.wasmtime_engine import Wasmtime
 
 
-def reference() -> Loader:
+def reference() -> CheckedLoader:
     """Return the reference loader with its validator and interpreter."""
-    return Loader()
+    return CheckedLoader()
 
 
 def wasmtime() -> Wasmtime:

@@ -16,7 +16,10 @@ from fuzzfarm.targets.wasm.inputs.encoder import encode
 from fuzzfarm.targets.wasm.interface import (
     FAILED,
     HOST,
+    MVP,
+    NOTHING,
     Budget,
+    Features,
     HostError,
     Outcome,
     Refused,
@@ -77,7 +80,7 @@ class Pywasm:
     """The pywasm engine. The `_Program` subclasses handle the differences between releases."""
 
     name = "pywasm"
-    validates = False
+    has_policy = False
     lives_on = False
 
     def __init__(self) -> None:
@@ -99,6 +102,11 @@ class Pywasm:
             return bool(self._program(self, data).call("f", ()).kind == "values")
         except Exception:  # a release may raise anything for an unknown feature
             return False
+
+    @property
+    def declared(self) -> Features:
+        """The depth of validation, and the proposals that are accepted."""
+        return Features(NOTHING, (MVP, *self.features))
 
     def verdicts(self, data: bytes) -> Mapping[str, bool]:
         """Return whether pywasm decodes the bytes."""

@@ -15,12 +15,15 @@ from typing import Any, Final
 
 from fuzzfarm.targets.wasm.inputs import proposals
 from fuzzfarm.targets.wasm.interface import (
+    ALL,
     FAILED,
     HOST,
+    MVP,
     OUT_OF_FUEL,
     OUT_OF_STACK,
     OUT_OF_TIME,
     Budget,
+    Features,
     HostError,
     HostStop,
     Outcome,
@@ -73,7 +76,7 @@ class Wasmtime:
     """The wasmtime engine. `compiler` names a compilation strategy, or is empty for the default."""
 
     name = "wasmtime"
-    validates = True
+    has_policy = False
     lives_on = True
 
     def __init__(self, compiler: str = "") -> None:
@@ -152,6 +155,11 @@ class Wasmtime:
         for name in _PROPOSED:
             self._set(config, name, on=True)
         return self.module.Engine(config)
+
+    @property
+    def declared(self) -> Features:
+        """The depth of validation, and the proposals that are accepted."""
+        return Features(ALL, (MVP, *self.features))
 
     def verdicts(self, data: bytes) -> Mapping[str, bool]:
         """Return the verdicts of validation, compilation and deserializing the compiled module."""

@@ -26,7 +26,7 @@ from fuzzfarm.targets.wasm.module import (
     Signature,
 )
 from fuzzfarm.targets.wasm.opcodes import CODES
-from fuzzfarm.targets.wasm.reference.loader import Loader
+from fuzzfarm.targets.wasm.reference.contract import CheckedLoader
 
 
 def single(name: str, params: str, results: str, *rest: tuple[int, ...]) -> bytes:
@@ -80,12 +80,12 @@ def test_an_input_fails_only_with_its_injected_bug(
     named = TARGET.checks[checks[0]]
     assert isinstance(named, Fuzz)
     check = load_reference(named.check, "test")
-    check(INPUTS[name], Loader())
+    check(INPUTS[name], CheckedLoader())
     with faults.planted(name), pytest.raises(Violation, match=checks[0]):
-        check(INPUTS[name], Loader())
+        check(INPUTS[name], CheckedLoader())
 
 
 def test_no_bug_is_injected_by_default() -> None:
     for check in (differential.check, embedding.check, limits.check, load.check):
         for data in INPUTS.values():
-            check(data, Loader())
+            check(data, CheckedLoader())

@@ -14,20 +14,29 @@ from collections.abc import Callable, Coroutine
 from types import ModuleType
 from typing import Any, Final
 
-from fuzzfarm.targets.resp.checks.differences import CLAIMS
 from fuzzfarm.targets.resp.frames import Frame, ProtocolError
-from fuzzfarm.targets.resp.interface import Implementation
-from fuzzfarm.targets.resp.subjects.parsers import (
+from fuzzfarm.targets.resp.interface import RESP3, Implementation, incremental
+from fuzzfarm.targets.resp.subjects.hiredis import (
+    CLAIMS,
+    DEFECTS,
+    DEVIATIONS,
     HIREDIS_MERGES,
+    hiredis,
+)
+from fuzzfarm.targets.resp.subjects.redis_py import known
+from fuzzfarm.targets.resp.subjects.redis_py.parsers import (
     REDIS3_MERGES,
     REDIS_MERGES,
     ConnectedParser,
     RedisDecoder,
-    reference_resp3,
+    redis_py,
+    redis_py_resp3,
 )
+from fuzzfarm.targets.resp.subjects.reference import reference_resp3
 from fuzzfarm.targets.resp.subjects.values import to_frame
 
 WRAPPED_MERGES: Final = HIREDIS_MERGES | REDIS3_MERGES
+_WRAPPED_DEVIATIONS: Final = (*DEVIATIONS, known.RAISED_ERRORS, known.OWN_PUSHES)
 
 
 @functools.cache
@@ -92,7 +101,10 @@ def redis_py_async() -> Implementation:
     """Return the adapter for redis-py's pure-Python asyncio parsers, RESP2 and RESP3."""
     return Implementation(
         name="redis-py-async",
-        decoder=_maker("_AsyncRESP2Parser", pushes=False),
+        baselines=(redis_py,),
+        deviations=known.OF_RESP2,
+        shared_deviations=known.SHARED,
+        read=incremental(_maker("_AsyncRESP2Parser", pushes=False)),
         merges=REDIS_MERGES,
         modules=("redis._parsers",),
         variants=(redis_py_async_resp3(),),
@@ -103,8 +115,12 @@ def redis_py_async_resp3() -> Implementation:
     """Return the adapter for redis-py's pure-Python asyncio parser for RESP3."""
     return Implementation(
         name="redis-py-async-resp3",
-        decoder=_maker("_AsyncRESP3Parser", pushes=True),
-        resp3=True,
+        baselines=(redis_py_resp3,),
+        deviations=known.OF_RESP3,
+        shared_deviations=known.SHARED,
+        defects=known.DEFECTS,
+        read=incremental(_maker("_AsyncRESP3Parser", pushes=True)),
+        features=RESP3,
         merges=REDIS3_MERGES,
         modules=("redis._parsers",),
     )
@@ -124,15 +140,21 @@ def redis_py_hiredis() -> Implementation:
 
     asynchronous = Implementation(
         name="redis-py-hiredis-async",
-        decoder=_maker("_AsyncHiredisParser", pushes=pushes),
-        resp3=True,
+        baselines=(hiredis,),
+        deviations=_WRAPPED_DEVIATIONS,
+        defects=DEFECTS,
+        read=incremental(_maker("_AsyncHiredisParser", pushes=pushes)),
+        features=RESP3,
         merges=WRAPPED_MERGES,
         modules=("redis._parsers", "hiredis"),
     )
     return Implementation(
         name="redis-py-hiredis",
-        decoder=decoder,
-        resp3=True,
+        baselines=(hiredis,),
+        deviations=_WRAPPED_DEVIATIONS,
+        defects=DEFECTS,
+        read=incremental(decoder),
+        features=RESP3,
         merges=WRAPPED_MERGES,
         modules=("redis._parsers", "hiredis"),
         declines=CLAIMS,

@@ -1,0 +1,124 @@
+"""Describes the subject `code://MODULE:NAME` to the supervisor, which does not import it."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import json
+import pathlib
+import sys
+import typing
+from collections.abc import Mapping, Sequence
+from typing import Any, Final
+
+from fuzzfarm.targets.discovery import default_subjects
+from fuzzfarm.targets.frontends.pyfunction import describing, names, naming
+from fuzzfarm.targets.frontends.pyfunction.names import Name
+from fuzzfarm.targets.support import user_code
+from fuzzfarm.targets.support.inventory.project_files import Inventory
+from fuzzfarm.targets.support.inventory.roles import suggests_tests
+from fuzzfarm.targets.support.settings_tables import read
+from fuzzfarm.targets.support.source import locating
+from fuzzfarm.targets.toolkit import features, injection
+from fuzzfarm.targets.toolkit.kinds import Described, Subject
+from fuzzfarm.targets.toolkit.references import load
+
+_NOT_UNDER_TEST: Final = frozenset(("fuzzfarm", "pytest", "hypothesis", "typing_extensions"))
+_ERRORS: Final = ("allow", "only_allow")
+"""The keys that every entry may have, in addition to the features of its target."""
+
+
+def describe(subject: Subject, argument: str) -> Subject:
+    """Complete a target's `code` subject. Raise FarmError for a wrong name or declaration."""
+    text, options = user_code.split_options(argument)
+    folders = options.pop(naming.FOLDER, [])
+    name = naming.located(names.required(text), folders)
+    declared, errors = _declarations(subject.of_target, name, options)
+    function = describing.describe(user_code.with_options(str(name), {naming.FOLDER: folders}))
+    assert function.described is not None, "a function is always described"
+    adapted = _adapted_modules(name, folders)
+    own = tuple(dict.fromkeys((*function.instrument, *(module.name for module in adapted))))
+    more_folders = [module.folder for module in adapted if module.folder]
+    facts = Described(
+        project=function.described.project,
+        settings={
+            **function.described.settings,
+            **errors,
+            "own": list(own),
+            "features": dataclasses.asdict(declared),
+        },
+        limits=injection.limits_of({"no-detect": [injection.ALL]}),
+        folders=tuple(dict.fromkeys((*function.described.folders, *more_folders))),
+        source=function.described.source,
+        definition=function.described.definition,
+    )
+    return dataclasses.replace(
+        subject,
+        summary=f"the target {subject.of_target} on {name}",
+        package=function.package,
+        instrument=own,
+        requires=function.requires,
+        describe=None,
+        described=facts,
+        by_name=tuple(check for check in subject.by_name if not getattr(declared, check, False)),
+    )
+
+
+def _declarations(
+    target: str, name: Name, options: Mapping[str, Sequence[str]]
+) -> tuple[Any, dict[str, list[str]]]:
+    """Return the features and the allowed errors. The selection's options replace the settings."""
+    kind = load(f"fuzzfarm.targets.{target}.interface:Features")
+    errors = [(key, tuple[str, ...], dataclasses.field(default=())) for key in _ERRORS]
+    with_errors = dataclasses.make_dataclass("Entry", errors, bases=(kind,), frozen=True)
+    table: dict[str, Any] = {}
+    where = f"{target}@{name}"
+    for entry in default_subjects.entries().get(target, ()):
+        if user_code.split_options(entry.subject)[0] == str(name):
+            table = {key.replace("_", "-"): value for key, value in entry.declarations.items()}
+            where = where if options else entry.where
+    for key, texts in options.items():
+        table[key.replace("_", "-")] = _value(texts)
+    hints = typing.get_type_hints(with_errors)
+    for key, value in table.items():
+        if isinstance(value, str) and hints.get(key.replace("-", "_")) == tuple[str, ...]:
+            table[key] = value.split(",")
+    values = dataclasses.asdict(read(with_errors, table, where, dashes=True))
+    allowed = {key: naming.exception_names(key, values.pop(key)) for key in _ERRORS}
+    declared = kind(**values)
+    features.require_valid(declared, where)
+    return declared, {key.replace("_", "-"): classes for key, classes in allowed.items()}
+
+
+def _value(texts: Sequence[str]) -> object:
+    """Return the value of an option in a selection as the settings would have it."""
+    text = ",".join(texts) or "true"
+    with contextlib.suppress(ValueError):
+        return json.loads(text)
+    return text
+
+
+def _adapted_modules(name: Name, folders: Sequence[str]) -> list[locating.Module]:
+    """Return the packages that an adapter imports, which are the real code under test.
+
+    A module of one of the project's libraries is no adapter, so its dependencies stay foreign.
+    """
+    search = locating.search_folders(folders)
+    module = locating.find(name.module, search)
+    if module is None or module.file is None or "site-packages" in module.file.parts:
+        return []
+    if module.name.partition(".")[0] in sys.stdlib_module_names or _is_in_library(module):
+        return []
+    imported = set(locating.imports_of(module)) - _NOT_UNDER_TEST - sys.stdlib_module_names
+    found = (locating.find(package, search) for package in sorted(imported))
+    return [package for package in found if package is not None]
+
+
+def _is_in_library(module: locating.Module) -> bool:
+    file, root = pathlib.Path(module.file or ""), user_code.project_root()
+    if locating.is_loose(module):
+        return False
+    if not file.is_relative_to(root):
+        return True
+    is_public = any(file.is_relative_to(it.location) for it in Inventory(root).public_packages)
+    return is_public and not suggests_tests(file.relative_to(root))

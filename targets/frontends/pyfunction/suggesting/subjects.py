@@ -1,0 +1,157 @@
+"""Finds the functions and classes that a built-in target could take as its subject.
+
+The source is only read, so the clues are its constants, its calls and its parameters. A run then
+recognizes the shape by calling the code.
+"""
+
+from __future__ import annotations
+
+import ast
+import dataclasses
+import pathlib
+import re
+from collections.abc import Callable, Iterator, Sequence
+from typing import Final, NamedTuple
+
+from fuzzfarm.targets.frontends.pyfunction.seeds.files import text_in
+from fuzzfarm.targets.frontends.pyfunction.suggesting.packages import Source
+
+_Function = ast.FunctionDef | ast.AsyncFunctionDef
+_Definition = _Function | ast.ClassDef
+_MAY_FIT: Final = re.compile(r"\\r\\n|asm|(?i:sql|packet|stmt)|realpath|normpath|resolve\(")
+_WRITES_FRAMES: Final = re.compile(r"(?i)encode|serial|dump|write|format|pack(?!et)|build|send")
+
+
+class Fit(NamedTuple):
+    """A callable that may be the subject of a target."""
+
+    target: str
+    code: str
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class _Clues:
+    """The facts about one definition, and all that it uses in its module."""
+
+    name: str
+    parameters: int
+    """The number of required parameters. That of `feed` counts for a class."""
+    constants: frozenset[object]
+    words: str
+    """The names in the code, in lower case."""
+    own_words: str
+    """The definition's name, its parameters and its docstring, in lower case."""
+
+    def has(self, text: str) -> bool:
+        """Return whether a string or bytes constant contains this text."""
+        texts = (it.decode("latin-1") if isinstance(it, bytes) else it for it in self.constants)
+        return any(isinstance(it, str) and text in it for it in texts)
+
+
+def _is_resp(clues: _Clues) -> bool:
+    has_types = all({sign, sign.encode(), ord(sign)} & clues.constants for sign in "$*")
+    return clues.parameters == 1 and has_types and (clues.has("\r\n") or "readline" in clues.words)
+
+
+def _is_sql(clues: _Clues) -> bool:
+    is_named = re.search("normali|digest|fingerprint|obfuscat|redact", clues.name.lower())
+    is_of_sql = re.search("sql|query|statement", clues.own_words)
+    return clues.parameters == 1 and bool(is_named and is_of_sql) and "hashlib" not in clues.words
+
+
+def _is_path(clues: _Clues) -> bool:
+    has_root = re.search("root|base|dir|folder", clues.own_words)
+    confines = re.search("relative_to|commonpath|startswith|parents", clues.words)
+    resolves = re.search(r"realpath|normpath|abspath|\bresolve\b", clues.words)
+    return clues.parameters == 2 and bool(has_root and confines and resolves)
+
+
+def _is_mysql(clues: _Clues) -> bool:
+    is_little_endian = "little" in clues.constants or clues.has("<I") or 16 in clues.constants
+    is_parser = is_little_endian and re.search("packet|stmt|statement.id", clues.name.lower())
+    is_classifier = re.search("classif|is_read|is_write", clues.name.lower()) and (
+        clues.has("SELECT") or clues.has("select")
+    )
+    return clues.parameters == 1 and bool(is_parser or is_classifier)
+
+
+def _is_wasm(clues: _Clues) -> bool:
+    return clues.parameters == 1 and (clues.has("\0asm") or 0x6D736100 in clues.constants)
+
+
+_TARGETS: Final[dict[str, Callable[[_Clues], bool]]] = {
+    "resp": _is_resp,
+    "sql": _is_sql,
+    "path": _is_path,
+    "mysql": _is_mysql,
+    "wasm": _is_wasm,
+}
+
+
+def fits(sources: Sequence[Source]) -> list[Fit]:
+    """Return the callables of some packages that look like the subject of a built-in target."""
+    found = []
+    for module, file in _modules(sources):
+        text = text_in(file)
+        try:
+            tree = ast.parse(text) if _MAY_FIT.search(text) else None
+        except (SyntaxError, ValueError, RecursionError):
+            continue
+        for clues in _definitions(tree) if tree else ():
+            targets = (target for target, is_fit in _TARGETS.items() if is_fit(clues))
+            found += [Fit(target, f"{module}:{clues.name}") for target in targets]
+    return sorted(found, key=lambda fit: list(_TARGETS).index(fit.target))
+
+
+def _modules(sources: Sequence[Source]) -> Iterator[tuple[str, pathlib.Path]]:
+    for source in sources:
+        for file in sorted(source.top.rglob("*.py")) if source.top.is_dir() else [source.top]:
+            parts = file.relative_to(source.top.parent).with_suffix("").parts
+            module = ".".join(parts).removesuffix(".__init__")
+            is_test = any(part.startswith("test") for part in parts[1:])
+            if f"{module}.".startswith(f"{source.module}.") and not is_test:
+                yield module, file
+
+
+def _definitions(tree: ast.Module) -> Iterator[_Clues]:
+    statements: dict[str, ast.stmt] = {}
+    for node in tree.body:
+        if isinstance(node, _Definition):
+            statements[node.name] = node
+        elif isinstance(node, ast.Assign | ast.AnnAssign):
+            names = (it for it in ast.walk(node) if isinstance(it, ast.Name))
+            statements |= {it.id: node for it in names if isinstance(it.ctx, ast.Store)}
+    for name, node in statements.items():
+        if not isinstance(node, _Definition) or name.startswith("_") or _WRITES_FRAMES.search(name):
+            continue
+        if (function := _entry(node)) is None:
+            continue
+        nodes = list(_reached(node, statements))
+        arguments = [*function.args.posonlyargs, *function.args.args][function is not node :]
+        words = (getattr(it, "id", "") or getattr(it, "attr", "") for it in nodes)
+        own_words = (name, *(it.arg for it in arguments), ast.get_docstring(node) or "")
+        yield _Clues(
+            name,
+            len(arguments) - len(function.args.defaults),
+            frozenset(it.value for it in nodes if isinstance(it, ast.Constant)),
+            " ".join(words).lower(),
+            " ".join(own_words).lower(),
+        )
+
+
+def _entry(node: _Definition) -> _Function | None:
+    """Return the function itself, or the method `feed` of a class."""
+    if not isinstance(node, ast.ClassDef):
+        return node
+    return next((it for it in node.body if isinstance(it, _Function) and it.name == "feed"), None)
+
+
+def _reached(start: ast.stmt, statements: dict[str, ast.stmt]) -> Iterator[ast.AST]:
+    """Yield the nodes of a statement, and of the module's statements that it refers to."""
+    pending = [start]
+    for statement in pending:
+        for node in ast.walk(statement):
+            yield node
+            used = statements.get(node.id) if isinstance(node, ast.Name) else None
+            if used is not None and used not in pending:
+                pending.append(used)

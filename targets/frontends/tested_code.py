@@ -1,0 +1,105 @@
+"""States whose code the jobs of built-in targets test, and how to test the project's own."""
+
+from __future__ import annotations
+
+import contextlib
+import pathlib
+import re
+import shlex
+import sys
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from fuzzfarm.targets.discovery import default_subjects, requirements, server_subjects
+from fuzzfarm.targets.discovery.project_code import PartKind
+from fuzzfarm.targets.discovery.registry import FRONTENDS, Found
+from fuzzfarm.targets.discovery.selection import Selected
+from fuzzfarm.targets.frontends.project_parts import Parts
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.inventory.project_files import Inventory
+from fuzzfarm.targets.support.user_code import distribution_of, project_root
+from fuzzfarm.targets.toolkit.kinds import CODE, spelled
+from fuzzfarm.targets.toolkit.servers.settings import TABLE
+
+OWN: Final = "your code"
+REFERENCE: Final = "fuzzfarm's reference"
+MOST_NAMED: Final = 4
+
+
+def lines(items: Sequence[Selected], verb: str = "tested") -> list[str]:
+    """Return a line with the owners of the code, and the next step if none is the project.
+
+    The result is empty if no job is of a built-in target, because the others name their code.
+    """
+    kits = [item for item in items if _is_kit(item)]
+    if not kits:
+        return []
+    inventory = Inventory(project_root())
+    owners = dict.fromkeys(_owner(item, inventory) for item in kits)
+    if len(kits) < len(items):
+        owners[OWN] = None
+    names = sorted(owners, key=lambda owner: (owner != OWN, owner != REFERENCE))
+    if names[MOST_NAMED + 1 :]:
+        names[MOST_NAMED:] = [f"{len(names) - MOST_NAMED} more packages"]
+    listed = " and ".join(filter(None, (", ".join(names[:-1]), names[-1])))
+    if OWN in owners:
+        return [f"{verb} {listed}"]
+    targets = {item.found.name: item.found for item in kits}
+    return [f"{verb} {listed}, but none of your code", *_next_steps(list(targets.values()))]
+
+
+def is_projects(items: Sequence[Selected]) -> bool:
+    """Return whether any job tests code of the project."""
+    inventory = Inventory(project_root())
+    return any(not _is_kit(item) or _owner(item, inventory) == OWN for item in items)
+
+
+def _is_kit(item: Selected) -> bool:
+    """Return whether a job is of a built-in target that has subjects of its own."""
+    found = item.found
+    is_front_end = found.module.startswith(f"{FRONTENDS}.")
+    is_suite = item.check.needs_full_name and not item.subject.instrument  # it tests the project
+    return found.built_in and not (is_front_end or is_suite or found.target.on_purpose)
+
+
+def _owner(item: Selected, inventory: Inventory) -> str:
+    subject = item.subject
+    if subject.argument and not subject.of_target:
+        return OWN  # a server or an application
+    if not subject.of_target and not requirements.is_third_party(subject):
+        return OWN if item.found.folder.is_relative_to(inventory.root.resolve()) else REFERENCE
+    tops = {module.partition(".")[0] for module in subject.instrument} - {"fuzzfarm"}
+    packages = {package.name.partition(".")[0] for package in inventory.public_packages}
+    if tops and tops <= sys.stdlib_module_names:
+        return "the standard library"
+    if subject.of_target and not subject.package:
+        # The file that the user has named may only be an adapter for someone else's package.
+        adapted = [name for name in subject.instrument[1:] if name not in packages]
+        if len(adapted) == len(subject.instrument) - 1:
+            return next(filter(None, map(distribution_of, adapted)), OWN)
+        return OWN
+    if item.version is None and tops & packages:
+        return OWN
+    return subject.package or spelled(item.subject_name).name
+
+
+def _next_steps(targets: Sequence[Found]) -> Iterator[str]:
+    names = {found.name for found in targets}
+    with contextlib.suppress(FarmError):  # a run of the harnesses reports that
+        for part in Parts().of(PartKind.HARNESS):
+            if (name := re.split("[:/]", part.name)[-1].removesuffix(_suffix(part.name))) in names:
+                yield f"your harness {name} runs with: fuzz run {shlex.join(part.arguments)}"
+                return
+    taking = [found.name for found in targets if CODE in found.target.subjects]
+    serving = [found.name for found in targets if server_subjects.takes_servers(found.target)]
+    if taking:
+        line = default_subjects.line_for(taking[0], "MODULE:NAME")
+        yield f"to test yours, add {line} to [{default_subjects.TABLE}] (see `fuzz suggest`)"
+    elif serving:
+        yield f'to test yours, add [{TABLE}.NAME] with target = "{serving[0]}"'
+    else:
+        yield "to test yours, see `fuzz list`"
+
+
+def _suffix(name: str) -> str:
+    return "" if ":" in name else pathlib.PurePath(name).suffix

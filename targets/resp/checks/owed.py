@@ -1,0 +1,280 @@
+"""What every RESP parser owes for a stream, whatever classes it uses for its values.
+
+It returns each small, valid frame with its data, waits for the rest of an incomplete one, and
+returns nothing for one that is plainly malformed. Declared features add to these demands.
+"""
+
+from __future__ import annotations
+
+import enum
+import re
+from collections.abc import Iterator
+from typing import Final, NamedTuple
+
+from fuzzfarm.targets.resp.checks.differences import not_a_command, repeated_keys
+from fuzzfarm.targets.resp.checks.scan import (
+    AGGREGATES3,
+    PAYLOADS3,
+    Token,
+    Unit,
+    is_broken,
+    number,
+    scan,
+)
+from fuzzfarm.targets.resp.interface import COMMANDS, Features, Outcome, Style
+from fuzzfarm.targets.resp.reference.parser import Limits
+from fuzzfarm.targets.toolkit.oracles import Violation, shown
+from fuzzfarm.targets.toolkit.results import cause_in
+from fuzzfarm.targets.toolkit.values import scalars
+
+MODEST: Final = Limits(bulk=4096, array=64, depth=3)
+"""The sizes that a parser must accept if it declares no limits."""
+MODEST_LINE_BYTES: Final = 128
+_BOUNDARY: Final = "the parser finds the wrong end of a frame"
+"""The one crash key for the several ways in which that shows."""
+_PART: Final = "a part of a frame"
+_UNLIMITED: Final = Limits(bulk=1 << 63, array=1 << 63, depth=1 << 63)
+_NUMBERED: Final = b":" + PAYLOADS3 + AGGREGATES3
+_CANONICAL: Final = re.compile(rb"0|-?[1-9][0-9]*")
+_BEGUN_NUMBER: Final = re.compile(rb"(?:0|[1-9][0-9]?)?|(?:0|[1-9][0-9]?)\r")
+_LETTER: Final = re.compile(rb"[A-Za-z]")
+_NAMES: Final = {
+    **{ord("+"): "a simple string", ord(":"): "an integer", ord("$"): "a bulk string"},
+    **{ord(","): "a double", ord("("): "a big number"},
+}
+"""The types whose data is looked for in a value."""
+
+
+class Demand(enum.Enum):
+    """What a parser must do with one top-level frame."""
+
+    RETURN = enum.auto()
+    RETURN_OR_REJECT = enum.auto()
+    WAIT = enum.auto()
+    """The frame is incomplete, and valid so far."""
+    NOT_RETURN = enum.auto()
+    REJECT = enum.auto()
+    NOTHING = enum.auto()
+    """Correct parsers differ on the frame, and so on the rest of the stream."""
+
+
+class Owed(NamedTuple):
+    """One top-level frame, and the demand on a parser."""
+
+    demand: Demand
+    data: bytes
+    tokens: list[Token]
+    flaw: str = ""
+    """The kind of input that the frame is, if it must not be returned."""
+
+
+def frames(data: bytes, features: Features, style: Style) -> list[Owed]:
+    """Return the demand for each top-level frame of a stream."""
+    units = scan(data, resp3=features.resp3, limits=_UNLIMITED)
+    return [_owed(unit, data[unit.start : unit.end], features, style) for unit in units]
+
+
+def _owed(unit: Unit, data: bytes, features: Features, style: Style) -> Owed:
+    tokens, is_server = unit.tokens, features.reads == COMMANDS
+    if is_server and (data[:1] != b"*" or tokens[0].line in (b"0", b"-1")):
+        return Owed(Demand.NOTHING, data, tokens)  # an inline command, or one that is skipped
+    if flaw := _flaw(unit, data):
+        if features.strict:
+            return Owed(Demand.NOT_RETURN, data, tokens, flaw)
+        is_plain = flaw == "a line that is no number" and _LETTER.search(tokens[-1].line or b"")
+        return Owed(Demand.NOT_RETURN if is_plain else Demand.NOTHING, data, tokens, flaw)
+    if any(map(_is_unusual, tokens)) or (is_server and not_a_command(unit)):
+        return Owed(Demand.NOTHING, data, tokens)
+    if excess := _excess(tokens, features):
+        is_known = len(tokens) == 1  # the header alone shows it
+        return Owed(Demand.REJECT if is_known else Demand.NOT_RETURN, data, tokens, excess)
+    is_optional = not all(_is_modest(token, features, style) for token in tokens)
+    if not unit.complete:
+        may_fail = is_optional or not _can_continue(tokens[-1])
+        return Owed(Demand.NOT_RETURN if may_fail else Demand.WAIT, data, tokens, _PART)
+    if style.hides_null and (tokens[0].line == b"-1" or data in (b"_\r\n", b"#f\r\n")):
+        return Owed(Demand.NOTHING, data, tokens)
+    if repeated_keys(unit):
+        return Owed(Demand.NOTHING, data, tokens)
+    return Owed(Demand.RETURN_OR_REJECT if is_optional else Demand.RETURN, data, tokens)
+
+
+def _flaw(unit: Unit, data: bytes) -> str:
+    """Return the first way in which a frame breaks the specification, or ""."""
+    start = 0
+    for index, token in enumerate(unit.tokens):
+        if is_broken(unit._replace(tokens=[token], refusal="")):
+            return "a stray line break or a negative length"
+        if unit.refusal and index == len(unit.tokens) - 1:
+            is_number = token.kind in _NUMBERED and "integer" in unit.refusal
+            return "a line that is no number" if is_number else "an invalid type or value"
+        if token.line is None:
+            break
+        start += len(token.line) + 3
+        if token.kind in PAYLOADS3 and (length := _length(token)) >= 0:
+            start += length + 2
+            if not b"\r\n".startswith(data[start - 2 : start]):
+                return "a bulk string without its CRLF"
+    return ""
+
+
+def _length(token: Token) -> int:
+    """Return the length or count in a header, or -1 if it has none."""
+    if token.line is None or token.kind not in PAYLOADS3 + AGGREGATES3:
+        return -1
+    return number(token.line) or 0
+
+
+def _is_unusual(token: Token) -> bool:
+    """Return whether the specification allows a token that many parsers treat differently."""
+    if token.kind in b"|>":  # attributes and pushes may go to a handler instead
+        return True
+    if token.line is None or token.kind not in _NUMBERED + b"(":
+        return False
+    is_odd_null = token.line == b"-1" and token.kind in b"!=%~"
+    return is_odd_null or not _CANONICAL.fullmatch(token.line)
+
+
+def _excess(tokens: list[Token], features: Features) -> str:
+    """Return the declared limit that a frame exceeds, or ""."""
+    for token in tokens:
+        if 0 < features.max_depth < token.depth:
+            return "a frame beyond max-depth"
+        if token.kind == ord("$") and 0 < features.max_bulk_bytes < _length(token):
+            return "a frame beyond max-bulk-bytes"
+        if token.kind == ord("*") and 0 < features.max_elements < _length(token):
+            return "a frame beyond max-elements"
+    return ""
+
+
+def _is_modest(token: Token, features: Features, style: Style) -> bool:
+    """Return whether a parser with these features has no reason to reject a valid token."""
+    if token.kind in b"-!":  # a client may raise an error reply
+        return False
+    if token.line == b"-1" and token.kind != ord(":") and features.resp3:
+        return False  # RESP3 has a null of its own
+    if token.kind in AGGREGATES3:
+        is_hashable = not token.key and token.inside != ord("~")
+        is_shallow = token.depth < (features.max_depth or MODEST.depth)
+        is_short = _length(token) <= (features.max_elements or MODEST.array)
+        return is_hashable and is_shallow and is_short
+    if token.kind in PAYLOADS3 and token.line is not None:
+        is_short = _length(token) <= (features.max_bulk_bytes or MODEST.bulk)
+        may_decode = style.decodes or token.kind == ord("=")
+        return is_short and (not may_decode or _is_text(token.payload))
+    line = token.payload if token.line is None else token.line
+    return len(line or b"") <= MODEST_LINE_BYTES and (line or b"").isascii()
+
+
+def _is_text(payload: bytes | None) -> bool:
+    return payload is not None and payload.decode("utf-8", "ignore").encode() == payload
+
+
+def _can_continue(last: Token) -> bool:
+    """Return whether an incomplete line is sure to be the beginning of a modest one."""
+    if last.line is not None or last.kind == ord("+"):
+        return True
+    return last.kind in b":$*" and bool(_BEGUN_NUMBER.fullmatch(last.payload or b""))
+
+
+def require(data: bytes, outcome: Outcome, features: Features, style: Style) -> None:
+    """Raise Violation if the outcome of a stream is not what the parser owes."""
+    require_frames(frames(data, features, style), outcome, style)
+
+
+def require_frames(owed: list[Owed], outcome: Outcome, style: Style) -> None:
+    """Raise Violation if an outcome does not meet the demands."""
+    values = outcome.frames
+    for index, frame in enumerate(owed):
+        if frame.demand is Demand.NOTHING:
+            return
+        if index == len(values):
+            _require_reason(owed[index:], outcome.error)
+            return
+        if frame.demand in (Demand.RETURN, Demand.RETURN_OR_REJECT):
+            _require_data(frame, values[index], style)
+        elif isinstance(values[index], Exception) or type(values[index]) is style.error_class:
+            return
+        else:
+            raise Violation(
+                f"the parser returns a value for {frame.flaw}",
+                f"{shown(frame.data)} gives {shown(values[index])}",
+                key=_BOUNDARY if frame.flaw == _PART else None,
+            )
+    if len(values) > len(owed):
+        raise Violation(
+            "the parser returns more values than the stream has frames",
+            key=_BOUNDARY,
+            expected=len(owed),
+            actual=values,
+        )
+    _require_reason([], outcome.error)
+
+
+def _require_reason(rest: list[Owed], error: str | None) -> None:
+    """Raise Violation unless the frames without a value explain why the parser has stopped."""
+    demands = [frame.demand for frame in rest]
+    if error is None and demands[:1] == [Demand.REJECT]:
+        raise Violation(f"the parser waits for the rest of {rest[0].flaw}", shown(rest[0].data))
+    # An error may take earlier values with it, and some parsers report it only in the next call.
+    if not set(demands) <= {Demand.RETURN, Demand.WAIT}:
+        return
+    if error is not None:
+        raise Violation(
+            "the parser rejects valid input",
+            f"{error}, for {shown(b''.join(frame.data for frame in rest))}",
+            key=f"the parser rejects valid input: {cause_in(error)}",
+        )
+    if Demand.RETURN in demands:
+        raise Violation(
+            "the parser returns no value for a complete frame", shown(rest[0].data), key=_BOUNDARY
+        )
+
+
+def _require_data(frame: Owed, value: object, style: Style) -> None:
+    """Raise Violation unless the strings and numbers of a frame are in its value, in order."""
+    if any(token.kind == ord("~") for token in frame.tokens):
+        return  # a set has no order
+    found = scalars(value)
+    wanted = [token for token in frame.tokens if token.kind in _NAMES and not _is_null(token)]
+    remaining: Iterator[object] = iter(found)
+    for token in wanted:
+        if token.line == b"OK":  # clients turn this reply into True
+            return
+        if not any(_holds(scalar, token) for scalar in remaining):
+            raise Violation(
+                f"the parser changes or loses {_NAMES[token.kind]}",
+                f"the frame is {shown(frame.data)}",
+                expected=token.line if token.payload is None else token.payload,
+                actual=value,
+            )
+    has_other_data = any(token.kind in b"-!=#" for token in frame.tokens)
+    if style.is_plain and not has_other_data and len(found) > len(wanted):
+        raise Violation(
+            "the parser returns data that the frame does not have",
+            f"{shown(frame.data)} gives {shown(value)}",
+        )
+
+
+def _is_null(token: Token) -> bool:
+    return token.kind == ord("$") and token.line == b"-1"
+
+
+def _holds(scalar: object, token: Token) -> bool:
+    """Return whether a scalar is one of the usual representations of a token's data."""
+    data = token.payload if token.payload is not None else token.line or b""
+    if isinstance(scalar, int | float):
+        return token.kind == ord(",") or _equals_number(scalar, data)
+    forms = (data, data.strip()) if token.kind == ord("+") else (data,)
+    if isinstance(scalar, str):
+        if not _is_text(data):
+            return True  # any replacement of invalid UTF-8 will do
+        return any(scalar in (form.decode(), form.decode("latin-1")) for form in forms)
+    return scalar in forms
+
+
+def _equals_number(scalar: float, data: bytes) -> bool:
+    try:
+        return scalar == (float(data) if isinstance(scalar, float) else int(data))
+    except ValueError:
+        return False

@@ -1,0 +1,105 @@
+"""The adapter of the user's own parser, which is selected as `resp@MODULE:NAME`."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any, Final
+
+from fuzzfarm.targets.frontends.pyfunction.as_subject import readers
+from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
+from fuzzfarm.targets.resp.checks.scan import scan
+from fuzzfarm.targets.resp.interface import (
+    COMMANDS,
+    REPLIES,
+    Features,
+    Implementation,
+    Outcome,
+    Style,
+)
+from fuzzfarm.targets.toolkit import remarks
+from fuzzfarm.targets.toolkit.values import scalars
+
+SHAPES: Final = (
+    "parse(bytes), which returns a value with the number of bytes used or with the rest",
+    "a class with feed(bytes), which returns the values or has a method that does",
+    "read(stream) for a file, a socket or an asyncio stream",
+)
+_REPLIES: Final = {b"+PONG\r\n": b"PONG", b":42\r\n": b"42", b"$4\r\nbulk\r\n": b"bulk"}
+"""Frames that are no commands, and their data."""
+
+
+def adapt(settings: Mapping[str, Any]) -> Implementation:
+    """Return the user's parser as a subject. Raise FarmError if it has no known shape."""
+    code = Code(settings)
+    reader = readers.recognize(code, _SAMPLE)
+    if reader is None:
+        raise code.wrong_shape("resp", SHAPES)
+
+    def read(chunks: Iterable[bytes]) -> Outcome:
+        return Outcome(*reader(chunks))
+
+    features = code.features(Features)
+    if not features.reads:
+        features = dataclasses.replace(features, reads=_kind_of_input(reader))
+        if features.reads == COMMANDS:
+            remarks.unchecked("frames other than commands", f'reads = "{REPLIES}"')
+    style = _style(reader)
+    return Implementation(
+        str(code.name), read, features, style, resumes=reader.resumes, modules=code.modules
+    )
+
+
+def _texts(value: object) -> list[bytes]:
+    return [
+        it if isinstance(it, bytes) else str(it).encode(errors="replace") for it in scalars(value)
+    ]
+
+
+def _fits(values: Sequence[object]) -> bool:
+    """Return whether these are the two commands. A wrong value is for the checks to report."""
+    if len(values) != 2:
+        return False
+    first, second = (b" ".join(_texts(value)).upper() for value in values)
+    is_parsed = b"$" not in first or b"KEY" in first.split()
+    return is_parsed and b"GE" in first and b"IN" in second and b"PIN" not in first
+
+
+def _split(data: bytes) -> list[bytes]:
+    return [data[unit.start : unit.end] for unit in scan(data, resp3=True)]
+
+
+_SAMPLE: Final = readers.Sample(
+    b"*2\r\n$3\r\nGET\r\n$3\r\nkey\r\n", b"*1\r\n$4\r\nPING\r\n", _fits, _split
+)
+
+
+def _kind_of_input(reader: readers.Reader) -> str:
+    """Return REPLIES if the parser reads any frame that is no command, so that one bug in it
+    cannot switch their checks off.
+    """
+    for frame, data in _REPLIES.items():
+        values = _values(reader, frame)
+        if len(values) == 1 and data in _texts(values[0]):
+            return REPLIES
+    return COMMANDS
+
+
+def _style(reader: readers.Reader) -> Style:
+    command = scalars(_values(reader, _SAMPLE.first))
+    replies = [scalars(_values(reader, frame)) for frame in _REPLIES]
+    errors = _values(reader, b"-ERR no\r\n")
+    has_class = bool(errors) and type(errors[0]).__module__ != "builtins"
+    return Style(
+        is_plain=len(command) == 2 and all(len(found) <= 1 for found in replies),
+        decodes="key" in command,
+        hides_null=reader.hides_null,
+        error_class=type(errors[0]) if has_class else None,
+    )
+
+
+def _values(reader: readers.Reader, stream: bytes) -> tuple[object, ...]:
+    with contextlib.suppress(Exception):  # this is a crash, which the checks will find
+        return reader([stream]).values
+    return ()

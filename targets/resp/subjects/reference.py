@@ -1,0 +1,54 @@
+"""The adapters of the reference parser."""
+
+from __future__ import annotations
+
+import functools
+
+from fuzzfarm.targets.resp.frames import encode
+from fuzzfarm.targets.resp.interface import RESP3, Implementation, incremental
+from fuzzfarm.targets.resp.reference import faulty
+from fuzzfarm.targets.resp.reference.parser import CONTRACT
+from fuzzfarm.targets.resp.reference.serving import Connection
+
+
+def reference() -> Implementation:
+    """Return the reference parser in RESP2 mode, which follows the contract exactly."""
+    return Implementation(
+        name="reference",
+        baselines=(_hiredis,),
+        read=incremental(faulty.decoder()),
+        limits=CONTRACT,
+        states_reasons=True,
+        serves=True,
+        encode=encode,
+        serve=lambda request: Connection(faulty.decoder()).receive(request),
+        modules=(
+            "fuzzfarm.targets.resp.reference.parser",
+            "fuzzfarm.targets.resp.reference.faulty",
+        ),
+        variants=(reference_resp3(),),
+    )
+
+
+def reference_resp3() -> Implementation:
+    """Return the reference parser in RESP3 mode, which is also a baseline for other parsers."""
+    return Implementation(
+        name="reference-resp3",
+        baselines=(_hiredis,),
+        read=incremental(functools.partial(faulty.decoder(), resp3=True)),
+        features=RESP3,
+        limits=CONTRACT,
+        states_reasons=True,
+        serves=True,
+        encode=encode,
+        modules=(
+            "fuzzfarm.targets.resp.reference.parser",
+            "fuzzfarm.targets.resp.reference.faulty",
+        ),
+    )
+
+
+def _hiredis() -> Implementation:
+    from fuzzfarm.targets.resp.subjects.hiredis import hiredis  # that module imports this one
+
+    return hiredis()

@@ -1,0 +1,200 @@
+"""What every SQL normalizer owes, whatever its digests look like.
+
+A statement is first written plainly: each literal and comment holds a marker, and whitespace is one
+space. A value must not show in that digest. The input's own literals must then give the same
+digest. So must its comments and whitespace, if the normalizer ignores plain ones.
+"""
+
+from __future__ import annotations
+
+import re
+import zlib
+from collections.abc import Callable, Iterator, Mapping
+from typing import Final
+
+from fuzzfarm.targets.sql.checks import portable
+from fuzzfarm.targets.sql.checks.portable import Kind, Token
+from fuzzfarm.targets.sql.interface import CASE, COMMENTS, LIST_LENGTH, WHITESPACE, Features
+from fuzzfarm.targets.toolkit.notes import note
+from fuzzfarm.targets.toolkit.oracles import Violation
+
+Digest = Callable[[str], str | None]
+_VERBS: Final = frozenset(("select", "insert", "update", "delete"))
+"""Other statements have numbers that are no values, as in `VARCHAR(10)`."""
+_BEFORE_VALUE: Final = frozenset(("=", "<", ">", "<=", ">=", "<>", "like", "between", "select"))
+_KEYWORDS: Final = frozenset((*_VERBS, "from", "where", "and", "or", "set", "into"))
+_SIMPLE: Final = re.compile(r"(?i)select \w+ from \w+ where \w+ ?= ?'?\w+'?")
+_NAME: Final = re.compile(r"[a-z][0-9]*")
+"""The words that cannot be keywords."""
+
+
+class _Statement:
+    """A statement with the digest of its plain form."""
+
+    def __init__(self, tokens: list[Token], digest: Digest) -> None:
+        self.tokens, self._digest = tokens, digest
+        self.plain = [_plain(token, index) for index, token in enumerate(tokens)]
+        self.text = "".join(self.plain)
+        note("sent", self.text)
+        self.expected = digest(self.text)
+
+    def digest_with(self, changes: Mapping[int, str]) -> tuple[str, str | None]:
+        """Return the plain form with some tokens replaced, and its digest."""
+        text = "".join(changes.get(index, plain) for index, plain in enumerate(self.plain))
+        if text == self.text:
+            return text, self.expected
+        note("sent", text)
+        return text, self._digest(text)
+
+    def ignores(self, changes: Mapping[int, str]) -> bool:
+        """Return whether the changes leave the digest as it is."""
+        return self.digest_with(changes)[1] == self.expected
+
+    def require_same(self, what: str, changes: Mapping[int, str]) -> None:
+        """Raise Violation if the changes give another digest. A parser may reject them."""
+        text, digest = self.digest_with(changes)
+        if digest is not None and digest != self.expected:
+            raise Violation(
+                f"literals: the digest depends on {what}",
+                f"{self.text!r} and {text!r} differ in nothing else",
+                expected=self.expected,
+                actual=digest,
+            )
+
+    def indexes(self, kind: Kind) -> list[int]:
+        """Return the positions of the tokens of a kind."""
+        return [index for index, token in enumerate(self.tokens) if token.kind is kind]
+
+    def own(self, indexes: list[int]) -> dict[int, str]:
+        """Return the changes that bring back the input's own tokens."""
+        return {index: self.tokens[index].text for index in indexes}
+
+
+def require(text: str, digest: Digest, features: Features) -> None:
+    """Raise Violation if the digest of a statement like `text` depends on the wrong things."""
+    tokens = portable.tokens(text, features.dialect)
+    meaning = [token for token in tokens if token.kind not in (Kind.BLANK, Kind.COMMENT)]
+    if not meaning or meaning[0].text.lower() not in _VERBS:
+        tokens = [*portable.tokens("SELECT a FROM t WHERE b = ", ""), *tokens]
+    statement = _Statement(tokens, digest)
+    if statement.expected is None:
+        return
+    is_unchanged = statement.expected.split() == statement.text.split()
+    if is_unchanged and not _SIMPLE.fullmatch(statement.text):
+        return  # a parser may return what it cannot parse
+    values = list(_values(tokens))
+    for kind in (Kind.STRING, Kind.NUMBER):
+        _require_hidden(statement, kind, [at for at in values if tokens[at].kind is kind])
+    _require_layout(statement, features)
+    if LIST_LENGTH in features.ignores:
+        _require_folded(statement, values)
+    _require_names(statement, features)
+
+
+def _plain(token: Token, index: int) -> str:
+    match token.kind:
+        case Kind.STRING:
+            return f"'{_marker(index)}'"
+        case Kind.NUMBER:
+            return str(7316500 + index)
+        case Kind.COMMENT:
+            return f"/* {_marker(index)} */"
+        case Kind.BLANK:
+            return " "
+    return token.text
+
+
+def _marker(index: int) -> str:
+    return f"zqv{chr(97 + index // 26)}{chr(97 + index % 26)}jx"
+
+
+def _values(tokens: list[Token]) -> Iterator[int]:
+    """Yield the positions of the literals that are values, unlike the 1 of `ORDER BY 1`."""
+    before, lists, was_list = "", list[bool](), False
+    for index, token in enumerate(tokens):
+        if token.kind in (Kind.BLANK, Kind.COMMENT):
+            continue
+        is_item = lists[-1:] == [True] and before in ("(", ",")
+        if token.kind in (Kind.STRING, Kind.NUMBER) and (is_item or before in _BEFORE_VALUE):
+            yield index
+        elif token.text == "(":
+            lists.append(before in ("in", "values") or (was_list and before == ","))
+        if token.text != ",":
+            was_list = token.text == ")" and bool(lists) and lists.pop()
+        before = token.text.lower()
+
+
+def _require_hidden(statement: _Statement, kind: Kind, indexes: list[int]) -> None:
+    """Raise Violation if a value shows in the digest, or if the input's own value changes it."""
+    for index in indexes:
+        if statement.plain[index].strip("'") in str(statement.expected).lower():
+            raise Violation(
+                f"literals: the digest depends on {kind.value}",
+                f"{statement.plain[index]} shows in the digest of {statement.text!r}",
+                actual=statement.expected,
+            )
+    statement.require_same(kind.value, statement.own(indexes))
+
+
+def _require_layout(statement: _Statement, features: Features) -> None:
+    """Check comments, whitespace and case as declared, or as far as plain ones are ignored."""
+    comments, blanks = statement.indexes(Kind.COMMENT), statement.indexes(Kind.BLANK)
+    if COMMENTS in features.ignores:
+        statement.require_same(Kind.COMMENT.value, dict.fromkeys(comments, "/* other */"))
+        if WHITESPACE in features.ignores:
+            statement.require_same(Kind.COMMENT.value, statement.own(comments))
+    # Dropping a line comment may leave another amount of whitespace than a block comment.
+    if statement.ignores(dict.fromkeys(comments, "-- other\n")):
+        statement.require_same(Kind.COMMENT.value, statement.own(comments))
+    if WHITESPACE in features.ignores or statement.ignores(dict.fromkeys(blanks, " \t\n")):
+        statement.require_same(Kind.BLANK.value, statement.own(blanks))
+    if CASE in features.ignores:
+        words = statement.own(statement.indexes(Kind.WORD))
+        keywords = {at: word.swapcase() for at, word in words.items() if word.lower() in _KEYWORDS}
+        statement.require_same("the case of a keyword", keywords)
+
+
+def _require_folded(statement: _Statement, values: list[int]) -> None:
+    """Raise Violation if one more value in a list after IN changes the digest."""
+    shape = "".join(
+        "?"
+        if index in values
+        else token.text.lower()
+        if token.kind is Kind.SIGN
+        else _letter(token)
+        for index, token in enumerate(statement.tokens)
+    )
+    if found := re.search(r"I *\( *\?(?: *, *\?)* *\)", shape):
+        index = values[shape[: found.end()].count("?") - 1]
+        longer = f"{statement.plain[index]}, {statement.plain[index]}"
+        statement.require_same("the length of a list", {index: longer})
+
+
+def _letter(token: Token) -> str:
+    if token.kind is Kind.BLANK:
+        return " "
+    return "I" if token.text.lower() == "in" else "x"
+
+
+def _require_names(statement: _Statement, features: Features) -> None:
+    """Raise Violation if a statement with another table or name has the same digest."""
+    tokens = statement.tokens
+    changes: list[tuple[str, int, str]] = []
+    if _SIMPLE.fullmatch(statement.text):
+        changes.append(("the table", 6, f"{tokens[6].text}x"))
+    for index, token in enumerate(tokens if features.keeps_names else ()):
+        if token.kind is Kind.WORD and _NAME.fullmatch(token.text):
+            changes.append(("a name", index, f"{token.text}7"))
+        elif token.kind is Kind.NAME:
+            changes.append(("a name", index, f"{token.text[:-1]}7{token.text[-1]}"))
+        elif token.text in ("=", "<", ">"):
+            changes.append((Kind.SIGN.value, index, "<" if token.text == ">" else ">"))
+    if not changes:
+        return
+    what, index, other = changes[zlib.crc32(statement.text.encode()) % len(changes)]
+    text, digest = statement.digest_with({index: other})
+    if digest == statement.expected:
+        raise Violation(
+            f"literals: the digest ignores {what}",
+            f"{statement.text!r} and {text!r} both give {digest!r}",
+        )

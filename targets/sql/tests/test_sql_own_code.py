@@ -1,0 +1,128 @@
+"""`sql@MODULE:NAME` demands only what a normalizer owes, and more of what it declares."""
+
+import hashlib
+import re
+
+import pytest
+
+from fuzzfarm.targets.sql.reference import digests
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.tests.own_code import failures, finds, jobs
+
+STANDARD = r"'(?:[^']|'')*'"
+MYSQL = r"'(?:[^'\\]|\\.|'')*'|\"(?:[^\"\\]|\\.|\"\")*\"|\b0x\w+"
+POSTGRESQL = rf"\bE'(?:[^'\\]|\\.|'')*'|{STANDARD}|\$\$.*?\$\$|\$tag\$.*?\$tag\$"
+NUMBER = r"(?:\b\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?"
+COMMENT = r"/\*.*?\*/|--[^\n]*"
+
+
+def _replaced(sql, strings=STANDARD, numbers=NUMBER, comments=COMMENT, names="`[^`]*`"):
+    def shown(found):
+        return found["name"] or (" " if found["comment"] else "?")
+
+    pattern = rf"(?P<comment>{comments})|(?P<name>{names})|{strings}|{numbers}"
+    return " ".join(re.sub(pattern, shown, sql, flags=re.DOTALL).split())
+
+
+def standard(sql):
+    return _replaced(sql)
+
+
+def mysql(sql):
+    return _replaced(sql, MYSQL, comments=rf"{COMMENT}|#[^\n]*")
+
+
+def postgresql(sql):
+    return _replaced(sql, POSTGRESQL, names='"[^"]*"')
+
+
+def keeps_layout(sql):
+    return re.sub(rf"(?s)({COMMENT})|{STANDARD}|{NUMBER}", lambda found: found[1] or "?", sql)
+
+
+def hashed(sql):
+    return hashlib.sha256(standard(sql).encode("utf-8", "replace")).hexdigest()
+
+
+def no_exponents(sql):
+    return _replaced(sql, numbers=r"\b\d+(?:\.\d+)?\b|\.\d+")
+
+
+def no_doubled_quotes(sql):
+    return _replaced(sql, "'[^']*'")
+
+
+def no_strings(sql):
+    return _replaced(sql, "(?!)")
+
+
+def eats_digits(sql):
+    return _replaced(sql, numbers=NUMBER.replace(r"\b", ""))
+
+
+def grows(sql):
+    return standard(sql).replace("?", "<literal>")
+
+
+def forgets_to_return(sql):
+    if "(" not in sql or sql.startswith("INSERT"):
+        return standard(sql)
+    return None
+
+
+@pytest.mark.parametrize(
+    ("code", "declarations"),
+    [
+        (standard, ""),
+        (mysql, ""),
+        (postgresql, ""),
+        (keeps_layout, ""),
+        (hashed, ""),
+        (standard, "ignores=comments,whitespace&keeps-names&idempotent"),
+        (mysql, "dialect=mysql&ignores=comments,whitespace&keeps-names"),
+        (postgresql, "dialect=postgresql&ignores=comments,whitespace&keeps-names"),
+        (grows, "growth=9"),
+        (digests.digest, "ignores=comments,whitespace,list-length&keeps-names&idempotent"),
+    ],
+)
+def test_a_correct_normalizer_passes(code, declarations):
+    assert failures("sql", code, declarations, executions=150) == {}
+
+
+@pytest.mark.parametrize(
+    ("code", "declarations", "key"),
+    [
+        (no_exponents, "", "literals: the digest depends on a number"),
+        (no_doubled_quotes, "", "literals: the digest depends on a string"),
+        (no_strings, "", "literals: the digest depends on a string"),
+        (grows, "", "bounds: the digest is longer than its text"),
+        (forgets_to_return, "", "total: the result is no string"),
+        (standard, "dialect=mysql", "literals: the digest depends on a string"),
+        (mysql, "dialect=postgresql", "literals: the digest depends on a string"),
+        (keeps_layout, "ignores=comments", "literals: the digest depends on a comment"),
+        (keeps_layout, "ignores=whitespace", "literals: the digest depends on whitespace"),
+        (standard, "ignores=case", "literals: the digest depends on the case of a keyword"),
+        (standard, "ignores=list-length", "literals: the digest depends on the length of a list"),
+        (eats_digits, "keeps-names", "literals: the digest ignores a name"),
+        (hashed, "idempotent", "idempotent: the digest of a digest is another one"),
+    ],
+)
+def test_a_broken_promise_is_found(code, declarations, key):
+    assert finds("sql", code, declarations, key)
+
+
+def test_only_a_declaration_adds_the_optional_checks():
+    def checks(declarations):
+        return [job.check_name for job in jobs("sql", standard, declarations)[0]]
+
+    assert checks("") == ["total", "bounds", "literals"]
+    assert checks("linear&idempotent") == ["total", "bounds", "literals", "idempotent", "linear"]
+
+
+def tokens(sql):
+    return sql.split()
+
+
+def test_a_wrong_shape_is_shown_with_the_expected_one():
+    with pytest.raises(FarmError, match=r"tokens\('SELECT.* returns \['SELECT'.*normalize\(str\)"):
+        jobs("sql", tokens)
