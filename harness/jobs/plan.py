@@ -196,6 +196,7 @@ class Job:
             described = dataclasses.replace(subject.described, folders=())
             subject = dataclasses.replace(subject, described=described)
         variables = self.variables
+        reserves = variables or (subject.described and subject.described.reserves_memory)
         return Spec(
             job=self.name,
             package=self.selected.found.module,
@@ -212,7 +213,7 @@ class Job:
             comparison=self.comparison,
             waits_for_server=forking.waits_for_server,
             memory_limit=engine.capabilities.memory_limit
-            if IS_LINUX and not variables
+            if IS_LINUX and not reserves
             else "resident",
             extensions=self.extensions if variables else (),
             builds=tuple(str(build.folder) for build in self.environment.builds),

@@ -24,7 +24,7 @@ from fuzzfarm.harness.events.events import (
     RunStarted,
     WorkerDied,
 )
-from fuzzfarm.harness.output import fitting
+from fuzzfarm.harness.output import fitting, job_lines
 from fuzzfarm.harness.output.findings import Layout, crash_line
 from fuzzfarm.harness.output.job_rows import MOST_ROWS, row_of, total
 from fuzzfarm.harness.output.node_counts import NodeCounts
@@ -92,9 +92,8 @@ class Console:
             case Noticed(message=message):
                 self._line(f"{job}: {message}" if job else message)
             case JobRefused(message=message):
-                name = job.partition("#")[0]
-                if [one.partition("#")[0] for one in self._record.refused].count(name) == 1:
-                    self._line(f"{name}: cannot run: {message}")
+                if job_lines.is_first_refusal(self._record, job):
+                    self._line(f"{job.partition('#')[0]}: cannot run: {message}")
             case RunFinished() as finished_run:
                 self._close()
                 self._summary(finished_run) if self._summarizes else None

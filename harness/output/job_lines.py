@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import textwrap
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import Final
@@ -14,12 +15,14 @@ from fuzzfarm.harness.output.omissions import Omissions
 from fuzzfarm.harness.output.run_record import RunRecord
 from fuzzfarm.harness.output.suite_counts import with_xfail_notes
 from fuzzfarm.harness.output.wording import counted, slowest
+from fuzzfarm.targets.discovery import default_subjects, patterns
 from fuzzfarm.targets.discovery.own_code import with_short_names
 from fuzzfarm.targets.toolkit import front_ends
 from fuzzfarm.targets.toolkit.remarks import UNCHECKED
 
 MOST_ALIKE: Final = 3
 """The number of jobs or tests with the same remark that still get a line each."""
+WIDTH: Final = 100
 _CHECK_OR_LANE: Final = re.compile(r":[\w-]+(?=@)|#\d+$")
 
 
@@ -42,16 +45,31 @@ def brief(record: RunRecord) -> Iterator[str]:
     # The results of scenarios are what their suite is run for.
     has_scenarios = any(_is_scenarios(record, job) for job in record.finished)
     yield from _tests(record.tests, is_complete=has_scenarios)
-    yield from _folded(_by_subject(remarks), "job")
+    yield from _folded([it for it in remarks if not it[1].startswith(UNCHECKED)], "job")
+    yield from _unchecked(remarks)
 
 
-def _by_subject(remarks: Sequence[tuple[str, str]]) -> list[tuple[str, str]]:
-    """Return the remarks with one line for what all checks of a subject have left unchecked."""
-    merged: dict[tuple[str, str], None] = {}
-    for job, text in remarks:
-        is_of_subject = text.startswith(UNCHECKED)
-        merged[_CHECK_OR_LANE.sub("", job) if is_of_subject else job, text] = None
-    return list(merged)
+def _unchecked(remarks: Sequence[tuple[str, str]]) -> Iterator[str]:
+    """Yield the features that a subject has not declared, once for all of its checks."""
+    found = ((_CHECK_OR_LANE.sub("", job), text) for job, text in remarks)
+    for subject, text in dict.fromkeys(it for it in found if it[1].startswith(UNCHECKED)):
+        table = f" in [{default_subjects.TABLE}]" if patterns.is_code(subject) else ""
+        line = f"{subject}: {text.replace(': ', f'{table}: ', 1)}"
+        yield from textwrap.wrap(line, WIDTH, subsequent_indent="  ", break_on_hyphens=False)
+
+
+def subject_of(job: str) -> str:
+    """Return the name of a job without its check, if all checks of its subject share a fate.
+
+    Code of the wrong shape fails alike in every check, so one line is enough.
+    """
+    return _CHECK_OR_LANE.sub("", job) if patterns.is_code(job) else job.partition("#")[0]
+
+
+def is_first_refusal(record: RunRecord, job: str) -> bool:
+    """Return whether no other worker or check of a job's subject was refused for its reason."""
+    refusals = [(subject_of(other), reason) for other, reason in record.refused.items()]
+    return refusals.count((subject_of(job), record.refused[job])) == 1
 
 
 def shared_lines(record: RunRecord) -> Iterator[str]:
@@ -86,11 +104,9 @@ def shortcomings(record: RunRecord, *, is_verbose: bool = False) -> Iterator[str
     refusals = record.refusals()
     for job, message in sorted(refusals.items()):
         if job not in problems:
-            subject = _CHECK_OR_LANE.sub("", job)
-            alike = [it for it in refusals if _CHECK_OR_LANE.sub("", it) == subject]
-            # All checks fail alike on code of the wrong shape, so one line is enough.
-            is_shared = ":" in subject.partition("@")[2] and len({*map(refusals.get, alike)}) == 1
-            remarks.append((subject if is_shared and alike[1:] else job, f"did not run: {message}"))
+            alike = [other for other in refusals if subject_of(other) == subject_of(job)]
+            is_shared = len(alike) > 1 and len({refusals[other] for other in alike}) == 1
+            remarks.append((subject_of(job) if is_shared else job, f"did not run: {message}"))
     remarks = list(dict.fromkeys(remarks))
     for job, problem in sorted(problems.items()):
         remarks.append((job, f"did not test its subject: {problem.text}"))

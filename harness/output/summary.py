@@ -65,7 +65,9 @@ def summary(
 def _tested_code(record: RunRecord) -> list[str]:
     """Return the lines that state whose code the jobs of built-in targets have tested."""
     jobs = {
-        record.full_names.get(job, job) for job, end in record.finished.items() if end.executions
+        record.full_names.get(job, job)
+        for job, end in record.finished.items()
+        if end.executions and job not in record.not_tested
     }
     names = sorted({re.sub(r"#\d+$", "", job) for job in jobs})
     if all(front_ends.of(name).is_internal for name in names):

@@ -6,7 +6,12 @@ import pathlib
 from collections.abc import Callable, Sequence
 
 from fuzzfarm.harness.planning.request import RunRequest
-from fuzzfarm.targets.discovery import harness_arguments, harness_formats
+from fuzzfarm.targets.discovery import (
+    default_subjects,
+    harness_arguments,
+    harness_formats,
+    patterns,
+)
 from fuzzfarm.targets.discovery.own_code import named_in, short_form
 from fuzzfarm.targets.support import user_code
 from fuzzfarm.targets.support.errors import FarmError
@@ -50,9 +55,19 @@ def require_use(request: RunRequest, selections: Sequence[str]) -> None:
     for name in options_of(request):
         if name == harness_arguments.OPTION or any(name in it.options for it in chosen):
             continue
+        if name in ("allow", "only-allow") and (code := _code_subject(selections)):
+            raise FarmError(
+                f"--{name} does not apply to {code}: write '{code}?{name}=EXCEPTION', or add "
+                f'{name} = ["EXCEPTION"] to its entry in [{default_subjects.TABLE}]'
+            )
         takers = [it for it in map(front_ends.named, front_ends.FRONT_ENDS) if name in it.options]
         kinds = sorted({"a function" if it.generates_calls else "a harness" for it in takers})
         raise FarmError(
             f"--{name} applies only to {' or '.join(kinds)}, and none is selected: name one, as in "
             f"fuzz run mylib:parse --{name} ..."
         )
+
+
+def _code_subject(selections: Sequence[str]) -> str:
+    """Return the first selection of the form `TARGET@MODULE:NAME`, or an empty string."""
+    return next((short_form(text) for text in selections if patterns.is_code(text)), "")

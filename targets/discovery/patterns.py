@@ -93,6 +93,14 @@ def names_in(texts: Iterable[str]) -> set[str] | None:
     return None if any(map(is_glob, names)) else names
 
 
+def is_code(text: str) -> bool:
+    """Return whether a selection or a job names the user's code as a built-in target's subject."""
+    subject = text.partition("@")[2]
+    if "://" in subject:
+        return subject.startswith(f"{CODE}://")
+    return _CODE.fullmatch(subject) is not None
+
+
 def is_path(text: str) -> bool:
     """Return whether a selection is a path to tests, optionally followed by `::TEST`."""
     path = text.partition("::")[0]

@@ -26,7 +26,7 @@ class Features:
     reads: str = feature("", choices=(COMMANDS, REPLIES))
     """Whether it reads all frames or only arrays of bulk strings. By default, samples decide."""
     resp3: bool = feature(False, "RESP3")
-    strict: bool = feature(False, "the rejection of all malformed input")
+    strict: bool = feature(False, "all malformed input")
     max_depth: int = feature(0, "limits", 32)
     """The number of arrays that may enclose a value."""
     max_elements: int = feature(0)

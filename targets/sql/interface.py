@@ -22,14 +22,14 @@ COMMENTS, WHITESPACE, CASE, LIST_LENGTH = "comments", "whitespace", "case", "lis
 class Features:
     """The promises of a normalizer that go beyond hiding the literals of standard SQL."""
 
-    dialect: str = feature("", "the literals of a dialect", MYSQL, (MYSQL, POSTGRESQL))
+    dialect: str = feature("", "a dialect", MYSQL, (MYSQL, POSTGRESQL))
     ignores: tuple[str, ...] = feature(
         (),
-        "what else a digest ignores",
+        "layout",
         (COMMENTS, WHITESPACE, CASE, LIST_LENGTH),
         (COMMENTS, WHITESPACE, CASE, LIST_LENGTH),
     )
-    keeps_names: bool = feature(False, "that every name and operator matters")
+    keeps_names: bool = feature(False, "names and operators")
     idempotent: bool = feature(False, "idempotence")
     linear: bool = feature(False, "linear time")
     growth: float = feature(1.0)

@@ -110,6 +110,10 @@ class Described:
     """Whether several workers can run the code at once, which a fixed port would prevent."""
     on_demand: bool = False
     """Whether each module is instrumented when it first executes, in any package."""
+    reserves_memory: bool = False
+    """Whether the code may reserve far more address space than it uses, as the runtimes of Go and
+    WebAssembly do. Its resident memory is limited instead.
+    """
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -168,6 +172,8 @@ class Subject:
     """The name of the target, if the subject is a function or class that the user names."""
     by_name: tuple[str, ...] = ()
     """The checks that run on this subject only if a selection names them."""
+    reserves_memory: bool = False
+    """The default of `Described.reserves_memory` for the user's code."""
 
 
 class Running:
@@ -198,7 +204,12 @@ CHOICES_BYTES: Final = 1 << 16
 
 
 def code_subject(
-    target: str, summary: str, by_name: tuple[str, ...] = (), inputs: Inputs | None = None
+    target: str,
+    summary: str,
+    by_name: tuple[str, ...] = (),
+    inputs: Inputs | None = None,
+    *,
+    reserves_memory: bool = False,
 ) -> Subject:
     """Return the subject through which a built-in target tests the user's function or class.
 
@@ -213,6 +224,7 @@ def code_subject(
         describe=DESCRIBE_CODE,
         of_target=target,
         by_name=by_name,
+        reserves_memory=reserves_memory,
     )
 
 

@@ -42,7 +42,7 @@ TARGET = Target(
             requires=("pywasm>=0.4.1",),
             pins={"<2": ("numpy>=1.23",)},
         ),
-        CODE: code_subject("wasm", "your loader: load(bytes)"),
+        CODE: code_subject("wasm", "your loader: load(bytes)", reserves_memory=True),
     },
     checks={
         "differential": Fuzz(

@@ -129,11 +129,9 @@ class Features:
     """The promises of a loader that go beyond rejecting what has no WebAssembly header."""
 
     validates: str = feature(
-        HEADER, "that invalid modules are rejected", SECTIONS, (NOTHING, HEADER, SECTIONS, ALL)
+        HEADER, "rejecting invalid modules", SECTIONS, (NOTHING, HEADER, SECTIONS, ALL)
     )
-    accepts: tuple[str, ...] = feature(
-        (), "that valid modules are accepted", (MVP,), (MVP, *PROPOSALS)
-    )
+    accepts: tuple[str, ...] = feature((), "accepting valid modules", (MVP,), (MVP, *PROPOSALS))
     """The parts of the specification of which it accepts every module."""
 
 

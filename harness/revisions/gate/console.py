@@ -56,7 +56,7 @@ class GateConsole:
                 _print_stderr(f"{job}: the worker ended ({cause}); restarted")
             case Noticed(message=message):
                 _print_stderr(with_short_names(f"{job}: {message}" if job else message))
-            case JobRefused(message=message):
+            case JobRefused(message=message) if job_lines.is_first_refusal(self._record, job):
                 _print_stderr(f"{job}: cannot run: {with_short_names(message)}")
             case RunFinished() as finished:
                 self._end(finished)

@@ -22,7 +22,7 @@ SLOW_CELLS = {("gate", "wire")} | {
 def is_in_ci(column, row):
     if (column, row) in SLOW_CELLS:
         return False
-    if row in WHOLE_ROWS or column in BASIC_COLUMNS:
+    if row in WHOLE_ROWS or column in BASIC_COLUMNS or (column, row) == ("file", "subject"):
         return True
     if column == "local_data":
         return row in ISOLATED_ROWS

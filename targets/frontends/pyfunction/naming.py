@@ -97,7 +97,7 @@ def _is_misspelled_target(name: Name) -> bool:
     return any(did_you_mean(name.qualname, found[it].target.checks) for it in similar)
 
 
-def located(name: Name, folders: list[str]) -> Name:
+def located(name: Name, folders: list[str], *, may_be_target: bool = True) -> Name:
     """Return the name with a module in place of a file, and add the folder that it needs, if any.
 
     Raise FarmError if there is no such module, or if it certainly lacks the function.
@@ -117,7 +117,7 @@ def located(name: Name, folders: list[str]) -> Name:
     if name.pin and not (module and locating.is_loose(module)):
         return name  # only the worker sees the code of that version
     if module is None:
-        raise _unknown_module(name, (*candidates, *usual))
+        raise _unknown_module(name, (*candidates, *usual), may_be_target)
     if module != locating.find(name.module, usual):
         folders.insert(0, user_code.portable(pathlib.Path(module.folder)))
     known = Sources((*candidates, *usual)).names(module)
@@ -128,7 +128,7 @@ def located(name: Name, folders: list[str]) -> Name:
     return name
 
 
-def _unknown_module(name: Name, folders: Sequence[str]) -> FarmError:
+def _unknown_module(name: Name, folders: Sequence[str], may_be_target: bool) -> FarmError:
     parts = name.module.split(".")
     prefixes = (".".join(parts[: length + 1]) for length in range(len(parts)))
     missing = next(it for it in prefixes if locating.find(it, folders) is None)
@@ -137,7 +137,9 @@ def _unknown_module(name: Name, folders: Sequence[str]) -> FarmError:
         hint = did_you_mean(missing, known, 0.8) or "correct the name"
         return FarmError(f"unknown module {missing!r}: {hint}")
     install = f"install its package, or name a release as {name}@PACKAGE==VERSION"
-    if len(parts) > 1:
+    if not may_be_target:
+        install = "install its package, or name its file, as in src/parser.py:parse"
+    if len(parts) > 1 or not may_be_target:
         hint = did_you_mean(missing, known, 0.75) or install
         return FarmError(f"unknown module {missing!r}: {hint}")
     hint = did_you_mean(missing, (*known, *discover().found), 0.75)

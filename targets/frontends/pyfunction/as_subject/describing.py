@@ -24,6 +24,9 @@ from fuzzfarm.targets.toolkit.kinds import Described, Subject
 from fuzzfarm.targets.toolkit.references import load
 
 _NOT_UNDER_TEST: Final = frozenset(("fuzzfarm", "pytest", "hypothesis", "typing_extensions"))
+MEMORY_MIB: Final = 1024
+_BRIDGES: Final = frozenset(("subprocess", "ctypes", "cffi"))
+"""The modules through which an adapter reaches code in another language."""
 _ERRORS: Final = ("allow", "only_allow")
 """The keys that every entry may have, in addition to the features of its target."""
 
@@ -32,7 +35,7 @@ def describe(subject: Subject, argument: str) -> Subject:
     """Complete a target's `code` subject. Raise FarmError for a wrong name or declaration."""
     text, options = user_code.split_options(argument)
     folders = options.pop(naming.FOLDER, [])
-    name = naming.located(names.required(text), folders)
+    name = naming.located(names.required(text), folders, may_be_target=False)
     declared, errors = _declarations(subject.of_target, name, options)
     function = describing.describe(user_code.with_options(str(name), {naming.FOLDER: folders}))
     assert function.described is not None, "a function is always described"
@@ -47,10 +50,11 @@ def describe(subject: Subject, argument: str) -> Subject:
             "own": list(own),
             "features": dataclasses.asdict(declared),
         },
-        limits=injection.limits_of({"no-detect": [injection.ALL]}),
+        limits={**injection.limits_of({"no-detect": [injection.ALL]}), "memory_mib": MEMORY_MIB},
         folders=tuple(dict.fromkeys((*function.described.folders, *more_folders))),
         source=function.described.source,
         definition=function.described.definition,
+        reserves_memory=subject.reserves_memory or _calls_other_languages(name, folders),
     )
     return dataclasses.replace(
         subject,
@@ -96,6 +100,11 @@ def _value(texts: Sequence[str]) -> object:
     with contextlib.suppress(ValueError):
         return json.loads(text)
     return text
+
+
+def _calls_other_languages(name: Name, folders: Sequence[str]) -> bool:
+    module = locating.find(name.module, locating.search_folders(folders))
+    return module is not None and not _BRIDGES.isdisjoint(locating.imports_of(module))
 
 
 def _adapted_modules(name: Name, folders: Sequence[str]) -> list[locating.Module]:

@@ -60,8 +60,12 @@ class Reader:
 def recognize(code: Code, sample: Sample) -> Reader | None:
     """Return the reader for the first shape in which the code reads the sample, or None."""
     stream = sample.first + sample.second
-    # This attempt comes first, because the message about a wrong shape shows it.
-    code.sample(stream)
+    # These attempts come first, because the message about a wrong shape shows one of them.
+    if hasattr(code.function, "feed"):
+        call = f"{code.name.qualname}().feed({stream!r})"
+        code.attempt(call, lambda: code.call(code.bound()().feed, stream))
+    else:
+        code.sample(stream)
     for shape in (_fed, _with_progress, _streamed, _whole):
         for reader in shape(code, sample):
             with contextlib.suppress(Exception):  # a wrong shape can fail in any way
