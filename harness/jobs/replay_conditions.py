@@ -40,6 +40,8 @@ _DETECTOR: Final = "the {} injection detector"
 _PROMISE: Final = "the promise {}"
 _DEADLINE: Final = "`limits.{}`"
 _ACCESS: Final = "the access check of {}"
+_DECLARATION: Final = "the declaration `{}`"
+_ONLY_ALLOW: Final = "`only-allow`"
 
 Conditions = dict[str, str | float]
 
@@ -118,7 +120,7 @@ def _shown_by(failure: Failure, selection: str) -> Iterator[Need]:
         yield Need(_ACCESS.format(operation), Rule.ON, PRIVATE if "private" in what else PUBLIC)
     options = named_in(selection)[1]
     if failure.kind == "exception" and options.get("only-allow"):
-        yield Need("`only-allow`")
+        yield Need(_ONLY_ALLOW)
     for key in ("inverse", "same-as"):
         functions = {name.partition("@")[0].rpartition(":")[2] for name in options.get(key, ())}
         is_in_partner = any(frame.function in functions for frame in failure.frames)
@@ -139,8 +141,11 @@ def _relevant(failure: Failure, job: Job) -> Iterator[tuple[str, Rule]]:
         yield LOG, Rule.SAME
     if injection.detector_of(failure.about) == "path":
         yield ROOT, Rule.SAME
+    if failure.kind == "exception" and job.selected.subject.of_target:
+        yield _ONLY_ALLOW, Rule.ON
     if failure.kind != "oracle" or failure.server:
         return
+    yield from ((name, Rule.ON) for name in _declarations(job))
     if re.search(r": 2\d\d ", failure.about):  # a successful response broke its schema
         yield SCHEMA, Rule.ON
     if cluster := clusters.entry_of(job.selected.subject):
@@ -167,6 +172,9 @@ def _conditions(job: Job) -> Conditions:
         CREDENTIALS: server is None or bool(server.login or server.password),
     }
     found |= {f"`{key}`": True for key in named_in(job.selected.name)[1] if f"`{key}`" not in found}
+    found |= dict.fromkeys(_declarations(job), True)
+    if (described := job.selected.subject.described) and described.settings.get("only-allow"):
+        found[_ONLY_ALLOW] = True
     detectors = set(injection.KINDS if check.detect is None else check.detect)
     if server is not None:
         off = injection.KINDS if injection.ALL in server.no_detect else server.no_detect
@@ -181,6 +189,14 @@ def _conditions(job: Job) -> Conditions:
         for name, limit_s in {**LIMITS, **cluster.limits}.items():
             found[_DEADLINE.format(name)] = limit_s
     return found | {_DETECTOR.format(name): True for name in detectors}
+
+
+def _declarations(job: Job) -> list[str]:
+    """Return the features that the user has declared for their own subject of a built-in target."""
+    subject = job.selected.subject
+    if subject.described is None or not subject.of_target:
+        return []
+    return [_DECLARATION.format(text) for text in subject.described.settings["declarations"]]
 
 
 def _server_of(job: Job) -> ServerSettings | None:

@@ -34,6 +34,18 @@ def declared(kind: type[T], values: dict[str, Any]) -> T:
     return cast("T", made)
 
 
+def declarations(features: Any) -> list[str]:
+    """Return each feature that differs from its default as a setting, and a list word by word."""
+    found = []
+    for field in dataclasses.fields(features):
+        value = getattr(features, field.name)
+        if isinstance(value, tuple):
+            found += [f"{_key(field)} = {json.dumps([word])}" for word in value]
+        elif value != field.default:
+            found.append(f"{_key(field)} = {json.dumps(value)}")
+    return found
+
+
 def require_valid(features: Any, where: str) -> None:
     """Raise FarmError if a feature has a negative number, or a word that it does not offer."""
     for field in dataclasses.fields(features):

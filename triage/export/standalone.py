@@ -15,9 +15,8 @@ import pathlib
 import pprint
 import re
 import shlex
-import sys
 import textwrap
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator
 
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.lifecycle import is_local
@@ -25,22 +24,28 @@ from fuzzfarm.harness.engines.source_digest import is_released
 from fuzzfarm.harness.failures.frames import is_event_loop
 from fuzzfarm.harness.failures.origin import links
 from fuzzfarm.harness.home import Home
-from fuzzfarm.harness.jobs.environments import wanted_requirements
 from fuzzfarm.harness.output.presentation import layout as text_layout
 from fuzzfarm.targets.discovery import descriptions
 from fuzzfarm.targets.discovery.registry import DESCRIPTIONS, FARM, Registry
-from fuzzfarm.targets.discovery.requirements import PROGRAM, installed
+from fuzzfarm.targets.discovery.requirements import PROGRAM
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.secrets.publishing import published
 from fuzzfarm.targets.toolkit import input_sequences, notes
-from fuzzfarm.targets.toolkit.kinds import for_check
-from fuzzfarm.triage.export import function_calls, isolated, layout, printable, properties, servers
+from fuzzfarm.triage.export import (
+    function_calls,
+    isolated,
+    layout,
+    printable,
+    properties,
+    requirements,
+    servers,
+)
 from fuzzfarm.triage.export.cases import Case, case_of
 from fuzzfarm.triage.export.closure import Closure, Library
 from fuzzfarm.triage.export.dependencies import below
 from fuzzfarm.triage.export.examples import Replayers
 from fuzzfarm.triage.export.literals import as_docstring, in_docstring, is_packed, of_bytes
-from fuzzfarm.triage.export.statements import Import, is_standard
+from fuzzfarm.triage.export.statements import Import
 
 _METER = "fuzzfarm.targets.toolkit.resource"
 _ASYNC = re.compile(r"async|await|aio|coroutine", re.IGNORECASE)
@@ -123,7 +128,7 @@ def _with_copied_code(case: Case, closure: Closure) -> str:
     metered = any(module.name == _METER for module in closure.modules)
     # The resource meter identifies code by module name, so the modules must stay separate.
     plain = None if metered else layout.flat(closure, reserved)
-    others = _others(case, closure)
+    others = requirements.other_packages(case, closure)
     modules += ["pytest"] if others else []
     imports = [Import(name, None, name.partition(".")[0]) for name in modules]
     if plain is None:
@@ -297,9 +302,9 @@ def _docstring(case: Case, closure: Closure) -> str:
 def _requirements(case: Case, closure: Closure) -> Iterator[str]:
     """Yield what to install. On an index, a local package's name may be a stranger's."""
     released, local = [], []
-    for text in _needed(case, closure):
-        name = _name_in(text)
-        if name == _canonical(case.subject.package or ""):
+    for text in requirements.needed(case, closure):
+        name = requirements.name_in(text)
+        if name == requirements.canonical(case.subject.package or ""):
             is_on_index = not is_local(case.crash.example.source)
         else:
             is_on_index = is_released(name)
@@ -313,12 +318,12 @@ def _requirements(case: Case, closure: Closure) -> Iterator[str]:
 
 
 def _programs(case: Case) -> str:
-    names = [text.removeprefix(PROGRAM) for text in _requires(case) if text.startswith(PROGRAM)]
+    names = [
+        text.removeprefix(PROGRAM)
+        for text in requirements.of_check_and_subject(case)
+        if text.startswith(PROGRAM)
+    ]
     return f", and on PATH: {', '.join(names)}" if names else ""
-
-
-def _requires(case: Case) -> tuple[str, ...]:
-    return for_check(case.subject, case.pattern.subject or "", case.check).requires
 
 
 def _server(case: Case) -> str:
@@ -347,69 +352,6 @@ def _promise(case: Case, closure: Closure) -> str:
     if any(below(module.name, own) for own in prefixes for module in closure.modules):
         promise += " The subject is not from a package, so a snapshot of its code is copied below."
     return promise
-
-
-def _needed(case: Case, closure: Closure) -> list[str]:
-    """Return the pip requirements of the environment in which the crash occurred."""
-    subject, with_ = case.subject, case.crash.example.requirements
-    has_stand_in = case.subject.adapter.endswith("_anywhere")
-    needed = ["pytest", *_others(case, closure).values()]
-    needed += ["atheris"] if case.harness and not has_stand_in else []
-    if case.examples:
-        needed.append("hypothesis")
-    if subject.package is not None:
-        needed[1:1] = wanted_requirements(subject, case.pattern.version, with_) or [subject.package]
-    else:
-        needed[1:1] = [text for text in _requires(case) if not text.startswith(PROGRAM)]
-    return needed
-
-
-def _others(case: Case, closure: Closure) -> dict[str, str]:
-    """Return the requirement for each third-party module, other than the subject, that is imported.
-
-    The result is empty if the crash occurred in a separate pinned environment, because that
-    environment contained only the subject's requirements.
-    """
-    subject, with_ = case.subject, case.crash.example.requirements
-    # Without atheris, fuzzfarm or the user's own dependencies, the test must fail and not skip.
-    if case.harness or case.starts_server or subject.of_target:
-        return {}
-    if subject.package is not None and (
-        with_ or _version(subject.package, tuple(sys.path)) != case.pattern.version
-    ):
-        return {}
-    own = {name.partition(".")[0] for name in subject.instrument}
-    tops = {name.partition(".")[0] for name in closure.foreign if not is_standard(name)} - own
-    if not tops:
-        return {}
-    providers = _providers(tuple(sys.path))
-    listed = [subject.package or "", *subject.requires]
-    known = {_name_in(text) for text in listed}
-    others: dict[str, str] = {}
-    for top in sorted(tops & providers.keys()):  # a module that is not installed was not needed
-        package = providers[top][0]
-        if _canonical(package) not in known:
-            others[top] = f"{package}=={_version(package, tuple(sys.path))}"
-    return others
-
-
-@functools.cache
-def _providers(_path: tuple[str, ...]) -> Mapping[str, list[str]]:
-    """Return the distributions that provide each top-level module. This scans all of them."""
-    return importlib.metadata.packages_distributions()
-
-
-@functools.cache
-def _version(package: str, _path: tuple[str, ...]) -> str | None:
-    return installed(package)
-
-
-def _name_in(requirement: str) -> str:
-    return _canonical(re.split(r"[^\w.-]", requirement, maxsplit=1)[0])
-
-
-def _canonical(package: str) -> str:
-    return re.sub(r"[-_.]+", "-", package).lower()
 
 
 def _template(name: str) -> str:

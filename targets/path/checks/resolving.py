@@ -59,8 +59,12 @@ def require_contained(data: bytes, resolver: Resolver) -> None:
             # A resolver that may follow links may also return where they lead.
             if resolver.features.links == REFUSE or not _is_behind_link(path, spelled, root):
                 raise _escape("", path, spelled, resolver)
-        elif resolver.features.links == REFUSE and os.path.exists(file):  # noqa: PTH110 - it never raises
+        elif resolver.features.links == REFUSE and _exists(file):
             raise _escape(" through a symbolic link", path, real, resolver)
+
+
+def _exists(file: pathlib.Path) -> bool:
+    return os.path.exists(file)  # noqa: PTH110 - `Path.exists` raises for a long name
 
 
 def _real(file: pathlib.Path) -> str:

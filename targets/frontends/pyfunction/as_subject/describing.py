@@ -49,6 +49,7 @@ def describe(subject: Subject, argument: str) -> Subject:
             **errors,
             "own": list(own),
             "features": dataclasses.asdict(declared),
+            "declarations": features.declarations(declared),
         },
         limits={**injection.limits_of({"no-detect": [injection.ALL]}), "memory_mib": MEMORY_MIB},
         folders=tuple(dict.fromkeys((*function.described.folders, *more_folders))),
