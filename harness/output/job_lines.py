@@ -63,7 +63,8 @@ def subject_of(job: str) -> str:
 
     Code of the wrong shape fails alike in every check, so one line is enough.
     """
-    return _CHECK_OR_LANE.sub("", job) if patterns.is_code(job) else job.partition("#")[0]
+    check = job.partition("#")[0]
+    return _CHECK_OR_LANE.sub("", check) if patterns.is_code(check) else check
 
 
 def is_first_refusal(record: RunRecord, job: str) -> bool:

@@ -16,7 +16,7 @@ _OWN_CODE: Final = re.compile(
 _OF_METHODS: Final = re.compile(r"^([^=#]+)")
 """The class in the short name of a job on its methods, which is shown as `mylib:Parser.*`."""
 _PREFIX: Final = re.compile(r"(?:api:\w+@app|pytest:tests@suite)://")
-_CONFIGURED: Final = re.compile(r"@(?:server|cluster|code)://")
+_CONFIGURED: Final = re.compile(r"@(?:server|cluster)://")
 _IN_FOLDER: Final = re.compile(
     r"\w+:fuzz@(?:package|cargo)://([^?]+)\?(?:.*&)?(?:func|bin)=([\w-]+)[^#]*(#\d+)?"
 )
@@ -40,6 +40,7 @@ def shortened(jobs: Sequence[str]) -> dict[str, str]:
     short |= {job: _OF_METHODS.sub(r"\1.*", short[job]) for job in jobs if _is_of_methods(job)}
     short |= {job: it.expand(r"\1:\2\3") for job in jobs if (it := _IN_FOLDER.fullmatch(job))}
     short |= {job: _CONFIGURED.sub("@", job) for job in jobs if _CONFIGURED.search(job)}
+    short |= {job: short_form(job) for job in jobs if "@code://" in job}
     short |= {job: job[it.end() :] for job in jobs if (it := _PREFIX.match(job))}
     counts = collections.Counter(short.values())
     return {

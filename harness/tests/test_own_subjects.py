@@ -148,6 +148,7 @@ def test_an_outline_becomes_an_adapter(farm):
     done = farm.fuzz("run", "sql", *SHORT)
     assert done.code in (0, 1)
     assert "tested your code\n" in done.stdout
+    assert "sql:total@fuzz_targets/sql_adapter.py:normalize: " in done.stdout
     assert all(job["executions"] for job in farm.said("JobFinished"))
 
 

@@ -45,6 +45,8 @@ _IN_FOLDER: Final = re.compile(rf"{_FOLDER}(.+?)()(#\d+)?")
 """A Go function or a cargo-fuzz target, which users write as `./FOLDER:NAME`."""
 _SUITE: Final = re.compile(rf"pytest{_CHECK}@suite://")
 _APPLICATION: Final = re.compile(rf"api{_CHECK}@app://")
+_ADAPTER: Final = re.compile(r"([\w:-]+)@code://([\w.:]+\?in=[^&#=]+)(#\d+)?")
+"""The user's subject of a built-in target, in a folder from which it has to be imported."""
 _CONFIGURED: Final = re.compile(r"@(?:server|cluster|code)://")
 _INTERNAL: Final = f"(?:{_NAMED}|{_FOLDER}|{_SUITE.pattern}|{_APPLICATION.pattern})"
 _IN_TEXT: Final = re.compile(
@@ -227,6 +229,10 @@ def _spelling(selection: str) -> _Spelling:
     if prefix := _SUITE.match(selection) or _APPLICATION.match(selection):
         return _Spelling(selection[prefix.end() :], {})
     found = _OWN.fullmatch(selection) or _IN_FOLDER.fullmatch(selection)
+    if adapter := _ADAPTER.fullmatch(selection):
+        code, options = split_options(adapter[2])
+        if (by_path := _with_folder(code, options["in"])) != code:
+            return _Spelling(f"{adapter[1]}@{by_path}{adapter[3] or ''}", {})
     if found is None:
         return _Spelling(_CONFIGURED.sub("@", selection), {})
     name, options = split_options(found[1])

@@ -67,6 +67,8 @@ class Style:
     """Whether it returns bulk strings as text, so that it may reject other bytes."""
     hides_null: bool = False
     """Whether a top-level null looks like the lack of a value."""
+    misreads_null: bool = False
+    """Whether it fails on a null alone, which then explains its failure on any frame with one."""
     error_class: type | None = None
     """The class of an error reply, which may also stand for malformed input."""
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import enum
+import sys
 import types
 from collections import deque
 from collections.abc import Mapping
@@ -11,6 +12,8 @@ from typing import Final
 MOST_ITEMS: Final = 200_000
 """The number of items after which `flattened` stops, because an object may refer to anything."""
 _SCALARS: Final = (bytes, str, int, float)
+_COMPILED_FIELDS: Final = (types.MemberDescriptorType, types.GetSetDescriptorType)
+"""The fields of a class with slots, and of one that mypyc, Cython or PyO3 has compiled."""
 _OPAQUE: Final = (type, types.ModuleType, types.FunctionType, types.MethodType)
 
 
@@ -25,8 +28,11 @@ def parts(value: object) -> list[object]:
     found = list(value.args) if isinstance(value, BaseException) else []
     found += getattr(value, "__dict__", {}).values()
     for kind in reversed(type(value).__mro__):
+        # The getters of the standard library compute values, such as `Decimal.imag`.
+        is_standard = str(kind.__module__).partition(".")[0] in sys.stdlib_module_names
+        fields = types.MemberDescriptorType if is_standard else _COMPILED_FIELDS
         for name, member in vars(kind).items():
-            if isinstance(member, types.MemberDescriptorType) and not name.startswith("__"):
+            if isinstance(member, fields) and not name.startswith("__"):
                 found.append(getattr(value, name, None))
     return found
 

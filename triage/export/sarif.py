@@ -5,6 +5,7 @@ Each check becomes a rule, and each crash a result.
 
 from __future__ import annotations
 
+import ast
 import base64
 import contextlib
 import datetime
@@ -21,8 +22,11 @@ from fuzzfarm.harness.home import home_option
 from fuzzfarm.harness.output import fitting
 from fuzzfarm.harness.output.presentation import presenting
 from fuzzfarm.harness.output.presentation.locations import path_of
+from fuzzfarm.targets.discovery import patterns
+from fuzzfarm.targets.support import user_code
 from fuzzfarm.targets.support.escaping import for_json
 from fuzzfarm.targets.support.secrets.publishing import published
+from fuzzfarm.targets.support.source import locating
 from fuzzfarm.triage.crash_entry import Entry
 from fuzzfarm.triage.text import safe
 
@@ -258,8 +262,9 @@ def _shown(frames: Sequence[Frame]) -> list[Frame]:
 def _location(entry: Entry, finding: Finding, at: int, root: pathlib.Path) -> dict[str, Any]:
     """Return where a result is shown. Code scanning shows only files of the repository."""
     where = finding.location
-    if (where is None or where.is_built_in) and (settings := _at_settings(entry, root)):
-        return settings
+    is_outside = where is None or where.is_built_in
+    if is_outside and (found := _at_settings(entry, root) or _at_subject(entry, root)):
+        return found
     if where is None:
         return _at_input(entry, at)
     return _at_line(where.file, where.line, f"{where.module}.{where.function}")
@@ -275,6 +280,23 @@ def _at_settings(entry: Entry, root: pathlib.Path) -> dict[str, Any] | None:
         region = {"startLine": lines.index(table) + 1}
         return {"physicalLocation": {"artifactLocation": artifact, "region": region}}
     return None
+
+
+def _at_subject(entry: Entry, root: pathlib.Path) -> dict[str, Any] | None:
+    """Return the definition of the project's code that gave a built-in check a wrong answer."""
+    selection = entry.crash.example.selection
+    if not patterns.is_code(selection):
+        return None
+    code, options = user_code.split_options(patterns.parse(selection).argument)
+    name, _, function = code.partition(":")
+    module = locating.find(name, locating.search_folders(options.get("in", ())))
+    if module is None or module.file is None or not module.file.is_relative_to(root):
+        return None
+    tree, wanted = locating.syntax_of(module), function.rpartition(".")[2]
+    nodes = ast.walk(tree) if tree else ()
+    kinds = ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef
+    lines = (node.lineno for node in nodes if isinstance(node, kinds) and node.name == wanted)
+    return _at_line(module.file.relative_to(root).as_posix(), next(lines, 1), f"{name}.{function}")
 
 
 def _at(frame: Frame, root: pathlib.Path) -> dict[str, Any]:

@@ -134,6 +134,8 @@ class Project:
         """Run all that a command's outputs suggest, and all that those suggest in turn, once."""
         if command == "fuzz list --verbose":
             return  # it describes each kind of target with an example from an imaginary project
+        if command.startswith("triage export") and "pytest" in command:
+            outputs = outputs[1:]  # the copied code of a check may contain messages
         for advice in map(advice_in, outputs):
             for suggested in advice.commands:
                 self._try(suggested, variables)

@@ -131,7 +131,14 @@ NUMBER = r"(?:\b\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?"
 def normalize(sql: str) -> str:
     if not sql.strip():
         return ""
-    return re.sub(rf"(?s)/\*.*?\*/|--[^\n]*|'(?:[^']|'')*'|{NUMBER}", "?", sql)
+    return re.sub(rf"(?s)/\*.*?\*/|--[^\n]*|'(?:[^']|'')*'|{NUMBER}", _replace, sql)
+
+
+def _replace(match):
+    if "''" not in match[0][1:-1]:
+        return "?"
+    fields = [match[0], "?"]
+    return fields[1]
 """
 C_SOURCE = """\
 #include <stdint.h>
@@ -355,8 +362,7 @@ ROWS = {
         "sql:literals",
         "sql",
         "literals",
-        correct="|'')*",
-        bug=")*",
+        bug="fields[0]",
         executions=300,
         minimal_bytes=8,
         has_line=False,

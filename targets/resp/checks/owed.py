@@ -21,7 +21,7 @@ from fuzzfarm.targets.resp.checks.scan import (
     number,
     scan,
 )
-from fuzzfarm.targets.resp.interface import COMMANDS, Features, Outcome, Style
+from fuzzfarm.targets.resp.interface import COMMANDS, Features, Outcome, Read, Style
 from fuzzfarm.targets.resp.reference.parser import Limits
 from fuzzfarm.targets.toolkit.oracles import Violation, shown
 from fuzzfarm.targets.toolkit.results import cause_in
@@ -32,6 +32,9 @@ MODEST: Final = Limits(bulk=4096, array=64, depth=3)
 MODEST_LINE_BYTES: Final = 128
 _BOUNDARY: Final = "the parser finds the wrong end of a frame"
 """The one crash key for the several ways in which that shows."""
+NULL: Final = "the parser misreads a null"
+"""The one crash key for all failures that a wrong null explains."""
+_NULLS: Final = ((ord("$"), b"-1"), (ord("*"), b"-1"))
 _PART: Final = "a part of a frame"
 _UNLIMITED: Final = Limits(bulk=1 << 63, array=1 << 63, depth=1 << 63)
 _NUMBERED: Final = b":" + PAYLOADS3 + AGGREGATES3
@@ -184,6 +187,31 @@ def require(data: bytes, outcome: Outcome, features: Features, style: Style) -> 
 
 def require_frames(owed: list[Owed], outcome: Outcome, style: Style) -> None:
     """Raise Violation if an outcome does not meet the demands."""
+    try:
+        _require_frames(owed, outcome, style)
+    except Violation as violation:
+        headers = {(token.kind, token.line) for frame in owed for token in frame.tokens}
+        if not style.misreads_null or headers.isdisjoint(_NULLS):
+            raise
+        of_null = Violation(violation.summary, violation.detail, key=NULL)
+        of_null.args = violation.args
+        raise of_null from None
+
+
+def misreads_null(read: Read, features: Features, style: Style) -> bool:
+    """Return whether a parser gives a wrong answer for the simplest streams with a null."""
+    for null in (b"$-1\r\n", b"*-1\r\n"):
+        for stream in (null, b"*1\r\n" + null):
+            try:
+                require(stream, read([stream]), features, style)
+            except Violation:
+                return True
+            except Exception:  # this is a crash, which the checks will find
+                continue
+    return False
+
+
+def _require_frames(owed: list[Owed], outcome: Outcome, style: Style) -> None:
     values = outcome.frames
     for index, frame in enumerate(owed):
         if frame.demand is Demand.NOTHING:

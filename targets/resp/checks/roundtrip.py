@@ -66,11 +66,14 @@ def _require_owed(data: bytes, subject: Implementation, style: Style) -> None:
 
 def _require_distinct(pair: tuple[str, bytes, bytes], subject: Implementation) -> None:
     what, *streams = pair
+    for stream in streams:
+        note(f"sent to {subject.name}", stream)
     first, second = (run(subject, (stream,)).frames for stream in streams)
     if first and flattened(first) == flattened(second):
         raise Violation(
             f"the parser returns the same value for {what}",
             f"{streams[0]!r} and {streams[1]!r} both give {shown(first[0])}",
+            key=owed.NULL if b"-1" in streams[0] else None,
         )
 
 

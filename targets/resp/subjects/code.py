@@ -9,6 +9,7 @@ from typing import Any, Final
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject import readers
 from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
+from fuzzfarm.targets.resp.checks import owed
 from fuzzfarm.targets.resp.checks.scan import scan
 from fuzzfarm.targets.resp.interface import (
     COMMANDS,
@@ -46,6 +47,7 @@ def adapt(settings: Mapping[str, Any]) -> Implementation:
         if features.reads == COMMANDS:
             remarks.unchecked("frames other than commands", f'reads = "{REPLIES}"')
     style = _style(reader)
+    style = dataclasses.replace(style, misreads_null=owed.misreads_null(read, features, style))
     return Implementation(
         str(code.name), read, features, style, resumes=reader.resumes, modules=code.modules
     )

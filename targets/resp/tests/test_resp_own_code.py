@@ -57,7 +57,6 @@ def test_the_reference_passes_as_a_users_resp3_parser():
         ("unchecked-number", "ValueError"),
         ("letters-are-zero", "the parser returns a value for a line that is no number"),
         ("lost-sign", "the parser changes or loses an integer"),
-        ("empty-for-null", "the parser returns data that the frame does not have"),
         ("early-end", "the parser rejects valid input: ProtocolError: no CRLF"),
         ("forgets", "the parser finds the wrong end of a frame"),
     ],
@@ -79,12 +78,16 @@ def test_a_bug_is_found_without_declarations(bug, key, monkeypatch):
     ],
 )
 def test_a_declaration_switches_a_demand_on(bug, declaration, stream, message, monkeypatch):
-
     monkeypatch.setattr(own, "BUGS", {bug})
     monkeypatch.setattr(resource, "every", 1)
     check(stream, jobs("resp", own.Fed)[1])
     with pytest.raises(AssertionError, match=message):
         check(stream, jobs("resp", own.Fed, declaration)[1])
+
+
+def test_a_wrong_null_is_one_crash_in_all_checks(monkeypatch):
+    monkeypatch.setattr(own, "BUGS", {"empty-for-null"})
+    assert list(failures("resp", own.Fed, executions=100)) == ["the parser misreads a null"]
 
 
 def test_a_wrong_shape_is_shown_with_the_expected_ones():

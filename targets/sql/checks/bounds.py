@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import Final
 
 from fuzzfarm.targets.sql.interface import Implementation, read
@@ -11,6 +12,8 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 SLACK: Final = 16
 OTHERS_SLACK: Final = 128
 """The constant for a normalizer of unknown design, which may return a hash."""
+_PLACEHOLDER: Final = re.compile(r"(?:[$?:]|[:@][a-z])[0-9]{1,6}|%s")
+"""The placeholders of database drivers, each of which counts as one character."""
 REPEATED_CHARACTERS: Final = 1024
 """The size to which a text is repeated, so that small growth per list or string adds up."""
 
@@ -35,9 +38,10 @@ def check(data: bytes, subject: Implementation) -> None:
 def _require_declared(statement: str, digest: str, growth: float) -> None:
     # A change of case lengthens some letters, such as the German sharp s.
     length = len(statement.encode("utf-8", "replace"))
-    if len(digest) > growth * length + OTHERS_SLACK:
+    counted = len(_PLACEHOLDER.sub("?", digest))
+    if counted > growth * length + OTHERS_SLACK:
         raise Violation(
             "bounds: the digest is longer than its text",
-            f"the digest has {len(digest)} characters for {length} bytes; if that is by design, "
-            f"declare a factor such as growth = {len(digest) // max(length, 1) + 1}",
+            f"{counted} for {length} bytes; if by design, declare growth = "
+            f"{counted // max(length, 1) + 1}",
         )

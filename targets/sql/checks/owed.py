@@ -52,11 +52,11 @@ class _Statement:
 
     def require_same(self, what: str, changes: Mapping[int, str]) -> None:
         """Raise Violation if the changes give another digest. A parser may reject them."""
-        text, digest = self.digest_with(changes)
+        _, digest = self.digest_with(changes)
         if digest is not None and digest != self.expected:
             raise Violation(
                 f"literals: the digest depends on {what}",
-                f"{self.text!r} and {text!r} differ in nothing else",
+                "the two statements differ in nothing else",
                 expected=self.expected,
                 actual=digest,
             )

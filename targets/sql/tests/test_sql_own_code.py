@@ -1,6 +1,7 @@
 """`sql@MODULE:NAME` demands only what a normalizer owes, and more of what it declares."""
 
 import hashlib
+import itertools
 import re
 
 import pytest
@@ -44,6 +45,11 @@ def hashed(sql):
     return hashlib.sha256(standard(sql).encode("utf-8", "replace")).hexdigest()
 
 
+def numbered(sql):
+    numbers = itertools.count(1)
+    return re.sub(r"\?", lambda _: f"${next(numbers)}", standard(sql))
+
+
 def no_exponents(sql):
     return _replaced(sql, numbers=r"\b\d+(?:\.\d+)?\b|\.\d+")
 
@@ -78,6 +84,7 @@ def forgets_to_return(sql):
         (postgresql, ""),
         (keeps_layout, ""),
         (hashed, ""),
+        (numbered, ""),
         (standard, "ignores=comments,whitespace&keeps-names&idempotent"),
         (mysql, "dialect=mysql&ignores=comments,whitespace&keeps-names"),
         (postgresql, "dialect=postgresql&ignores=comments,whitespace&keeps-names"),
