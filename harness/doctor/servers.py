@@ -55,7 +55,7 @@ def of_valkey() -> Finding:
     """Report the Valkey program with which the target `kv` compares servers."""
     from fuzzfarm.targets.toolkit import references
 
-    oracle_program = references.load("fuzzfarm.targets.kv.subjects:oracle_program")
+    oracle_program = references.load("fuzzfarm.targets.kv.subjects.adapters:oracle_program")
     try:
         return Finding("valkey", "ok", f"{oracle_program()}; the target kv compares with it")
     except MissingError as error:

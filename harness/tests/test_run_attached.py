@@ -8,8 +8,8 @@ from collections.abc import Iterator
 import pytest
 
 from fuzzfarm.harness.tests.farm import Farm, write_project
-from fuzzfarm.targets.kv.servers import Private
-from fuzzfarm.targets.kv.subjects import judge
+from fuzzfarm.targets.kv.subjects.adapters import judge
+from fuzzfarm.targets.kv.subjects.servers import Private
 
 pytestmark = pytest.mark.integration
 

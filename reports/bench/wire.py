@@ -23,9 +23,9 @@ from fuzzfarm.harness.engines.wire.engine import WORKER
 from fuzzfarm.harness.jobs.worker import Worker
 from fuzzfarm.harness.protocol.messages import InternalError, Progress, Refused
 from fuzzfarm.harness.protocol.spec import Spec
-from fuzzfarm.targets.kv.servers import Private
-from fuzzfarm.targets.kv.subjects import valkeylite
-from fuzzfarm.targets.kv.wire.server import PROTECTED
+from fuzzfarm.targets.kv.checks.wire.server import PROTECTED
+from fuzzfarm.targets.kv.subjects.adapters import valkeylite
+from fuzzfarm.targets.kv.subjects.servers import Private
 
 GOAL: Final = 1000.0
 """The number of message sequences per second that one fuzzfarm worker must reach."""

@@ -14,7 +14,7 @@ from collections.abc import Sequence
 
 import boofuzz
 
-from fuzzfarm.targets.kv.wire.graph import build
+from fuzzfarm.targets.kv.checks.wire.graph import build
 
 
 def main(arguments: Sequence[str]) -> int:

@@ -32,26 +32,26 @@ TARGET = Target(
     permissions=SERVERS,
     subjects={
         "reference": Subject(
-            adapter=f"{ME}.subjects:reference",
+            adapter=f"{ME}.subjects.reference:reference",
             summary="the built-in node, with gossip over UDP and a last-write-wins store",
             instrument=tuple(
                 f"{ME}.reference.{name}" for name in ("detector", "node", "state", "store", "wire")
             ),
         ),
         "zeroconf": Subject(
-            adapter=f"{ME}.packets:zeroconf",
+            adapter=f"{ME}.checks.packets:zeroconf",
             summary="the mDNS packet parser of python-zeroconf, both pure Python and compiled",
             package="zeroconf",
             instrument=("zeroconf",),
             requires=("zeroconf>=0.38",),
         ),
         "serf": Subject(
-            adapter=f"{ME}.members.serf:serf",
+            adapter=f"{ME}.subjects.serf:serf",
             summary="small clusters of HashiCorp's serf, using the program on PATH",
             requires=("program:serf",),
         ),
         "valkeylite": Subject(
-            adapter=f"{ME}.members.valkey:valkeylite",
+            adapter=f"{ME}.subjects.valkey:valkeylite",
             summary="small clusters of Valkey servers, which gossip over the cluster bus",
             package="valkeylite",
             requires=("valkeylite>=9",),
@@ -59,7 +59,7 @@ TARGET = Target(
     },
     checks={
         "machine": Machine(
-            machine=f"{ME}.machine:machine",
+            machine=f"{ME}.checks.machine:machine",
             summary="the cluster converges after any sequence of host and network failures",
             steps=30,
             subjects=NODES,
@@ -67,21 +67,21 @@ TARGET = Target(
             timeout_s=60.0,
         ),
         "bytes": Fuzz(
-            check=f"{ME}.bytes:check",
+            check=f"{ME}.checks.bytes:check",
             summary="no datagram from a member crashes a node or changes the node's own entries",
             max_size_bytes=2048,
             subjects=NODES,
         ),
         "packets": Fuzz(
-            check=f"{ME}.packets:check",
+            check=f"{ME}.checks.packets:check",
             summary="every mDNS packet is parsed or ignored without an exception",
-            grammar=f"{ME}.dns:GRAMMAR",
+            grammar=f"{ME}.inputs.dns:GRAMMAR",
             seeds="packets",
             max_size_bytes=8972,  # the mDNS maximum of 9,000 bytes, minus the IP and UDP headers
             subjects=("zeroconf",),
         ),
         "stress": Suite(
-            check=f"{ME}.stress:check",
+            check=f"{ME}.checks.stress:check",
             subjects=NODES,
             scenarios=(*THRESHOLDS, *(f"real-{name}" for name in THRESHOLDS)),
             summary="convergence after joins, crashes, churn and 10,000 writes, simulated and real",
@@ -89,7 +89,7 @@ TARGET = Target(
             permissions=OWN_NETWORK,
         ),
         "members": Suite(
-            check=f"{ME}.members.check:check",
+            check=f"{ME}.checks.members.check:check",
             subjects=("serf", "valkeylite"),
             scenarios=tuple(MEMBERS),
             summary="real clusters agree on membership after members crash, pause, leave or move",

@@ -17,10 +17,10 @@ import sys
 from collections.abc import Sequence
 from typing import Final
 
-from fuzzfarm.targets.kv.embedded import now_ms
 from fuzzfarm.targets.kv.reference.configuration import ConfigurationError, read
 from fuzzfarm.targets.kv.reference.session import Session, Tenants, encode
 from fuzzfarm.targets.kv.reference.settings import Settings
+from fuzzfarm.targets.kv.subjects.embedded import now_ms
 from fuzzfarm.targets.resp.reference.parser import Decoder
 from fuzzfarm.targets.toolkit import faults
 from fuzzfarm.targets.toolkit.wire.resp_client import Reply

@@ -8,7 +8,7 @@ from fuzzfarm.targets.scheduler.reference.faults import FAULTS
 from fuzzfarm.targets.toolkit.kinds import Machine, Property, Subject, Target
 
 ME: Final = "fuzzfarm.targets.scheduler"
-QUESTIONS: Final = f"{ME}.cron.questions:strategy"
+QUESTIONS: Final = f"{ME}.inputs.questions:strategy"
 
 _REFERENCE: Final = ("clock", "cron", "disk", "errors", "fields", "scheduler", "store")
 """The modules of the reference scheduler that are instrumented.
@@ -57,80 +57,80 @@ TARGET = Target(
     },
     checks={
         "parse": Property(
-            strategy=f"{ME}.cron.parse:strategy",
-            check=f"{ME}.cron.parse:check",
+            strategy=f"{ME}.checks.parse:strategy",
+            check=f"{ME}.checks.parse:check",
             summary="parsing agrees with a strict grammar and raises only documented errors",
         ),
         "next": Property(
             strategy=QUESTIONS,
-            check=f"{ME}.cron.walk:check_next",
+            check=f"{ME}.checks.walk:check_next",
             summary="each next time matches the expression and is later, and no match is skipped",
             subjects=("reference", "croniter", "cronsim", "apscheduler"),
             weight=2.0,
         ),
         "prev": Property(
             strategy=QUESTIONS,
-            check=f"{ME}.cron.walk:check_prev",
+            check=f"{ME}.checks.walk:check_prev",
             summary="each previous time matches the expression and is earlier; no match is skipped",
             subjects=("reference", "croniter", "cronsim"),
             weight=2.0,
         ),
         "match": Property(
-            strategy=f"{ME}.cron.match:strategy",
-            check=f"{ME}.cron.match:check",
+            strategy=f"{ME}.checks.match:strategy",
+            check=f"{ME}.checks.match:check",
             summary="a time is reported as due exactly when it matches the expression",
             subjects=("reference", "croniter"),
         ),
         "describe": Property(
-            strategy=f"{ME}.cron.describe:strategy",
-            check=f"{ME}.cron.describe:check",
+            strategy=f"{ME}.checks.describe:strategy",
+            check=f"{ME}.checks.describe:check",
             summary="every valid expression gets a description that mentions all of its values",
             subjects=("cron-descriptor", "cronsim"),
             weight=2.0,
         ),
         "hashes": Property(
-            strategy=f"{ME}.cron.hashes:strategy",
-            check=f"{ME}.cron.hashes:check",
+            strategy=f"{ME}.subjects.croniter_hashes:strategy",
+            check=f"{ME}.subjects.croniter_hashes:check",
             summary="H and R terms expand to values in their range and match once per period",
             subjects=("croniter",),
         ),
         "between": Property(
-            strategy=f"{ME}.cron.between:strategy",
-            check=f"{ME}.cron.between:check",
+            strategy=f"{ME}.subjects.croniter_between:strategy",
+            check=f"{ME}.subjects.croniter_between:check",
             summary="the list of matches between two times is complete, ordered and finite",
             subjects=("croniter",),
             weight=0.5,
         ),
         "calls": Property(
-            strategy=f"{ME}.cron.calls:strategy",
-            check=f"{ME}.cron.calls:check",
+            strategy=f"{ME}.subjects.croniter_calls:strategy",
+            check=f"{ME}.subjects.croniter_calls:check",
             summary="after any sequence of calls, an iterator answers like a new one at its time",
             subjects=("croniter",),
             weight=0.75,
         ),
         "triggers": Property(
-            strategy=f"{ME}.cron.triggers:strategy",
-            check=f"{ME}.cron.triggers:check",
+            strategy=f"{ME}.subjects.apscheduler_triggers:strategy",
+            check=f"{ME}.subjects.apscheduler_triggers:check",
             summary="cron, interval and combined triggers fire at the specified times",
             subjects=("apscheduler",),
             timeout_s=10.0,
         ),
         "dates": Property(
-            strategy=f"{ME}.cron.dates:strategy",
-            check=f"{ME}.cron.dates:check",
+            strategy=f"{ME}.subjects.apscheduler_dates:strategy",
+            check=f"{ME}.subjects.apscheduler_dates:check",
             summary="a one-off job runs at the specified instant",
             subjects=("apscheduler",),
             weight=0.25,
         ),
         "folder": Property(
-            strategy=f"{ME}.machine.folder:strategy",
-            check=f"{ME}.machine.folder:check",
+            strategy=f"{ME}.checks.machine.folder:strategy",
+            check=f"{ME}.checks.machine.folder:check",
             summary="the job file's folder behaves like the simulated disk and locks exclusively",
             subjects=("reference",),
             weight=0.25,
         ),
         "jobs": Machine(
-            machine=f"{ME}.machine.jobs:machine",
+            machine=f"{ME}.checks.machine.jobs:machine",
             summary="each scheduled run fires exactly once across job changes and crashes",
             subjects=("reference", "apscheduler"),
             weight=2.0,

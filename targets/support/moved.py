@@ -109,6 +109,16 @@ _GROUPED = {
     for module in modules.split()
 }
 _FOLDERS = {
+    "gossip.checks": "bytes machine members messages packets real_stress stress",
+    "gossip.inputs": "dns",
+    "kv.checks": (
+        "agreement compare concurrent configured confined known machine markers play stress wire "
+        "wording"
+    ),
+    "kv.inputs": "arguments commands dialog repertoire sendable stocks values",
+    "kv.subjects": (
+        "adapted dialect embedded fake headroom login prefix servers shared speakers started"
+    ),
     "mysql.checks": (
         "answers classified classify cursor escape expected meaning packets rogue roundtrip scan "
         "split"
@@ -129,6 +139,7 @@ _FOLDERS = {
     "resp.reference": "faulty serving",
     "resp.subjects": "tcp values",
     "resp.subjects.redis_py": "asked asynchronous cancel catalogue clients pubsub replies wrapped",
+    "scheduler.checks": "cron machine messages",
     "sql.checks": "agree bounds facts idempotent linear literals room scan splitting total wording",
     "sql.inputs": "dialects grammar groupings notation phrases productions queries statements",
     "sql.reference": "digests",
@@ -140,12 +151,25 @@ _FOLDERS = {
     "wasm.subjects": "pywasm_engine wasmtime_engine wasmtime_exports",
 }
 """For each folder of a target, the modules that then moved into it from the top of the target."""
+_FROM_CRON = {
+    "scheduler.checks.": "describe match naming parse walk",
+    "scheduler.inputs.": "grammar moments questions texts wrong",
+    "scheduler.subjects.apscheduler_": "dates triggers",
+    "scheduler.subjects.croniter_": "between calls hashes",
+}
+"""The beginning of the new name for the modules that then moved out of `scheduler.cron`."""
 _SORTED = {
+    "gossip.machine.places": "gossip.interface",
+    "gossip.members.serf": "gossip.subjects.serf",
+    "gossip.members.valkey": "gossip.subjects.valkey",
     "mysql.events": "mysql.subjects.binlog.events_check",
     "mysql.implementation": "mysql.interface",
     "path.server": "path.interface",
     "path.servers": "path.subjects",
     "resp.implementation": "resp.interface",
+    "scheduler.implementation": "scheduler.interface",
+    "scheduler.machine.ours": "scheduler.subjects.reference_jobs",
+    "scheduler.machine.theirs": "scheduler.subjects.apscheduler_jobs",
     "sql.implementation": "sql.interface",
     "sql.libraries": "sql.subjects",
     "wasm.engine": "wasm.interface",
@@ -156,8 +180,15 @@ _SORTED = {
         for folder, modules in _FOLDERS.items()
         for module in modules.split()
     },
+    **{
+        f"scheduler.cron.{module}": beginning + module
+        for beginning, modules in _FROM_CRON.items()
+        for module in modules.split()
+    },
 }
 _SPLIT_OFF = {
+    "gossip.subjects.reference": "gossip.subjects",
+    "kv.subjects.adapters": "kv.subjects",
     "path.reference.resolver": "path.reference",
     "resp.reference.parser": "resp.reference",
     "resp.subjects.fakeredis": "resp.subjects",

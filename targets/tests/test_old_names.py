@@ -203,7 +203,7 @@ print(World.__module__)
     ("old", "current"),
     [
         ("pyfunction.calling", "frontends.pyfunction.calling"),
-        ("pyfunction.cron", "scheduler.cron.grammar"),
+        ("pyfunction.cron", "scheduler.inputs.grammar"),
         ("pyharness.standalone", "frontends.pyharness.standalone"),
         ("cluster.interfaces", "frontends.cluster.interfaces"),
         ("wire_protocol", "frontends.wire"),

@@ -14,8 +14,8 @@ import pytest
 
 from fuzzfarm.targets.discovery import attached_servers, registry, requirements, server_subjects
 from fuzzfarm.targets.discovery.selection import select
-from fuzzfarm.targets.kv import subjects
-from fuzzfarm.targets.kv.stress.scenarios import check
+from fuzzfarm.targets.kv.checks.stress.scenarios import check
+from fuzzfarm.targets.kv.subjects import adapters as subjects
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.servers import launcher

@@ -99,7 +99,7 @@ FORMATS: Final = {
     "asn1": _of_formats("asn1"),
     "cbor": _of_formats("cbor"),
     "cookie": _wrapped(_of_formats("cookies", "COOKIES", "fields"), _field_value),
-    "cron": Format("scheduler.cron.grammar:GRAMMAR"),
+    "cron": Format("scheduler.inputs.grammar:GRAMMAR"),
     "dns": Format("gossip.dns:GRAMMAR", "gossip/packets"),
     "header": _of_formats("cookies", corpus="fields"),
     "header-value": _wrapped(_of_formats("cookies", corpus="fields"), _field_value),

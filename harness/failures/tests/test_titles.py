@@ -43,6 +43,6 @@ def test_title_is_a_line_that_a_user_would_write(failure: Failure, expected: str
 
 def test_the_title_of_a_server_failure_omits_the_check() -> None:
     """The location at which fuzzfarm noticed the failure is unrelated to the server's bug."""
-    frames = (Frame("fuzzfarm.targets.kv.agreement.agree", "_compare", 98),)
+    frames = (Frame("fuzzfarm.targets.kv.checks.agreement.agree", "_compare", 98),)
     failure = Failure("oracle", "Violation", "GET: no reply", about="GET", frames=frames)
     assert title(failure, ()) == "GET: no reply"

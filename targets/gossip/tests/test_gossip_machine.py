@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import pytest
 
-from fuzzfarm.targets.gossip import stress
-from fuzzfarm.targets.gossip.bytes import check
-from fuzzfarm.targets.gossip.machine import machine
+from fuzzfarm.targets.gossip.checks import stress
+from fuzzfarm.targets.gossip.checks.bytes import check
+from fuzzfarm.targets.gossip.checks.machine import machine
 from fuzzfarm.targets.gossip.reference.faults import FAULTS
 from fuzzfarm.targets.gossip.reference.store import PREFIX, Store
-from fuzzfarm.targets.gossip.subjects import reference
+from fuzzfarm.targets.gossip.subjects.reference import reference
 from fuzzfarm.targets.tests import machines
 from fuzzfarm.targets.toolkit import faults
 from fuzzfarm.targets.toolkit.oracles import Violation

@@ -13,11 +13,12 @@ import pytest
 from fuzzfarm.targets import gossip
 from fuzzfarm.targets.frontends.cluster.clients import access
 from fuzzfarm.targets.frontends.cluster.interfaces import Unreachable
-from fuzzfarm.targets.gossip.members import check as module
-from fuzzfarm.targets.gossip.members import steps, valkey
-from fuzzfarm.targets.gossip.members.check import SCENARIOS, check, run
-from fuzzfarm.targets.gossip.members.serf import serf
-from fuzzfarm.targets.gossip.members.system import SilentError
+from fuzzfarm.targets.gossip.checks.members import check as module
+from fuzzfarm.targets.gossip.checks.members import steps
+from fuzzfarm.targets.gossip.checks.members.check import SCENARIOS, check, run
+from fuzzfarm.targets.gossip.checks.members.system import SilentError
+from fuzzfarm.targets.gossip.subjects import valkey
+from fuzzfarm.targets.gossip.subjects.serf import serf
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.processes import waits
 from fuzzfarm.targets.support.processes.tree import ProcessTree

@@ -7,7 +7,8 @@ import sys
 
 import pytest
 
-from fuzzfarm.targets.gossip import dns, packets
+from fuzzfarm.targets.gossip.checks import packets
+from fuzzfarm.targets.gossip.inputs import dns
 from fuzzfarm.targets.toolkit import drawing
 
 zeroconf = pytest.importorskip("zeroconf")

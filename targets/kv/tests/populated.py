@@ -9,8 +9,8 @@ import re
 import string
 from collections.abc import Iterator
 
-from fuzzfarm.targets.kv import subjects
-from fuzzfarm.targets.kv.values import NAMES
+from fuzzfarm.targets.kv.inputs.values import NAMES
+from fuzzfarm.targets.kv.subjects import adapters as subjects
 from fuzzfarm.targets.toolkit.wire.resp_client import Refusal, Reply, Talk
 
 VARIABLE, PASSWORD = "KV_PASSWORD", "correct-horse-17"

@@ -12,14 +12,15 @@ import threading
 import pytest
 
 from fuzzfarm.harness.tests.farm import pause
-from fuzzfarm.targets.kv import repertoire, subjects
-from fuzzfarm.targets.kv.agreement import agree
-from fuzzfarm.targets.kv.agreement.author import GRAMMAR, build
-from fuzzfarm.targets.kv.commands import GROUPS, Command
-from fuzzfarm.targets.kv.concurrent.check import check as concurrent
-from fuzzfarm.targets.kv.dialog import Send, parse
+from fuzzfarm.targets.kv.checks.agreement import agree
+from fuzzfarm.targets.kv.checks.agreement.author import GRAMMAR, build
+from fuzzfarm.targets.kv.checks.concurrent.check import check as concurrent
+from fuzzfarm.targets.kv.inputs import repertoire
+from fuzzfarm.targets.kv.inputs.commands import GROUPS, Command
+from fuzzfarm.targets.kv.inputs.dialog import Send, parse
+from fuzzfarm.targets.kv.inputs.sendable import sendable
 from fuzzfarm.targets.kv.reference.faults import FAULTS
-from fuzzfarm.targets.kv.sendable import sendable
+from fuzzfarm.targets.kv.subjects import adapters as subjects
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.platform import procfs
 from fuzzfarm.targets.support.processes import waits
@@ -328,7 +329,7 @@ def test_a_defect_in_every_reply_has_one_crash_key(monkeypatch: pytest.MonkeyPat
 WITHOUT_HIREDIS = """
 import sys
 sys.modules["hiredis"] = None
-from fuzzfarm.targets.kv import subjects
+from fuzzfarm.targets.kv.subjects import adapters as subjects
 print(subjects.fakeredis().subject.ask(b"PING"))
 """
 

@@ -9,7 +9,7 @@ import subprocess
 import pytest
 
 from fuzzfarm.harness.tests.farm import Farm, finish, pause
-from fuzzfarm.targets.kv import subjects
+from fuzzfarm.targets.kv.subjects import adapters as subjects
 
 pytestmark = pytest.mark.integration
 

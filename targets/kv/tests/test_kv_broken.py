@@ -7,14 +7,15 @@ import re
 
 import pytest
 
-from fuzzfarm.targets.kv import shared, subjects
-from fuzzfarm.targets.kv.agreement import agree
-from fuzzfarm.targets.kv.concurrent import clients
-from fuzzfarm.targets.kv.concurrent.check import check as concurrent
-from fuzzfarm.targets.kv.machine.stores import machine
-from fuzzfarm.targets.kv.stress import scenarios
+from fuzzfarm.targets.kv.checks.agreement import agree
+from fuzzfarm.targets.kv.checks.concurrent import clients
+from fuzzfarm.targets.kv.checks.concurrent.check import check as concurrent
+from fuzzfarm.targets.kv.checks.machine.stores import machine
+from fuzzfarm.targets.kv.checks.stress import scenarios
+from fuzzfarm.targets.kv.checks.wire import check as wire
+from fuzzfarm.targets.kv.subjects import adapters as subjects
+from fuzzfarm.targets.kv.subjects import shared
 from fuzzfarm.targets.kv.tests.test_kv_wire import KEY, LOGIN, dialog
-from fuzzfarm.targets.kv.wire import check as wire
 from fuzzfarm.targets.support.errors import FarmError, ServerGoneError
 from fuzzfarm.targets.tests.broken_servers import Commands, starter
 from fuzzfarm.targets.toolkit import remarks

@@ -7,8 +7,8 @@ import random
 
 import pytest
 
-from fuzzfarm.targets.kv import subjects
-from fuzzfarm.targets.kv.concurrent import check, history
+from fuzzfarm.targets.kv.checks.concurrent import check, history
+from fuzzfarm.targets.kv.subjects import adapters as subjects
 from fuzzfarm.targets.toolkit import faults, resource
 from fuzzfarm.targets.toolkit.oracles import Violation
 

@@ -6,10 +6,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from fuzzfarm.targets.kv import dialog
-from fuzzfarm.targets.kv.commands import Command
-from fuzzfarm.targets.kv.dialog import Send, Wait
-from fuzzfarm.targets.kv.repertoire import Repertoire
+from fuzzfarm.targets.kv.inputs import dialog
+from fuzzfarm.targets.kv.inputs.commands import Command
+from fuzzfarm.targets.kv.inputs.dialog import Send, Wait
+from fuzzfarm.targets.kv.inputs.repertoire import Repertoire
 
 SENDS = st.builds(
     Send, st.lists(st.binary(max_size=8), min_size=1, max_size=4).map(tuple), st.integers(1, 3)

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import pytest
 
-from fuzzfarm.targets.kv import repertoire
-from fuzzfarm.targets.kv.agreement.differences import DECLARED, claims, is_excused, terms_of
-from fuzzfarm.targets.kv.commands import Command
-from fuzzfarm.targets.kv.compare import Terms, difference
-from fuzzfarm.targets.kv.repertoire import Repertoire
+from fuzzfarm.targets.kv.checks.agreement.differences import DECLARED, claims, is_excused, terms_of
+from fuzzfarm.targets.kv.checks.compare import Terms, difference
+from fuzzfarm.targets.kv.inputs import repertoire
+from fuzzfarm.targets.kv.inputs.commands import Command
+from fuzzfarm.targets.kv.inputs.repertoire import Repertoire
 from fuzzfarm.targets.toolkit.wire.resp_client import Line, Refusal
 
 SYNTAX = Refusal(b"ERR syntax error")

@@ -4,11 +4,12 @@ import random
 
 import pytest
 
-from fuzzfarm.targets.kv import repertoire, subjects
-from fuzzfarm.targets.kv.agreement import agree, author
-from fuzzfarm.targets.kv.agreement.repairs import repaired
-from fuzzfarm.targets.kv.compare import difference
-from fuzzfarm.targets.kv.known import FAMILIAR, Known
+from fuzzfarm.targets.kv.checks.agreement import agree, author
+from fuzzfarm.targets.kv.checks.agreement.repairs import repaired
+from fuzzfarm.targets.kv.checks.compare import difference
+from fuzzfarm.targets.kv.checks.known import FAMILIAR, Known
+from fuzzfarm.targets.kv.inputs import repertoire
+from fuzzfarm.targets.kv.subjects import adapters as subjects
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.wire.resp_client import Talk
 

@@ -6,12 +6,12 @@ from typing import ClassVar
 
 import pytest
 
-from fuzzfarm.targets.kv import subjects
-from fuzzfarm.targets.kv.embedded import Embedded
-from fuzzfarm.targets.kv.machine.keys import Keys
-from fuzzfarm.targets.kv.machine.model import answer
-from fuzzfarm.targets.kv.machine.steps import Steps
-from fuzzfarm.targets.kv.machine.stores import machine
+from fuzzfarm.targets.kv.checks.machine.keys import Keys
+from fuzzfarm.targets.kv.checks.machine.model import answer
+from fuzzfarm.targets.kv.checks.machine.steps import Steps
+from fuzzfarm.targets.kv.checks.machine.stores import machine
+from fuzzfarm.targets.kv.subjects import adapters as subjects
+from fuzzfarm.targets.kv.subjects.embedded import Embedded
 from fuzzfarm.targets.tests import machines
 from fuzzfarm.targets.toolkit import faults
 from fuzzfarm.targets.toolkit.oracles import Violation

@@ -6,11 +6,11 @@ from collections.abc import Iterator
 
 import pytest
 
-from fuzzfarm.targets.kv import subjects
-from fuzzfarm.targets.kv.agreement import agree
-from fuzzfarm.targets.kv.embedded import Embedded
-from fuzzfarm.targets.kv.servers import Pair
-from fuzzfarm.targets.kv.wording import sentence, violation
+from fuzzfarm.targets.kv.checks.agreement import agree
+from fuzzfarm.targets.kv.checks.wording import sentence, violation
+from fuzzfarm.targets.kv.subjects import adapters as subjects
+from fuzzfarm.targets.kv.subjects.embedded import Embedded
+from fuzzfarm.targets.kv.subjects.servers import Pair
 from fuzzfarm.targets.toolkit import faults, notes
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.wire.resp_client import Line, Refusal

@@ -9,14 +9,15 @@ import sys
 
 import pytest
 
-from fuzzfarm.targets.kv import dialect, started, subjects
-from fuzzfarm.targets.kv.agreement import agree
-from fuzzfarm.targets.kv.concurrent.check import check as concurrent
-from fuzzfarm.targets.kv.machine.stores import machine
+from fuzzfarm.targets.kv.checks.agreement import agree
+from fuzzfarm.targets.kv.checks.concurrent.check import check as concurrent
+from fuzzfarm.targets.kv.checks.machine.stores import machine
+from fuzzfarm.targets.kv.checks.stress import scenarios
+from fuzzfarm.targets.kv.checks.wire import check as wire
 from fuzzfarm.targets.kv.own import UNAVAILABLE, Own, Store
-from fuzzfarm.targets.kv.stress import scenarios
+from fuzzfarm.targets.kv.subjects import adapters as subjects
+from fuzzfarm.targets.kv.subjects import dialect, started
 from fuzzfarm.targets.kv.tests.test_kv_wire import KEY, LOGIN, dialog
-from fuzzfarm.targets.kv.wire import check as wire
 from fuzzfarm.targets.tests.broken_servers import starter
 from fuzzfarm.targets.toolkit import remarks
 from fuzzfarm.targets.toolkit.oracles import Violation

@@ -16,24 +16,25 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from hypothesis.errors import UnsatisfiedAssumption
 
-from fuzzfarm.targets.kv import dialog, repertoire, subjects
-from fuzzfarm.targets.kv.agreement import agree
-from fuzzfarm.targets.kv.agreement.author import build
-from fuzzfarm.targets.kv.concurrent.check import check as concurrent
-from fuzzfarm.targets.kv.confined import TOO_LARGE, confine
-from fuzzfarm.targets.kv.headroom import MIB
-from fuzzfarm.targets.kv.machine.steps import BIG
-from fuzzfarm.targets.kv.machine.stores import machine
+from fuzzfarm.targets.kv.checks.agreement import agree
+from fuzzfarm.targets.kv.checks.agreement.author import build
+from fuzzfarm.targets.kv.checks.concurrent.check import check as concurrent
+from fuzzfarm.targets.kv.checks.confined import TOO_LARGE, confine
+from fuzzfarm.targets.kv.checks.machine.steps import BIG
+from fuzzfarm.targets.kv.checks.machine.stores import machine
+from fuzzfarm.targets.kv.checks.stress import storm
+from fuzzfarm.targets.kv.checks.stress.scenarios import check as stress
+from fuzzfarm.targets.kv.checks.wire import PREFIX
+from fuzzfarm.targets.kv.checks.wire import check as wire
+from fuzzfarm.targets.kv.inputs import dialog, repertoire
+from fuzzfarm.targets.kv.inputs.sendable import sendable
 from fuzzfarm.targets.kv.own import Own, Store
-from fuzzfarm.targets.kv.prefix import key_prefix
-from fuzzfarm.targets.kv.sendable import sendable
-from fuzzfarm.targets.kv.servers import PLAIN, answers
-from fuzzfarm.targets.kv.shared import NO_ROOM, UNKNOWN_ROOM
-from fuzzfarm.targets.kv.stress import storm
-from fuzzfarm.targets.kv.stress.scenarios import check as stress
+from fuzzfarm.targets.kv.subjects import adapters as subjects
+from fuzzfarm.targets.kv.subjects.headroom import MIB
+from fuzzfarm.targets.kv.subjects.prefix import key_prefix
+from fuzzfarm.targets.kv.subjects.servers import PLAIN, answers
+from fuzzfarm.targets.kv.subjects.shared import NO_ROOM, UNKNOWN_ROOM
 from fuzzfarm.targets.kv.tests.populated import DATABASE, PASSWORD, VARIABLE, Populated
-from fuzzfarm.targets.kv.wire import PREFIX
-from fuzzfarm.targets.kv.wire import check as wire
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import remarks
 from fuzzfarm.targets.toolkit.drawing import from_random
@@ -274,7 +275,9 @@ def test_a_stored_wire_message_sequence_runs_on_the_keys_of_its_worker(server) -
 
 
 def test_only_the_keys_of_ended_workers_are_deleted_at_the_start(server) -> None:
-    code = "from fuzzfarm.targets.kv.prefix import key_prefix; print(key_prefix().decode())"
+    code = (
+        "from fuzzfarm.targets.kv.subjects.prefix import key_prefix; print(key_prefix().decode())"
+    )
     ended = subprocess.check_output([sys.executable, "-c", code]).strip()
     elsewhere = b"fuzzfarm:%c%b" % (b"ba"[ended[9:10] != b"a"], ended[10:])
     kept = [key_prefix() + b"s", elsewhere + b"s", b"fuzzfarm:notes"]
@@ -291,7 +294,7 @@ def test_only_the_keys_of_ended_workers_are_deleted_at_the_start(server) -> None
 def test_a_terminated_worker_first_deletes_its_keys(server) -> None:
     code = (
         "from fuzzfarm.targets.kv import subjects;"
-        "from fuzzfarm.targets.kv.stress import scenarios;"
+        "from fuzzfarm.targets.kv.checks.stress import scenarios;"
         f"scenarios.check(b'storm 1', subjects.at_address('{server.address}'))"
     )
     with subprocess.Popen([sys.executable, "-c", code]) as worker:

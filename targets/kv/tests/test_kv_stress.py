@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from fuzzfarm.targets.kv import subjects
-from fuzzfarm.targets.kv.stress.scenarios import SCENARIOS, check
+from fuzzfarm.targets.kv.checks.stress.scenarios import SCENARIOS, check
+from fuzzfarm.targets.kv.subjects import adapters as subjects
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import faults, machine_load
 from fuzzfarm.targets.toolkit.oracles import Violation

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from fuzzfarm.targets.kv.compare import Terms, difference
+from fuzzfarm.targets.kv.checks.compare import Terms, difference
 from fuzzfarm.targets.toolkit.wire.resp_client import Closed, Line, Malformed, Refusal, Replies
 
 

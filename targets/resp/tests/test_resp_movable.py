@@ -4,7 +4,7 @@ import random
 
 import pytest
 
-from fuzzfarm.targets.kv import subjects
+from fuzzfarm.targets.kv.subjects import adapters as subjects
 from fuzzfarm.targets.resp.frames import Array
 from fuzzfarm.targets.resp.subjects.redis_py import replies
 from fuzzfarm.targets.resp.subjects.redis_py.catalogue.exchange import leaves, older

@@ -5,8 +5,8 @@ from __future__ import annotations
 import datetime
 from typing import Any, Final
 
-from fuzzfarm.targets.scheduler.cron.dialects import APSCHEDULER
-from fuzzfarm.targets.scheduler.implementation import Cron, Options, Question, Refused
+from fuzzfarm.targets.scheduler.checks.cron.dialects import APSCHEDULER
+from fuzzfarm.targets.scheduler.interface import Cron, Options, Question, Refused
 from fuzzfarm.targets.scheduler.subjects import zones
 from fuzzfarm.targets.scheduler.subjects.releases import release_of
 

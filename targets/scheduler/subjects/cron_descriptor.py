@@ -8,9 +8,9 @@ import importlib
 from collections.abc import Callable
 from typing import Any, Final
 
-from fuzzfarm.targets.scheduler.cron.dialects import DESCRIPTOR
-from fuzzfarm.targets.scheduler.cron.wording import Wording
-from fuzzfarm.targets.scheduler.implementation import Cron, Options, Refused
+from fuzzfarm.targets.scheduler.checks.cron.dialects import DESCRIPTOR
+from fuzzfarm.targets.scheduler.checks.cron.wording import Wording
+from fuzzfarm.targets.scheduler.interface import Cron, Options, Refused
 from fuzzfarm.targets.scheduler.subjects.releases import release_of
 
 _ERRORS: Final = ("FormatException", "MissingFieldException", "FormatError", "MissingFieldError")

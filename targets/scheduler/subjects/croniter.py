@@ -11,8 +11,8 @@ import sys
 from collections.abc import Callable, Iterator
 from typing import Any, Final
 
-from fuzzfarm.targets.scheduler.cron.dialects import CRONITER, Dialect
-from fuzzfarm.targets.scheduler.implementation import Cron, Options, Question, Refused
+from fuzzfarm.targets.scheduler.checks.cron.dialects import CRONITER, Dialect
+from fuzzfarm.targets.scheduler.interface import Cron, Options, Question, Refused
 from fuzzfarm.targets.scheduler.subjects import zones
 from fuzzfarm.targets.scheduler.subjects.releases import (
     check_length,

@@ -7,8 +7,8 @@ import datetime
 import itertools
 from typing import Any
 
-from fuzzfarm.targets.scheduler.cron.dialects import CRONSIM, Dialect
-from fuzzfarm.targets.scheduler.implementation import Cron, Options, Question, Refused
+from fuzzfarm.targets.scheduler.checks.cron.dialects import CRONSIM, Dialect
+from fuzzfarm.targets.scheduler.interface import Cron, Options, Question, Refused
 from fuzzfarm.targets.scheduler.subjects import zones
 from fuzzfarm.targets.scheduler.subjects.releases import check_length, parameters_of, release_of
 

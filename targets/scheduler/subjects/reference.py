@@ -5,8 +5,8 @@ from __future__ import annotations
 import datetime
 from typing import Final
 
-from fuzzfarm.targets.scheduler.cron.dialects import REFERENCE
-from fuzzfarm.targets.scheduler.implementation import Cron, Options, Question, Refused
+from fuzzfarm.targets.scheduler.checks.cron.dialects import REFERENCE
+from fuzzfarm.targets.scheduler.interface import Cron, Options, Question, Refused
 from fuzzfarm.targets.scheduler.reference import cron
 from fuzzfarm.targets.scheduler.reference.errors import CronError, NoMatch
 from fuzzfarm.targets.scheduler.reference.faults import planted

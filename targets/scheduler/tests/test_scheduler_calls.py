@@ -4,10 +4,10 @@ import datetime
 
 import pytest
 
-from fuzzfarm.targets.scheduler.cron import calls
-from fuzzfarm.targets.scheduler.cron.calls import Call
-from fuzzfarm.targets.scheduler.implementation import Question
+from fuzzfarm.targets.scheduler.interface import Question
+from fuzzfarm.targets.scheduler.subjects import croniter_calls as calls
 from fuzzfarm.targets.scheduler.subjects.croniter import subject
+from fuzzfarm.targets.scheduler.subjects.croniter_calls import Call
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 croniter = pytest.importorskip("croniter").croniter

@@ -12,12 +12,13 @@ import pytest
 from hypothesis import HealthCheck, Phase, given, seed, settings
 
 from fuzzfarm.targets.scheduler import TARGET
-from fuzzfarm.targets.scheduler.cron import dates, describe, match, parse, walk
-from fuzzfarm.targets.scheduler.cron.dialects import CRONITER
-from fuzzfarm.targets.scheduler.cron.wording import Wording
-from fuzzfarm.targets.scheduler.implementation import Cron, Options, Question, Refused
+from fuzzfarm.targets.scheduler.checks import describe, match, parse, walk
+from fuzzfarm.targets.scheduler.checks.cron.dialects import CRONITER
+from fuzzfarm.targets.scheduler.checks.cron.wording import Wording
+from fuzzfarm.targets.scheduler.interface import Cron, Options, Question, Refused
 from fuzzfarm.targets.scheduler.reference.cron import Schedule
 from fuzzfarm.targets.scheduler.reference.errors import NoMatch
+from fuzzfarm.targets.scheduler.subjects import apscheduler_dates as dates
 from fuzzfarm.targets.scheduler.subjects import reference
 from fuzzfarm.targets.toolkit import faults, references
 from fuzzfarm.targets.toolkit.kinds import Property

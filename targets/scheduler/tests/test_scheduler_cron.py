@@ -9,16 +9,17 @@ from typing import Any
 import pytest
 from hypothesis import given, settings
 
-from fuzzfarm.targets.scheduler.cron import instants, texts
-from fuzzfarm.targets.scheduler.cron.dialects import (
+from fuzzfarm.targets.scheduler.checks.cron import instants
+from fuzzfarm.targets.scheduler.checks.cron.dialects import (
     APSCHEDULER,
     CRONITER,
     CRONSIM,
     DESCRIPTOR,
     REFERENCE,
 )
-from fuzzfarm.targets.scheduler.cron.reading import ACCEPT, OPEN, REFUSE, read
-from fuzzfarm.targets.scheduler.implementation import Options
+from fuzzfarm.targets.scheduler.checks.cron.reading import ACCEPT, OPEN, REFUSE, read
+from fuzzfarm.targets.scheduler.inputs import texts
+from fuzzfarm.targets.scheduler.interface import Options
 
 BERLIN = zoneinfo.ZoneInfo("Europe/Berlin")
 APIA = zoneinfo.ZoneInfo("Pacific/Apia")

@@ -6,11 +6,11 @@ import types
 
 import pytest
 
-from fuzzfarm.targets.scheduler.machine.disk import Death, Died, MemoryDisk
-from fuzzfarm.targets.scheduler.machine.jobs import machine
-from fuzzfarm.targets.scheduler.machine.model import Known, Model
-from fuzzfarm.targets.scheduler.machine.operations import Add, Fired, Outcome, Pause, Tick
-from fuzzfarm.targets.scheduler.machine.timetable import Part, Timetable
+from fuzzfarm.targets.scheduler.checks.machine.disk import Death, Died, MemoryDisk
+from fuzzfarm.targets.scheduler.checks.machine.jobs import machine
+from fuzzfarm.targets.scheduler.checks.machine.model import Known, Model
+from fuzzfarm.targets.scheduler.checks.machine.operations import Add, Fired, Outcome, Pause, Tick
+from fuzzfarm.targets.scheduler.checks.machine.timetable import Part, Timetable
 from fuzzfarm.targets.scheduler.reference.errors import SchedulerError
 from fuzzfarm.targets.scheduler.reference.faults import FAULTS, JOBS
 from fuzzfarm.targets.scheduler.reference.store import COPIES, Job, Store

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from fuzzfarm.targets.scheduler.machine.disk import Death
-from fuzzfarm.targets.scheduler.machine.jobs import machine
-from fuzzfarm.targets.scheduler.machine.operations import (
+from fuzzfarm.targets.scheduler.checks.machine.disk import Death
+from fuzzfarm.targets.scheduler.checks.machine.jobs import machine
+from fuzzfarm.targets.scheduler.checks.machine.operations import (
     Add,
     AddText,
     Operation,
@@ -15,7 +15,7 @@ from fuzzfarm.targets.scheduler.machine.operations import (
     Resume,
     Update,
 )
-from fuzzfarm.targets.scheduler.machine.timetable import Timetable
+from fuzzfarm.targets.scheduler.checks.machine.timetable import Timetable
 from fuzzfarm.targets.scheduler.reference.scheduler import Scheduler
 from fuzzfarm.targets.scheduler.reference.store import COPIES
 from fuzzfarm.targets.scheduler.tests.test_scheduler_machine import (

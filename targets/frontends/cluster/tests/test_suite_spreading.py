@@ -7,8 +7,8 @@ import dataclasses
 import pytest
 
 from fuzzfarm.targets.frontends.cluster.suite import THRESHOLDS, registry
-from fuzzfarm.targets.gossip import real_stress, stress
-from fuzzfarm.targets.gossip.subjects import reference
+from fuzzfarm.targets.gossip.checks import real_stress, stress
+from fuzzfarm.targets.gossip.subjects.reference import reference
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.toolkit import faults, machine_load, remarks
 from fuzzfarm.targets.toolkit.oracles import Violation

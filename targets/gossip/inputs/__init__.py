@@ -1,0 +1,1 @@
+"""The grammars that generate and mutate the target's inputs."""

@@ -1,0 +1,114 @@
+"""The entry point of the `concurrent` check, which runs a plan and verifies its history."""
+
+from __future__ import annotations
+
+import weakref
+from collections.abc import Callable
+from typing import Final
+
+from detangle import lin
+
+from fuzzfarm.targets.kv.checks.concurrent import threads
+from fuzzfarm.targets.kv.checks.concurrent.clients import Crowd
+from fuzzfarm.targets.kv.checks.concurrent.history import TooManyOrders, explain
+from fuzzfarm.targets.kv.checks.concurrent.plan import Plan, within
+from fuzzfarm.targets.kv.own import Own
+from fuzzfarm.targets.kv.subjects.embedded import Embedded
+from fuzzfarm.targets.kv.subjects.servers import Pair, Private, watched
+from fuzzfarm.targets.kv.subjects.shared import Shared, heed
+from fuzzfarm.targets.toolkit import custom_coverage, resource
+from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.remarks import remark, untested
+from fuzzfarm.targets.toolkit.servers.leftovers import cleaning
+from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
+
+TRIES: Final = 100
+"""The number of times that a replay runs a plan, because races occur only by chance."""
+TOO_MANY: Final = "too many commands overlapped to check their order: run on a less busy machine"
+
+_crowds: Final[weakref.WeakKeyDictionary[Private | Shared, Crowd]] = weakref.WeakKeyDictionary()
+
+
+def _crowd(server: Private | Shared, address: tuple[str, int]) -> Crowd:
+    """Return the cached connections to a server, or new ones if its address has changed."""
+    found = _crowds.get(server)
+    if found is None or found.address != address:
+        found = Crowd(address, heed if isinstance(server, Shared) else None)
+        _crowds[server] = found
+    return found
+
+
+def _players(subject: Pair | Own) -> Callable[[Plan], lin.History] | None:
+    """Return a function that runs a plan on empty keys, or None if the subject has no network."""
+    if isinstance(subject, Own):
+
+        def with_threads(plan: Plan) -> lin.History:
+            with cleaning(subject.rest):
+                subject.clear()
+                return threads.play(within(plan, subject.takes), subject)
+
+        return with_threads
+    server = subject.networked
+    if not isinstance(server, Private | Shared):
+        return None
+
+    def with_connections(plan: Plan) -> lin.History:
+        server.clear()  # this may restart the server on another port
+        plan = within(plan, server.dialect.takes)
+        if isinstance(server, Private):
+            return _crowd(server, server.address).play(plan, server, b"")
+        server.admit(data=_written(plan))
+        with cleaning(server.rest):
+            return _crowd(server, server.address).play(plan, server, server.prefix)
+
+    return with_connections
+
+
+def _written(plan: Plan) -> bytes:
+    """Return the commands of a plan as lines, each with the number of its client."""
+    numbered = enumerate(plan, 1)
+    return b"\n".join(b"%d: %b" % (n, b" ".join(words)) for n, own in numbered for words in own)
+
+
+def check(plan: Plan, subject: Pair | Own) -> None:
+    """Raise Violation if no sequential order of the commands explains all replies.
+
+    A history with too many possible orders is counted as untested.
+    """
+    if isinstance(subject, Own) or subject.networked is None:
+        try:
+            _check(plan, subject)
+        except Undecided as nothing:
+            nothing.remark()
+        return
+    with watched(subject.networked):
+        _check(plan, subject)
+
+
+def _cover_replies(history: lin.History) -> None:
+    """Record the answered commands as coverage, because the reference runs in another process."""
+    for operation in history.operations:
+        if operation.status == lin.OK:
+            custom_coverage.reach("answered", operation.arg[0])
+
+
+def _check(plan: Plan, subject: Pair | Own) -> None:
+    play = _players(subject)
+    for _ in range(0 if play is None else TRIES if resource.every <= 1 else 1):
+        assert play is not None  # otherwise the range is empty
+        history = play(plan)
+        if isinstance(subject, Pair) and isinstance(subject.subject, Embedded):
+            _cover_replies(history)
+        try:
+            stuck, text = explain(history)
+        except TooManyOrders:
+            remark("histories undecided")
+            untested(TOO_MANY)
+            return
+        if stuck:
+            what = "the replies" if stuck == "them" else f"the reply to {stuck}"
+            raise Violation(
+                f"concurrent: no sequential order of the commands explains {what}",
+                text,
+                key=f"concurrent: no order explains {stuck}",
+            )

@@ -1,0 +1,135 @@
+"""The variants of the `machine` check for private servers, users' servers and Python stores."""
+
+from __future__ import annotations
+
+import contextlib
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from hypothesis import reject
+from hypothesis.stateful import RuleBasedStateMachine
+
+from fuzzfarm.targets.kv.checks.machine.guarded import Guarded
+from fuzzfarm.targets.kv.checks.machine.steps import Steps, Store, prefixed, words
+from fuzzfarm.targets.kv.checks.play import Server
+from fuzzfarm.targets.kv.own import OutcomeUnknown, Own
+from fuzzfarm.targets.kv.reference.session import COMMANDS
+from fuzzfarm.targets.kv.subjects.embedded import Embedded
+from fuzzfarm.targets.kv.subjects.servers import Pair, watched
+from fuzzfarm.targets.kv.subjects.shared import Shared
+from fuzzfarm.targets.toolkit.servers import liveness
+from fuzzfarm.targets.toolkit.servers.leftovers import cleaning
+from fuzzfarm.targets.toolkit.wire.resp_client import Reply
+from fuzzfarm.targets.toolkit.world.clock import Clock, RealClock
+
+LARGE_BYTES: Final = 1 << 16
+"""The command size from which a user's server is asked again for its free memory."""
+SHOWN_BYTES: Final = 40
+COPIES: Final = 4
+"""The estimated memory per byte sent. Strings grow by doubling, and replies copy them."""
+
+
+class Tidy(Steps):
+    """The state machine for a store that holds other data. Each test case removes its keys."""
+
+    store: Own | Shared
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._cleanup = contextlib.ExitStack()
+        self._cleanup.enter_context(cleaning(self.store.rest))
+
+    def teardown(self) -> None:
+        """Remove the keys of this test case."""
+        self._cleanup.close()
+
+
+class Owned(Tidy):
+    """The state machine for a Python store. A timeout ends the test case without a verdict."""
+
+    def begin(self) -> None:
+        """Remove the keys of the previous test case."""
+        with _rejecting():
+            super().begin()
+
+    def send_command(self, words: Sequence[bytes]) -> Reply:
+        """Run a command and return its reply."""
+        with _rejecting():
+            return super().send_command(words)
+
+
+@contextlib.contextmanager
+def _rejecting() -> Iterator[None]:
+    try:
+        yield
+    except OutcomeUnknown as error:
+        error.remark()
+        reject()
+
+
+class Served(Steps):
+    """The state machine for a server that may crash or hang."""
+
+    store: Server
+
+    def begin(self) -> None:
+        """Remove the keys of the previous test case.
+
+        Reject this test case if that is impossible.
+        """
+        emptied = False
+        with watched(self.store):
+            super().begin()
+            emptied = True
+        if not emptied:
+            reject()
+
+    def send_command(self, words: Sequence[bytes]) -> Reply:
+        """Send a command and return its reply. Raise Violation if the server crashes or hangs.
+
+        Reject the test case if the server was only slow, or was stopped from outside.
+        """
+        replies: list[Reply] = []
+        with watched(self.store):
+            replies.append(super().send_command(words))
+        return replies[0] if replies else reject()
+
+
+class Attached(Tidy, Served):
+    """The state machine for a user's running server."""
+
+    store: Shared
+    _sent_bytes = 0
+    _lines = b""
+    """The last commands of this test case."""
+
+    def send_command(self, words: Sequence[bytes]) -> Reply:
+        """Send a command with prefixed keys. Reject the test case if the server lacks memory."""
+        size = sum(map(len, words))
+        is_admitted = self._sent_bytes > 0 and size < LARGE_BYTES
+        self._sent_bytes += size
+        if not is_admitted:
+            with watched(self.store):
+                self.store.admit(COPIES * self._sent_bytes)
+                is_admitted = True
+        if not is_admitted:
+            reject()
+        self._lines += b" ".join(word[:SHOWN_BYTES] for word in words) + b"\n"
+        self.store.last_input = self._lines = self._lines[-liveness.SHOWN_BYTES :]
+        return super().send_command(prefixed(words, self.store.prefix))
+
+
+def machine(subject: Pair | Store) -> type[RuleBasedStateMachine]:
+    """Return the state machine class for a subject. The reference server gets a virtual clock."""
+    store = subject.subject if isinstance(subject, Pair) else subject
+    if isinstance(store, Embedded):
+        return type("ReferenceMachine", (Guarded,), {"lacks": set(), "commands": words(COMMANDS)})
+
+    def make() -> tuple[Store, Clock]:
+        return store, RealClock()
+
+    terms = {"make": staticmethod(make), "lacks": set(), "commands": words()}
+    kind: type[Steps] = Served if isinstance(subject, Pair) else Steps
+    if isinstance(store, Own | Shared):
+        kind = Owned if isinstance(store, Own) else Attached
+    return type("StoreMachine", (kind,), terms)

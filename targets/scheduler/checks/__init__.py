@@ -1,0 +1,1 @@
+"""The checks, each of which tests one property through the target's interface."""
