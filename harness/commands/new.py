@@ -30,7 +30,7 @@ def command(name: str, package: str) -> None:
     underscores. The target is registered in pyproject.toml, so that `fuzz run NAME` finds it.
     Replace the sample code with your own.
 
-    For resp, sql, path, mysql and wasm, it writes the outline of an adapter for that target.
+    For a built-in target such as resp or kv, it writes the outline of an adapter.
     """
     from fuzzfarm.harness import scaffold
     from fuzzfarm.targets.discovery import registry, selection

@@ -8,7 +8,7 @@ from typing import Final
 
 from fuzzfarm.harness.engines.reproducers import Failing, Line, Reproducer, Role, noted, section
 from fuzzfarm.harness.failures.printed_cases import HEADINGS, case_in, divided
-from fuzzfarm.targets.toolkit import front_ends, notes
+from fuzzfarm.targets.toolkit import front_ends, notes, stories
 
 _JOINED_COLUMNS: Final = 80
 _TEARDOWN: Final = "state.teardown()"
@@ -37,6 +37,9 @@ def of_check(failing: Failing) -> Reproducer | None:
     values = [*case.arguments, *case.steps] if case else []
     if case is None and not printed:
         return None
+    if story := stories.lines_in(printed) or stories.lines_in(values):
+        short = Line("steps", "; ".join(story), Role.STEP)
+        return Reproducer(section("steps", story), short, is_encoded=True)
     steps = _without_marks(printed or values)
     short = Line("test case", _joined(_without_marks(values or printed)), Role.STEP)
     return Reproducer(section("test case", steps), short, is_encoded=True)
