@@ -45,14 +45,19 @@ def brief(record: RunRecord) -> Iterator[str]:
     # The results of scenarios are what their suite is run for.
     has_scenarios = any(_is_scenarios(record, job) for job in record.finished)
     yield from _tests(record.tests, is_complete=has_scenarios)
-    yield from _folded([it for it in remarks if not it[1].startswith(UNCHECKED)], "job")
+    others = ((job, text.partition(UNCHECKED)[0].removesuffix("; ")) for job, text in remarks)
+    yield from _folded([(job, text) for job, text in others if text], "job")
     yield from _unchecked(remarks)
 
 
 def _unchecked(remarks: Sequence[tuple[str, str]]) -> Iterator[str]:
     """Yield the features that a subject has not declared, once for all of its checks."""
-    found = ((_CHECK_OR_LANE.sub("", job), text) for job, text in remarks)
-    for subject, text in dict.fromkeys(it for it in found if it[1].startswith(UNCHECKED)):
+    found = dict.fromkeys(
+        (_CHECK_OR_LANE.sub("", job), text[text.index(UNCHECKED) :])
+        for job, text in remarks
+        if UNCHECKED in text
+    )
+    for subject, text in found:
         table = f" in [{default_subjects.TABLE}]" if patterns.is_code(subject) else ""
         line = f"{subject}: {text.replace(': ', f'{table}: ', 1)}"
         yield from textwrap.wrap(line, WIDTH, subsequent_indent="  ", break_on_hyphens=False)

@@ -40,7 +40,8 @@ FOR_LINUX = {
         *("targets/frontends/cluster/", "targets/support/private_networks.py"),
     ),
     "servers, which `ProcessTree` refuses to start elsewhere": (
-        *("targets/support/processes/tree.py", "targets/toolkit/servers/", "targets/kv/checks/stress/"),
+        *("targets/support/processes/tree.py", "targets/toolkit/servers/"),
+        "targets/kv/checks/stress/",
         *("targets/toolkit/wire/activity.py", "targets/mysql_proxy/backends/", "targets/release/"),
     ),
     "names that are only compared": (

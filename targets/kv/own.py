@@ -120,6 +120,17 @@ class Own:
                 return int(there)
         return Refusal(UNKNOWN)
 
+    def expire_missing(self, key: bytes) -> None:
+        """Call `expire` for a key that has expired. Raise OutcomeUnknown if that times out."""
+        expire = self.client(0).expire
+        try:
+            if expire is not None:
+                expire(key, 100.0)
+        except OutcomeUnknown:
+            raise
+        except Exception:  # the function only has to work for a key that exists
+            return
+
     def clear(self) -> None:
         """Remove the keys that checks use. After an unknown outcome, switch to new keys."""
         if self._is_in_doubt:

@@ -11,7 +11,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject import readers
-from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
+from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code, sampling
 from fuzzfarm.targets.mysql.checks.proxy_parts import messages
 from fuzzfarm.targets.mysql.inputs.commands import AFTER_ID, QUERY
 from fuzzfarm.targets.mysql.interface import Features, Implementation, Parts
@@ -30,6 +30,7 @@ _READS: Final = ("SELECT a FROM t", "SELECT 1", "SELECT * FROM u WHERE b = 2")
 _WRITES: Final = ("INSERT INTO t VALUES (1)", "UPDATE t SET a = 1", "DELETE FROM t")
 
 
+@sampling
 def adapt(settings: Mapping[str, Any]) -> Implementation:
     """Return the user's code as a subject. Raise FarmError if it has no known shape."""
     code = Code(settings)

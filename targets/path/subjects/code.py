@@ -10,7 +10,7 @@ import pathlib
 from collections.abc import Mapping
 from typing import Any, Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
+from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code, sampling
 from fuzzfarm.targets.path import site
 from fuzzfarm.targets.path.inputs import mounted
 from fuzzfarm.targets.path.interface import Features, Resolver
@@ -62,6 +62,7 @@ class _Shape:
         return self.code(root, given)
 
 
+@sampling
 def adapt(settings: Mapping[str, Any]) -> Resolver:
     """Return the user's resolver as a subject. Raise FarmError if it has no known shape."""
     code = Code(settings)

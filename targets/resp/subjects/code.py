@@ -8,7 +8,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject import readers
-from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
+from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code, sampling
 from fuzzfarm.targets.resp.checks import owed
 from fuzzfarm.targets.resp.checks.scan import scan
 from fuzzfarm.targets.resp.interface import (
@@ -31,6 +31,7 @@ _REPLIES: Final = {b"+PONG\r\n": b"PONG", b":42\r\n": b"42", b"$4\r\nbulk\r\n": 
 """Frames that are no commands, and their data."""
 
 
+@sampling
 def adapt(settings: Mapping[str, Any]) -> Implementation:
     """Return the user's parser as a subject. Raise FarmError if it has no known shape."""
     code = Code(settings)

@@ -129,8 +129,8 @@ def _require_hidden(statement: _Statement, kind: Kind, indexes: list[int]) -> No
     for index in indexes:
         if statement.plain[index].strip("'") in str(statement.expected).lower():
             raise Violation(
-                f"literals: the digest depends on {kind.value}",
-                f"{statement.plain[index]} shows in the digest of {statement.text!r}",
+                f"literals: the digest reveals {kind.value}",
+                statement.plain[index],
                 actual=statement.expected,
             )
     statement.require_same(kind.value, statement.own(indexes))

@@ -6,7 +6,7 @@ import re
 from collections.abc import Mapping
 from typing import Any, Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
+from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code, sampling
 from fuzzfarm.targets.sql.interface import Features, Implementation
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -16,6 +16,7 @@ SHAPES: Final = ("normalize(str), which returns the statement without its litera
 _SAMPLES: Final = ("SELECT a FROM t WHERE b = 1", "INSERT INTO t VALUES ('x')")
 
 
+@sampling
 def adapt(settings: Mapping[str, Any]) -> Implementation:
     """Return the user's normalizer as a subject. Raise FarmError if it has another shape."""
     code = Code(settings)

@@ -6,6 +6,7 @@ import re
 
 import pytest
 
+from fuzzfarm.targets.frontends.pyfunction.as_subject import code as as_code
 from fuzzfarm.targets.sql.reference import digests
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.tests.own_code import failures, finds, jobs
@@ -101,7 +102,7 @@ def test_a_correct_normalizer_passes(code, declarations):
     [
         (no_exponents, "", "literals: the digest depends on a number"),
         (no_doubled_quotes, "", "literals: the digest depends on a string"),
-        (no_strings, "", "literals: the digest depends on a string"),
+        (no_strings, "", "literals: the digest reveals a string"),
         (grows, "", "bounds: the digest is longer than its text"),
         (forgets_to_return, "", "total: the result is no string"),
         (standard, "dialect=mysql", "literals: the digest depends on a string"),
@@ -133,3 +134,23 @@ def tokens(sql):
 def test_a_wrong_shape_is_shown_with_the_expected_one():
     with pytest.raises(FarmError, match=r"tokens\('SELECT.* returns \['SELECT'.*normalize\(str\)"):
         jobs("sql", tokens)
+
+
+def endless(sql):
+    while sql:
+        pass
+
+
+def test_a_hang_on_a_sample_is_named(monkeypatch):
+    monkeypatch.setattr(as_code, "SAMPLE_CPU_S", 0.05)
+    with pytest.raises(FarmError, match=r"endless hangs on a small sample, at test_sql_own_code"):
+        jobs("sql", endless)
+
+
+def broken(sql):
+    return sql[len(sql)]
+
+
+def test_a_crash_on_every_sample_is_located():
+    with pytest.raises(FarmError, match=r"has a bug or .*IndexError.* at test_sql_own_code.py:\d"):
+        jobs("sql", broken)

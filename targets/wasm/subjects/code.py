@@ -8,7 +8,7 @@ import io
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
+from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code, sampling
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.results import RejectionError
 from fuzzfarm.targets.wasm.interface import Features
@@ -81,6 +81,7 @@ def _is_policy(result: object) -> bool:
     return isinstance(result, RejectionError) and not isinstance(result.error, TypeError)
 
 
+@sampling
 def adapt(settings: Mapping[str, Any]) -> OwnLoader:
     """Return the user's loader as a subject. Raise FarmError if it has another shape."""
     code = Code(settings)

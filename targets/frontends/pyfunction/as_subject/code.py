@@ -4,9 +4,13 @@ from __future__ import annotations
 
 import functools
 import inspect
+import pathlib
 import pkgutil
+import signal
+import traceback
+import types
 from collections.abc import Callable, Mapping, Sequence
-from typing import Any, TypeVar
+from typing import Any, Final, TypeVar
 
 from fuzzfarm.targets.frontends.pyfunction import callee, preparation, rejections
 from fuzzfarm.targets.frontends.pyfunction.names import Name
@@ -17,6 +21,8 @@ from fuzzfarm.targets.toolkit.oracles import shown
 from fuzzfarm.targets.toolkit.results import RejectionError
 
 T = TypeVar("T")
+SAMPLE_CPU_S: Final = 2.0
+"""The CPU time that a call on a sample may always take. It is stopped within twice that."""
 
 
 class Code:
@@ -40,6 +46,8 @@ class Code:
         self._rules = rejections.Rejections(self, settings.own, settings.allow, settings.only_allow)
         self._attempts: list[tuple[str, str, bool]] = []
         """Each sample call, its outcome, and whether it returned."""
+        self._crash = ""
+        """The first error inside the code that a wrong type of argument does not explain."""
 
     def features(self, kind: type[T]) -> T:
         """Return the features that the user has declared."""
@@ -80,10 +88,19 @@ class Code:
         except Exception as error:
             rejection = self._rules.verdict(error)
             if rejection is None:
+                self._crash = self._crash or self._described(error)
                 raise
             if rejection.rule == rejections.ALLOWED:
                 caveats.add(caveats.Kind.ALLOWED_ERROR, rejection.exception)
             raise RejectionError(error, rejection.message) from error
+
+    def _described(self, error: Exception) -> str:
+        *_, (frame, line) = traceback.walk_tb(error.__traceback__)
+        module = f"{frame.f_globals.get('__name__')}."
+        is_own = module.startswith(tuple(f"{name}." for name in self.modules))
+        if not is_own or isinstance(error, TypeError | AttributeError):
+            return ""
+        return f"{shown(error)[:120]} at {pathlib.Path(frame.f_code.co_filename).name}:{line}"
 
     def __call__(self, *arguments: object) -> Any:
         """Call the code itself, like `call`."""
@@ -111,7 +128,45 @@ class Code:
         """Return the error for code that has none of the shapes that a target accepts."""
         returned = [attempt for attempt in self._attempts if attempt[2]]
         call, outcome, _ = (returned or self._attempts)[0]
+        crash = f", and a sample raises {self._crash}" if self._crash and returned else ""
+        if self._crash and not returned:
+            call, outcome = "a sample", f"raises {self._crash}"
         return FarmError(
-            f"{self.name} does not fit the target {target}: {call} {outcome}. The target takes "
+            f"{self.name} has a bug or does not fit the target {target}: {call} {outcome}{crash}. "
+            "The target takes "
             f"{'; or '.join(shapes)}. For any other shape, `fuzz new {target}` writes an adapter"
         )
+
+
+class _Hang(BaseException):
+    """A sample call does not end. The search for a shape must not catch this."""
+
+
+def sampling(adapt: Callable[[Mapping[str, Any]], T]) -> Callable[[Mapping[str, Any]], T]:
+    """Return an adapter that raises FarmError if the user's code hangs on a sample."""
+
+    @functools.wraps(adapt)
+    def limited(settings: Mapping[str, Any]) -> T:
+        calls: list[types.FrameType | None] = [None]
+
+        def tick(_signal: int, frame: types.FrameType | None) -> None:
+            frames = (found for found, _ in traceback.walk_stack(frame))
+            call = next((it for it in frames if it.f_code is Code.call.__code__), None)
+            if frame is not None and call is not None and call is calls[0]:
+                raise _Hang(f"{pathlib.Path(frame.f_code.co_filename).name}:{frame.f_lineno}")
+            calls[0] = call
+
+        handler = signal.signal(signal.SIGVTALRM, tick)
+        timer = signal.setitimer(signal.ITIMER_VIRTUAL, SAMPLE_CPU_S, SAMPLE_CPU_S)
+        try:
+            return adapt(settings)
+        except _Hang as hang:
+            raise FarmError(
+                f"{settings['module']}:{settings['qualname']} hangs on a small sample, at {hang}: "
+                "fix that, or write an adapter if it expects another kind of input"
+            ) from None
+        finally:
+            signal.setitimer(signal.ITIMER_VIRTUAL, *timer)
+            signal.signal(signal.SIGVTALRM, handler or signal.SIG_DFL)
+
+    return limited

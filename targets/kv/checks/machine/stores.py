@@ -7,11 +7,14 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from hypothesis import reject
-from hypothesis.stateful import RuleBasedStateMachine
+from hypothesis import strategies as st
+from hypothesis.stateful import RuleBasedStateMachine, precondition, rule
 
 from fuzzfarm.targets.kv.checks.machine.guarded import Guarded
-from fuzzfarm.targets.kv.checks.machine.steps import Steps, Store, prefixed, words
+from fuzzfarm.targets.kv.checks.machine.in_process import machine_for
+from fuzzfarm.targets.kv.checks.machine.steps import KEYS, SHORT_MS, Steps, Store, prefixed, words
 from fuzzfarm.targets.kv.checks.play import Server
+from fuzzfarm.targets.kv.interface import Implementation
 from fuzzfarm.targets.kv.own import OutcomeUnknown, Own
 from fuzzfarm.targets.kv.reference.session import COMMANDS
 from fuzzfarm.targets.kv.subjects.embedded import Embedded
@@ -56,6 +59,27 @@ class Owned(Tidy):
         """Run a command and return its reply."""
         with _rejecting():
             return super().send_command(words)
+
+    # With four arguments, Hypothesis orders this rule last, so stored inputs keep their meaning.
+    @precondition(lambda self: b"PEXPIRE" not in self.lacks)
+    @rule(
+        key=st.sampled_from(KEYS),
+        ms=st.integers(2, SHORT_MS),
+        is_overwritten=st.booleans(),
+        is_renewed=st.booleans(),
+    )
+    def outlive(self, key: bytes, ms: int, is_overwritten: bool, is_renewed: bool) -> None:
+        """Let a deadline pass between two calls. No read in between removes the expired key."""
+        self.holds((b"SET", key, b"1"))
+        if not self.holds((b"PEXPIRE", key, b"%d" % ms)):
+            return
+        if is_overwritten:
+            self.holds((b"SET", key, b"2"))
+        self.clock.wait(ms + 2)
+        if is_renewed and not is_overwritten and isinstance(self.store, Own):
+            with _rejecting():
+                self.store.expire_missing(key)
+        self.holds((b"GET", key), behind=b"SET" if is_overwritten else b"PEXPIRE")
 
 
 @contextlib.contextmanager
@@ -119,8 +143,10 @@ class Attached(Tidy, Served):
         return super().send_command(prefixed(words, self.store.prefix))
 
 
-def machine(subject: Pair | Store) -> type[RuleBasedStateMachine]:
+def machine(subject: Pair | Store | Implementation) -> type[RuleBasedStateMachine]:
     """Return the state machine class for a subject. The reference server gets a virtual clock."""
+    if isinstance(subject, Implementation):
+        return machine_for(subject)
     store = subject.subject if isinstance(subject, Pair) else subject
     if isinstance(store, Embedded):
         return type("ReferenceMachine", (Guarded,), {"lacks": set(), "commands": words(COMMANDS)})

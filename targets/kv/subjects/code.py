@@ -1,0 +1,265 @@
+"""The adapter of the user's own store, which is selected as `kv@MODULE:NAME`.
+
+The signatures of its methods show which operations it has, and samples show the types of its data.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import functools
+import inspect
+import math
+import re
+import time
+from collections.abc import Callable, Iterator, Mapping
+from typing import Any, Final
+
+from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code, sampling
+from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline, imported
+from fuzzfarm.targets.kv.interface import REJECTED, UNKNOWN, Features, Implementation, Operations
+from fuzzfarm.targets.kv.own import Store
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit import remarks
+from fuzzfarm.targets.toolkit.results import RejectionError
+
+SHAPES: Final = (
+    "a class or function that needs no arguments, and makes a mapping or an object with get(key), "
+    "set(key, value) and delete(key), and optionally set(key, value, ttl), expire(key, seconds), "
+    "ttl(key) and incr(key, by)",
+)
+_NAMES: Final = {
+    "get": ("get", "__getitem__"),
+    "set": ("set", "put", "__setitem__"),
+    "delete": ("delete", "remove", "__delitem__"),
+    "expire": ("expire",),
+    "ttl": ("ttl", "get_ttl"),
+    "incr": ("incr", "increment"),
+}
+_ARGUMENTS: Final = {"get": 1, "set": 2, "delete": 1, "expire": 2, "ttl": 1, "incr": 2}
+_TIME_TO_LIVE: Final = re.compile(r"(?:ttl|ex|expires?|expiry|timeout|seconds)(?:_\w+)?")
+_REAL_WAIT_S: Final = 1.2
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class _Shape:
+    """The way in which one kind of store is called."""
+
+    code: Code
+    methods: Mapping[str, str]
+    """The name of the method for each operation that the store has."""
+    ttl_parameter: str
+    key_type: type = str
+    value_type: type = bytes
+    counter_type: type | None = None
+    reporting: frozenset[str] = frozenset()
+    """The operations whose result shows whether the key existed."""
+
+    def encoded(self, name: str, key: str, *rest: object) -> list[object]:
+        """Return the arguments of an operation in the store's types."""
+        arguments = [key.encode() if self.key_type is bytes else key, *rest]
+        if name == "set":
+            value = str(rest[0])
+            kind = self.counter_type if self.counter_type and value.isdigit() else self.value_type
+            arguments[1] = value.encode() if kind is bytes else kind(value)
+        return arguments
+
+    def spelled(self, name: str, key: str, *rest: object) -> str:
+        """Return a call as the user would write it."""
+        words = [*map(repr, self.encoded(name, key, *rest)[: _ARGUMENTS[name]])]
+        if name == "set" and rest[1] is not None:
+            words += (f"{keyword}={value}" for keyword, value in self.expiry(rest[1]).items())
+        return f"{self.methods[name].strip('_')}({', '.join(words)})"
+
+    def expiry(self, seconds: Any) -> dict[str, object]:
+        """Return the keyword argument that gives a value a time to live."""
+        if seconds is None:
+            return {}
+        return {self.ttl_parameter: seconds * 1000 if "_ms" in self.ttl_parameter else seconds}
+
+    def open(self, timeline: Timeline) -> Operations:
+        """Return the operations of a new store."""
+        calls = _Calls(self, timeline, timeline.run(self.code.bound()))
+        return Operations(**{name: getattr(calls, name) for name in self.methods})
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class _Calls:
+    """One store of the user's, whose results are converted to those of `Operations`."""
+
+    shape: _Shape
+    timeline: Timeline
+    store: object
+
+    def raw(self, name: str, key: str, *rest: object, **keywords: object) -> Any:
+        """Return the store's own result, or REJECTED."""
+        method = functools.partial(getattr(self.store, self.shape.methods[name]), **keywords)
+        arguments = self.shape.encoded(name, key, *rest)
+        try:
+            return self.shape.code.call(self.timeline.run, method, *arguments)
+        except RejectionError:
+            return REJECTED
+        except KeyError as error:
+            if name == "set" or error.args != (arguments[0],):
+                raise
+            return REJECTED  # the key is missing
+
+    def get(self, key: str) -> object:
+        value = self.raw("get", key)
+        if isinstance(value, bytes | bytearray | memoryview):
+            return bytes(value).decode("latin-1")
+        return None if value is None or value is REJECTED else str(value)
+
+    def set(self, key: str, value: str, ttl: float | None) -> object:
+        result = self.raw("set", key, value, **self.shape.expiry(ttl))
+        return REJECTED if result is False and "set" in self.shape.reporting else result
+
+    def delete(self, key: str) -> object:
+        return self._existed("delete", self.raw("delete", key))
+
+    def expire(self, key: str, seconds: float) -> object:
+        return self._existed("expire", self.raw("expire", key, seconds))
+
+    def _existed(self, name: str, result: object) -> object:
+        return result is not REJECTED and bool(result) if name in self.shape.reporting else UNKNOWN
+
+    def ttl(self, key: str) -> object:
+        left = self.raw("ttl", key)
+        return left if isinstance(left, int | float) and 0 < left < math.inf else None
+
+    def incr(self, key: str, by: int) -> object:
+        try:
+            total = self.raw("incr", key, by)
+        except (ValueError, TypeError):  # the usual errors for a value that is no number
+            return REJECTED
+        if isinstance(total, bytes | str) and total.isdigit():
+            return int(total)
+        return REJECTED if total is None else total
+
+
+@sampling
+def adapt(settings: Mapping[str, Any]) -> Implementation:
+    """Return the user's store as a subject. Raise FarmError if it has another shape."""
+    code = imported(settings)
+    with Timeline(is_asynchronous=True) as timeline:
+        store = code.attempt(f"{code.name.qualname}()", lambda: timeline.run(code.bound()))
+        methods = _methods_of(store)
+        shapes = _shapes(code, store, methods) if {"get", "set", "delete"} <= {*methods} else ()
+        calls = next(filter(_works, (_Calls(shape, timeline, store) for shape in shapes)), None)
+        if calls is None:
+            raise code.wrong_shape("kv", SHAPES)
+        shape = _learned(calls)
+        _require_virtual_time(dataclasses.replace(calls, shape=shape))
+    for name in ("expire", "ttl", "incr"):
+        if name not in methods:
+            remarks.leave_out(name)
+    functions = (code.function, *(getattr(store, name) for name in methods.values()))
+    return Implementation(
+        open=shape.open,
+        spelled=shape.spelled,
+        operations=frozenset(methods),
+        features=code.features(Features),
+        sets_expiry=bool(shape.ttl_parameter),
+        is_asynchronous=any(map(inspect.iscoroutinefunction, functions)),
+    )
+
+
+def _methods_of(store: object) -> dict[str, str]:
+    found = {}
+    for operation, names in _NAMES.items():
+        # In other stores, `add` writes a key only if it is missing.
+        is_add = operation == "incr" and isinstance(store, Store)
+        for name in ("add",) if is_add else names:
+            if operation not in found and _takes(getattr(store, name, None), _ARGUMENTS[operation]):
+                found[operation] = name
+    return found
+
+
+def _parameters(method: Callable[..., object]) -> list[inspect.Parameter]:
+    with contextlib.suppress(ValueError):  # a compiled method may have no signature
+        return list(inspect.signature(method).parameters.values())
+    return []
+
+
+def _takes(method: object, count: int) -> bool:
+    """Return whether a method needs a key, and can be called with this many arguments."""
+    if not callable(method):
+        return False
+    try:
+        signature = inspect.signature(method)
+        signature.bind(*range(count))
+    except ValueError:
+        return True
+    except TypeError:
+        return False
+    return _parameters(method)[0].default is inspect.Parameter.empty
+
+
+def _shapes(code: Code, store: object, methods: Mapping[str, str]) -> Iterator[_Shape]:
+    """Yield the types of keys and values to try, beginning with those in the type hints."""
+    parameters = _parameters(getattr(store, methods["set"]))
+    ttl = next((it.name for it in parameters[2:] if _TIME_TO_LIVE.fullmatch(it.name)), "")
+    key_hint, value_hint, *_ = [*(str(it.annotation) for it in parameters), "", ""]
+    wants_bytes = isinstance(store, Store) or ("bytes" in key_hint and "str" not in key_hint)
+    wants_text = "str" in value_hint and "bytes" not in value_hint
+    for key_type in (bytes, str) if wants_bytes else (str, bytes):
+        for value_type in (str, bytes) if wants_text else (bytes, str):
+            yield _Shape(code, methods, ttl, key_type, value_type)
+
+
+def _works(calls: _Calls) -> bool:
+    def written() -> object:
+        calls.set("sample", "value", None)
+        return calls.get("sample")
+
+    call = f"{calls.shape.spelled('set', 'sample', 'value', None)} and then get"
+    return calls.shape.code.attempt(call, written) == "value"
+
+
+def _learned(calls: _Calls) -> _Shape:
+    """Return the shape with the meaning of the results, and with the type of a counter."""
+    reporting, counter_type = set(), None
+    # An error in any of these calls is a crash, which the machine will find.
+    with contextlib.suppress(Exception):
+        if calls.raw("set", "sample", "value") is True:
+            reporting.add("set")
+    for name, arguments in (("expire", (60,)), ("delete", ())):
+        with contextlib.suppress(Exception):
+            there, missing = (calls.raw(name, key, *arguments) for key in ("sample", "missing"))
+            if (there, missing) == (True, False):
+                reporting.add(name)
+    for kind in (None, calls.shape.value_type, int) if "incr" in calls.shape.methods else ():
+        with contextlib.suppress(Exception):
+            if kind is not None:  # the store counts only from an existing number
+                shape = dataclasses.replace(calls.shape, counter_type=kind)
+                dataclasses.replace(calls, shape=shape).set("counter", "0", None)
+            if calls.incr("counter", 1) is not REJECTED:
+                counter_type = type(calls.raw("get", "counter"))
+                break
+    with contextlib.suppress(Exception):
+        calls.delete("counter")
+    counter_type = counter_type if counter_type in (int, str, bytes) else None
+    return dataclasses.replace(
+        calls.shape, reporting=frozenset(reporting), counter_type=counter_type
+    )
+
+
+def _require_virtual_time(calls: _Calls) -> None:
+    """Raise FarmError if keys expire by a real clock, such as a server's or a thread's."""
+    try:
+        calls.set("sample", "value", 1 if calls.shape.ttl_parameter else None)
+        if not calls.shape.ttl_parameter:
+            calls.expire("sample", 1)
+        calls.timeline.wait(100)
+        is_real = calls.get("sample") is not None
+        if is_real:
+            time.sleep(_REAL_WAIT_S)
+            is_real = calls.get("sample") is None
+        calls.delete("sample")
+    except Exception:  # the store has no expiry, or a crash that the machine will find
+        return
+    if is_real:
+        raise FarmError(
+            f"the keys of {calls.shape.code.name} expire by a clock that cannot be replaced, such "
+            "as that of a server or a thread: test it with fuzzfarm.targets.kv.own"
+        )

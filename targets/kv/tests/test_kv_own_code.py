@@ -1,0 +1,221 @@
+"""`kv@MODULE:NAME` recognizes the usual stores, and demands only what a correct one does."""
+
+import asyncio
+import datetime
+import threading
+import time
+
+import pytest
+
+from fuzzfarm.targets.kv import own
+from fuzzfarm.targets.kv.checks.machine.in_process import COUNTS, KEEPS, LOSES, WRONG
+from fuzzfarm.targets.kv.checks.machine.stores import machine
+from fuzzfarm.targets.kv.subjects import reference_store
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.tests import machines
+from fuzzfarm.targets.tests.own_code import jobs
+from fuzzfarm.targets.toolkit import faults
+from fuzzfarm.targets.toolkit.oracles import Violation
+
+BUGS = set()
+
+
+class FullError(Exception):
+    pass
+
+
+class Lazy:
+    """A store that removes an expired key when it is read, and rejects writes when it is full."""
+
+    def __init__(self, clock=time.monotonic):
+        self.clock, self.values, self.deadlines, self.size = clock, {}, {}, 0
+
+    def get(self, key):
+        deadline = self.deadlines.get(key, float("inf"))
+        if deadline < self.clock() if "late" in BUGS else deadline <= self.clock():
+            self._drop(key)
+        return self.values.get(key)
+
+    def _drop(self, key):
+        self.size -= len(self.values.pop(key, b""))
+        self.deadlines.pop(key, None)
+
+    def _put(self, key, value):
+        size = self.size + len(value) - len(self.values.get(key, b"")) * ("leak" not in BUGS)
+        if size > 400:
+            raise FullError
+        self.values[key], self.size = value, size
+
+    def set(self, key, value: bytes, ttl=None):
+        self.get(key)
+        self._put(key, value)
+        if ttl:
+            self.deadlines[key] = self.clock() + ttl
+        elif "stale" not in BUGS:
+            self.deadlines.pop(key, None)
+
+    def delete(self, key):
+        existed = key in self.values if "counts" in BUGS else self.get(key) is not None
+        self._drop(key)
+        return existed
+
+    def expire(self, key, seconds):
+        exists = key in self.values if "revive" in BUGS else self.get(key) is not None
+        if exists:
+            self.deadlines[key] = self.clock() + seconds
+        return exists
+
+    def ttl(self, key):
+        if self.get(key) is None:
+            return -2
+        return self.deadlines[key] - self.clock() if key in self.deadlines else -1
+
+    def incr(self, key, by=1):
+        total = int(self.get(key) or 0) + (1 if "ignores-by" in BUGS else by)
+        self._put(key, b"%d" % total)
+        return total
+
+
+class Dated:
+    """A store of text that reads `datetime.now`, and raises KeyError for a missing key."""
+
+    def __init__(self):
+        self.entries = {}
+
+    def get(self, key):
+        value, deadline = self.entries[key]
+        return None if deadline and datetime.datetime.now(datetime.UTC) > deadline else value
+
+    def put(self, key, value, timeout=None):
+        now = datetime.datetime.now(datetime.UTC)
+        self.entries[key] = value + "", timeout and now + datetime.timedelta(seconds=timeout)
+
+    def remove(self, key):
+        del self.entries[key]
+
+
+class WithTimers:
+    """An asynchronous store whose event loop removes the keys."""
+
+    def __init__(self):
+        self.values, self.timers = {}, {}
+
+    async def get(self, key):
+        return self.values.get(key)
+
+    async def set(self, key, value, ttl=None):
+        if "stale" not in BUGS:
+            await self.delete(key)
+        self.values[key] = value
+        if ttl:
+            loop = asyncio.get_running_loop()
+            self.timers[key] = loop.call_later(ttl, self.values.pop, key, None)
+
+    async def delete(self, key):
+        self.values.pop(key, None)
+        if key in self.timers:
+            self.timers.pop(key).cancel()
+
+
+class Small(dict):
+    """A cache of four keys."""
+
+    def __setitem__(self, key, value):
+        super().__setitem__(key, value)
+        if len(self) > 4 + ("larger" in BUGS) - ("smaller" in BUGS):
+            del self[next(iter(self))]
+
+
+class Fleeting(Lazy):
+    def set(self, key, value, ttl=None):
+        super().set(key, value, ttl or 30)
+
+    incr = None
+
+
+def released():
+    store = Lazy()
+    return own.Store(
+        get=store.get,
+        put=lambda key, value: store.set(key, value),  # noqa: PLW0108 - it takes no time to live
+        delete=store.delete,
+        add=store.incr,
+        expire=store.expire,
+    )
+
+
+def search(code, declarations="", examples=40):
+    machines.run(machine(jobs("kv", code, declarations)[1]), examples, 1)
+
+
+@pytest.mark.parametrize(
+    ("code", "declarations"),
+    [
+        (Lazy, ""),
+        (Lazy, "precision=0"),
+        (Dated, ""),
+        (WithTimers, ""),
+        (Small, "capacity=4"),
+        (Fleeting, "lifetime=30"),
+        (released, ""),
+        (reference_store.Store, ""),
+    ],
+)
+def test_a_correct_store_passes(code, declarations):
+    search(code, declarations)
+
+
+@pytest.mark.parametrize(
+    ("code", "declarations", "bug", "message"),
+    [
+        (Lazy, "", "stale", LOSES),
+        (Lazy, "", "revive", KEEPS),
+        (Lazy, "", "counts", COUNTS),
+        (Lazy, "", "ignores-by", WRONG),
+        (Lazy, "", "leak", "rejects a write although it has room"),
+        (Lazy, "precision=0", "late", KEEPS),
+        (released, "", "revive", KEEPS),
+        (WithTimers, "", "stale", LOSES),
+        (Small, "capacity=4", "larger", "exceeds its capacity"),
+        (Small, "capacity=4", "smaller", LOSES),
+    ],
+)
+def test_a_bug_is_found(code, declarations, bug, message, monkeypatch):
+    monkeypatch.setitem(globals(), "BUGS", {bug})
+    with pytest.raises(Violation, match=message):
+        search(code, declarations, examples=300)
+
+
+def test_the_moment_of_expiry_is_not_checked_unless_it_is_declared(monkeypatch):
+    monkeypatch.setitem(globals(), "BUGS", {"late"})
+    search(Lazy)
+
+
+@pytest.mark.parametrize("name", ["set-keeps-end", "counter-forgets-end", "memory-leaks"])
+def test_an_injected_bug_of_the_reference_is_found_through_the_interface(name):
+    with faults.planted(name), pytest.raises(Violation):
+        search(reference_store.Store, examples=300)
+
+
+def test_a_wrong_shape_is_shown_with_the_expected_one():
+    with pytest.raises(FarmError, match=r"FullError\(\) returns .*get\(key\).*fuzz new kv"):
+        jobs("kv", FullError)
+
+
+class Threaded(dict):
+    def set(self, key, value, ttl=None):
+        self[key] = value
+        if ttl:
+            threading.Timer(ttl / 100, self.pop, (key, None)).start()
+
+
+def test_a_store_with_a_real_clock_is_refused_instead_of_blamed(monkeypatch):
+    timers = []
+
+    def start_later(timer):  # a busy machine must not decide when the timer fires
+        timers.append(timer)
+
+    monkeypatch.setattr(threading.Timer, "start", start_later)
+    monkeypatch.setattr(time, "sleep", lambda _: timers.pop().run())
+    with pytest.raises(FarmError, match="a clock that cannot be replaced"):
+        jobs("kv", Threaded)
