@@ -1,26 +1,54 @@
-"""The interfaces through which the state machine uses a node, its store and its host."""
+"""The interface of a gossip node, and the features that it can declare.
+
+Your node is a `PlainNode` or a `Node`. Either may also be a `NodeStore`, or have one as `store`.
+"""
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
-from collections.abc import Iterable
-from typing import Protocol
+from collections.abc import Callable, Collection, Iterable, Mapping
+from typing import Any, Final, Protocol
 
-from fuzzfarm.targets.toolkit.world.hosts import Host
+from fuzzfarm.targets.toolkit.features import feature
+from fuzzfarm.targets.toolkit.world.hosts import Host, World
+
+Members = Collection[str] | Mapping[str, bool]
+"""The names of the live members, or whether each known member is considered alive."""
+Messages = Iterable[tuple[str, Any]] | None
+"""The messages to send, each after the name of its receiver."""
+EVENTUAL: Final = "eventual"
+OWNED: Final = "owned"
+
+
+class PlainNode(Protocol):
+    """A node without I/O, which is made as `Node(name, seeds)`.
+
+    Arguments are bound by the names of the parameters, so a method may omit `now`.
+    """
+
+    def tick(self, now: float) -> Messages:
+        """Do the periodic work."""
+
+    def receive(self, data: Any, sender: str, now: float) -> Messages:
+        """Handle a message, and return any replies."""
+
+    def members(self, now: float) -> Members:
+        """Return the node's view of the cluster."""
 
 
 class Node(Protocol):
-    """A node of a cluster."""
+    """An asyncio node, which is made as `Node(host, join)`. `join` has the addresses of others."""
 
     async def run(self) -> object:
         """Take part in the cluster until the task is cancelled."""
 
-    def members(self) -> dict[str, bool]:
-        """Return whether each known member is considered alive, by name."""
+    def members(self) -> Members:
+        """Return the node's view of the cluster."""
 
 
 class NodeStore(Protocol):
-    """The key-value store of a node."""
+    """The replicated map of a node. Only an owned map is given a time to live."""
 
     def set(self, key: str, value: bytes, ttl_s: float | None = None) -> None:
         """Write a key."""
@@ -31,8 +59,65 @@ class NodeStore(Protocol):
     def get(self, key: str) -> bytes | None:
         """Return the value of a key, or None if it has none."""
 
-    def get_many(self, keys: Iterable[str]) -> list[bytes | None]:
-        """Return the values of several keys."""
+
+@dataclasses.dataclass(frozen=True)
+class Features:
+    """The properties that a node declares. Times are in virtual seconds, and 0 declares nothing."""
+
+    tick: float = feature(1.0)
+    """The time between two calls of `tick`."""
+    converges_within: float = feature(120.0)
+    """The time within which all nodes agree after the last failure."""
+    detects_within: float = feature(60.0)
+    """The time after which every silent node is considered dead."""
+    restarts: bool = feature(True)
+    """Whether a node that has lost its memory may return under the same name."""
+    heals: bool = feature(False, "recovery from partitions, loss and pauses")
+    """Whether members that were wrongly considered dead are accepted again."""
+    leaves_within: float = feature(0.0, "graceful leaving", 10)
+    """The time within which all members notice a graceful leave."""
+    map: str = feature("", "a replicated map", EVENTUAL, (EVENTUAL, OWNED))
+    """The kind of replicated map.
+
+    An eventual map converges to a written value. In an owned map the last write wins, and a value
+    may be large, may expire, and disappears with its writer.
+    """
+    discovers: bool = feature(False)
+    """Whether a new node needs only the earlier nodes as seeds, so that the first has none."""
+    forgets_after: float = feature(0.0)
+    """The time after which a dead member is no longer listed."""
+    keeps_deletions: float = feature(0.0)
+    """The time for which an owned map remembers a deletion, if that is limited."""
+    secret: bool = feature(False)
+    """Whether a node that is made with another `secret` is kept out."""
+    moves: bool = feature(False)
+    """Whether a node may restart at a new address."""
+    clock_jumps: bool = feature(False)
+    """Whether a host's wall clock may jump forward or back."""
+    stalls: bool = feature(False)
+    """Whether one task of a node may pause while the others continue."""
+    max_rate: int = feature(0)
+    """The most datagrams that a node sends per second under any conditions."""
+    idle_rate: int = feature(0)
+    """The most datagrams that a node sends per second when there are no updates."""
+
+    @property
+    def deadline_s(self) -> float:
+        """The time within which a cluster must agree, also about a node that has just died."""
+        return max(self.converges_within, self.detects_within)
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Implementation:
+    """A kind of node, as the checks use it."""
+
+    make: Callable[..., Any]
+    """The factory `make(host, join, secret=…)` of a `Node` whose `members` returns a mapping."""
+    features: Features
+    surroundings: Callable[[World], contextlib.AbstractContextManager[object]] = (
+        contextlib.nullcontext
+    )
+    """The context that is entered for as long as a world exists."""
 
 
 @dataclasses.dataclass(slots=True, eq=False)
@@ -40,7 +125,7 @@ class Member:
     """A host of the cluster and its current node. `life` counts the node's restarts."""
 
     host: Host
-    node: Node
+    node: Any
     life: int = 0
     since_s: float = 0.0
     """The virtual time in seconds at which the current incarnation started."""
@@ -52,6 +137,11 @@ class Member:
 
     @property
     def store(self) -> NodeStore:
-        """The key-value store of the node."""
-        store: NodeStore = self.node.store  # type: ignore[attr-defined]  # only used with a store
+        """The replicated map of the node."""
+        store: NodeStore = self.node.store
         return store
+
+    def read(self, keys: Iterable[str]) -> list[bytes | None]:
+        """Return the values of several keys, in one call if the map has `get_many`."""
+        get_many = getattr(self.store, "get_many", None)
+        return list(get_many(keys) if get_many else map(self.store.get, keys))

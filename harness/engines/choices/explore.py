@@ -32,6 +32,7 @@ from fuzzfarm.harness.engines.choices.trees import Token, Value, tree_of
 from fuzzfarm.harness.workers import servers
 from fuzzfarm.harness.workers.context import WorkerContext
 from fuzzfarm.targets.support.secrets import subject_files
+from fuzzfarm.targets.toolkit import costs
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.injection.steering import Steering
@@ -167,7 +168,7 @@ class Explorer:
         share = max(share, FRESH_STALE) if is_stale else share
         if not len(self.pool) or self._fresh < share * self._spent:
             found = self.attempt(())
-            self._fresh += _EACH + len(self._data.nodes)
+            self._fresh += _EACH + len(self._data.nodes) + costs.spent()
             return found
         entry = self.pool.pick()
         if not entry.is_measured:
@@ -310,6 +311,7 @@ class Explorer:
     def _run(self, data: ConjectureData, steps: Steps) -> tuple[Status, set[Feature]]:
         """Run a test case, and return its status and its features."""
         data._stateful_run_times = steps
+        costs.reset()
         self._feedback.begin()
         self.executions += 1
         self.failed = self._repeated = self._is_worth_mutating = False
@@ -327,7 +329,7 @@ class Explorer:
         self.passed = data if status is Status.VALID else None
         if self.passed is not None and len(self.first_passed) < _KEPT_PASSING:
             self.first_passed[data.choices] = None
-        self._spent += _EACH + len(data.nodes)
+        self._spent += _EACH + len(data.nodes) + costs.spent()
         features = self._features.of(data, steps)
         if self._guide is not None:
             edges = self._guide.end()
@@ -354,7 +356,7 @@ class Explorer:
         is_usable = status in (Status.VALID, Status.INVALID) or self._is_worth_mutating
         if not is_usable or self._is_slow:
             return None
-        size = (status is not Status.VALID, len(data.nodes), data.length)
+        size = (status is not Status.VALID, len(data.nodes) + costs.spent(), data.length)
         won, fresh = pool.gains(features, apart, size)
         self._new = fresh and not self._repeated
         self.finds += self._new

@@ -21,6 +21,7 @@ from fuzzfarm.harness.engines.choices.internals import (
 from fuzzfarm.harness.engines.choices.known_failures import Pick
 from fuzzfarm.harness.engines.choices.trees import CLOSE, Open, Token
 from fuzzfarm.harness.protocol import last_input
+from fuzzfarm.targets.toolkit import costs
 
 _RARE: Final = 1e-3
 """The probability below which a boolean is assumed to end a sequence, such as a state machine's
@@ -95,6 +96,7 @@ class Guided(HypothesisProvider):
         self._count = len(tokens)
         self._at = 0
         self._stop = stop
+        self._cost = 0
         self._within = False
         """Whether Hypothesis is drawing the parts of one value internally.
 
@@ -156,6 +158,8 @@ class Guided(HypothesisProvider):
         """
         value = self._next(bool, {"p": p})
         if value is None:
+            if 0 < p < _RARE and not self._within and self._is_too_costly():
+                return True
             if self._stop and 0 < p < _RARE and not self._within and self._random is not None:
                 return self._random.random() < self._stop
             if self._label == ITEM and 0 < p < 1 and self._may_grow():
@@ -222,6 +226,13 @@ class Guided(HypothesisProvider):
         if self._bias.is_narrow:
             self._of_site.setdefault(site, []).append(value)
         return value
+
+    def _is_too_costly(self) -> bool:
+        """Return whether to stop, so that each doubling of the cost gets about the same effort."""
+        before, self._cost = self._cost, costs.spent()
+        if self._cost <= before or self._random is None:
+            return False
+        return self._random.random() > (costs.TYPICAL + before) / (costs.TYPICAL + self._cost)
 
     def _may_grow(self) -> bool:
         return self._bias.growth > 1 and len(self._bias.picks) < _GROWN

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from fuzzfarm.targets.gossip.subjects.reference import Implementation
+from fuzzfarm.targets.gossip.subjects.reference import Reference
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 
-def check(data: bytes, subject: Implementation) -> None:
+def check(data: bytes, subject: Reference) -> None:
     """Check that a datagram leaves the node's own entries intact and its versions consistent."""
     state = subject.receive(data)
     if state is None:

@@ -10,7 +10,7 @@ from fuzzfarm.targets.frontends.cluster.suite.views import SAMPLE
 from fuzzfarm.targets.frontends.cluster.suite.waiting import MARKS
 from fuzzfarm.targets.gossip.checks import real_stress
 from fuzzfarm.targets.gossip.checks.messages import ENTRIES_STAY, too_slow, violation
-from fuzzfarm.targets.gossip.subjects.reference import Implementation
+from fuzzfarm.targets.gossip.interface import Implementation
 from fuzzfarm.targets.toolkit import scenario
 from fuzzfarm.targets.toolkit.world.hosts import Host, World
 

@@ -5,39 +5,49 @@ from __future__ import annotations
 import dataclasses
 import random
 from collections.abc import Callable
-from typing import Any, Final
+from typing import Final
 
+from fuzzfarm.targets.gossip.interface import OWNED, Features, Implementation
 from fuzzfarm.targets.gossip.reference.node import Node, Settings
 from fuzzfarm.targets.gossip.reference.state import Member, State
 from fuzzfarm.targets.gossip.reference.wire import decode, sealed
 from fuzzfarm.targets.toolkit.world.hosts import Host
 
-GRACE_S: Final = 60.0
-"""The virtual seconds for which nodes remember deletions. It is short so that tests outlast it."""
-FORGET_S: Final = 200.0
-"""The virtual seconds for which nodes remember dead or departed members."""
+FEATURES: Final = Features(
+    detects_within=40.0,
+    heals=True,
+    leaves_within=8.0,
+    map=OWNED,
+    discovers=True,
+    forgets_after=200.0,
+    keeps_deletions=60.0,  # this is short so that tests outlast it
+    secret=True,
+    moves=True,
+    clock_jumps=True,
+    stalls=True,
+    max_rate=200,
+    idle_rate=20,
+)
 _KEY: Final = b"key"
 
 
-@dataclasses.dataclass(frozen=True, slots=True)
-class Implementation:
-    """The entry points of a gossip implementation that the checks call."""
+@dataclasses.dataclass(frozen=True, slots=True, kw_only=True)
+class Reference(Implementation):
+    """The reference node, whose state the check `bytes` can inspect."""
 
-    make: Callable[..., Any]
-    """The factory `make(host, join, secret=…)`, which creates the node for a host."""
     receive: Callable[[bytes], State | None]
     """The function that returns a node's state after one datagram's content, or None if
     malformed."""
-    has_store: bool = True
 
 
-def reference() -> Implementation:
+def reference() -> Reference:
     """Return the reference node as a subject."""
-    return Implementation(_make, _receive)
+    return Reference(_make, FEATURES, receive=_receive)
 
 
 def _make(host: Host, join: tuple[str, ...], secret: bytes = b"fuzzfarm") -> Node:
-    return Node(host, join, Settings(secret=secret, grace_s=GRACE_S, forget_s=FORGET_S))
+    grace_s, forget_s = FEATURES.keeps_deletions, FEATURES.forgets_after
+    return Node(host, join, Settings(secret=secret, grace_s=grace_s, forget_s=forget_s))
 
 
 def _receive(content: bytes) -> State | None:

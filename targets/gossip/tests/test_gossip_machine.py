@@ -82,7 +82,7 @@ def test_a_finding_shows_the_allowed_values() -> None:
     with faults.planted("deletes-only-its-own"), pytest.raises(Violation) as caught:
         play("deletes-only-its-own")
     assert caught.value.oracle == "gossip: all agree on a value that is over"
-    assert "keep an outdated value: key x\n  expected: 'nothing'\n" in str(caught.value)
+    assert "keep an outdated value: all have '0' for 'x', expected nothing" in str(caught.value)
 
 
 def test_an_expiring_value_does_not_delete_a_later_write() -> None:

@@ -72,6 +72,16 @@ class Host:
         return self._main is not None and not self._main.done() and not self._is_dead
 
     @property
+    def world(self) -> World:
+        """The world that the host belongs to."""
+        return self._world
+
+    @property
+    def lives(self) -> int:
+        """The number of programs that were started on the host."""
+        return self._lives
+
+    @property
     def _is_dead(self) -> bool:
         return self._life is None or self._life.is_dead
 
@@ -131,6 +141,11 @@ class Host:
     def is_paused(self) -> bool:
         """Whether the host's program is paused."""
         return self._life is not None and self._life.is_paused
+
+    @property
+    def is_held(self) -> bool:
+        """Whether the host's program or one of its tasks is paused."""
+        return self._life is not None and (self._life.is_paused or bool(self._life.still))
 
     def move(self) -> None:
         """Give the host a new address, which its next program will use."""

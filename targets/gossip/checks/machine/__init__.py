@@ -5,11 +5,28 @@ from __future__ import annotations
 from hypothesis.stateful import RuleBasedStateMachine
 
 from fuzzfarm.targets.gossip.checks.machine.schedules import Schedules
-from fuzzfarm.targets.gossip.checks.machine.steps import Membership
-from fuzzfarm.targets.gossip.subjects.reference import Implementation
+from fuzzfarm.targets.gossip.interface import OWNED, Features, Implementation
 
 
 def machine(subject: Implementation) -> type[RuleBasedStateMachine]:
-    """Return the state machine for a subject. Without a store, only membership is checked."""
-    base = Schedules if subject.has_store else Membership
-    return type("Cluster", (base,), {"make": staticmethod(subject.make)})
+    """Return the state machine for a subject, without the rules that its features do not allow."""
+    absent = {name: None for name, applies in _rules(subject.features).items() if not applies}
+    return type("Cluster", (Schedules,), {"subject": subject, **absent})
+
+
+def _rules(features: Features) -> dict[str, object]:
+    """Return whether each optional rule applies."""
+    is_owned = features.map == OWNED
+    return {
+        "restart": features.restarts,
+        "leave": features.leaves_within,
+        "upgrade": features.leaves_within and features.restarts,
+        "outlive": features.forgets_after and features.restarts,
+        "stranger": features.secret,
+        "hold_up": features.stalls,
+        "set_clock": features.clock_jumps,
+        **dict.fromkeys(("write", "write_at_once", "delete", "take_turns"), features.map),
+        **dict.fromkeys(("fail_early", "answer_late"), features.map and features.restarts),
+        **dict.fromkeys(("write_many", "burst", "end_unannounced"), is_owned),
+        "miss_deletion": is_owned and features.keeps_deletions and features.restarts,
+    }

@@ -2,88 +2,170 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
-from typing import Final
+import contextlib
+from collections.abc import Callable, Collection, Iterable
+from typing import Any, Final
 
-from fuzzfarm.targets.gossip.checks.machine.promises import Promises
+from fuzzfarm.targets.gossip.checks.machine.promises import Promises, WrittenValues
 from fuzzfarm.targets.gossip.checks.messages import violation
-from fuzzfarm.targets.gossip.interface import Member, Node
-from fuzzfarm.targets.gossip.subjects.reference import FORGET_S
-from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.gossip.interface import OWNED, Implementation, Member
+from fuzzfarm.targets.toolkit import costs, stories
+from fuzzfarm.targets.toolkit.oracles import Violation, shown
 from fuzzfarm.targets.toolkit.world.hosts import Host, World
 
-SETTLED_S: Final = 120.0
-"""The virtual seconds within which a cluster must converge after the last failure.
-
-A crash is detected within 35 seconds, and unreachable members are contacted again at random.
-"""
-STABLE_S: Final = 5.0
-"""The virtual seconds for which agreement must last, because updates may still be in transit."""
-BUSIEST: Final = 200
-"""The most datagrams that a node may send per second under any conditions."""
-LEAVE_NOTICED_S: Final = 8.0
-"""The virtual seconds within which all members must notice a graceful leave."""
+STABLE_TICKS: Final = 5
+"""The ticks for which agreement must last, because updates may still be in transit."""
 STRANGER: Final = "stranger"
-IDLE: Final = 20
-"""The most datagrams that a node may send per second when there are no updates."""
+_EVENT_BYTES: Final = 1000
+"""The amount of traffic that costs about as much time as one more datagram."""
 
 
 class Cluster:
-    """The nodes of a cluster and the model of its store. `make(host, join)` creates a node."""
+    """The nodes of a cluster and the model of its map. Call `close` at the end.
 
-    def __init__(
-        self, make: Callable[[Host, tuple[str, ...]], Node], count: int, seed: int
-    ) -> None:
+    A thorough history watches the cluster after every agreement. Any other history does that only
+    at its end, and where the model depends on it.
+    """
+
+    def __init__(self, subject: Implementation, seed: int, *, is_thorough: bool) -> None:
         self.world = World(seed)
         self.members: list[Member] = []
-        self._make = make
-        self.promises = Promises(self.world.loop.time)
+        self._make, self._features, self._is_thorough = subject.make, subject.features, is_thorough
+        self._now_s = self.world.loop.time
+        model = Promises if subject.features.map == OWNED else WrittenValues
+        self.promises = model(self._now_s, subject.features)
         self.late_s = 0.0
         """The longest link delay since the cluster last converged, in virtual seconds."""
-        for number in range(count):
-            host = self.world.host("abcdefgh"[number])
-            self.members.append(Member(host, self._begin(host)))
+        self._impaired_s: float | None = None
+        """The time of the first link failure or pause since the cluster last converged."""
+        self._has_bad_links = False
+        self._noticed_s = 0.0
+        """The time by which the nodes must have noticed every failure so far."""
+        self._may_be_split = False
+        """Whether a node that does not heal may have given up on a running member."""
+        self._has_news = True
+        """Whether the story has continued since the cluster last converged."""
+        self._cleanup = contextlib.ExitStack()
+        self._cleanup.enter_context(subject.surroundings(self.world))
+        self._cleanup.enter_context(self.world)
+
+    def start(self, count: int) -> None:
+        """Start the first nodes."""
+        hosts = [self.world.host(name) for name in "abcdefgh"[:count]]
+        self.tell(f"start {_names(hosts)}")
+        for host in hosts:
+            seeds = self.hosts if self._features.discovers else hosts
+            self.members.append(Member(host, self._begin(host, seeds)))
+
+    def close(self) -> None:
+        """End the simulation."""
+        self._cleanup.close()
 
     @property
     def hosts(self) -> list[Host]:
         """The hosts of all members, whether they are running or not."""
         return [member.host for member in self.members]
 
-    def _begin(self, host: Host) -> Node:
-        join = tuple(member.host.address for member in self.members if member.host is not host)
-        return host.start(self._make, join)
+    def _begin(self, host: Host, seeds: Iterable[Host]) -> Any:
+        return host.start(self._make, tuple(seed.address for seed in seeds if seed is not host))
+
+    # The story
+
+    def tell(self, event: str) -> None:
+        """Add an event to the story of the test case."""
+        self._has_news = True
+        stories.add(f"{round(self._now_s(), 1):g} s", event)
+
+    def tell_failure(self, error: Exception) -> None:
+        """End the story with a failure."""
+        if isinstance(error, Violation):
+            self.tell(error.detail or error.summary)
+        else:
+            self.tell(f"a node raises {shown(error)}")
+
+    def disturb(self, event: str) -> None:
+        """Record an event whose effect may not show until a failure detector has timed out."""
+        self.tell(event)
+        self._noticed_s = self._now_s() + self._features.detects_within
+
+    def impair(self, event: str, *, is_link: bool = True) -> None:
+        """Record a link failure or a pause, which lasts until it is undone."""
+        self.tell(event)
+        self._has_bad_links |= is_link
+        if self._impaired_s is None:
+            self._impaired_s = self._now_s()
 
     # Injected failures
 
-    def restart(self, member: Member) -> None:
-        """Start a new incarnation of a node that has stopped."""
+    def part(self, side: Collection[Member]) -> None:
+        """Partition the network between these members and the others."""
+        near = [member.host for member in side]
+        far = [host for host in self.hosts if host not in near]
+        if far:
+            self.impair(f"partition {_names(near)} from {_names(far)}")
+            self.world.network.part(*([host.address for host in it] for it in (near, far)))
+
+    def heal(self) -> None:
+        """Remove all network failures."""
+        if self._has_bad_links:
+            self._has_bad_links = False
+            self.tell("heal the network")
+        self.world.network.heal()
+
+    def resume(self, host: Host) -> None:
+        """Resume a host and all of its tasks."""
+        if host.is_held:
+            self.tell(f"resume {host.name}")
+        host.resume()
+
+    def restart(self, member: Member, *, moves: bool) -> None:
+        """Kill a node if it is running, and start a new incarnation."""
+        self.disturb(f"restart {member.name}{' at a new address' if moves else ''}")
+        member.host.kill()
+        if moves:
+            member.host.move()
         member.life += 1
-        member.since_s = self.world.loop.time()
-        member.node = self._begin(member.host)
+        member.since_s = self._now_s()
+        member.node = self._begin(member.host, self.hosts)
+
+    def stop(self, member: Member) -> None:
+        """Stop a node gracefully."""
+        self.disturb(f"{member.name} leaves")
+        member.host.stop()
+
+    def set_clock(self, host: Host, seconds: float) -> None:
+        """Move the wall clock of a host forward or back."""
+        self.disturb(f"move the clock of {host.name} by {seconds:+,.0f} s")
+        host.skew_s += seconds
+        self.promises.clocks_were_set = True
 
     def run(self, seconds: float, step_s: float = 1.0) -> None:
         """Advance virtual time, and check the nodes after each step.
 
         Raise a violation if the nodes flood the network or a node returns a stale value.
         """
-        left_s = seconds
+        left_s, network = seconds, self.world.network
+        limit = self._features.max_rate * len(self.members)
         while left_s > 0.001:
             step_s = min(left_s, step_s)
-            before = self.world.network.datagrams
+            datagrams, sent_bytes = network.datagrams, network.sent_bytes
             self.world.run(step_s)
-            sent = self.world.network.datagrams - before
-            if sent > BUSIEST * len(self.members):
+            sent = network.datagrams - datagrams
+            costs.charge(1 + sent + (network.sent_bytes - sent_bytes) // _EVENT_BYTES)
+            if limit and sent > limit:
                 raise Violation(
                     "gossip: nodes flood the network with datagrams",
-                    f"{sent} datagrams in {step_s} s",
+                    f"the nodes send {sent} datagrams in {step_s:g} s, expected at most {limit}",
                     key="gossip: nodes talk without end",
                 )
             left_s -= step_s
-            for member in self.running:
-                self.promises.look(member)
+            if self.promises.has_writes:
+                for member in self.running:
+                    self.promises.look(member)
 
     def stranger(self) -> None:
         """Start a node with the wrong secret that tries to join the cluster."""
+        self.tell("start a stranger, which has the wrong secret")
         host = self.world.hosts.get(STRANGER) or self.world.host(STRANGER)
         host.kill()
         host.start(self._make, tuple(member.host.address for member in self.members), secret=b"?")
@@ -91,14 +173,14 @@ class Cluster:
     def announce_departure(self, member: Member) -> None:
         """Stop a node gracefully in a converged cluster, and check that the others notice
         promptly."""
-        self.settle()
-        member.host.stop()
-        self.run(LEAVE_NOTICED_S)
+        self.settle(lasting=True)
+        self.stop(member)
+        self.run(self._features.leaves_within)
         for other in self.running:
-            if other.node.members().get(member.name):
+            if other.node.members().get(member.name) and not self._may_be_split:
                 raise Violation(
                     "gossip: a member that left gracefully is still considered alive",
-                    other.name,
+                    self._shown(other, _seen(other)),
                     key="gossip: who said goodbye counts as there",
                 )
 
@@ -119,7 +201,7 @@ class Cluster:
                         self._shown(member, seen),
                         key="gossip: a dead member is back",
                     )
-                if but is None and running - seen:
+                if but is None and running - seen and not self._may_be_split:
                     text = self._shown(member, seen)
                     raise Violation(
                         "gossip: a running member is considered dead although nothing failed",
@@ -134,7 +216,7 @@ class Cluster:
             if gone := sorted(member.node.members().keys() - running):
                 raise Violation(
                     "gossip: a dead member is never removed from the member list",
-                    f"{member.name} knows {gone}",
+                    f"{member.name} still lists {gone}, expected only {sorted(running)}",
                     key="gossip: a member is never forgotten",
                 )
 
@@ -145,34 +227,64 @@ class Cluster:
         """The hosts whose node is running."""
         return [member for member in self.members if member.host.is_running]
 
-    def settle(self) -> None:
+    def finish(self) -> None:
+        """Require that the cluster converges, and still agrees once every timeout has passed."""
+        self.settle()
+        if self._is_thorough:
+            self.run(self._features.detects_within)
+        else:
+            self.run(self._noticed_s - self._now_s() - self._stable_s)
+        self.settle(lasting=True)
+
+    @property
+    def _stable_s(self) -> float:
+        return STABLE_TICKS * max(1.0, self._features.tick)
+
+    def settle(self, *, lasting: bool = False) -> None:
         """Heal all failures and advance time until the cluster converges.
 
-        Raise a violation if it does not converge, or converges on a wrong state.
+        Raise a violation if it does not converge, or converges on a wrong state. With `lasting`,
+        the agreement must last for a while even if nothing was written.
         """
-        self.world.network.heal()
-        for member in self.members:
-            member.host.resume()
-        now_s = self.world.loop.time
-        self.run(2 * self.late_s)  # a duplicated datagram takes twice the delay
-        self.late_s = 0.0
-        end_s = now_s() + SETTLED_S
+        self._undo_failures()
+        end_s = self._now_s() + self._features.deadline_s
         self._wait(self._who_is_wrong, end_s)
-        whole_s = now_s() + STABLE_S
+        if lasting or self._is_thorough or self.promises.has_writes:
+            whole_s = self._now_s() + self._stable_s
+            self._watch(end_s)
+            if not self._may_be_split:
+                self.promises.judge(self.running, whole_s)
+        if self._has_news and not self._may_be_split:
+            self.tell("all nodes agree")
+        self._has_news = False
+
+    def _undo_failures(self) -> None:
+        self.heal()
+        for host in self.hosts:
+            self.resume(host)
+        was_impaired = self._impaired_s is not None and self._impaired_s < self._now_s()
+        self._may_be_split |= was_impaired and not self._features.heals
+        if was_impaired or self._is_thorough:
+            self.run(2 * self.late_s)  # a duplicated datagram takes twice the delay
+            self._noticed_s = self._now_s() + self._features.detects_within
+        self.late_s, self._impaired_s = 0.0, None
+
+    def _watch(self, end_s: float) -> None:
+        """Advance time until the nodes have agreed for a while, and check their idle traffic."""
         while True:
             self._wait(self._what_is_wrong, end_s + self._forgetting_s())
             before = self.world.network.datagrams
-            self.run(STABLE_S)
+            self.run(self._stable_s)
             if self._what_is_wrong() is None:
                 break
         sent = self.world.network.datagrams - before
-        if sent > STABLE_S * IDLE * len(self.members):
+        limit = round(self._stable_s * self._features.idle_rate * len(self.members))
+        if limit and sent > limit:
             raise Violation(
                 "gossip: an idle cluster sends too many datagrams",
-                f"{sent} in {STABLE_S:g} s",
+                f"the nodes send {sent} in {self._stable_s:g} s, expected at most {limit}",
                 key="gossip: nodes have much to say, though nothing happens",
             )
-        self.promises.judge(self.running, whole_s)
 
     def _forgetting_s(self) -> float:
         """Return the extra virtual seconds to allow while nodes differ in the members they list.
@@ -181,35 +293,41 @@ class Cluster:
         that member.
         """
         known = {frozenset(member.node.members()) for member in self.running}
-        return FORGET_S if len(known) > 1 else 0.0
+        return self._features.forgets_after if len(known) > 1 else 0.0
 
     def _wait(self, wrong: Callable[[], tuple[str, str] | None], end_s: float) -> None:
         while (found := wrong()) is not None:
-            if self.world.loop.time() >= end_s:
+            if self._now_s() >= end_s:
                 raise violation(*found)
             self.run(1.0)
 
     def _what_is_wrong(self) -> tuple[str, str] | None:
         found = self._who_is_wrong()
-        if found is None and (text := self.promises.difference(self.running)):
-            return "gossip: a key differs between members for good", text
-        return found
+        if found is not None or self._may_be_split:
+            return found
+        text = self.promises.difference(self.running)
+        return ("gossip: a key differs between members for good", text) if text else None
 
     def _who_is_wrong(self) -> tuple[str, str] | None:
         running = {member.name for member in self.running}
         for member in self.running:
             seen = _seen(member)
             if STRANGER in seen:
-                return "gossip: somebody takes part who does not know the secret", member.name
+                text = self._shown(member, seen)
+                return "gossip: somebody takes part who does not know the secret", text
             if seen - running:
                 return "gossip: a member that is gone counts as there", self._shown(member, seen)
-            if running - seen:
+            if running - seen and not self._may_be_split:
                 return "gossip: a member that is there counts as gone", self._shown(member, seen)
         return None
 
     def _shown(self, member: Member, seen: Iterable[str]) -> str:
         running = sorted(other.name for other in self.running)
-        return f"{member.name} sees {sorted(seen)}, but the running members are {running}"
+        return f"{member.name} considers {sorted(seen)} alive, expected {running}"
+
+
+def _names(hosts: Iterable[Host]) -> str:
+    return ", ".join(host.name for host in hosts)
 
 
 def _seen(member: Member) -> set[str]:

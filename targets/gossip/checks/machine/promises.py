@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import dataclasses
+import math
 from collections.abc import Callable, Collection, Sequence
 from typing import Final
 
-from fuzzfarm.targets.gossip.interface import Member
-from fuzzfarm.targets.gossip.subjects.reference import FORGET_S, GRACE_S
+from fuzzfarm.targets.gossip.interface import Features, Member
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 WATCHED: Final = ("x", "y")
@@ -38,9 +38,11 @@ class Write:
 
 
 class Promises:
-    """The history of all writes to a cluster. `now_s` returns the virtual time in seconds."""
+    """The history of all writes to an owned map. `now_s` returns the virtual time in seconds."""
 
-    def __init__(self, now_s: Callable[[], float]) -> None:
+    def __init__(self, now_s: Callable[[], float], features: Features) -> None:
+        self._grace_s = features.keeps_deletions or math.inf
+        self._forget_s = features.forgets_after or math.inf
         self.clocks_were_set = False
         self._now_s = now_s
         self._count = 0
@@ -57,9 +59,18 @@ class Promises:
         self._differing: tuple[str, ...] = ()
         """The key that last differed, which is read first because it probably still does."""
 
+    @property
+    def has_writes(self) -> bool:
+        """Whether any key was written or deleted."""
+        return bool(self._count)
+
+    def next_value(self, size: int) -> bytes:
+        """Return the value of the next write."""
+        return (b"%d" % self._count).ljust(size, b".")
+
     def write(self, member: Member, key: str, size: int, ttl_s: float | None = None) -> None:
         """Write a unique value of at least `size` bytes."""
-        value = (b"%d" % self._count).ljust(size, b".")
+        value = self.next_value(size)
         member.store.set(key, value, ttl_s)
         self._values[value] = self._note(member, key, value, ttl_s)
 
@@ -87,14 +98,14 @@ class Promises:
                     del self._seen[member, member.life, key]
                 continue
             if self._has_ended(write):
-                text = f"{key}: {member.name} has {_describe(write.value)}"
+                text = f"{member.name} has {describe(write.value)} for {key!r}, which has expired"
                 raise Violation(
                     "gossip: a value is returned after it has expired",
                     text,
                     key="gossip: a value outlives its end",
                 )
             if before is not None and self._is_older(write, before):
-                text = f"{key}: {member.name} has {_describe(write.value)} again"
+                text = f"{member.name} has {describe(write.value)} for {key!r} again"
                 raise Violation("gossip: a value that was overwritten comes back", text)
             self._seen[member, member.life, key] = write
 
@@ -119,7 +130,7 @@ class Promises:
     def _compare(self, running: Sequence[Member], keys: Collection[str]) -> str:
         if not keys:
             return ""
-        views = [member.store.get_many(keys) for member in running]
+        views = [member.read(keys) for member in running]
         if all(view == views[0] for view in views):
             return ""
         for key, *values in zip(keys, *views, strict=True):
@@ -128,9 +139,8 @@ class Promises:
                 shown.pop(None, None)  # the value has expired on some clocks only
             if len(shown) > 1:
                 self._differing = (key,)
-                return f"{key}: " + ", ".join(
-                    f"{who} has {_describe(it)}" for it, who in shown.items()
-                )
+                each = ", ".join(f"{who} has {describe(it)}" for it, who in shown.items())
+                return f"expected one value for {key!r}, but {each}"
         return ""
 
     def _has_an_end(self, value: bytes | None) -> bool:
@@ -147,12 +157,11 @@ class Promises:
             if value not in allowed:
                 what = "a lost value" if value is None else "a value that is over"
                 wrong = "lose a value" if value is None else "keep an outdated value"
+                expected = " or ".join(sorted(map(describe, allowed)))
                 raise Violation(
                     f"gossip: all nodes {wrong}",
-                    f"key {key}",
+                    f"all have {describe(value)} for {key!r}, expected {expected}",
                     key=f"gossip: all agree on {what}",
-                    expected=" or ".join(sorted(map(_describe, allowed))),
-                    actual=_describe(value),
                 )
             self._settled[key] = self._values.get(value)
         self._agreed_s, self._agreed_count = self._now_s(), self._count
@@ -173,14 +182,15 @@ class Promises:
         # A write may never have spread if its writer is gone. A deletion or an expiry may be
         # forgotten before the owner of the older value returns.
         if all(
-            not one.stands or (apart_s > GRACE_S and None in self._outcomes(one)) for one in last
+            not one.stands or (apart_s > self._grace_s and None in self._outcomes(one))
+            for one in last
         ):
             found |= before
         if self.clocks_were_set:
             # A write from a slow clock loses to values that its writer has not seen or has
             # forgotten.
             is_new = any(write.by.since_s >= self._agreed_s for write in last)
-            if is_new or apart_s > FORGET_S or None in before:
+            if is_new or apart_s > self._forget_s or None in before:
                 found |= before
             if any(None in self._outcomes(write) for write in since):
                 found.add(None)
@@ -196,5 +206,21 @@ class Promises:
         return {write.value, None} if may_have_ended else {write.value}
 
 
-def _describe(value: bytes | None) -> str:
-    return "nothing" if value is None else f"{value[:12]!r} of {len(value)} bytes"
+class WrittenValues(Promises):
+    """The history of all writes to an eventual map, in which any write of a key may win."""
+
+    def look(self, member: Member) -> None:
+        """Do nothing, because a node may return any value until the cluster has converged."""
+
+    def _allowed(self, key: str, apart_s: float) -> set[bytes | None]:  # noqa: ARG002 - overrides
+        writes = self._writes[key]
+        lost = set() if all(write.stands for write in writes) else {None}
+        return {write.value for write in writes} | lost
+
+
+def describe(value: bytes | None) -> str:
+    """Return a short text for a value."""
+    if value is None:
+        return "nothing"
+    text = repr(value[:8].decode(errors="replace"))
+    return text if len(value) <= 8 else f"{text} ({len(value)} bytes)"

@@ -5,9 +5,8 @@ from __future__ import annotations
 from hypothesis import strategies as st
 from hypothesis.stateful import precondition, rule
 
-from fuzzfarm.targets.gossip.checks.machine.steps import KEYS, NOTICED_S, YEAR_S, Clients
+from fuzzfarm.targets.gossip.checks.machine.steps import KEYS, YEAR_S, Clients
 from fuzzfarm.targets.gossip.interface import Member
-from fuzzfarm.targets.gossip.subjects.reference import FORGET_S, GRACE_S
 from fuzzfarm.targets.toolkit.world.fault_rules import HOSTS
 
 
@@ -24,24 +23,24 @@ class Schedules(Clients):
         """
         self.has_outlived = True
         self.cluster.settle()
-        if polite:
+        if polite and self.features.leaves_within:
             self.leave(one, calm=False)
         else:
             self.kill(one)
-        self.cluster.run(NOTICED_S)
-        self.cluster.settle()
+        self.cluster.run(self.features.detects_within)
+        self.cluster.settle(lasting=True)
         late = self.cluster.running[-1]
         self.restart(self.cluster.members.index(late), moves=False)
-        self.cluster.stay_calm(NOTICED_S, but=late)
-        self.cluster.stay_calm(FORGET_S)
+        self.cluster.stay_calm(self.features.detects_within, but=late)
+        self.cluster.stay_calm(self.features.forgets_after)
         self.cluster.must_have_forgotten()
 
     @rule(one=HOSTS, moves=st.booleans(), years=st.integers(0, 2))
     def upgrade(self, one: int, moves: bool, years: int) -> None:
         """Stop a node gracefully and restart it at once, in a cluster that may have run for
         years."""
-        for number in range(len(self.cluster.members) if years else 0):
-            self.set_clock(number, years * YEAR_S)
+        for host in self.cluster.hosts if years and self.features.clock_jumps else ():
+            self.cluster.set_clock(host, years * YEAR_S)
         self.leave(one, calm=False)
         self.cluster.run(1.0)
         self.restart(one, moves)
@@ -54,7 +53,7 @@ class Schedules(Clients):
         a large value. The first node then deletes the key.
         """
         second = self.target(one, other)
-        if late:
+        if late and self.features.clock_jumps:
             self.set_clock(second, -60.0)
         for writer, size in ((one, 1), (second, 1), (second, 2000)):
             self.write(writer, key, size, None)
@@ -82,21 +81,20 @@ class Schedules(Clients):
         if not self.can_write(one):
             return
         writer = self.member(one)
-        self.cluster.promises.write(writer, "x", 1)
+        self.put(writer, "x")
         self.cluster.settle()
         if not writer.host.is_running:
             return
         # A third node would repair the state.
         self.leave_alone(writer, self.member(self.target(one, other)))
-        link = self.link(one, other)
         self.delay(one, other, 2.5)
-        self.cluster.promises.write(writer, "y", 1)
+        self.put(writer, "y")
         self.cluster.run(2.0)
         if dies:
             self.restart(self.target(one, other), moves=False)
         else:
-            link.delay_s = 0.001
-            self.cluster.promises.write(writer, "y", 1)
+            self.link(one, other, "end the delay").delay_s = 0.001
+            self.put(writer, "y")
         self.cluster.run(4.0, step_s=0.2)
         self.cluster.settle()  # the next restart would erase the evidence
 
@@ -113,16 +111,14 @@ class Schedules(Clients):
         away = members[self.target(one, other)]
         if much:
             self.fill(writer, range(150), 400)
-        self.cluster.promises.write(writer, key, 1)
+        self.put(writer, key)
         if much:
             self.fill(writer, range(150, 300), 400)
         self.cluster.settle()
-        self.cluster.world.network.part(
-            [away.host.address], [member.host.address for member in members if member is not away]
-        )
+        self.cluster.part([away])
         if writer.host.is_running:
-            self.cluster.promises.delete(writer, key)
-        self.cluster.run(GRACE_S + 5)
+            self.remove(writer, key)
+        self.cluster.run(self.features.keeps_deletions + 5)
         others = [member for member in members if member is not writer and member is not away]
         if much and others:
             new = others[0]
@@ -135,7 +131,5 @@ class Schedules(Clients):
 
     def leave_alone(self, *together: Member) -> None:
         """Partition the network so that the given nodes reach only one another."""
-        network = self.cluster.world.network
-        network.heal()
-        rest = [member.host.address for member in self.cluster.members if member not in together]
-        network.part([member.host.address for member in together], rest)
+        self.cluster.heal()
+        self.cluster.part(together)

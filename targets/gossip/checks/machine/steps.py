@@ -1,83 +1,142 @@
-"""The rules of the state machine: client operations, and host and network failures."""
+"""The rules of the state machine: client operations, and host and network failures.
+
+A stored test case holds the numbers of rules and values. A strategy may gain values at its end, but
+any other change to a rule's name or arguments changes the meaning of stored test cases.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Iterable
-from typing import Any, ClassVar
+import sys
+from collections.abc import Sequence
+from typing import ClassVar, Final
 
 from hypothesis import strategies as st
 from hypothesis.stateful import initialize, precondition, rule
 
 from fuzzfarm.targets.gossip.checks.machine.cluster import Cluster
-from fuzzfarm.targets.gossip.checks.machine.promises import WATCHED
-from fuzzfarm.targets.gossip.interface import Member
+from fuzzfarm.targets.gossip.checks.machine.promises import WATCHED, describe
+from fuzzfarm.targets.gossip.interface import OWNED, Features, Implementation, Member
 from fuzzfarm.targets.toolkit.world.fault_rules import HOSTS, FaultRules
+from fuzzfarm.targets.toolkit.world.hosts import Host
+from fuzzfarm.targets.toolkit.world.links import Link
 
 KEYS = st.sampled_from(WATCHED)
 YEAR_S = 365 * 86_400
-NOTICED_S = 40.0
-"""The virtual seconds after which every silent node has been detected."""
+SIZES: Final = (2, 3, 4, 5, *(2, 2, 3) * 6)
+"""The sizes of clusters. Most are small, because traffic grows with the square of the size."""
+THOROUGH_SEEDS: Final = 10
+"""The seeds below this number make a thorough history, which is one in ten."""
+PAST_DETECTION: Final = 40.0
+"""The argument of `wait` that stands for the declared time to detect a silent node."""
+PAST_DEADLINES: Final = 300.0
+"""The argument of `wait` that stands for several times the declared deadline."""
 
 
 class Membership(FaultRules[Cluster]):
     """A state machine that injects failures, after which all nodes must agree on the membership."""
 
-    make: ClassVar[Any]
+    subject: ClassVar[Implementation]
 
-    @initialize(count=st.integers(2, 5), seed=st.integers(0, 9))
+    def __init__(self) -> None:
+        super().__init__()
+        self._outer_error = sys.exception()
+
+    @property
+    def features(self) -> Features:
+        """The features that the subject declares."""
+        return self.subject.features
+
+    @initialize(
+        count=st.integers(2, len(SIZES) + 1).map(lambda number: SIZES[number - 2]),
+        seed=st.integers(0, 10 * THOROUGH_SEEDS - 1),
+    )
     def begin(self, count: int, seed: int) -> None:
         """Start a small cluster and wait until it converges."""
-        self.cluster = Cluster(type(self).make, count, seed)
+        self.cluster = Cluster(self.subject, seed, is_thorough=seed < THOROUGH_SEEDS)
+        self.cluster.start(count)
         self.cluster.settle()
+
+    def add_to_timeline(self, host: Host) -> None:
+        """Do nothing, because the story names the hosts."""
 
     def member(self, number: int) -> Member:
         """Return the host with this number, modulo the size of the cluster."""
-        found = self.cluster.members[number % len(self.cluster.members)]
-        self.add_to_timeline(found.host)
-        return found
+        return self.cluster.members[number % len(self.cluster.members)]
 
     def target(self, one: int, other: int) -> int:
         """Return the index of a node other than `one`, chosen by `other`."""
         count = len(self.cluster.members)
         return (one + 1 + other % (count - 1)) % count
 
-    def link(self, one: int, other: int) -> Any:
-        """Return the one-way network link from one node to another."""
+    def link(self, one: int, other: int, failure: str) -> Link:
+        """Return the one-way link from one node to another, which is about to get a failure."""
         source, target = self.member(one), self.member(self.target(one, other))
+        self.cluster.impair(f"{failure} from {source.name} to {target.name}")
         return self.cluster.world.network.link(source.host.address, target.host.address)
 
-    @rule(seconds=st.sampled_from((1.0, 0.1, 5.0, 40.0)))
+    @rule(seconds=st.sampled_from((1.0, 0.1, 5.0, PAST_DETECTION, PAST_DEADLINES)))
     def wait(self, seconds: float) -> None:
         """Advance virtual time."""
-        self.cluster.run(seconds)
+        declared = {
+            PAST_DETECTION: self.features.detects_within,
+            PAST_DEADLINES: 2.5 * self.features.deadline_s,
+        }
+        self.cluster.run(declared.get(seconds, seconds))
+
+    @rule(first=st.integers(1, 4))
+    def part(self, first: int) -> None:
+        """Partition the network between the first `first` hosts and the others."""
+        self.cluster.part(self.cluster.members[:first])
+
+    @rule()
+    def heal(self) -> None:
+        """Remove all network failures."""
+        self.cluster.heal()
+
+    @rule(one=HOSTS)
+    def pause(self, one: int) -> None:
+        """Pause a host."""
+        host = self.host(one)
+        if host.is_running and not host.is_paused:
+            self.cluster.impair(f"pause {host.name}", is_link=False)
+            host.pause()
+
+    @rule(one=HOSTS)
+    def resume(self, one: int) -> None:
+        """Resume a paused host."""
+        self.cluster.resume(self.host(one))
 
     @rule(one=HOSTS, other=HOSTS)
     def cut(self, one: int, other: int) -> None:
         """Drop all traffic from one node to another, in that direction only."""
-        self.link(one, other).is_cut = True
+        self.link(one, other, "drop all messages").is_cut = True
 
     @rule(one=HOSTS, other=HOSTS)
     def refuse(self, one: int, other: int) -> None:
         """Make sending from one node to another fail with an error."""
-        self.link(one, other).refuses = True
+        self.link(one, other, "fail every attempt to send").refuses = True
 
     @rule(one=HOSTS, other=HOSTS, seconds=st.sampled_from((0.5, 3.0, 20.0)))
     def delay(self, one: int, other: int, seconds: float) -> None:
         """Delay the datagrams from one node to another, so that other traffic overtakes them."""
-        self.link(one, other).delay_s = seconds
+        self.link(one, other, f"add {seconds:g} s of delay").delay_s = seconds
         self.cluster.late_s = max(self.cluster.late_s, seconds)
 
     @rule(one=HOSTS, other=HOSTS, count=st.integers(1, 5), twice=st.booleans())
     def lose(self, one: int, other: int, count: int, twice: bool) -> None:
         """Drop or duplicate the next datagrams on a link."""
-        link = self.link(one, other)
+        messages = "message" if count == 1 else f"{count} messages"
+        link = self.link(one, other, f"{'duplicate' if twice else 'drop'} the next {messages}")
         link.lose, link.double = (0, count) if twice else (count, 0)
 
     @rule(one=HOSTS)
     def kill(self, one: int) -> None:
         """Kill a node, unless it is the last one running."""
+        host = self.host(one)
         if len(self.cluster.running) > 1:
-            self.host(one).kill()
+            if host.is_running:
+                self.cluster.disturb(f"kill {host.name}")
+            host.kill()
 
     @rule(one=HOSTS, calm=st.booleans())
     def leave(self, one: int, calm: bool) -> None:
@@ -88,7 +147,7 @@ class Membership(FaultRules[Cluster]):
         if calm:
             self.cluster.announce_departure(member)
         else:
-            member.host.stop()
+            self.cluster.stop(member)
 
     @rule()
     def stranger(self) -> None:
@@ -98,28 +157,36 @@ class Membership(FaultRules[Cluster]):
     @rule(one=HOSTS, moves=st.booleans())
     def restart(self, one: int, moves: bool) -> None:
         """Kill and restart a node, possibly at a new address."""
-        member = self.member(one)
-        member.host.kill()
-        if moves:
-            member.host.move()
-        self.cluster.restart(member)
+        self.cluster.restart(self.member(one), moves=moves and self.features.moves)
 
     @rule(one=HOSTS, number=st.integers(0, 3))
     def hold_up(self, one: int, number: int) -> None:
         """Pause one task of a node while its other tasks continue."""
-        self.host(one).pause_task(number)
+        host = self.host(one)
+        if host.is_running:
+            self.cluster.impair(f"pause task {number} of {host.name}", is_link=False)
+            host.pause_task(number)
 
     @rule(one=HOSTS, seconds=st.sampled_from((-60.0, 60.0, -YEAR_S, 2.0 * YEAR_S)))
     def set_clock(self, one: int, seconds: float) -> None:
         """Move the wall clock of one host forward or back."""
-        self.host(one).skew_s += seconds
-        self.cluster.promises.clocks_were_set = True
+        self.cluster.set_clock(self.host(one), seconds)
 
-    def check_final_state(self) -> None:
-        """Require that the cluster converges and stays converged."""
-        self.cluster.settle()
-        self.cluster.run(NOTICED_S)
-        self.cluster.settle()
+    def teardown(self) -> None:
+        """Require that the cluster converges and stays converged, unless a step has failed."""
+        if not hasattr(self, "cluster"):
+            return
+        error = sys.exception()
+        try:
+            if error is self._outer_error or not isinstance(error, Exception):
+                self.cluster.finish()
+            else:
+                self.cluster.tell_failure(error)
+        except Exception as late:
+            self.cluster.tell_failure(late)
+            raise
+        finally:
+            self.cluster.close()
 
 
 class Clients(Membership):
@@ -130,37 +197,56 @@ class Clients(Membership):
         host = self.host(one)
         return host.is_running and not host.is_paused
 
+    def put(self, member: Member, key: str, size: int = 1, ttl_s: float | None = None) -> None:
+        """Write a key. Only an owned map gets large values and values that expire."""
+        if self.features.map != OWNED:
+            size, ttl_s = 1, None
+        value = self.cluster.promises.next_value(size)
+        text = f"{member.name} sets {key!r} to {describe(value)}"
+        if ttl_s is None:
+            self.cluster.tell(text)
+        else:
+            self.cluster.disturb(f"{text} for {ttl_s:g} s")
+        self.cluster.promises.write(member, key, size, ttl_s)
+
+    def remove(self, member: Member, key: str) -> None:
+        """Delete a key."""
+        self.cluster.tell(f"{member.name} deletes {key!r}")
+        self.cluster.promises.delete(member, key)
+
     @precondition(lambda self: self.cluster.running)
     @rule(one=HOSTS, key=KEYS, size=st.sampled_from((1, 2000)), ttl=st.sampled_from((None, 15.0)))
     def write(self, one: int, key: str, size: int, ttl: float | None) -> None:
         """Write a key. A large value is transferred separately from the gossip."""
         if self.can_write(one):
-            self.cluster.promises.write(self.member(one), key, size, ttl)
+            self.put(self.member(one), key, size, ttl)
 
     @rule(one=HOSTS, other=HOSTS, key=KEYS)
     def write_at_once(self, one: int, other: int, key: str) -> None:
         """Write one key on two nodes in the same millisecond."""
         for number in (one, other):
             if self.can_write(number):
-                self.cluster.promises.write(self.member(number), key, 1)
+                self.put(self.member(number), key)
 
     @rule(one=HOSTS, key=KEYS, moves=st.booleans())
     def fail_early(self, one: int, key: str, moves: bool) -> None:
         """Restart a node twice in quick succession, writing a key in each incarnation."""
         self.restart(one, moves)
-        self.cluster.promises.write(self.member(one), key, 1)
+        self.put(self.member(one), key)
         self.cluster.run(0.2)
         self.restart(one, moves)
-        self.cluster.promises.write(self.member(one), key, 2000 if moves else 1)
+        self.put(self.member(one), key, 2000 if moves else 1)
 
     @rule(one=HOSTS, key=KEYS)
     def delete(self, one: int, key: str) -> None:
         """Delete a key, regardless of which node wrote it."""
         if self.can_write(one):
-            self.cluster.promises.delete(self.member(one), key)
+            self.remove(self.member(one), key)
 
-    def fill(self, member: Member, numbers: Iterable[int], size: int) -> None:
+    def fill(self, member: Member, numbers: Sequence[int], size: int) -> None:
         """Write a key for each number."""
+        keys = f"'many-{numbers[0]}' to 'many-{numbers[-1]}'"
+        self.cluster.tell(f"{member.name} sets the keys {keys} to values of {size} or more bytes")
         for number in numbers:
             self.cluster.promises.write(member, f"many-{number}", size)
 

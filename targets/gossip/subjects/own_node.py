@@ -1,0 +1,218 @@
+"""Runs the user's node on a simulated host, whichever of the two shapes it has."""
+
+from __future__ import annotations
+
+import asyncio
+import copy
+import inspect
+import time
+from collections.abc import Collection, Iterable, Mapping
+from typing import Any, Final
+
+from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
+from fuzzfarm.targets.gossip.interface import OWNED, Features
+from fuzzfarm.targets.gossip.subjects.binding import Bound, ShapeError, method
+from fuzzfarm.targets.toolkit.oracles import Violation, shown
+from fuzzfarm.targets.toolkit.results import RejectionError
+from fuzzfarm.targets.toolkit.world.hosts import Host
+
+_PORT: Final = 1
+_NOW: Final = ("now", "now_ms")
+_MADE_WITH: Final = ("host", "name", "address", "seeds", "generation", "rng", "send", "clock")
+_TICK: Final = ("tick", "on_tick", "step")
+_RECEIVE: Final = ("receive", "handle", "handle_message", "on_message")
+_MEMBERS: Final = ("live_members", "alive_members", "live_nodes", "alive_nodes", "members")
+"""The names of the view, in order of preference, because `members` may include the dead."""
+
+
+class _Envelope(bytes):
+    """An empty datagram that carries any object."""
+
+    sender: str
+    message: object
+
+
+class OwnNode(asyncio.DatagramProtocol):
+    """The user's node, with the clock, the timer and the socket that a node without I/O needs."""
+
+    def __init__(
+        self,
+        code: Code,
+        features: Features,
+        host: Host,
+        join: tuple[str, ...],
+        secret: bytes = b"fuzzfarm",
+    ) -> None:
+        """Create the node. Raise ShapeError if it lacks something that its features need."""
+        self._code, self._features, self._host = code, features, host
+        self._network = host.world.network
+        node = self._node = self._create(join, secret)
+        self._is_plain = not inspect.iscoroutinefunction(getattr(node, "run", None)) or any(
+            callable(getattr(node, name, None)) for name in _TICK[:1]
+        )
+        if self._is_plain:
+            self._tick = method(node, _TICK, _NOW, ("now",))
+            self._receive = method(node, _RECEIVE, ("data", "sender", *_NOW), ("data",))
+            self._leave = method(node, ("leave",), _NOW) if features.leaves_within else None
+        view = next((name for name in _MEMBERS if hasattr(node, name)), "members")
+        is_attribute = hasattr(node, view) and not callable(getattr(node, view))
+        self._view = (
+            (lambda _: getattr(node, view)) if is_attribute else method(node, (view,), _NOW, _NOW)
+        )
+        if features.map:
+            self.store = _Store(self, node if hasattr(node, "set") else node.store, features)
+
+    def _create(self, join: tuple[str, ...], secret: bytes) -> Any:
+        host, factory = self._host, self._code.function
+        roles = (*_MADE_WITH, "secret", *_NOW)
+        has_sockets = not hasattr(factory, "tick") and (
+            inspect.iscoroutinefunction(getattr(factory, "run", None))
+            or "host" in inspect.signature(factory).parameters
+        )
+        make = Bound(factory, roles, ("host" if has_sockets else "name", "seeds"))
+        if self._features.secret and not make.takes("secret"):
+            raise ShapeError("the feature secret needs a parameter `secret`")
+        if not has_sockets and make.takes("address") and not make.takes("name"):
+            make = Bound(factory, roles, ("seeds",))
+        seeds = join if has_sockets else [self._name_of(address) for address in join]
+        kinds = (frozenset, set, tuple)
+        kind = next((it for it in kinds if it.__name__ in make.hint("seeds")), list)
+        values = {
+            "host": host.address if "str" in make.hint("host") else host,
+            "name": host.name,
+            "address": host.address if has_sockets else host.name,
+            "seeds": kind(seeds),
+            # This outgrows an incarnation number that the node has raised itself.
+            "generation": round(1000 * host.monotonic()) + host.lives,
+            "rng": host.random,
+            "send": self._send,
+            "clock": time.time,
+            "secret": secret.decode() if "str" in make.hint("secret") else secret,
+        }
+        return self.call(make, **values)
+
+    def call(self, function: Any, **values: object) -> Any:
+        """Call a bound function from outside the world, as the host's program would."""
+        outer = asyncio._get_running_loop()
+        asyncio._set_running_loop(self._host.world.loop)  # the node may create a task
+        try:
+            return self._host.do(function, self._now() | values)
+        finally:
+            asyncio._set_running_loop(outer)
+
+    def _now(self) -> dict[str, object]:
+        now_s = self._host.time()
+        return {"now": now_s, "now_ms": round(1000 * now_s)}
+
+    def probe(self) -> None:
+        """Raise an exception if the results of the node's methods have another shape."""
+        if self._is_plain:
+            _pairs(self.call(self._tick))
+        else:
+            self._host.world.run(0.0)
+        self.members()
+
+    def members(self) -> dict[str, bool]:
+        """Return whether each known member is considered alive. A node need not list itself."""
+        view = self.call(self._view)
+        if isinstance(view, Iterable) and not isinstance(view, Mapping | str | bytes):
+            view = dict.fromkeys(view, True)
+        if not isinstance(view, Mapping) or any(type(it) is not bool for it in view.values()):
+            raise Violation("gossip: the members are no names, or names with a bool", shown(view))
+        return {self._host.name: True} | {self._name_of(it): view[it] for it in view}
+
+    def _name_of(self, member: object) -> str:
+        """Return the name of the host that a name or an address, with or without a port, means."""
+        text = str(member[0] if isinstance(member, tuple) else member).partition(":")[0]
+        names = self._network.names
+        return text if text in names else next((it for it in names if names[it] == text), text)
+
+    async def run(self) -> None:
+        """Take part in the cluster until cancelled."""
+        if not self._is_plain:
+            await self._node.run()
+            await asyncio.Event().wait()  # `run` may only have started the node's tasks
+        self._network.bind(self, (self._host.address, _PORT), None)
+        try:
+            await asyncio.sleep(self._features.tick * self._host.random.random())
+            while True:
+                self.send_all(self._tick(self._now()))
+                await asyncio.sleep(self._features.tick)
+        except asyncio.CancelledError:
+            if self._leave is not None:
+                self.send_all(self._leave(self._now()))
+            raise
+
+    def datagram_received(self, data: Any, _address: object) -> None:
+        """Pass a message to a node without I/O, which may reject it."""
+        values = self._now() | {"data": copy.deepcopy(data.message), "sender": data.sender}
+        try:
+            replies = self._code.call(self._receive, values)
+        except RejectionError:
+            return
+        if not isinstance(replies, bool):
+            self.send_all(replies)
+
+    def send_all(self, messages: object) -> None:
+        """Send the messages that a method has returned."""
+        for peer, message in _pairs(messages):
+            self._send(peer, message)
+
+    def _send(self, peer: str, message: object) -> None:
+        address = self._network.names.get(peer)
+        if address is None or self._network.way(self._host.address, address).refuses:
+            return
+        envelope = _Envelope()
+        envelope.sender, envelope.message = self._host.name, copy.deepcopy(message)
+        self._network.send((self._host.address, _PORT), (address, _PORT), envelope)
+
+
+def _pairs(messages: Any) -> Collection[tuple[str, object]]:
+    """Return a method's result as (peer, data) pairs. Raise a violation if it is something else."""
+    if messages is None:
+        return ()
+    if isinstance(messages, Iterable) and not isinstance(messages, str | bytes):
+        pairs = list(messages.items() if isinstance(messages, Mapping) else messages)
+        if all(
+            isinstance(it, tuple | list) and len(it) == 2 and isinstance(it[0], str) for it in pairs
+        ):
+            return pairs
+    raise Violation("gossip: the messages to send are no (peer, data) pairs", shown(messages))
+
+
+class _Store:
+    """The user's map. Its values are text, unless `set` has the type hint `bytes` for them."""
+
+    def __init__(self, node: OwnNode, store: object, features: Features) -> None:
+        self._node = node
+        timed = ("ttl",) if features.map == OWNED else ()
+        self._set = method(store, ("set",), ("key", "value", *timed, *_NOW), ("key", "value"))
+        self._get = method(store, ("get",), ("key", *_NOW), ("key",))
+        self._delete = method(store, ("delete",), ("key", *_NOW), ("key",))
+        if timed and not self._set.takes("ttl"):
+            raise ShapeError("an owned map needs set(key, value, ttl)")
+
+    def set(self, key: str, value: bytes, ttl_s: float | None = None) -> None:
+        given = value if "bytes" in self._set.hint("value") else value.decode()
+        self._spread(self._node.call(self._set, key=key, value=given, ttl=ttl_s))
+
+    def delete(self, key: str) -> None:
+        try:
+            self._spread(self._node.call(self._delete, key=key))
+        except KeyError as error:
+            if error.args != (key,):
+                raise
+
+    def get(self, key: str) -> bytes | None:
+        try:
+            value = self._node.call(self._get, key=key)
+        except KeyError as error:
+            if error.args != (key,):
+                raise
+            return None
+        return value if value is None or isinstance(value, bytes) else str(value).encode()
+
+    def _spread(self, result: object) -> None:
+        """Send the messages of a write, which may instead return a version or a flag."""
+        if isinstance(result, list) or inspect.isgenerator(result):
+            self._node.send_all(result)
