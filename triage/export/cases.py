@@ -143,12 +143,14 @@ def case_of(
         )
     is_server = pattern.subject == server_subjects.SUBJECT and bool(subject.describe)
     is_repeatable = not engine_of(check).capabilities.repeats_trials
+    if subject.of_target:
+        (item,) = select([crash.example.selection.partition("==")[0]], registry)
+        subject = item.subject
     if engine_of(check).inputs.is_choices and not front_ends.named(found.name).generates_calls:
         case = Case(crash, pattern, found, cast("Fuzz", check), subject)
         return _with_examples(case, registry, home or open_home(default_root()), shared)
     if subject.of_target:
-        (item,) = select([crash.example.selection.partition("==")[0]], registry)
-        return Case(crash, pattern, found, cast("Fuzz", check), item.subject)
+        return Case(crash, pattern, found, cast("Fuzz", check), subject)
     if found.runs_named_code and not is_server and is_repeatable:
         return _named_case(crash, pattern, registry, home)
     if what := engine_of(check).not_exportable:
@@ -165,7 +167,8 @@ def case_of(
 def _with_examples(case: Case, registry: Registry, home: Home, shared: Replayers | None) -> Case:
     """Return the case of a Hypothesis test with its examples, which takes a replay."""
     crash = case.crash
-    if not case.is_of_suite and (case.found.built_in or case.subject.describe):
+    is_own = case.is_of_suite or case.subject.of_target
+    if not is_own and (case.found.built_in or case.subject.describe):
         raise not_exportable(crash, "it is a Hypothesis test case of a built-in target or a server")
     if case.detector:
         raise not_exportable(crash, f"only fuzzfarm's detector for {case.detector} shows it")
