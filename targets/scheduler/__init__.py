@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from fuzzfarm.targets.scheduler.reference.faults import FAULTS
-from fuzzfarm.targets.toolkit.kinds import Machine, Property, Subject, Target
+from fuzzfarm.targets.toolkit.kinds import CODE, Machine, Property, Subject, Target, code_subject
 
 ME: Final = "fuzzfarm.targets.scheduler"
 QUESTIONS: Final = f"{ME}.inputs.questions:strategy"
@@ -54,12 +54,14 @@ TARGET = Target(
             instrument=("cron_descriptor",),
             requires=("cron-descriptor>=1.2",),
         ),
+        CODE: code_subject("scheduler", "your scheduler, or your function for the next time"),
     },
     checks={
         "parse": Property(
             strategy=f"{ME}.checks.parse:strategy",
             check=f"{ME}.checks.parse:check",
             summary="parsing agrees with a strict grammar and raises only documented errors",
+            subjects=("reference", "croniter", "cronsim", "apscheduler", "cron-descriptor"),
         ),
         "next": Property(
             strategy=QUESTIONS,
@@ -134,6 +136,15 @@ TARGET = Target(
             summary="each scheduled run fires exactly once across job changes and crashes",
             subjects=("reference", "apscheduler"),
             weight=2.0,
+        ),
+        "due": Machine(
+            machine=f"{ME}.checks.due.machines:machine",
+            summary="a job runs when its expression is due, and at no other time",
+            subjects=("reference", CODE),
+            steps=20,
+            # A correct search may try each minute of the four years up to a leap day.
+            timeout_s=60.0,
+            weight=0.5,
         ),
     },
     faults=FAULTS,

@@ -1,15 +1,91 @@
-"""The interface of a subject of this target, which parses cron expressions and finds matches."""
+"""The interface of a subject of this target.
+
+Your code is a `NextTime` function or a `Scheduler`, and may declare `Features`. The built-in cron
+libraries also provide `Cron`, for the checks that need to know their whole dialect.
+"""
 
 from __future__ import annotations
 
 import dataclasses
 import datetime
 import functools
-from collections.abc import Callable
-from typing import TYPE_CHECKING, Final
+from collections.abc import Callable, Iterable, Mapping
+from typing import TYPE_CHECKING, Final, Protocol
+
+from fuzzfarm.targets.toolkit.features import feature
 
 if TYPE_CHECKING:  # pragma: no cover - the dialect is plain data of the cron side
+    from hypothesis.stateful import RuleBasedStateMachine
+
+    from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
     from fuzzfarm.targets.scheduler.checks.cron.dialects import Dialect
+
+NextTime = Callable[[str, datetime.datetime], datetime.datetime | None]
+"""A function that returns the first match of an expression after a time, in that time's zone."""
+
+
+class Scheduler(Protocol):
+    """A scheduler of named cron jobs. `now` is in UTC, and equals the virtual clock."""
+
+    def add(self, name: str, expression: str, now: datetime.datetime, zone: str) -> None:
+        """Add a job with an unused name. The zone is `UTC` unless `zones` is declared."""
+
+    def remove(self, name: str) -> None:
+        """Remove an existing job."""
+
+    def run_due(self, now: datetime.datetime) -> Iterable[str]:
+        """Run the jobs that are due, and return the job's name for each run."""
+
+
+class Pausing(Protocol):
+    """The optional methods of a scheduler that can pause a job."""
+
+    def pause(self, name: str) -> None:
+        """Stop an active job from running."""
+
+    def resume(self, name: str, now: datetime.datetime) -> None:
+        """Let a paused job run again."""
+
+
+class Restarting(Protocol):
+    """The optional method of a scheduler that saves its jobs."""
+
+    def restart(self, now: datetime.datetime) -> None:
+        """Discard the state in memory, and load the saved state."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Features:
+    """The points on which correct schedulers differ. The defaults allow every common choice."""
+
+    missed: str = feature("", choices=("once", "all", "skip"))
+    """Whether a late tick makes up for missed runs with one run, with all of them, or with none."""
+    grace_s: float = feature(1.0)
+    """The seconds after a due time for which a tick is not late."""
+    days: str = feature("", "two restricted day fields", "either", ("either", "both"))
+    """Whether a day must match one of two restricted day fields, or both."""
+    syntax: tuple[str, ...] = feature(
+        (), "further syntax", ["names"], ("names", "sunday-7", "open-steps", "wrapping-ranges")
+    )
+    """The accepted terms among `jan` and `mon`, `7` for Sunday, `5/15`, and `22-2`."""
+    weekday_zero: str = feature("sunday", choices=("sunday", "monday"))
+    """The weekday that has the number 0."""
+    zones: bool = feature(False, "time zones")
+    """Whether expressions can apply in time zones other than UTC."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Parts:
+    """A subject of the check `due`. It has either `scheduler` or `next_time`."""
+
+    features: Features
+    scheduler: Callable[[Timeline], Scheduler] | None = None
+    """The function that creates a scheduler without jobs."""
+    next_time: Callable[[Timeline], NextTime] | None = None
+    """The function that returns the subject's function."""
+    names: Mapping[str, str] = dataclasses.field(default_factory=dict)
+    """The subject's own name for each method that it has, or for `next_time`."""
+    is_asynchronous: bool = False
 
 
 LIBRARIES: Final = ("zoneinfo", "pytz", "dateutil")
@@ -99,6 +175,10 @@ class Cron:
     """The package's version as numbers, or empty for the reference scheduler."""
     package: object = None
     """The imported package, for checks of features that only this subject has."""
+    jobs: Callable[[], type[RuleBasedStateMachine]] | None = None
+    """The function that returns the machine of the check `jobs`, with the subject's own model."""
+    parts: Parts | None = None
+    """The subject as the check `due` uses it."""
 
 
 MEANINGFUL: Final = (

@@ -168,6 +168,7 @@ _SORTED = {
     "path.servers": "path.subjects",
     "resp.implementation": "resp.interface",
     "scheduler.implementation": "scheduler.interface",
+    "scheduler.machine.durable": "scheduler.subjects.reference_machine",
     "scheduler.machine.ours": "scheduler.subjects.reference_jobs",
     "scheduler.machine.theirs": "scheduler.subjects.apscheduler_jobs",
     "sql.implementation": "sql.interface",

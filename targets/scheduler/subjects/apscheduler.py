@@ -8,6 +8,7 @@ from typing import Any, Final
 from fuzzfarm.targets.scheduler.checks.cron.dialects import APSCHEDULER
 from fuzzfarm.targets.scheduler.interface import Cron, Options, Question, Refused
 from fuzzfarm.targets.scheduler.subjects import zones
+from fuzzfarm.targets.scheduler.subjects.apscheduler_jobs import machine
 from fuzzfarm.targets.scheduler.subjects.releases import release_of
 
 _MICROSECOND: Final = datetime.timedelta(microseconds=1)
@@ -28,6 +29,7 @@ def subject() -> Cron:
         modules=("apscheduler",),
         release=adapter.release,
         package=apscheduler,
+        jobs=machine,
     )
 
 

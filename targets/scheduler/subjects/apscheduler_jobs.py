@@ -33,6 +33,7 @@ from fuzzfarm.targets.scheduler.checks.machine.operations import (
     UpdateText,
     View,
 )
+from fuzzfarm.targets.scheduler.checks.machine.steps import Jobs
 from fuzzfarm.targets.scheduler.checks.machine.strategies import zone_changing_near
 from fuzzfarm.targets.scheduler.checks.machine.timetable import Part, Timetable
 from fuzzfarm.targets.scheduler.subjects import zones
@@ -41,6 +42,11 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 
 _EPOCH: Final = datetime.datetime(1970, 1, 1, tzinfo=datetime.UTC)
 _WEEKDAYS: Final = ("sun", "mon", "tue", "wed", "thu", "fri", "sat")
+
+
+def machine() -> type[Jobs]:
+    """Return the state machine of the check `jobs` for APScheduler."""
+    return type("JobsOfApscheduler", (Jobs,), {"model": ApsModel(), "make": Theirs})
 
 
 class ApsModel(Model):

@@ -10,6 +10,8 @@ from fuzzfarm.targets.scheduler.interface import Cron, Options, Question, Refuse
 from fuzzfarm.targets.scheduler.reference import cron
 from fuzzfarm.targets.scheduler.reference.errors import CronError, NoMatch
 from fuzzfarm.targets.scheduler.reference.faults import planted
+from fuzzfarm.targets.scheduler.subjects.reference_due import PARTS
+from fuzzfarm.targets.scheduler.subjects.reference_machine import machine
 
 _UTC: Final = datetime.UTC
 
@@ -26,6 +28,8 @@ def subject() -> Cron:
         matches=adapter.matches,
         to_the_second=True,
         modules=("fuzzfarm.targets.scheduler.reference",),
+        jobs=machine,
+        parts=PARTS,
     )
 
 

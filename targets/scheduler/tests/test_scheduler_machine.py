@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import types
-
 import pytest
 
 from fuzzfarm.targets.scheduler.checks.machine.disk import Death, Died, MemoryDisk
@@ -11,15 +9,16 @@ from fuzzfarm.targets.scheduler.checks.machine.jobs import machine
 from fuzzfarm.targets.scheduler.checks.machine.model import Known, Model
 from fuzzfarm.targets.scheduler.checks.machine.operations import Add, Fired, Outcome, Pause, Tick
 from fuzzfarm.targets.scheduler.checks.machine.timetable import Part, Timetable
+from fuzzfarm.targets.scheduler.interface import Cron
 from fuzzfarm.targets.scheduler.reference.errors import SchedulerError
 from fuzzfarm.targets.scheduler.reference.faults import FAULTS, JOBS
 from fuzzfarm.targets.scheduler.reference.store import COPIES, Job, Store
+from fuzzfarm.targets.scheduler.subjects import apscheduler, reference
 from fuzzfarm.targets.tests import machines
 from fuzzfarm.targets.toolkit import faults
 from fuzzfarm.targets.toolkit.oracles import Violation
 
-REFERENCE = types.SimpleNamespace(name="reference")
-APSCHEDULER = types.SimpleNamespace(name="apscheduler")
+REFERENCE = reference.subject()
 FROM_THE_FIELDS = (
     *("keeps-seconds", "skips-january", "searches-on", "empty-part", "leap-by-four"),
     *("gap-never", "overlap-twice"),
@@ -34,7 +33,7 @@ About a third of the seeds find the rarest bugs.
 """
 
 
-def run(subject: types.SimpleNamespace, examples: int, start: int = 1) -> None:
+def run(subject: Cron, examples: int, start: int = 1) -> None:
     """Run `examples` deterministic step sequences from the seed `start`."""
     machines.run(machine(subject), examples, start)
 
@@ -64,7 +63,7 @@ def test_the_reference_passes() -> None:
 @pytest.mark.integration
 def test_apscheduler_behaves_as_documented() -> None:
     pytest.importorskip("apscheduler")
-    run(APSCHEDULER, 40)
+    run(apscheduler.subject(), 40)
 
 
 def part(text: str, *values: int) -> Part:

@@ -123,6 +123,18 @@ def word(operation: Operation) -> str:
     return _TEXTS.get(type(operation), type(operation).__name__.lower())
 
 
+def as_call(operation: Operation) -> str:
+    """Return an operation as a story shows it, such as `add('a', '0 * * * *')`."""
+    arguments = []
+    for field in dataclasses.fields(operation):
+        value = getattr(operation, field.name)
+        if isinstance(value, Timetable):
+            arguments += [value.text] if value.zone == "UTC" else [value.text, value.zone]
+        elif value != field.default:
+            arguments.append(value)
+    return f"{word(operation)}({', '.join(map(repr, arguments))})"
+
+
 def beside(operation: Operation, other: Operation) -> Operation:
     """Return `operation` redirected to the job of `other`, if both operations apply to a job."""
     if isinstance(operation, Finish | Carry | Tick) or isinstance(other, Finish | Carry | Tick):

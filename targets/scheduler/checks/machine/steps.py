@@ -22,10 +22,13 @@ from fuzzfarm.targets.scheduler.checks.machine.operations import (
     Tick,
     Update,
     View,
+    as_call,
     word,
 )
 from fuzzfarm.targets.scheduler.checks.machine.timetable import Timetable
 from fuzzfarm.targets.scheduler.checks.messages import violation
+from fuzzfarm.targets.scheduler.inputs.portable import text_of
+from fuzzfarm.targets.toolkit import stories
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 _UNSAID: Final = ("text", "last_s", "runs")
@@ -162,10 +165,19 @@ class Jobs(RuleBasedStateMachine):
         """Run one operation on both the subject and the model, and compare the outcomes."""
         world, expected = self.model.step(self.world, operation, self.subject.now_s())
         self.last = word(operation)
+        self.narrate_call(operation, ticker)
         found = self.subject.do(operation, ticker)
         self.compare_outcomes(expected, found)
         self.note(operation, found.fired)
         self.world = world
+
+    def narrate(self, event: str) -> None:
+        """Add an event to the story of the test case."""
+        stories.add(text_of(self.subject.now_s()), event)
+
+    def narrate_call(self, operation: Operation, ticker: int, circumstance: str = "") -> None:
+        """Add an operation to the story of the test case."""
+        self.narrate(as_call(operation) + " on the second instance" * ticker + circumstance)
 
     def note(self, operation: Operation, fired: tuple[Fired, ...]) -> None:
         """Record the slots that fired. Forget a job's slots when the model lets it repeat them."""
@@ -228,6 +240,8 @@ class Jobs(RuleBasedStateMachine):
             for field in ("enabled", "text", "next_s", "last_s", "runs"):
                 wanted, shown = getattr(view, field), getattr(found[name], field)
                 if wanted != shown and not (shown is None and field in _UNSAID):
+                    if field.endswith("_s"):
+                        wanted, shown = (it and text_of(it) for it in (wanted, shown))
                     raise violation(
                         f"{where}: {field} is wrong",
                         f"job {name!r} {self.describe()}",
@@ -238,4 +252,4 @@ class Jobs(RuleBasedStateMachine):
     def describe(self) -> str:
         """Return the current time and jobs as text for the details of a violation."""
         jobs = [f"{name}: {job.timetable.describe}" for name, job in self.world.items()]
-        return f"at {self.subject.now_s()} with {jobs}"
+        return f"at {text_of(self.subject.now_s())} with {jobs}"

@@ -9,7 +9,7 @@ from hypothesis.stateful import precondition, rule
 
 from fuzzfarm.targets.scheduler.checks.machine import strategies as draw
 from fuzzfarm.targets.scheduler.checks.machine.disk import Death, Died
-from fuzzfarm.targets.scheduler.checks.machine.model import World
+from fuzzfarm.targets.scheduler.checks.machine.model import Model, World
 from fuzzfarm.targets.scheduler.checks.machine.operations import Operation, Outcome, beside, word
 from fuzzfarm.targets.scheduler.checks.machine.steps import Jobs
 from fuzzfarm.targets.scheduler.checks.machine.strategies import Damage
@@ -18,6 +18,11 @@ from fuzzfarm.targets.scheduler.reference.errors import Busy, SchedulerError
 from fuzzfarm.targets.scheduler.reference.store import COPIES
 from fuzzfarm.targets.scheduler.subjects.reference_jobs import Ours
 from fuzzfarm.targets.toolkit.oracles import Violation
+
+
+def machine() -> type[Jobs]:
+    """Return the state machine of the check `jobs` for the reference."""
+    return type("JobsOfReference", (DurableJobs,), {"model": Model(), "make": Ours})
 
 
 class DurableJobs(Jobs):
@@ -33,6 +38,7 @@ class DurableJobs(Jobs):
     def restart(self) -> None:
         """Restart the scheduler, so that only the saved state remains."""
         self.last = "restart"
+        self.narrate("restart")
         self.ours.restart()
         self.readable()
 
@@ -44,6 +50,7 @@ class DurableJobs(Jobs):
         self.last = word(operation)
         self.ours.disk.begin()
         self.ours.disk.death = death
+        self.narrate_call(operation, ticker, f", with a crash as in {death}")
         before = len(self.ours.fired)
         try:
             found = self.ours.do(operation, ticker)
@@ -59,6 +66,7 @@ class DurableJobs(Jobs):
     def lose_power(self, death: Death) -> None:
         """Cut the power. All completed operations must survive."""
         self.last = "a loss of power"
+        self.narrate("the power fails, and the scheduler restarts")
         self.ours.disk.lose(death)
         self.ours.restart()
         self.readable()
@@ -68,6 +76,7 @@ class DurableJobs(Jobs):
         """Cut the power right after an operation, before any read. The operation must survive."""
         self.do(self.drawn(data, late=True), ticker)
         self.last = f"{self.last} and a loss of power"
+        self.narrate("the power fails at once, and the scheduler restarts")
         self.ours.disk.lose(death)
         self.ours.restart()
         self.readable()
@@ -83,6 +92,9 @@ class DurableJobs(Jobs):
         if held is None:
             return
         self.last = f"{self.last} and damage"
+        self.narrate(f"{copy} is damaged ({damage[0]}), and the scheduler restarts")
+        if full:
+            self.narrate("the disk is full")
         self.ours.disk.damage(copy, draw.damaged(held, damage))
         self.ours.restart()
         self.ours.disk.full_at = 0 if full else None
@@ -95,6 +107,7 @@ class DurableJobs(Jobs):
         operation = self.drawn(data, late=True)
         self.ours.disk.begin()
         self.ours.disk.meanwhile = (step, self.look)
+        self.narrate("the second instance reads the jobs during the next call")
         self.do(operation, 0)
         self.ours.disk.begin()
 
@@ -111,6 +124,7 @@ class DurableJobs(Jobs):
         self.last = word(operation)
         self.ours.disk.begin()
         self.ours.disk.full_at = at
+        self.narrate_call(operation, ticker, ", while the disk fills up")
         before = len(self.ours.fired)
         found = self.ours.do(operation, ticker)
         self.ours.disk.begin()
@@ -135,6 +149,8 @@ class DurableJobs(Jobs):
             inner = beside(inner, outer)
         early: list[Outcome] = []
         self.last = "two operations at once"
+        self.narrate_call(outer, 0)
+        self.narrate_call(inner, 1, ", at the same time")
         self.ours.disk.begin()
         self.ours.disk.meanwhile = (step, lambda: early.append(self.ours.do(inner, 1)))
         first = self.ours.do(outer, 0)
@@ -168,6 +184,7 @@ class DurableJobs(Jobs):
         if data is None:
             return
         self.last = "damage"
+        self.narrate(f"{copy} is damaged ({damage[0]})" + ", and the scheduler restarts" * restarts)
         self.ours.disk.damage(copy, draw.damaged(data, damage))
         if restarts:
             self.ours.restart()
@@ -187,6 +204,7 @@ class DurableJobs(Jobs):
             bad.append(draw.damaged(held or b"", damage))
             disk.damage(copy, bad[-1])
         self.ours.restart()
+        self.narrate_call(operation, 0, ", while both copies of the job file are damaged")
         found = self.ours.do(operation, 0)
         self.last = "damage of both copies"
         if found.error != "corrupt" or [disk.file(copy) for copy in COPIES] != bad:

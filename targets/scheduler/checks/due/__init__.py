@@ -1,0 +1,1 @@
+"""The check `due`, which demands only what every correct scheduler does."""

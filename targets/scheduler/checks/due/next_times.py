@@ -1,0 +1,94 @@
+"""The state machine for a function that returns the next time of an expression."""
+
+from __future__ import annotations
+
+import datetime
+from typing import ClassVar
+
+from hypothesis import strategies as st
+from hypothesis.stateful import RuleBasedStateMachine, precondition, rule
+
+from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
+from fuzzfarm.targets.scheduler.checks.cron.reading import read
+from fuzzfarm.targets.scheduler.checks.due.blame import blamed, rejected
+from fuzzfarm.targets.scheduler.checks.due.model import slots
+from fuzzfarm.targets.scheduler.checks.walk import follow
+from fuzzfarm.targets.scheduler.inputs import portable
+from fuzzfarm.targets.scheduler.inputs.portable import moment_of, text_of
+from fuzzfarm.targets.scheduler.interface import Parts, Question
+from fuzzfarm.targets.toolkit import stories
+from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.results import RejectionError
+
+
+class NextTimes(RuleBasedStateMachine):
+    """A machine that asks for the next time, and asks again from around each answer."""
+
+    parts: ClassVar[Parts]
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.expression, self.zone, self.answer_s = "* * * * *", "UTC", 0.0
+
+    @rule(data=st.data())
+    def ask(self, data: st.DataObject) -> None:
+        """Ask about a new expression. The answer must not depend on earlier questions."""
+        self.expression, self.zone = data.draw(portable.jobs(self.parts.features))
+        self.check(portable.seconds_of(data.draw(portable.starts(self.parts.features))))
+
+    @precondition(lambda self: 0 < self.answer_s < portable.END_S)
+    @rule(delay_s=portable.DELAYS)
+    def ask_again(self, delay_s: float) -> None:
+        """Ask about the same expression at, or near, the previous answer."""
+        self.check(self.answer_s + delay_s)
+
+    def check(self, after_s: float) -> None:
+        """Raise a violation unless the subject returns the first match after this time."""
+        after, name = moment_of(after_s, self.zone), self.parts.names["next_time"]
+        when = text_of(after_s, self.zone) + ("" if self.zone == "UTC" else f" in {self.zone}")
+        call, outcome = f"{name}({self.expression!r})", ""
+        try:
+            answer = self.answer(after)
+            outcome = f" returns {answer and text_of(answer.timestamp(), self.zone)}"
+        except RejectionError as rejection:
+            raise rejected("a valid expression is rejected", call, rejection) from rejection
+        finally:
+            stories.add(when, call + outcome)
+        if answer is None or not self.is_right(after, answer):
+            expected = next(slots(self.expression, self.zone, self.parts.features, after_s))
+            violation = Violation(
+                f"due: the next time is wrong{', but not in UTC' * self.needs_zone(after)}",
+                f"{self.expression!r} after {when}",
+                expected=text_of(expected.at_s, self.zone),
+                actual=answer and text_of(answer.timestamp(), self.zone),
+            )
+            raise blamed(self.parts, self.expression, violation)
+        self.answer_s = answer.timestamp()
+
+    def answer(self, after: datetime.datetime) -> datetime.datetime | None:
+        """Return the subject's answer, which it gives while the clock shows `after`."""
+        assert self.parts.next_time is not None
+        is_asynchronous = self.parts.is_asynchronous
+        with Timeline(begin_s=after.timestamp(), is_asynchronous=is_asynchronous) as timeline:
+            return self.parts.next_time(timeline)(self.expression, after)
+
+    def is_right(self, after: datetime.datetime, answer: datetime.datetime) -> bool:
+        """Return whether the oracle of the check `next` accepts an answer."""
+        dialect = portable.dialect_of(self.parts.features)
+        question, reading = Question(self.expression, after), read(self.expression, dialect)
+        try:
+            follow(question, reading, (answer,), dialect, ("next", True))
+        except Violation:
+            return False
+        return True
+
+    def needs_zone(self, after: datetime.datetime) -> bool:
+        """Return whether the answer is right for the same wall-clock time in UTC."""
+        if self.zone == "UTC":
+            return False
+        plain = after.replace(tzinfo=datetime.UTC, fold=0)
+        try:
+            answer = self.answer(plain)
+        except Exception:  # this is a different bug, which other inputs will report
+            return False
+        return answer is not None and self.is_right(plain, answer)

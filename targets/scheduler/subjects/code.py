@@ -1,0 +1,259 @@
+"""The adapter of the user's own code, which is selected as `scheduler@MODULE:NAME`.
+
+Signatures show which arguments the code takes, and samples show how it represents a time.
+"""
+
+from __future__ import annotations
+
+import datetime
+import functools
+import inspect
+from collections.abc import Callable, Generator, Iterable, Mapping
+from typing import Any, Final
+
+from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
+from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline, imported
+from fuzzfarm.targets.scheduler.inputs.portable import moment_of
+from fuzzfarm.targets.scheduler.interface import Features, NextTime, Parts
+from fuzzfarm.targets.scheduler.subjects.code_calls import FORMS, Call, in_form
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit import remarks
+from fuzzfarm.targets.toolkit.oracles import Violation, shown
+
+SHAPES: Final = (
+    "next_time(expression, after), which returns a time",
+    "a method like Cron(expression).next_time(after), named as MODULE:Cron.next_time",
+    "a class with add(name, expression), remove(name) and run_due(), which returns the names of "
+    "the jobs that run or calls their callbacks; each method may also take `now`",
+)
+_METHODS: Final = {
+    "add": ("add", "add_job", "schedule", "register", "add_task"),
+    "remove": ("remove", "remove_job", "unschedule", "cancel", "unregister", "remove_task"),
+    "run_due": ("run_due", "run_pending", "tick", "due_jobs", "pop_due", "due", "poll"),
+    "pause": ("pause", "pause_job", "disable", "disable_job"),
+    "resume": ("resume", "resume_job", "enable", "enable_job"),
+    "restart": ("restart",),
+}
+"""The usual names of each method of the interface."""
+_ROLES: Final = {"add": ("name", "expression", "now"), "run_due": ("now",), "restart": ("now",)}
+"""The roles of a method's required parameters in order, unless they are `name` and `now`."""
+_SAMPLE: Final = "* * * * *"
+_SAMPLE_S: Final = 1_709_294_430  # 2024-03-01 12:00:30
+_LONGEST_DELAY_S: Final = 10**9
+"""The number above which a result is a timestamp, rather than the seconds to wait."""
+
+
+def adapt(settings: Mapping[str, Any]) -> Parts:
+    """Return the user's code as a subject. Raise FarmError if it has no known shape."""
+    code = imported(settings)
+    features = code.features(Features)
+    parts = (_scheduler if inspect.isclass(code.function) else _function)(code, features)
+    if parts is None:
+        raise code.wrong_shape("scheduler", SHAPES)
+    return parts
+
+
+def _forms(calls: Iterable[Call]) -> tuple[str, ...]:
+    """Return the representations of a time to try. A type hint decides which comes first."""
+    hints = " ".join(call.hint("now") for call in calls)
+    return FORMS[::-1] if "datetime" not in hints and hints.strip() else FORMS
+
+
+def _function(code: Code, features: Features) -> Parts | None:
+    name = code.name.qualname
+    try:
+        calls = _calls_of_function(code, features)
+    except (TypeError, ValueError):  # it has no signature
+        code.sample(_SAMPLE)
+        return None
+    takes_zone = any("zone" in call.roles for call in calls)
+    for form in _forms(calls):
+        if features.zones and form != "aware" and not (form == "timestamp" and takes_zone):
+            continue
+        ask = functools.partial(_answer, code, calls, form)
+        with Timeline(begin_s=_SAMPLE_S, is_asynchronous=code.is_asynchronous) as timeline:
+            after = moment_of(_SAMPLE_S)
+            answer = code.attempt(
+                f"{name}({_SAMPLE!r}, {in_form(after, form)!r})",
+                functools.partial(ask, timeline, _SAMPLE, after),
+            )
+        # The value is for the check to judge, because a bug must not look like a wrong shape.
+        if _time_in(answer, after) is not None:
+            return Parts(
+                features,
+                next_time=functools.partial(_next_time, ask),
+                names={"next_time": name},
+                is_asynchronous=code.is_asynchronous,
+            )
+    return None
+
+
+def _calls_of_function(code: Code, features: Features) -> list[Call]:
+    """Return the call of the function, after that of its class if it is a method."""
+    zone = ("zone",) if features.zones else ()
+    if not code.is_method:
+        return [Call.of(code.function, ("expression", "now", *zone), ())]
+    method = Call.of(code.function, ("now",), ("expression", *zone), skip=1)
+    left = [role for role in ("expression", "now", *zone) if role not in method.roles]
+    return [Call.of(code.owner, left, ()), method]
+
+
+def _answer(
+    code: Code,
+    calls: list[Call],
+    form: str,
+    timeline: Timeline,
+    expression: str,
+    after: datetime.datetime,
+) -> object:
+    values = {"expression": expression, "now": after, "zone": str(after.tzinfo)}
+    function = code.function
+    if code.is_method:
+        instance = code.call(timeline.run, calls[0].bind(code.owner, form, values))
+        function = getattr(instance, code.name.qualname.rpartition(".")[2])
+    return code.call(timeline.run, calls[-1].bind(function, form, values))
+
+
+def _next_time(ask: Callable[..., object], timeline: Timeline) -> NextTime:
+    def next_time(expression: str, after: datetime.datetime) -> datetime.datetime | None:
+        answer = ask(timeline, expression, after)
+        found = _time_in(answer, after)
+        if found is None and answer is not None:
+            raise Violation("due: the result is not a time", shown(answer))
+        return found
+
+    return next_time
+
+
+def _time_in(answer: object, after: datetime.datetime) -> datetime.datetime | None:
+    """Return a time, a timestamp or a delay as a time in the zone of `after`, or else None."""
+    if isinstance(answer, datetime.timedelta):
+        answer = answer.total_seconds()
+    if isinstance(answer, datetime.datetime):
+        answer = (answer if answer.tzinfo else answer.replace(tzinfo=after.tzinfo)).timestamp()
+    elif isinstance(answer, bool) or not isinstance(answer, int | float):
+        return None
+    elif answer < _LONGEST_DELAY_S:
+        answer += after.timestamp()
+    return datetime.datetime.fromtimestamp(answer, after.tzinfo)
+
+
+def _scheduler(code: Code, features: Features) -> Parts | None:
+    shape = _Shape(code.function, features)
+    for method in ("add", "remove", "run_due"):
+        if method not in shape.names:
+            name = code.name.qualname
+            code.attempt(f"{name}.{method}", functools.partial(getattr, code.function, method))
+            return None
+    for form in _forms(shape.calls.values()):
+        make = functools.partial(_Scheduler, code, shape, form)
+        parts = Parts(features, make, None, shape.names, shape.is_asynchronous)
+        calls = f"{shape.names['add']}('a', {_SAMPLE!r}) and then {shape.names['run_due']}()"
+        runs = code.attempt(calls, functools.partial(_sample_runs, parts))
+        if isinstance(runs, list) and "a" in runs:
+            if features.zones and "zone" not in shape.calls["add"].roles:
+                raise FarmError(
+                    f"{code.name} declares zones, but {shape.names['add']} has no parameter "
+                    "`zone`, `tz` or `timezone`"
+                )
+            if not features.missed:
+                remarks.unchecked("the policy for missed runs", 'missed = "once"')
+            return parts
+    return None
+
+
+def _sample_runs(parts: Parts) -> list[str]:
+    """Return the runs of a job at several ticks, so that one bug cannot hide the shape."""
+    assert parts.scheduler is not None
+    with Timeline(begin_s=_SAMPLE_S, is_asynchronous=parts.is_asynchronous) as timeline:
+        scheduler = parts.scheduler(timeline)
+        scheduler.add("a", _SAMPLE, moment_of(timeline.time()), "UTC")
+        for seconds in (30, 1, 29, 30, 1, 600):
+            timeline.wait(seconds)
+            if runs := list(scheduler.run_due(moment_of(timeline.time()))):
+                return runs
+    return []
+
+
+class _Shape:
+    """The methods of the user's class that correspond to those of the interface."""
+
+    def __init__(self, kind: Any, features: Features) -> None:
+        self.names: dict[str, str] = {}
+        self.calls: dict[str, Call] = {}
+        for method, candidates in _METHODS.items():
+            for name in (it for it in candidates if callable(getattr(kind, it, None))):
+                roles = _ROLES.get(method, ("name", "now"))
+                more = ("callback", *["zone"] * features.zones) if method == "add" else ()
+                call = Call.of(getattr(kind, name), roles, more, skip=1)
+                # A `pause()` without a name stops the whole scheduler.
+                if all(role in call.roles for role in roles if role != "now"):
+                    self.names[method], self.calls[method] = name, call
+                    break
+        if "resume" not in self.names:
+            self.names.pop("pause", None)
+        self.constructor = Call.of(kind, (), ("now", "clock"))
+        clock = self.constructor.roles.get("clock")
+        if clock is not None and clock.default is not clock.empty:  # the default is virtual too
+            self.constructor = Call.of(kind, (), ("now",))
+        methods = (getattr(kind, name) for name in self.names.values())
+        self.is_asynchronous = any(map(inspect.iscoroutinefunction, methods))
+
+
+class _Scheduler:
+    """An instance of the user's class as a `Scheduler` that is `Pausing` and `Restarting`."""
+
+    def __init__(self, code: Code, shape: _Shape, form: str, timeline: Timeline) -> None:
+        self._code, self._shape, self._form, self._timeline = code, shape, form, timeline
+        self._called: list[str] = []
+        values = {"now": self._now(), "clock": lambda: in_form(self._now(), form)}
+        self._instance = timeline.run(shape.constructor.bind(code.function, form, values))
+
+    def add(self, name: str, expression: str, now: datetime.datetime, zone: str) -> None:
+        def callback(*_: object, **__: object) -> _Done:
+            self._called.append(name)
+            return _Done()
+
+        self._call("add", name=name, expression=expression, now=now, zone=zone, callback=callback)
+
+    def remove(self, name: str) -> None:
+        self._call("remove", name=name, now=self._now())
+
+    def run_due(self, now: datetime.datetime) -> list[str]:
+        result = self._call("run_due", now=now)
+        returned = self._code.call(list, result) if isinstance(result, Iterable) else []
+        self._timeline.wait(0)  # a callback may run in a task of its own
+        called, self._called = self._called, []
+        return called or [_name_in(item) for item in returned]
+
+    def pause(self, name: str) -> None:
+        self._call("pause", name=name, now=self._now())
+
+    def resume(self, name: str, now: datetime.datetime) -> None:
+        self._call("resume", name=name, now=now)
+
+    def restart(self, now: datetime.datetime) -> None:
+        result = self._call("restart", now=now)
+        if isinstance(result, self._code.function):
+            self._instance = result
+
+    def _now(self) -> datetime.datetime:
+        return moment_of(self._timeline.time())
+
+    def _call(self, method: str, **values: object) -> Any:
+        function = getattr(self._instance, self._shape.names[method])
+        call = self._shape.calls[method].bind(function, self._form, values)
+        return self._code.call(self._timeline.run, call)
+
+
+class _Done:
+    """The result of a callback, which the scheduler may await or ignore."""
+
+    def __await__(self) -> Generator[None, None, None]:
+        yield from ()
+
+
+def _name_in(run: object) -> str:
+    """Return the name in a job, or in a tuple such as `(time, name)`."""
+    fields = run if isinstance(run, tuple) else (getattr(run, it, None) for it in ("name", "id"))
+    return next((it for it in (run, *fields) if isinstance(it, str)), shown(run))
