@@ -47,9 +47,8 @@ class OwnNode(asyncio.DatagramProtocol):
         self._code, self._features, self._host = code, features, host
         self._network = host.world.network
         node = self._node = self._create(join, secret)
-        self._is_plain = not inspect.iscoroutinefunction(getattr(node, "run", None)) or any(
-            callable(getattr(node, name, None)) for name in _TICK[:1]
-        )
+        runs_itself = inspect.iscoroutinefunction(getattr(node, "run", None))
+        self._is_plain = hasattr(node, "tick") or not runs_itself
         if self._is_plain:
             self._tick = method(node, _TICK, _NOW, ("now",))
             self._receive = method(node, _RECEIVE, ("data", "sender", *_NOW), ("data",))
@@ -60,7 +59,8 @@ class OwnNode(asyncio.DatagramProtocol):
             (lambda _: getattr(node, view)) if is_attribute else method(node, (view,), _NOW, _NOW)
         )
         if features.map:
-            self.store = _Store(self, node if hasattr(node, "set") else node.store, features)
+            is_apart = not hasattr(node, "set")
+            self.store = _Store(self, getattr(node, "store", node) if is_apart else node, features)
 
     def _create(self, join: tuple[str, ...], secret: bytes) -> Any:
         host, factory = self._host, self._code.function
@@ -70,10 +70,10 @@ class OwnNode(asyncio.DatagramProtocol):
             or "host" in inspect.signature(factory).parameters
         )
         make = Bound(factory, roles, ("host" if has_sockets else "name", "seeds"))
+        if make.takes("address"):  # the address then identifies the node
+            make = Bound(factory, roles, ("seeds",))
         if self._features.secret and not make.takes("secret"):
             raise ShapeError("the feature secret needs a parameter `secret`")
-        if not has_sockets and make.takes("address") and not make.takes("name"):
-            make = Bound(factory, roles, ("seeds",))
         seeds = join if has_sockets else [self._name_of(address) for address in join]
         kinds = (frozenset, set, tuple)
         kind = next((it for it in kinds if it.__name__ in make.hint("seeds")), list)
