@@ -84,6 +84,8 @@ def _declared(selected: Selected, settings: Settings, *, has_consent: bool) -> P
         return ALLOWED_APPLICATION if has_consent or _entry_allows(selected) else ISOLATED
     if _is_at_address(selected):
         return AT_ADDRESS
+    if selected.subject.of_target:  # a store may turn out to be the client of a real server
+        return ISOLATED
     return declared if isinstance(declared, Exemption) else ISOLATED
 
 

@@ -14,7 +14,7 @@ from fuzzfarm.harness.tests.farm import Farm, write_project
 pytestmark = pytest.mark.integration
 
 pytest.importorskip("detangle")
-MANUAL = pathlib.Path(__file__).parents[2] / "docs/guides/test-a-python-store.md"
+MANUAL = pathlib.Path(__file__).parents[2] / "targets/kv/README.md"
 STORE = '''"""A store in memory, shared by all clients."""
 
 import threading
@@ -138,3 +138,17 @@ def test_a_bug_of_the_store_is_found(farm: Farm) -> None:
     done = farm.fuzz("run", "mine:machine", "--executions", "300", "--jobs", "1")
     assert done.code == 1, done.stdout + done.stderr
     assert "machine: " in done.stdout
+
+
+@pytest.mark.parametrize(
+    ("correct", "wrong"),
+    [
+        ("= value, None", "= value, self.get(key) and DATA[key][1] or None"),
+        ("if self.get(key) is not None:", "if key in DATA:"),
+    ],
+    ids=["put keeps the deadline", "expire revives a key"],
+)
+def test_no_read_hides_a_bug_of_expiry(farm: Farm, correct: str, wrong: str) -> None:
+    (farm.project / "mystore.py").write_text(STORE.replace(correct, wrong), encoding="utf-8")
+    done = farm.hunt("run", "mine:machine", "--executions", "100", "--jobs", "1", crashes=1)
+    assert "machine: GET" in done.stdout

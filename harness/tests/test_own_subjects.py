@@ -82,6 +82,14 @@ def test_suggest_proposes_the_line_until_it_is_written(farm):
     assert json.loads(farm.fuzz("suggest", "--json").stdout)["subjects"] == []
 
 
+def test_suggest_proposes_a_store_with_a_clock_but_no_client(farm):
+    methods = "".join(f"    def {name}(self, key): pass\n" for name in ("get", "set", "delete"))
+    source = f"import time\nclass Client:\n{methods}class Store:\n    now = time.time\n{methods}"
+    (farm.project / "edge/stores.py").write_text(source)
+    found = json.loads(farm.fuzz("suggest", "--json").stdout)["subjects"]
+    assert [fit["code"] for fit in found if fit["target"] == "kv"] == ["edge.stores:Store"]
+
+
 def test_the_matrix_has_a_job_for_each_target_with_own_code(farm):
     configure(farm, 'sql = "edge:normalize"\nresp = "hiredis"')
     jobs = json.loads(farm.fuzz("matrix", "--json").stdout)["include"]

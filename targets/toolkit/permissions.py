@@ -48,6 +48,6 @@ HARNESS: Final = Exemption(
     system_folders=True,
 )
 SERVERS: Final = Exemption(
-    code="the targets with servers",
+    code="the targets with servers, except on your `code`",
     reason="Workers share servers, and your entry may name others.",
 )

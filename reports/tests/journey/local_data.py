@@ -14,7 +14,7 @@ MARKS = {
     for source in ("environment", "ignored file", "database")
 }
 EDIT = "An edit that is not committed.\n"
-ISOLATED_ROWS = {"package", "application", "built-in", "subject"}
+ISOLATED_ROWS = {"package", "application", "built-in", "subject", "machine"}
 """The rows that reach no server of the developer. The application runs without its entry."""
 
 _PYTHON = """\

@@ -140,6 +140,29 @@ def _replace(match):
     fields = [match[0], "?"]
     return fields[1]
 """
+MACHINE = f'{PROJECT}\n[tool.fuzzfarm.subjects]\nkv = "pairs:Store"\n'
+STORE = """\
+import time
+
+
+class Store:
+    def __init__(self):
+        self.entries = {}
+
+    def get(self, key):
+        value, deadline = self.entries.get(key, (None, None))
+        return None if deadline and deadline <= time.monotonic() else value
+
+    def set(self, key, value, ttl=None):
+        deadline = ttl and time.monotonic() + ttl
+        fields = [self.entries.get(key, (None, None))[1], deadline]
+        if fields[0] and not ttl:
+            deadline = fields[1]
+        self.entries[key] = value, deadline
+
+    def delete(self, key):
+        self.entries.pop(key, None)
+"""
 C_SOURCE = """\
 #include <stdint.h>
 #include <stdlib.h>
@@ -365,6 +388,17 @@ ROWS = {
         bug="fields[0]",
         executions=300,
         minimal_bytes=8,
+        has_line=False,
+    ),
+    "machine": Row(
+        {"pyproject.toml": MACHINE, "pairs.py": STORE},
+        "pairs.py",
+        "kv:machine",
+        "kv",
+        "loses a key",
+        bug="fields[0]",
+        executions=400,
+        minimal_bytes=120,
         has_line=False,
     ),
     "built-in": Row(

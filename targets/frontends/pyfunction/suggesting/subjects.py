@@ -18,7 +18,9 @@ from fuzzfarm.targets.frontends.pyfunction.suggesting.packages import Source
 
 _Function = ast.FunctionDef | ast.AsyncFunctionDef
 _Definition = _Function | ast.ClassDef
-_MAY_FIT: Final = re.compile(r"\\r\\n|asm|(?i:sql|packet|stmt)|realpath|normpath|resolve\(")
+_MAY_FIT: Final = re.compile(
+    r"\\r\\n|asm|(?i:sql|packet|stmt)|realpath|normpath|resolve\(|def (?:delete|tick|remove)\("
+)
 _WRITES_FRAMES: Final = re.compile(r"(?i)encode|serial|dump|write|format|pack(?!et)|build|send")
 
 
@@ -41,6 +43,7 @@ class _Clues:
     """The names in the code, in lower case."""
     own_words: str
     """The definition's name, its parameters and its docstring, in lower case."""
+    methods: frozenset[str] = frozenset()
 
     def has(self, text: str) -> bool:
         """Return whether a string or bytes constant contains this text."""
@@ -79,12 +82,30 @@ def _is_wasm(clues: _Clues) -> bool:
     return clues.parameters == 1 and (clues.has("\0asm") or 0x6D736100 in clues.constants)
 
 
+def _is_kv(clues: _Clues) -> bool:
+    has_methods = {"get", "delete"} <= clues.methods and {"set", "put"} & clues.methods
+    # A client of a server has these methods too, but reads no clock.
+    return bool(has_methods and re.search(r"\b(?:monotonic|time|now)\b", clues.words))
+
+
+def _is_gossip(clues: _Clues) -> bool:
+    return {"tick", "receive"} <= clues.methods
+
+
+def _is_scheduler(clues: _Clues) -> bool:
+    runs_jobs = any("due" in name or "pending" in name for name in clues.methods)
+    return {"add", "remove"} <= clues.methods and runs_jobs and clues.has("*")
+
+
 _TARGETS: Final[dict[str, Callable[[_Clues], bool]]] = {
     "resp": _is_resp,
     "sql": _is_sql,
     "path": _is_path,
     "mysql": _is_mysql,
     "wasm": _is_wasm,
+    "kv": _is_kv,
+    "gossip": _is_gossip,
+    "scheduler": _is_scheduler,
 }
 
 
@@ -124,26 +145,23 @@ def _definitions(tree: ast.Module) -> Iterator[_Clues]:
     for name, node in statements.items():
         if not isinstance(node, _Definition) or name.startswith("_") or _WRITES_FRAMES.search(name):
             continue
-        if (function := _entry(node)) is None:
-            continue
         nodes = list(_reached(node, statements))
-        arguments = [*function.args.posonlyargs, *function.args.args][function is not node :]
+        methods = {it.name: it for it in node.body if isinstance(it, _Function)}
+        function = methods.get("feed") if isinstance(node, ast.ClassDef) else node
+        arguments, required = [], 0
+        if function is not None:
+            arguments = [*function.args.posonlyargs, *function.args.args][function is not node :]
+            required = len(arguments) - len(function.args.defaults)
         words = (getattr(it, "id", "") or getattr(it, "attr", "") for it in nodes)
         own_words = (name, *(it.arg for it in arguments), ast.get_docstring(node) or "")
         yield _Clues(
             name,
-            len(arguments) - len(function.args.defaults),
+            required,
             frozenset(it.value for it in nodes if isinstance(it, ast.Constant)),
             " ".join(words).lower(),
             " ".join(own_words).lower(),
+            frozenset(methods if isinstance(node, ast.ClassDef) else ()),
         )
-
-
-def _entry(node: _Definition) -> _Function | None:
-    """Return the function itself, or the method `feed` of a class."""
-    if not isinstance(node, ast.ClassDef):
-        return node
-    return next((it for it in node.body if isinstance(it, _Function) and it.name == "feed"), None)
 
 
 def _reached(start: ast.stmt, statements: dict[str, ast.stmt]) -> Iterator[ast.AST]:
