@@ -4,6 +4,7 @@
 import asyncio
 import datetime
 import functools
+import re
 import time
 import zoneinfo
 
@@ -59,6 +60,10 @@ def includes_start(expression, after):
 
 def ignores_clock_changes(expression, after):
     return aware(expression, after.astimezone(datetime.timezone(after.utcoffset())))
+
+
+def ignores_open_steps(expression, after):
+    return naive(re.sub(r"(?<![-\d])(\d+)/\d+", r"\1", expression), after)
 
 
 def rejects_lists(expression, after):

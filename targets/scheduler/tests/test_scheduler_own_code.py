@@ -79,6 +79,11 @@ def test_correct_code_passes(code, declarations):
             "due: a valid expression is rejected with CronError",
         ),
         (samples.rejects_lists, "", "due: a valid expression is rejected with ValueError"),
+        (
+            samples.ignores_open_steps,
+            "syntax=open-steps",
+            "due: a number with a step selects the wrong times",
+        ),
         (samples.FromMonday, "", WEEKDAY),
         (samples.MissesTheExactTime, "", MISSING),
         (samples.RunsTwice, "", EXTRA),

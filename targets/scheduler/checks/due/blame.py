@@ -1,16 +1,16 @@
 """Chooses the keys of violations, so that one cause has one crash ID.
 
-A misread field makes some runs go missing and adds others, so its key is the field.
+A misread field makes some runs go missing and adds others, so its key is the field, or the kind
+of term.
 """
 
 from __future__ import annotations
 
 import datetime
-from collections.abc import Iterator
-from typing import Final
+from typing import Final, NamedTuple
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
-from fuzzfarm.targets.scheduler.inputs.portable import RANGES, moment_of, schedule_of
+from fuzzfarm.targets.scheduler.inputs.portable import RANGES, dialect_of, moment_of, schedule_of
 from fuzzfarm.targets.scheduler.interface import Parts
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.results import RejectionError
@@ -26,40 +26,65 @@ def rejected(summary: str, call: str, rejection: RejectionError) -> Violation:
 
 
 def blamed(parts: Parts, expression: str, violation: Violation) -> Violation:
-    """Return the violation under the key of the first field that is wrong by itself, if any."""
+    """Return the violation under the key of the part that is wrong by itself, if there is one."""
     try:
-        found = _misread(parts, expression)
+        found = _culprit(parts, expression)
     except Exception:  # this is a different bug, which other inputs will report
         return violation
     if found is None:
         return violation
-    field, evidence = found
-    renamed = Violation(f"due: the {field} field selects the wrong times", evidence)
+    culprit, evidence = found
+    renamed = Violation(f"due: {culprit} selects the wrong times", evidence.text)
     renamed.args = (f"{renamed}\n{str(violation).removeprefix('due: ')}",)
     return renamed
 
 
-def _misread(parts: Parts, expression: str) -> tuple[str, str] | None:
+class _Evidence(NamedTuple):
+    """The value of a field that is misread, and a sentence about it."""
+
+    value: int
+    text: str
+
+
+def _culprit(parts: Parts, expression: str) -> tuple[str, _Evidence] | None:
+    """Name the field if it misreads a plain number, and otherwise the kind of term."""
     if not _is_due(parts, "* * * * *", _ORDINARY):
         return None
     for field, text in zip(RANGES, expression.split(), strict=True):
-        alone = " ".join(text if other == field else "*" for other in RANGES)
-        schedule = schedule_of(alone, parts.features)
-        for moment in _each_value(field) if text != "*" else ():
-            is_due = _is_due(parts, alone, moment)
-            if is_due != schedule.due_at(moment.replace(tzinfo=None)):
-                verb = "selects" if is_due else "omits"
-                return field, f"{alone!r} {verb} {moment:%A, %Y-%m-%d %H:%M}"
+        if text == "*" or not (evidence := _misread(parts, field, text)):
+            continue
+        for term in (str(evidence.value), *text.split(",")):
+            if of_term := _misread(parts, field, term):
+                return _kind(term) or f"the {field} field", of_term
+        return "a list", evidence
     return None
 
 
-def _each_value(field: str) -> Iterator[datetime.datetime]:
+def _kind(term: str) -> str:
+    """Name the syntax of a term. Return an empty string for a plain number."""
+    span, _, step = term.partition("/")
+    kind = "a star" if span == "*" else "a range" if "-" in span else "a number"
+    if step:
+        return f"{kind} with a step"
+    return "" if term.isdigit() else "a name" if term.isalpha() else kind
+
+
+def _misread(parts: Parts, field: str, text: str) -> _Evidence | None:
+    """Try each value of a field, with stars in the other fields."""
+    alone = " ".join(text if other == field else "*" for other in RANGES)
+    schedule = schedule_of(alone, parts.features)
     low, high = RANGES[field]
     for value in range(low, high + 1):
         if field == "weekday":
-            yield _ORDINARY + datetime.timedelta(days=value)
+            days = value - dialect_of(parts.features).sunday - _ORDINARY.isoweekday()
+            moment = _ORDINARY + datetime.timedelta(days=days % 7)
         else:
-            yield _ORDINARY.replace(**{field: value})  # type: ignore[arg-type]  # never `tzinfo`
+            moment = _ORDINARY.replace(**{field: value})  # type: ignore[arg-type]  # not `tzinfo`
+        is_due = _is_due(parts, alone, moment)
+        if is_due != schedule.due_at(moment.replace(tzinfo=None)):
+            verb = "selects" if is_due else "omits"
+            return _Evidence(value, f"{alone!r} {verb} {moment:%A, %Y-%m-%d %H:%M}")
+    return None
 
 
 def _is_due(parts: Parts, expression: str, moment: datetime.datetime) -> bool:

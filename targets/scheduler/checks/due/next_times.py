@@ -58,7 +58,7 @@ class NextTimes(RuleBasedStateMachine):
             expected = next(slots(self.expression, self.zone, self.parts.features, after_s))
             violation = Violation(
                 f"due: the next time is wrong{', but not in UTC' * self.needs_zone(after)}",
-                f"{self.expression!r} after {when}",
+                repr(self.expression),
                 expected=text_of(expected.at_s, self.zone),
                 actual=answer and text_of(answer.timestamp(), self.zone),
             )
