@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Final
 
-TYPICAL: Final = 300
+TYPICAL: Final = 600
 """The cost at which half of all new test cases have stopped."""
 
 _spent = 0

@@ -100,6 +100,16 @@ def test_an_expiring_value_does_not_delete_a_later_write() -> None:
         cluster.teardown()
 
 
+def test_the_replies_to_a_backlog_are_no_flood() -> None:
+    cluster = machine(reference())()
+    cluster.begin(count=2, seed=0)
+    try:
+        cluster.pause(one=0)
+        cluster.wait(seconds=300.0)
+    finally:
+        cluster.teardown()
+
+
 @pytest.mark.integration
 def test_the_reference_passes() -> None:
     machines.run(machine(reference()), 8, 1)

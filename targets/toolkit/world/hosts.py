@@ -147,6 +147,11 @@ class Host:
         """Whether the host's program or one of its tasks is paused."""
         return self._life is not None and (self._life.is_paused or bool(self._life.still))
 
+    @property
+    def backlog(self) -> int:
+        """The number of datagrams and timers that wait for the program to be resumed."""
+        return 0 if self._life is None else len(self._life.held)
+
     def move(self) -> None:
         """Give the host a new address, which its next program will use."""
         self.address = self._world.new_address()

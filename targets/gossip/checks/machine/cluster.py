@@ -16,6 +16,8 @@ from fuzzfarm.targets.toolkit.world.hosts import Host, World
 STABLE_TICKS: Final = 5
 """The ticks for which agreement must last, because updates may still be in transit."""
 STRANGER: Final = "stranger"
+_EXCHANGE: Final = 3
+"""The number of datagrams that may follow from one that a paused node has received."""
 _EVENT_BYTES: Final = 1000
 """The amount of traffic that costs about as much time as one more datagram."""
 
@@ -43,6 +45,8 @@ class Cluster:
         """The time by which the nodes must have noticed every failure so far."""
         self._may_be_split = False
         """Whether a node that does not heal may have given up on a running member."""
+        self._owed = 0
+        """The datagrams that may exceed the rate, because they answer a resumed node's backlog."""
         self._has_news = True
         """Whether the story has continued since the cluster last converged."""
         self._cleanup = contextlib.ExitStack()
@@ -116,6 +120,7 @@ class Cluster:
         """Resume a host and all of its tasks."""
         if host.is_held:
             self.tell(f"resume {host.name}")
+        self._owed += _EXCHANGE * host.backlog
         host.resume()
 
     def restart(self, member: Member, *, moves: bool) -> None:
@@ -130,6 +135,7 @@ class Cluster:
 
     def stop(self, member: Member) -> None:
         """Stop a node gracefully."""
+        self.resume(member.host)
         self.disturb(f"{member.name} leaves")
         member.host.stop()
 
@@ -152,7 +158,8 @@ class Cluster:
             self.world.run(step_s)
             sent = network.datagrams - datagrams
             costs.charge(1 + sent + (network.sent_bytes - sent_bytes) // _EVENT_BYTES)
-            if limit and sent > limit:
+            self._owed -= max(0, sent - limit) if limit else 0
+            if self._owed < 0:
                 raise Violation(
                     "gossip: nodes flood the network with datagrams",
                     f"the nodes send {sent} datagrams in {step_s:g} s, expected at most {limit}",
