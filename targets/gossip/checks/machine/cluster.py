@@ -61,6 +61,14 @@ class Cluster:
             seeds = self.hosts if self._features.discovers else hosts
             self.members.append(Member(host, self._begin(host, seeds)))
 
+    def age(self, seconds: float) -> None:
+        """Let a new cluster run. The search is charged at the end, so that steps still follow."""
+        before = costs.spent()
+        self.run(seconds)
+        cost = costs.spent() - before
+        costs.charge(-cost)
+        self._cleanup.callback(costs.charge, cost)
+
     def close(self) -> None:
         """End the simulation."""
         self._cleanup.close()

@@ -26,10 +26,13 @@ SIZES: Final = (2, 3, 4, 5, *(2, 2, 3) * 6)
 """The sizes of clusters. Most are small, because traffic grows with the square of the size."""
 THOROUGH_SEEDS: Final = 10
 """The seeds below this number make a thorough history, which is one in ten."""
+OLD_SEEDS: Final = 75
+"""The seeds from this number on begin with a cluster that has outlived its deadlines."""
 PAST_DETECTION: Final = 40.0
 """The argument of `wait` that stands for the declared time to detect a silent node."""
 PAST_DEADLINES: Final = 300.0
 """The argument of `wait` that stands for several times the declared deadline."""
+_DEADLINES: Final = 2.5
 
 
 class Membership(FaultRules[Cluster]):
@@ -55,6 +58,9 @@ class Membership(FaultRules[Cluster]):
         self.cluster = Cluster(self.subject, seed, is_thorough=seed < THOROUGH_SEEDS)
         self.cluster.start(count)
         self.cluster.settle()
+        # The rule `outlive` ages the nodes that declare a time to forget.
+        if seed >= OLD_SEEDS and not self.features.forgets_after:
+            self.cluster.age(_DEADLINES * self.features.deadline_s)
 
     def add_to_timeline(self, host: Host) -> None:
         """Do nothing, because the story names the hosts."""
@@ -79,7 +85,7 @@ class Membership(FaultRules[Cluster]):
         """Advance virtual time."""
         declared = {
             PAST_DETECTION: self.features.detects_within,
-            PAST_DEADLINES: 2.5 * self.features.deadline_s,
+            PAST_DEADLINES: _DEADLINES * self.features.deadline_s,
         }
         self.cluster.run(declared.get(seconds, seconds))
 
