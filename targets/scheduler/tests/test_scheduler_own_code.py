@@ -59,6 +59,7 @@ def test_one_check_tests_either_shape():
         (samples.RecomputesOnRestart, ""),
     ],
 )
+@pytest.mark.integration
 def test_correct_code_passes(code, declarations):
     search(code, declarations)
 
@@ -96,16 +97,19 @@ def test_correct_code_passes(code, declarations):
         (samples.ForgetsPauses, "", "due: a paused job runs"),
     ],
 )
+@pytest.mark.integration
 def test_a_bug_is_found_under_one_key(code, declarations, key):
     (found,) = {violation_of(code, declarations, seed).oracle for seed in (1, 2)}
     assert found == key
 
 
+@pytest.mark.integration
 def test_the_reference_passes_through_the_same_interface():
     machines.run(machine(reference.subject()), 10, 1)
 
 
 @pytest.mark.parametrize("name", ["due-is-late", "next-from-slot", "forgets-pause"])
+@pytest.mark.integration
 def test_an_injected_bug_is_found_through_the_same_interface(name):
     with faults.planted(name), pytest.raises(Violation):
         machines.run(machine(reference.subject()), 200, 1)
