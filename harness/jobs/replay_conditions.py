@@ -173,7 +173,7 @@ def _conditions(job: Job) -> Conditions:
     }
     found |= {f"`{key}`": True for key in named_in(job.selected.name)[1] if f"`{key}`" not in found}
     found |= dict.fromkeys(_declarations(job), True)
-    if (described := job.selected.subject.described) and described.settings.get("only-allow"):
+    if CommonSettings.of_subject(job.selected.subject).only_allow:
         found[_ONLY_ALLOW] = True
     detectors = set(injection.KINDS if check.detect is None else check.detect)
     if server is not None:
@@ -193,10 +193,8 @@ def _conditions(job: Job) -> Conditions:
 
 def _declarations(job: Job) -> list[str]:
     """Return the features that the user has declared for their own subject of a built-in target."""
-    subject = job.selected.subject
-    if subject.described is None or not subject.of_target:
-        return []
-    return [_DECLARATION.format(text) for text in subject.described.settings["declarations"]]
+    settings = CommonSettings.of_subject(job.selected.subject)
+    return [_DECLARATION.format(text) for text in settings.declarations]
 
 
 def _server_of(job: Job) -> ServerSettings | None:

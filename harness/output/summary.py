@@ -69,7 +69,7 @@ def _tested_code(record: RunRecord) -> list[str]:
         for job, end in record.finished.items()
         if end.executions and job not in record.not_tested
     }
-    names = sorted({re.sub(r"#\d+$", "", job) for job in jobs})
+    names = sorted({re.sub(r"#\d+$", "", job) for job in jobs if "@" in job})
     if all(front_ends.of(name).is_internal for name in names):
         return []
     try:

@@ -153,7 +153,7 @@ TARGET = Target(
             max_resized_bytes=ROOM_BYTES,
         ),
         "differential": Fuzz(
-            check="fuzzfarm.targets.resp.checks.differential:check",
+            check="fuzzfarm.targets.resp.subjects.pairs:check",
             summary="two parsers return the same frames and reject the same input",
             grammar=GRAMMAR,
             subjects=PARSERS,

@@ -93,7 +93,7 @@ def incremental(decoder: Callable[[], Decoder]) -> Read:
     return read
 
 
-@dataclasses.dataclass(frozen=True, slots=True)
+@dataclasses.dataclass(frozen=True, slots=True, eq=False)
 class Implementation:
     """A parser under test. Only `name` and `read` are required."""
 
@@ -103,6 +103,8 @@ class Implementation:
     features: Features = RESP2
     style: Style | None = None
     """None if `read` returns frames, which can be compared exactly."""
+    require_owed: Callable[[bytes, Outcome], None] | None = None
+    """The oracle for a parser with a `style`, which raises Violation for a wrong outcome."""
     limits: Limits | None = None
     """The limits of a parser that follows the contract in `scan.py` exactly, and None for
     others."""

@@ -77,6 +77,9 @@ class CommonSettings(Settings):
     """All source files and folders of the binary, if the user has listed them."""
     compiled: Sequence[str] = ()
     """The source files that the compiler has listed for the binary."""
+    declarations: Sequence[str] = ()
+    """The features that the user has declared for their subject of a built-in target."""
+    only_allow: Sequence[str] = ()
 
 
 class FailingInput(NamedTuple):

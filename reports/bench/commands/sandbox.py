@@ -19,7 +19,7 @@ from fuzzfarm.targets.support.errors import FarmError
 GOAL = 0.97
 """Lowest accepted ratio of the speed in the sandbox to the speed without it."""
 SAMPLE = "sandbox_sample"
-EXECUTIONS = {"resp:parse": 30_000, "sql:total@sqlparse": 2_000, SAMPLE: 300_000}
+EXECUTIONS = {"resp:parse@reference": 30_000, "sql:total@sqlparse": 2_000, SAMPLE: 300_000}
 """Executions of one round, by selection. The sample is the target that `fuzz new` writes."""
 
 

@@ -10,7 +10,7 @@ import click
 from fuzzfarm.reports.bench import start
 from fuzzfarm.targets.support.errors import FarmError
 
-USUAL = ("resp:parse", "resp:parse@redis-py", "sql:documented@sqlglot-parse")
+USUAL = ("resp:parse@reference", "resp:parse@redis-py", "sql:documented@sqlglot-parse")
 
 
 @click.command("start")

@@ -57,6 +57,12 @@ KNOWN = Registry(
 )
 
 
+@pytest.fixture(autouse=True)
+def _outside_any_project(tmp_path, monkeypatch):
+    """Leave this repository, whose settings name default subjects."""
+    monkeypatch.chdir(tmp_path)
+
+
 def names(*texts: str) -> list[str]:
     return [item.name for item in selection.select(texts, KNOWN)]
 

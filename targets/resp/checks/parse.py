@@ -3,7 +3,6 @@ linearly."""
 
 from __future__ import annotations
 
-from fuzzfarm.targets.resp.checks import owed
 from fuzzfarm.targets.resp.checks.meter import require_linear, require_small
 from fuzzfarm.targets.resp.checks.scan import Unit, scan
 from fuzzfarm.targets.resp.interface import Implementation, Outcome, modes, run
@@ -26,8 +25,8 @@ def check(data: bytes, subject: Implementation) -> None:
 
 def _check(data: bytes, subject: Implementation) -> None:
     outcome = run(subject, (data,))
-    if subject.style is not None:
-        owed.require(data, outcome, subject.features, subject.style)
+    if subject.require_owed is not None:
+        subject.require_owed(data, outcome)
     if subject.serves and outcome.error is not None:
         _require_harmless(outcome.error)
     if subject.limits is not None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import functools
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
@@ -50,7 +51,13 @@ def adapt(settings: Mapping[str, Any]) -> Implementation:
     style = _style(reader)
     style = dataclasses.replace(style, misreads_null=owed.misreads_null(read, features, style))
     return Implementation(
-        str(code.name), read, features, style, resumes=reader.resumes, modules=code.modules
+        str(code.name),
+        read,
+        features,
+        style,
+        require_owed=functools.partial(owed.require, features=features, style=style),
+        resumes=reader.resumes,
+        modules=code.modules,
     )
 
 

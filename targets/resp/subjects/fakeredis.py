@@ -13,7 +13,6 @@ from fuzzfarm.targets.resp.checks.differences import (
 )
 from fuzzfarm.targets.resp.frames import Array, Bulk, Frame, ProtocolError
 from fuzzfarm.targets.resp.interface import COMMANDS, Features, Implementation, incremental
-from fuzzfarm.targets.resp.subjects.reference import reference
 from fuzzfarm.targets.resp.subjects.tcp import tcp_server
 from fuzzfarm.targets.resp.subjects.values import to_frame
 from fuzzfarm.targets.toolkit.deviations import Exemption
@@ -154,8 +153,6 @@ def fakeredis() -> Implementation:
     if reader is not None:
         return Implementation(
             name="fakeredis",
-            baselines=(reference,),
-            deviations=DEVIATIONS,
             read=incremental(lambda: _FakeredisReaderDecoder(reader)),
             serves=True,
             features=_FEATURES,
@@ -172,8 +169,6 @@ def fakeredis() -> Implementation:
     capturing = _fakeredis_socket(base)
     return Implementation(
         name="fakeredis",
-        baselines=(reference,),
-        deviations=DEVIATIONS,
         read=incremental(lambda: _FakeredisDecoder(capturing, documented)),
         serves=True,
         features=_FEATURES,

@@ -170,9 +170,6 @@ def hiredis() -> Implementation:
     module = importlib.import_module("hiredis")
     return Implementation(
         name="hiredis",
-        baselines=(reference_resp3,),
-        deviations=DEVIATIONS,
-        defects=DEFECTS,
         read=incremental(lambda: _HiredisDecoder(module)),
         features=RESP3,
         merges=HIREDIS_MERGES,

@@ -15,7 +15,6 @@ def reference() -> Implementation:
     """Return the reference parser in RESP2 mode, which follows the contract exactly."""
     return Implementation(
         name="reference",
-        baselines=(_hiredis,),
         read=incremental(faulty.decoder()),
         limits=CONTRACT,
         states_reasons=True,
@@ -34,7 +33,6 @@ def reference_resp3() -> Implementation:
     """Return the reference parser in RESP3 mode, which is also a baseline for other parsers."""
     return Implementation(
         name="reference-resp3",
-        baselines=(_hiredis,),
         read=incremental(functools.partial(faulty.decoder(), resp3=True)),
         features=RESP3,
         limits=CONTRACT,
@@ -46,9 +44,3 @@ def reference_resp3() -> Implementation:
             "fuzzfarm.targets.resp.reference.faulty",
         ),
     )
-
-
-def _hiredis() -> Implementation:
-    from fuzzfarm.targets.resp.subjects.hiredis import hiredis  # that module imports this one
-
-    return hiredis()

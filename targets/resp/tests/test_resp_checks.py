@@ -12,7 +12,7 @@ from collections.abc import Callable
 
 import pytest
 
-from fuzzfarm.targets.resp.checks import chunks, differential, meter, parse, roundtrip
+from fuzzfarm.targets.resp.checks import chunks, meter, parse, roundtrip
 from fuzzfarm.targets.resp.frames import encode
 from fuzzfarm.targets.resp.inputs import grammar
 from fuzzfarm.targets.resp.interface import (
@@ -24,6 +24,7 @@ from fuzzfarm.targets.resp.interface import (
     run,
 )
 from fuzzfarm.targets.resp.reference.parser import CONTRACT
+from fuzzfarm.targets.resp.subjects import pairs
 from fuzzfarm.targets.resp.tests import adapters as subjects
 from fuzzfarm.targets.resp.tests import faulty_resp as faulty
 from fuzzfarm.targets.support.effort import Account
@@ -36,7 +37,7 @@ CHECKS: dict[str, Check] = {
     "parse": parse.check,
     "chunks": chunks.check,
     "roundtrip": roundtrip.check,
-    "differential": differential.check,
+    "differential": pairs.check,
 }
 SEEDS = [
     path.read_bytes()
@@ -56,7 +57,6 @@ def planted(decoder: Callable[[], Decoder]) -> Implementation:
     return Implementation(
         name="reference",
         read=incremental(decoder),
-        baselines=subjects.reference().baselines,
         limits=CONTRACT,
         states_reasons=True,
         serves=True,
@@ -169,7 +169,7 @@ def test_a_wrong_value_is_detected_by_comparison(decoder: Callable[[], Decoder])
     """A parser that silently returns a wrong value disagrees with hiredis."""
     pytest.importorskip("hiredis")
     oracle = "differential: reference against hiredis: another value"
-    names = caught(differential.check, planted(decoder), oracle)
+    names = caught(pairs.check, planted(decoder), oracle)
     assert any(name.startswith(oracle) for name in names), names
 
 
@@ -246,8 +246,8 @@ def test_a_known_defect_is_reported_only_for_the_subject() -> None:
     """The same defect is ignored in the implementation that the subject is compared with."""
     pytest.importorskip("hiredis")
     with pytest.raises(Violation, match="hiredis rejects a frame that reference-resp3"):
-        differential.check(b"!3\r\nERR\r\n", subjects.hiredis())
-    differential.check(b"!3\r\nERR\r\n", subjects.reference())
+        pairs.check(b"!3\r\nERR\r\n", subjects.hiredis())
+    pairs.check(b"!3\r\nERR\r\n", subjects.reference())
 
 
 @pytest.mark.parametrize(
@@ -262,9 +262,9 @@ def test_a_value_stored_under_the_wrong_key_is_found(data: bytes) -> None:
     pytest.importorskip("hiredis")
     pytest.importorskip("redis")
     with pytest.raises(Violation, match=r"different value .* for a map with duplicate keys"):
-        differential.check(data, subjects.hiredis())
+        pairs.check(data, subjects.hiredis())
     for clean in (subjects.redis_py_resp3(), subjects.reference()):
-        differential.check(data, clean)
+        pairs.check(data, clean)
 
 
 def test_every_known_deviation_is_triggered() -> None:
@@ -278,7 +278,7 @@ def test_every_known_deviation_is_triggered() -> None:
         for subject in made:
             # Findings in real subjects are irrelevant here.
             with contextlib.suppress(Exception):
-                differential.check(data, subject)
+                pairs.check(data, subject)
         if not deviations.silent():
             break
     assert deviations.silent() == ()

@@ -10,9 +10,6 @@ from typing import Any, Final
 
 from fuzzfarm.targets.resp.frames import Frame, ProtocolError
 from fuzzfarm.targets.resp.interface import RESP3, Implementation, incremental
-from fuzzfarm.targets.resp.subjects.hiredis import hiredis
-from fuzzfarm.targets.resp.subjects.redis_py import known
-from fuzzfarm.targets.resp.subjects.reference import reference, reference_resp3
 from fuzzfarm.targets.resp.subjects.values import to_frame
 from fuzzfarm.targets.toolkit.world.memory_network import MemorySocket, Peer, Script
 
@@ -126,9 +123,6 @@ def redis_py() -> Implementation:
     """Return the adapter for redis-py's pure-Python RESP2 parser."""
     return Implementation(
         name="redis-py",
-        baselines=(reference, redis_py_resp3),
-        deviations=known.OF_RESP2,
-        shared_deviations=known.SHARED,
         read=incremental(_redis("_RESP2Parser", resp3=False)),
         merges=REDIS_MERGES,
         modules=("redis._parsers", "redis.connection"),
@@ -139,10 +133,6 @@ def redis_py_resp3() -> Implementation:
     """Return the adapter for redis-py's pure-Python RESP3 parser."""
     return Implementation(
         name="redis-py-resp3",
-        baselines=(reference_resp3, hiredis),
-        deviations=known.OF_RESP3,
-        shared_deviations=known.SHARED,
-        defects=known.DEFECTS,
         read=incremental(_redis("_RESP3Parser", resp3=True)),
         features=RESP3,
         merges=REDIS3_MERGES,

@@ -18,25 +18,18 @@ from fuzzfarm.targets.resp.frames import Frame, ProtocolError
 from fuzzfarm.targets.resp.interface import RESP3, Implementation, incremental
 from fuzzfarm.targets.resp.subjects.hiredis import (
     CLAIMS,
-    DEFECTS,
-    DEVIATIONS,
     HIREDIS_MERGES,
-    hiredis,
 )
-from fuzzfarm.targets.resp.subjects.redis_py import known
 from fuzzfarm.targets.resp.subjects.redis_py.parsers import (
     REDIS3_MERGES,
     REDIS_MERGES,
     ConnectedParser,
     RedisDecoder,
-    redis_py,
-    redis_py_resp3,
 )
 from fuzzfarm.targets.resp.subjects.reference import reference_resp3
 from fuzzfarm.targets.resp.subjects.values import to_frame
 
 WRAPPED_MERGES: Final = HIREDIS_MERGES | REDIS3_MERGES
-_WRAPPED_DEVIATIONS: Final = (*DEVIATIONS, known.RAISED_ERRORS, known.OWN_PUSHES)
 
 
 @functools.cache
@@ -101,9 +94,6 @@ def redis_py_async() -> Implementation:
     """Return the adapter for redis-py's pure-Python asyncio parsers, RESP2 and RESP3."""
     return Implementation(
         name="redis-py-async",
-        baselines=(redis_py,),
-        deviations=known.OF_RESP2,
-        shared_deviations=known.SHARED,
         read=incremental(_maker("_AsyncRESP2Parser", pushes=False)),
         merges=REDIS_MERGES,
         modules=("redis._parsers",),
@@ -115,10 +105,6 @@ def redis_py_async_resp3() -> Implementation:
     """Return the adapter for redis-py's pure-Python asyncio parser for RESP3."""
     return Implementation(
         name="redis-py-async-resp3",
-        baselines=(redis_py_resp3,),
-        deviations=known.OF_RESP3,
-        shared_deviations=known.SHARED,
-        defects=known.DEFECTS,
         read=incremental(_maker("_AsyncRESP3Parser", pushes=True)),
         features=RESP3,
         merges=REDIS3_MERGES,
@@ -140,9 +126,6 @@ def redis_py_hiredis() -> Implementation:
 
     asynchronous = Implementation(
         name="redis-py-hiredis-async",
-        baselines=(hiredis,),
-        deviations=_WRAPPED_DEVIATIONS,
-        defects=DEFECTS,
         read=incremental(_maker("_AsyncHiredisParser", pushes=pushes)),
         features=RESP3,
         merges=WRAPPED_MERGES,
@@ -150,9 +133,6 @@ def redis_py_hiredis() -> Implementation:
     )
     return Implementation(
         name="redis-py-hiredis",
-        baselines=(hiredis,),
-        deviations=_WRAPPED_DEVIATIONS,
-        defects=DEFECTS,
         read=incremental(decoder),
         features=RESP3,
         merges=WRAPPED_MERGES,
