@@ -14,7 +14,7 @@ from fuzzfarm.harness.tests.farm import Farm, write_project
 pytestmark = pytest.mark.integration
 
 pytest.importorskip("detangle")
-MANUAL = pathlib.Path(__file__).parents[2] / "targets/kv/README.md"
+MANUAL = pathlib.Path(__file__).parents[2] / "targets/kv/CLIENTS.md"
 STORE = '''"""A store in memory, shared by all clients."""
 
 import threading

@@ -60,7 +60,7 @@ class Features:
 
     missed: str = feature("", choices=("once", "all", "skip"))
     """Whether a late tick makes up for missed runs with one run, with all of them, or with none."""
-    grace_s: float = feature(1.0)
+    grace: float = feature(1.0)
     """The seconds after a due time for which a tick is not late."""
     days: str = feature("", "two restricted day fields", "either", ("either", "both"))
     """Whether a day must match one of two restricted day fields, or both."""

@@ -5,6 +5,7 @@ from __future__ import annotations
 import dataclasses
 import json
 
+from fuzzfarm.reports.tests.journey import subjects
 from fuzzfarm.reports.tests.journey.servers import (
     APPLICATION_SERVER,
     DOCUMENT,
@@ -123,46 +124,7 @@ def check(data, value_of):
     value_of(data.decode("latin-1"))
 '''
 SUBJECT = f'{PROJECT}\n[tool.fuzzfarm.subjects]\nsql = "pairs:normalize"\n'
-NORMALIZER = r"""import re
-
-NUMBER = r"(?:\b\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?"
-
-
-def normalize(sql: str) -> str:
-    if not sql.strip():
-        return ""
-    return re.sub(rf"(?s)/\*.*?\*/|--[^\n]*|'(?:[^']|'')*'|{NUMBER}", _replace, sql)
-
-
-def _replace(match):
-    if "''" not in match[0][1:-1]:
-        return "?"
-    fields = [match[0], "?"]
-    return fields[1]
-"""
 MACHINE = f'{PROJECT}\n[tool.fuzzfarm.subjects]\nkv = "pairs:Store"\n'
-STORE = """\
-import time
-
-
-class Store:
-    def __init__(self):
-        self.entries = {}
-
-    def get(self, key):
-        value, deadline = self.entries.get(key, (None, None))
-        return None if deadline and deadline <= time.monotonic() else value
-
-    def set(self, key, value, ttl=None):
-        deadline = ttl and time.monotonic() + ttl
-        fields = [self.entries.get(key, (None, None))[1], deadline]
-        if fields[0] and not ttl:
-            deadline = fields[1]
-        self.entries[key] = value, deadline
-
-    def delete(self, key):
-        self.entries.pop(key, None)
-"""
 C_SOURCE = """\
 #include <stdint.h>
 #include <stdlib.h>
@@ -380,7 +342,7 @@ ROWS = {
         },
     ),
     "subject": Row(
-        {"pyproject.toml": SUBJECT, "pairs.py": NORMALIZER},
+        {"pyproject.toml": SUBJECT, "pairs.py": subjects.NORMALIZER},
         "pairs.py",
         "sql:literals",
         "sql",
@@ -391,7 +353,7 @@ ROWS = {
         has_line=False,
     ),
     "machine": Row(
-        {"pyproject.toml": MACHINE, "pairs.py": STORE},
+        {"pyproject.toml": MACHINE, "pairs.py": subjects.STORE},
         "pairs.py",
         "kv:machine",
         "kv",

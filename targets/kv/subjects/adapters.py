@@ -85,7 +85,13 @@ def configured(settings: Mapping[str, Any]) -> Private:
     bug."""
 
     def make() -> Launched:
-        program = (sys.executable, "-P", "-m", "fuzzfarm.targets.kv.server", json.dumps(dict(settings)))
+        program = (
+            sys.executable,
+            "-P",
+            "-m",
+            "fuzzfarm.targets.kv.server",
+            json.dumps(dict(settings)),
+        )
         command = (*program, "--port", "{port}", "--fault", faults.name())
         entry = ServerSettings(
             "reference", "kv", command=command, environment=python_variables(), late_seconds=0

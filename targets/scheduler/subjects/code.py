@@ -11,7 +11,7 @@ import inspect
 from collections.abc import Callable, Generator, Iterable, Mapping
 from typing import Any, Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
+from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code, sampling
 from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline, imported
 from fuzzfarm.targets.scheduler.inputs.portable import moment_of
 from fuzzfarm.targets.scheduler.interface import Features, NextTime, Parts
@@ -43,6 +43,7 @@ _LONGEST_DELAY_S: Final = 10**9
 """The number above which a result is a timestamp, rather than the seconds to wait."""
 
 
+@sampling
 def adapt(settings: Mapping[str, Any]) -> Parts:
     """Return the user's code as a subject. Raise FarmError if it has no known shape."""
     code = imported(settings)

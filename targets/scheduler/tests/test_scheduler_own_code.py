@@ -51,7 +51,7 @@ def test_one_check_tests_either_shape():
         (samples.OnePerTick, ""),
         (samples.OnePerTick, "missed=all"),
         (samples.Skips, ""),
-        (samples.Skips, "missed=skip&grace-s=300"),
+        (samples.Skips, "missed=skip&grace=300"),
         (samples.AllWithCallbacks, ""),
         (samples.AllWithCallbacks, "missed=all&zones=true"),
         (samples.Polls, ""),

@@ -89,7 +89,7 @@ class Job:
 
     def bounds(self) -> tuple[int, int]:
         """Return the fewest and the most runs that are correct for a tick at the current time."""
-        missed, grace_s = self.features.missed, self.features.grace_s
+        missed, grace_s = self.features.missed, self.features.grace
         delays_s = [self.until_s - slot.at_s for slot in self.pending]
         must_run = self.owed > 0 or any(slot.is_required for slot in self.pending)
         most = self.spare + len(self.pending)
