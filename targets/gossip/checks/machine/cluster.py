@@ -244,6 +244,9 @@ class Cluster:
 
     def finish(self) -> None:
         """Require that the cluster converges, and still agrees once every timeout has passed."""
+        if self._impaired_s is not None and self._features.heals and not self._is_thorough:
+            # A short history often ends before its link failures and pauses have had an effect.
+            self.run(self._impaired_s + self._features.detects_within - self._now_s())
         self.settle()
         if self._is_thorough:
             self.run(self._features.detects_within)
