@@ -7,6 +7,7 @@ import functools
 from collections.abc import Mapping
 from typing import Any, Final
 
+from fuzzfarm.targets.frontends.pyfunction.as_subject.code import sampling
 from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import UPTIME_S, imported
 from fuzzfarm.targets.gossip.interface import Features, Implementation
 from fuzzfarm.targets.gossip.subjects.own_node import OwnNode
@@ -22,6 +23,7 @@ SHAPES: Final = (
 )
 
 
+@sampling
 def adapt(settings: Mapping[str, Any]) -> Implementation:
     """Return the user's node as a subject. Raise FarmError if it has another shape."""
     code = imported(settings)
