@@ -70,7 +70,7 @@ def test_a_report_whose_input_passes_is_kept_with_that_input(
     data = b"+OK\r\n"
     log = tmp_path / "ci.log"
     log.write_text(f"{report('clang-O0-name')}Base64: {base64.b64encode(data).decode()}\n")
-    assert ran(capsys, "import", str(log), "--on", "resp:parse")[0] == 0
+    assert ran(capsys, "import", str(log), "--on", "resp:parse@reference")[0] == 0
     assert [(crash.target, crash.data) for crash in stored(home)] == [("report", data)]
 
 

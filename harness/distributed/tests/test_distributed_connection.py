@@ -193,7 +193,8 @@ def test_a_cluster_manager_gets_more_time_to_start_a_node(tmp_path, monkeypatch,
 
 @pytest.mark.integration
 def test_a_run_from_python_ends_on_a_local_cluster_when_its_finite_job_is_done(tmp_path):
-    request = {"selections": ["resp:parse"], "executions": 20, "cluster": "local", "jobs": 1}
+    selections = ["resp:parse@reference"]
+    request = {"selections": selections, "executions": 20, "cluster": "local", "jobs": 1}
     events = list(fuzzfarm.run({**request, "home": tmp_path}))
     assert [event["node"] for event in events if event["event"] == "NodeJoined"] == ["local-1"]
     assert (events[-1]["reason"], events[-1]["exit_code"]) == ("executions", 0)

@@ -293,7 +293,7 @@ def test_only_the_keys_of_ended_workers_are_deleted_at_the_start(server) -> None
 @pytest.mark.integration
 def test_a_terminated_worker_first_deletes_its_keys(server) -> None:
     code = (
-        "from fuzzfarm.targets.kv import subjects;"
+        "from fuzzfarm.targets.kv.subjects import adapters as subjects;"
         "from fuzzfarm.targets.kv.checks.stress import scenarios;"
         f"scenarios.check(b'storm 1', subjects.at_address('{server.address}'))"
     )
