@@ -43,7 +43,7 @@ def blames_check(statement, subject, name=CHECK, own=("shop",)):
     check = module(name, source, nested=nested)["check"]
     try:
         check(b"x", subject)
-    except Exception as error:
+    except Exception as error:  # each sample raises another class
         error.__traceback__ = error.__traceback__.tb_next  # a worker has no frame of a test
         return check_error(error, own) is not None
     pytest.fail("the statement raised nothing")

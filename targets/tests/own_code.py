@@ -35,7 +35,7 @@ def failures(target, code, declarations="", executions=400, until=None):
                     check(data, subject)
                 except Violation as violation:
                     found.setdefault(violation.oracle, f"{violation} for {data!r}")
-                except Exception as error:
+                except Exception as error:  # any other error is a crash of the sample
                     found.setdefault(type(error).__name__, f"{error} for {data!r}")
                 if until is not None and any(key.startswith(until) for key in found):
                     return found

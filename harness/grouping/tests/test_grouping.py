@@ -243,11 +243,11 @@ def reported(function, text, key="", *, hides=True):
     try:
         try:
             shop[function](text)
-        except Exception as error:
+        except Exception as error:  # a check may reword any error
             if not key:
                 raise
             raise Violation(key) from (None if hides else error)
-    except Exception as error:
+    except Exception as error:  # any error becomes the crash
         return crash(from_record(json.loads(json.dumps(to_record(from_exception(error))))))
 
 

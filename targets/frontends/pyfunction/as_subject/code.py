@@ -85,7 +85,7 @@ class Code:
         try:
             result = callee.applied(function, arguments)
             return awaiting.made(result) if inspect.isawaitable(result) else result
-        except Exception as error:
+        except Exception as error:  # all but rejections are raised again
             rejection = self._rules.verdict(error)
             if rejection is None:
                 self._crash = self._crash or self._described(error)

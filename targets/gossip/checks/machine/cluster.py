@@ -56,7 +56,7 @@ class Cluster:
     def start(self, count: int) -> None:
         """Start the first nodes."""
         hosts = [self.world.host(name) for name in "abcdefgh"[:count]]
-        self.tell(f"start {_names(hosts)}")
+        self.record(f"start {_names(hosts)}")
         for host in hosts:
             seeds = self.hosts if self._features.discovers else hosts
             self.members.append(Member(host, self._begin(host, seeds)))
@@ -83,26 +83,26 @@ class Cluster:
 
     # The story
 
-    def tell(self, event: str) -> None:
+    def record(self, event: str) -> None:
         """Add an event to the story of the test case."""
         self._has_news = True
         stories.add(f"{round(self._now_s(), 1):g} s", event)
 
-    def tell_failure(self, error: Exception) -> None:
+    def record_failure(self, error: Exception) -> None:
         """End the story with a failure."""
         if isinstance(error, Violation):
-            self.tell(error.detail or error.summary)
+            self.record(error.detail or error.summary)
         else:
-            self.tell(f"a node raises {shown(error)}")
+            self.record(f"a node raises {shown(error)}")
 
     def disturb(self, event: str) -> None:
         """Record an event whose effect may not show until a failure detector has timed out."""
-        self.tell(event)
+        self.record(event)
         self._noticed_s = self._now_s() + self._features.detects_within
 
     def impair(self, event: str, *, is_link: bool = True) -> None:
         """Record a link failure or a pause, which lasts until it is undone."""
-        self.tell(event)
+        self.record(event)
         self._has_bad_links |= is_link
         if self._impaired_s is None:
             self._impaired_s = self._now_s()
@@ -121,13 +121,13 @@ class Cluster:
         """Remove all network failures."""
         if self._has_bad_links:
             self._has_bad_links = False
-            self.tell("heal the network")
+            self.record("heal the network")
         self.world.network.heal()
 
     def resume(self, host: Host) -> None:
         """Resume a host and all of its tasks."""
         if host.is_held:
-            self.tell(f"resume {host.name}")
+            self.record(f"resume {host.name}")
         self._owed += _EXCHANGE * host.backlog
         host.resume()
 
@@ -180,7 +180,7 @@ class Cluster:
 
     def stranger(self) -> None:
         """Start a node with the wrong secret that tries to join the cluster."""
-        self.tell("start a stranger, which has the wrong secret")
+        self.record("start a stranger, which has the wrong secret")
         host = self.world.hosts.get(STRANGER) or self.world.host(STRANGER)
         host.kill()
         host.start(self._make, tuple(member.host.address for member in self.members), secret=b"?")
@@ -273,7 +273,7 @@ class Cluster:
             if not self._may_be_split:
                 self.promises.judge(self.running, whole_s)
         if self._has_news and not self._may_be_split:
-            self.tell("all nodes agree")
+            self.record("all nodes agree")
         self._has_news = False
 
     def _undo_failures(self) -> None:

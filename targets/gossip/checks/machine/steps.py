@@ -187,9 +187,9 @@ class Membership(FaultRules[Cluster]):
             if error is self._outer_error or not isinstance(error, Exception):
                 self.cluster.finish()
             else:
-                self.cluster.tell_failure(error)
-        except Exception as late:
-            self.cluster.tell_failure(late)
+                self.cluster.record_failure(error)
+        except Exception as late:  # it ends the story, and is raised again
+            self.cluster.record_failure(late)
             raise
         finally:
             self.cluster.close()
@@ -210,14 +210,14 @@ class Clients(Membership):
         value = self.cluster.promises.next_value(size)
         text = f"{member.name} sets {key!r} to {describe(value)}"
         if ttl_s is None:
-            self.cluster.tell(text)
+            self.cluster.record(text)
         else:
             self.cluster.disturb(f"{text} for {ttl_s:g} s")
         self.cluster.promises.write(member, key, size, ttl_s)
 
     def remove(self, member: Member, key: str) -> None:
         """Delete a key."""
-        self.cluster.tell(f"{member.name} deletes {key!r}")
+        self.cluster.record(f"{member.name} deletes {key!r}")
         self.cluster.promises.delete(member, key)
 
     @precondition(lambda self: self.cluster.running)
@@ -252,7 +252,7 @@ class Clients(Membership):
     def fill(self, member: Member, numbers: Sequence[int], size: int) -> None:
         """Write a key for each number."""
         keys = f"'many-{numbers[0]}' to 'many-{numbers[-1]}'"
-        self.cluster.tell(f"{member.name} sets the keys {keys} to values of {size} or more bytes")
+        self.cluster.record(f"{member.name} sets the keys {keys} to values of {size} or more bytes")
         for number in numbers:
             self.cluster.promises.write(member, f"many-{number}", size)
 

@@ -91,7 +91,7 @@ class StoreSteps(RuleBasedStateMachine):
         """Write a key. Without a time to live, that removes an earlier deadline."""
         ttl = ttl if self.subject.sets_expiry else None
         call = self.subject.spelled("set", key, value, ttl)
-        self._tell(call)
+        self._record(call)
         if self.store.set(key, value, ttl) is REJECTED:
             self._require_full(call, key, value)
             # Some stores drop the old value, so that it cannot be read after a failed update.
@@ -176,7 +176,7 @@ class StoreSteps(RuleBasedStateMachine):
         ttl = 1 if then == "expire" and self.subject.sets_expiry else None
         ending = {"delete": ", and delete it", "expire": ", and let it expire" * bool(ttl)}
         call = self.subject.spelled("set", key, value, ttl)
-        self._tell(f"up to {ROUNDS} times: {call}{ending.get(then, '')}")
+        self._record(f"up to {ROUNDS} times: {call}{ending.get(then, '')}")
         self._is_quiet = True
         for _ in range(ROUNDS):
             self.set(key, value, ttl)
@@ -210,7 +210,7 @@ class StoreSteps(RuleBasedStateMachine):
     def _now(self) -> str:
         return f"{self.timeline.elapsed_s:g} s"
 
-    def _tell(self, what: str) -> None:
+    def _record(self, what: str) -> None:
         if not self._is_quiet:
             stories.add(self._now, what)
 
@@ -219,13 +219,13 @@ class StoreSteps(RuleBasedStateMachine):
         key, call = arguments[0], self.subject.spelled(name, *arguments)
         try:
             result = getattr(self.store, name)(*arguments)
-        except Exception:
+        except Exception:  # the story must end with the call that failed
             stories.add(self._now, call)
             raise
         line = call if result is UNKNOWN else f"{call} gives {_shown(result)}"
         correct = self.model.apply(key, result, effect)
         if not correct:
-            self._tell(line)
+            self._record(line)
             return result
         stories.add(self._now, line)
         expected = " or ".join(dict.fromkeys(map(_shown, correct)))
@@ -260,7 +260,7 @@ class StoreSteps(RuleBasedStateMachine):
         for name in keys:
             other.delete(name)
         if not has_room:
-            self._tell("the store rejects that")
+            self._record("the store rejects that")
             return
         stories.add(self._now, f"{call} is rejected")
         raise Violation(
