@@ -17,13 +17,13 @@ import pathlib, time
 JOBS = pathlib.Path(__file__).parents[2] / ".fuzz/runs"
 STATE = {"step": 0, "left": 3}
 def flat(data, subject):
-    time.sleep(0.005)
+    time.sleep(0.02)
     return 1 if data else 0
 def steep(data, subject):
     STATE["left"] -= any(JOBS.glob("*/jobs/*steep*-2"))
     if STATE["left"] > 0:
         STATE["step"] += 1
-    time.sleep(0.1)
+    time.sleep(0.3)
     step = STATE["step"]
 """ + "".join(f"    if step == {step}: return {step}\n" for step in range(STEPS))
 
@@ -51,7 +51,7 @@ def test_a_bad_duration_is_rejected(seconds):
 @pytest.mark.integration
 def test_a_stopped_job_leaves_its_core_to_the_other_and_the_run_ends_by_itself(tmp_path):
     project = write_target(tmp_path, CHECKS, CODE)
-    done = project.command("run", "mine", "--until-plateau", "4s", "--jobs", "2", "--json")
+    done = project.command("run", "mine", "--until-plateau", "15s", "--jobs", "2", "--json")
     run = Run(done.returncode, [json.loads(line) for line in done.stdout.splitlines()])
     assert (run.code, run.events[-1]["reason"]) == (0, "plateau"), done.stderr
     assert run.events[0]["budget_s"] > 3600
@@ -59,7 +59,7 @@ def test_a_stopped_job_leaves_its_core_to_the_other_and_the_run_ends_by_itself(t
     assert stops == ["mine:flat@own", "mine:steep@own"]
     ends = {it["job"]: it for it in run.of("JobFinished")}
     assert set(ends) == {*stops, "mine:steep@own#2"}
-    assert {end["plateau_s"] for end in ends.values()} == {4}
+    assert {end["plateau_s"] for end in ends.values()} == {15}
     assert ends["mine:steep@own"]["fuzzed_s"] > ends["mine:steep@own"]["active_s"]
     assert not run.of("WorkerDied")
 

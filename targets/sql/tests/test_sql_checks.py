@@ -16,7 +16,7 @@ from fuzzfarm.targets.sql.checks import bounds, idempotent, linear, literals, to
 from fuzzfarm.targets.sql.inputs import grammar
 from fuzzfarm.targets.sql.interface import Implementation, write
 from fuzzfarm.targets.sql.subjects import adapters as subjects
-from fuzzfarm.targets.toolkit import faults, resource
+from fuzzfarm.targets.toolkit import cpu_time, faults, growth, resource
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 Check = Callable[[bytes, Implementation], None]
@@ -34,9 +34,8 @@ SEEDS = [
 LABEL = b"\x01"
 WHOLE = b"\0\0"
 
+QUADRATIC = {"lists-reread": "IN ", "open-comment-rescans": "/* "}
 CAUGHT: dict[str, tuple[Check, bytes, str]] = {
-    "lists-reread": (linear.check, b"IN " + b"\0" + WHOLE, "linear: digest"),
-    "open-comment-rescans": (linear.check, b"/* " + b"\0" + WHOLE, "linear: digest"),
     "open-comment-leaks": (literals.check, b"SELECT 1 /* abc", "another comment"),
     "list-marker-grows": (bounds.check, b"IN (1) ", "longer than its text"),
     "tight-list-stays": (literals.check, b"a IN (1,2,3)", "another number of constants"),
@@ -52,21 +51,30 @@ def test_an_input_fails_only_with_its_injected_bug(name: str) -> None:
     check, data, words = CAUGHT[name]
     with faults.planted(name):
         faulty = subjects.reference()
-    attempts = 5 if check is linear.check else 1
-    assert any(words in _oracle(check, data, faulty) for _ in range(attempts))
+    with pytest.raises(Violation) as caught:
+        check(data, faulty)
+    assert words in caught.value.oracle
     check(data, subjects.reference())
 
 
-def _oracle(check: Check, data: bytes, subject: Implementation) -> str:
-    """Return the crash key, or "" if the check passes.
+@pytest.mark.integration
+@pytest.mark.parametrize("name", sorted(QUADRATIC))
+def test_an_injected_bug_makes_a_long_text_slow(name):
+    """The real factor is several times the required one, so noise decides nothing."""
+    with faults.planted(name):
+        faulty = subjects.reference()
+    correct, text = subjects.reference(), QUADRATIC[name] * (linear.LIMIT_BYTES // 3)
+    usual_s = cpu_time.timed(correct.digest, text, cap_s=60)
+    assert cpu_time.exceeds(faulty.digest, text, 4 * usual_s + growth.SURE_S)
 
-    A timing check may miss on a busy machine.
-    """
-    try:
-        check(data, subject)
-    except Violation as violation:
-        return violation.oracle
-    return ""
+
+@pytest.mark.parametrize(
+    ("text", "key"), [(b"IN ", "linear: digest: "), (b"/* ", "linear: digest of block comments: ")]
+)
+def test_quadratic_time_is_reported(text, key, monkeypatch):
+    monkeypatch.setattr(growth, "timed", lambda _run, data: 1e-6 * data.count(text) ** 2)
+    with pytest.raises(Violation, match=f"{key}time grows faster"):
+        linear.check(text + b"\0" + WHOLE, subjects.reference())
 
 
 @pytest.mark.parametrize(
@@ -88,7 +96,7 @@ def test_an_injected_bug_that_raises_is_detected_by_total(
 
 
 def test_every_injected_bug_has_a_test_input() -> None:
-    assert set(TARGET.faults) == set(CAUGHT) | {"label-cuts-letters", "nesting-recurses"}
+    assert set(TARGET.faults) == {*CAUGHT, *QUADRATIC, "label-cuts-letters", "nesting-recurses"}
 
 
 @pytest.mark.parametrize("check", sorted(FAST))

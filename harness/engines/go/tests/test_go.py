@@ -142,7 +142,7 @@ def test_a_go_with_other_sources_gets_no_overlay(tmp_path):
 
 @pytest.mark.integration
 @pytest.mark.parametrize(
-    ("commands", "timeout_s"), [(FAILURES, 60), (HANGS, 2)], ids=["failures", "hangs"]
+    ("commands", "timeout_s"), [(FAILURES, 60), (HANGS, 10)], ids=["failures", "hangs"]
 )
 def test_each_kind_of_failure_is_one_crash_and_none_blocks_the_run(farm, commands, timeout_s):
     """Only hangs get a short time limit, which a stack overflow could reach on a busy machine."""

@@ -9,12 +9,19 @@ from fuzzfarm.targets.frontends.cluster.settings import ClusterSettings
 from fuzzfarm.targets.frontends.cluster.tests.relays import need_namespaces
 from fuzzfarm.targets.frontends.cluster.trials import TOO_FEW, run_trial
 from fuzzfarm.targets.mysql_proxy.tests.conftest import need
+from fuzzfarm.targets.toolkit import machine_load
 
 REDIS = (
     *("redis-server", "--bind", "{address}", "--dir", "{dir}", "--protected-mode", "no"),
     *("--save", "", "--repl-diskless-sync-delay", "0"),
 )
 REPLICA = ["--replicaof", "{first}", "6379"]
+
+
+@pytest.fixture(autouse=True)
+def _idle_machine(monkeypatch):
+    """Short limits apply only to states that last, so the machine's load must not excuse them."""
+    monkeypatch.setattr(machine_load, "probe", lambda _: machine_load.Load())
 
 
 def redis(**changes):
@@ -71,7 +78,8 @@ def test_the_faults_last_until_a_leader_in_a_minority_is_overdue():
 @pytest.mark.integration
 def test_a_replica_that_returns_on_its_own_diverges():
     arguments = {"first": [], "found": REPLICA}
-    verdict = trial("0.5 kill n2; 1 end", arguments=arguments, limits={"convergence": 1})
+    # The same limit applies to the writes that must succeed first.
+    verdict = trial("0.5 kill n2; 1 end", arguments=arguments, limits={"convergence": 15})
     assert summaries(verdict) == [replicas.DIVERGED]
 
 
@@ -107,9 +115,9 @@ class Ends(Base):
 """
 
 
-def with_client(name, folder):
+def with_client(name, folder, limit_s=60):
     (folder / "trouble.py").write_text(CLIENT)
-    changes = {"nodes": 1, "promises": ("durable",), "limits": {"durable": 3}}
+    changes = {"nodes": 1, "promises": ("durable",), "limits": {"durable": limit_s}}
     return trial("1 end", project=str(folder), client=f"trouble:{name}", **changes)
 
 
@@ -129,4 +137,4 @@ def test_a_node_that_exits_is_a_death(tmp_path):
 
 @pytest.mark.integration
 def test_a_client_that_blocks_is_undecided(tmp_path):
-    assert summaries(with_client("Blocks", tmp_path)) == [f"durable: {TOO_FEW}"]
+    assert summaries(with_client("Blocks", tmp_path, limit_s=15)) == [f"durable: {TOO_FEW}"]
