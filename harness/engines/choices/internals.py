@@ -36,6 +36,8 @@ ITEM: Final = calc_label_from_name("one more from many()")
 """The label of the span of one item of a list, set or dictionary, and of the choice that ends the
 collection.
 """
+STEP: Final = calc_label_from_name("another state machine step")
+"""The label of the span of one step of a state machine, and of the choice that ends the steps."""
 TABLE_BUILDERS: Final = ("charmap", "intervals_from_codec")
 """The functions of the module `charmap` that build and cache Unicode tables."""
 
@@ -149,6 +151,7 @@ def protect_unicode_tables() -> tuple[types.CodeType, ...]:
 __all__ = [
     "ITEM",
     "MAX_DEPTH",
+    "STEP",
     "ChoiceNode",
     "ChoiceT",
     "ConjectureData",

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import random
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any, NamedTuple, Protocol
 
 from hypothesis import HealthCheck, Phase, settings
@@ -12,6 +12,7 @@ from hypothesis.errors import HypothesisException, StopTest
 
 from fuzzfarm.harness.engines.choices.cases import stored
 from fuzzfarm.harness.engines.choices.internals import (
+    STEP,
     ChoiceT,
     ConjectureData,
     ConjectureRunner,
@@ -58,7 +59,42 @@ def run_shrinker(test: Callable[[ConjectureData], None], choices: Sequence[Choic
     with contextlib.suppress(RunIsComplete):  # the run has reached its step limit
         first: Any = runner.cached_test_function(choices)
         if first.status is Status.INTERESTING:
-            runner.shrink(first, lambda case: case.status is Status.INTERESTING)
+            shorter = _without_needless_steps(runner, first)
+            runner.shrink(shorter, lambda case: case.status is Status.INTERESTING)
+
+
+def _without_needless_steps(runner: ConjectureRunner, case: Any) -> Any:
+    """Return a state machine's failing test case after deleting ever shorter runs of its steps.
+
+    Hypothesis simplifies each step before it deletes any, which uses up a short budget.
+    """
+    count = len(_step_starts(case)) // 2
+    while count:
+        end = len(_step_starts(case)) - 1
+        while end > 0:
+            first = max(end - count, 0)
+            for choices in _deletions(case, first, end):
+                shorter: Any = runner.cached_test_function(choices)
+                if shorter.status is Status.INTERESTING and len(shorter.nodes) < len(case.nodes):
+                    case = shorter
+                    break
+            end = min(first, len(_step_starts(case)) - 1)
+        count //= 2
+    return case
+
+
+def _step_starts(case: Any) -> list[int]:
+    """Return the index of each step's first choice. Other tests than state machines have none."""
+    return [span.start for span in case.spans if span.label == STEP]
+
+
+def _deletions(case: Any, first: int, end: int) -> Iterator[tuple[ChoiceT, ...]]:
+    """Yield the choices of a test case without the steps from `first` up to `end`."""
+    choices, starts = case.choices, _step_starts(case)
+    yield choices[: starts[first]] + choices[starts[end] :]
+    # The first rule, which may follow an `initialize`, also draws the share of disabled rules.
+    if first < 2:
+        yield choices[: starts[first] + 2] + choices[starts[end] + 1 :]
 
 
 def shrink(

@@ -10,6 +10,7 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 from hypothesis.database import choices_from_bytes
+from hypothesis.stateful import RuleBasedStateMachine, get_state_machine_test, rule
 
 from fuzzfarm.harness.engines.choices.cases import Case, of_test
 from fuzzfarm.harness.engines.choices.shrink import shrink
@@ -51,6 +52,32 @@ def test_shrinking_stops_on_request() -> None:
         assert number < 500
 
     assert shrink(of_test(test), (77_777,), raises(AssertionError), after(1)).choices == (77_777,)
+
+
+class Door(RuleBasedStateMachine):
+    is_open = False
+
+    @rule(first=st.integers(0, 999), second=st.integers(0, 999))
+    def knock(self, first, second):
+        pass
+
+    @rule()
+    def open(self):
+        assert not self.is_open
+        self.is_open = True
+
+
+def test_a_short_budget_removes_the_needless_steps_of_a_machine():
+    # A step has a flag to stop, the rule's number, a flag that disables it, and its arguments.
+    knocks = [choice for at in range(20) for choice in (False, 1, False, 7 + at, 500 - at)]
+    opening = [False, 0, False]
+    choices = [False, 0, *knocks[1:], *opening, *knocks, *opening]
+    case, lines = of_test(get_state_machine_test(Door, settings=TERMS)), []
+    small = shrink(case, choices, raises(AssertionError), after(30))
+    with pytest.raises(AssertionError):
+        case.narrate(small.choices, lines.append)
+    steps = [line for line in map(str, lines) if line.startswith("state.")]
+    assert steps == ["state.open()", "state.open()", "state.teardown()"]
 
 
 def flaky() -> Case:
