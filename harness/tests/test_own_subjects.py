@@ -90,6 +90,34 @@ def test_suggest_proposes_a_store_with_a_clock_but_no_client(farm):
     assert [fit["code"] for fit in found if fit["target"] == "kv"] == ["edge.stores:Store"]
 
 
+PARTS = """
+class Node:
+    def tick(self, now): return now
+    def handle(self, message): ...
+    def get(self, key): ...
+    def put(self, key, value): ...
+    def delete(self, key): ...
+def next_fire(spec, after): return spec == "*" or after.weekday()
+class Jobs:
+    def register(self, name, spec): next_fire(spec, None)
+    def cancel(self, name): ...
+    def run_pending(self): ...
+def digest_query(sql) -> tuple[str, str]: return sql, hashlib.md5(sql)
+def digest_id(sql) -> str: return hashlib.md5(sql)
+"""
+
+
+def test_suggest_proposes_each_part_for_one_target(farm):
+    (farm.project / "edge/parts.py").write_text(PARTS)
+    found = json.loads(farm.fuzz("suggest", "--json").stdout)["subjects"]
+    assert [(fit["target"], fit["code"]) for fit in found if "parts" in fit["code"]] == [
+        ("sql", "edge.parts:digest_query"),
+        ("gossip", "edge.parts:Node"),
+        ("scheduler", "edge.parts:next_fire"),
+        ("scheduler", "edge.parts:Jobs"),
+    ]
+
+
 def test_the_matrix_has_a_job_for_each_target_with_own_code(farm):
     configure(farm, 'sql = "edge:normalize"\nresp = "hiredis"')
     jobs = json.loads(farm.fuzz("matrix", "--json").stdout)["include"]

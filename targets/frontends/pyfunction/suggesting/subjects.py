@@ -19,7 +19,8 @@ from fuzzfarm.targets.frontends.pyfunction.suggesting.packages import Source
 _Function = ast.FunctionDef | ast.AsyncFunctionDef
 _Definition = _Function | ast.ClassDef
 _MAY_FIT: Final = re.compile(
-    r"\\r\\n|asm|(?i:sql|packet|stmt)|realpath|normpath|resolve\(|def (?:delete|tick|remove)\("
+    r"\\r\\n|asm|(?i:sql|packet|stmt|cron)|realpath|normpath|resolve\("
+    r"|def (?:delete|tick|remove|cancel|next)"
 )
 _WRITES_FRAMES: Final = re.compile(r"(?i)encode|serial|dump|write|format|pack(?!et)|build|send")
 
@@ -44,6 +45,12 @@ class _Clues:
     own_words: str
     """The definition's name, its parameters and its docstring, in lower case."""
     methods: frozenset[str] = frozenset()
+    result: str = ""
+    """The type hint of a function's result."""
+
+    def has_method(self, pattern: str) -> bool:
+        """Return whether the name of a method begins with a match of this pattern."""
+        return any(re.match(pattern, name) for name in self.methods)
 
     def has(self, text: str) -> bool:
         """Return whether a string or bytes constant contains this text."""
@@ -59,7 +66,9 @@ def _is_resp(clues: _Clues) -> bool:
 def _is_sql(clues: _Clues) -> bool:
     is_named = re.search("normali|digest|fingerprint|obfuscat|redact", clues.name.lower())
     is_of_sql = re.search("sql|query|statement", clues.own_words)
-    return clues.parameters == 1 and bool(is_named and is_of_sql) and "hashlib" not in clues.words
+    # A hash of the digest hides what it reveals.
+    is_only_hash = "hashlib" in clues.words and clues.result in ("", "str", "bytes", "int")
+    return clues.parameters == 1 and bool(is_named and is_of_sql) and not is_only_hash
 
 
 def _is_path(clues: _Clues) -> bool:
@@ -72,9 +81,9 @@ def _is_path(clues: _Clues) -> bool:
 def _is_mysql(clues: _Clues) -> bool:
     is_little_endian = "little" in clues.constants or clues.has("<I") or 16 in clues.constants
     is_parser = is_little_endian and re.search("packet|stmt|statement.id", clues.name.lower())
-    is_classifier = re.search("classif|is_read|is_write", clues.name.lower()) and (
-        clues.has("SELECT") or clues.has("select")
-    )
+    is_classifier = re.search(
+        "classif|is_read|is_write|route|primary|replica", clues.name.lower()
+    ) and (clues.has("SELECT") or clues.has("select"))
     return clues.parameters == 1 and bool(is_parser or is_classifier)
 
 
@@ -85,16 +94,21 @@ def _is_wasm(clues: _Clues) -> bool:
 def _is_kv(clues: _Clues) -> bool:
     has_methods = {"get", "delete"} <= clues.methods and {"set", "put"} & clues.methods
     # A client of a server has these methods too, but reads no clock.
-    return bool(has_methods and re.search(r"\b(?:monotonic|time|now)\b", clues.words))
+    reads_clock = re.search(r"\b(?:monotonic|time|now|clock)\b", clues.words)
+    return bool(has_methods and reads_clock) and not _is_gossip(clues)
 
 
 def _is_gossip(clues: _Clues) -> bool:
-    return {"tick", "receive"} <= clues.methods
+    return "tick" in clues.methods and clues.has_method("receive|handle(_message)?$|on_message")
 
 
 def _is_scheduler(clues: _Clues) -> bool:
-    runs_jobs = any("due" in name or "pending" in name for name in clues.methods)
-    return {"add", "remove"} <= clues.methods and runs_jobs and clues.has("*")
+    if not clues.methods:
+        is_next_time = clues.parameters == 2 and "next" in clues.name.lower()
+        return is_next_time and clues.has("*") and "weekday" in clues.words
+    has_jobs = clues.has_method("add|register|schedule") and clues.has_method("remove|cancel")
+    runs_jobs = clues.has_method(".*(due|pending)|tick")
+    return has_jobs and runs_jobs and (clues.has("*") or "cron" in clues.words)
 
 
 _TARGETS: Final[dict[str, Callable[[_Clues], bool]]] = {
@@ -161,6 +175,7 @@ def _definitions(tree: ast.Module) -> Iterator[_Clues]:
             " ".join(words).lower(),
             " ".join(own_words).lower(),
             frozenset(methods if isinstance(node, ast.ClassDef) else ()),
+            ast.unparse(function.returns) if function and function.returns else "",
         )
 
 
