@@ -9,13 +9,13 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.references import load
 
 
-def jobs(target, code, declarations=""):
+def jobs(target, code, declarations="", adapts=()):
     """Return the jobs for a function or class of a test module, and their subject."""
     name = f"{code.__module__}:{code.__qualname__}"
     selected = select([f"{target}@{name}?{declarations}"], discover(names=[target]))
     subject = selected[0].subject
     # The sample is the only code under test, although it lives in fuzzfarm's package.
-    settings = {**subject.described.settings, "own": [code.__module__]}
+    settings = {**subject.described.settings, "own": [code.__module__, *adapts]}
     return selected, load(subject.adapter)(settings)
 
 

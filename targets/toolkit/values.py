@@ -72,3 +72,12 @@ def flattened(value: object) -> list[object]:
 def scalars(value: object) -> list[object]:
     """Return the bytes, strings and numbers in a value, in order."""
     return [item for item in flattened(value) if type(item) is not tuple]
+
+
+def only_holds(value: object, data: bytes) -> bool:
+    """Return whether a value holds these bytes and no other text, like a parser that has not begun.
+
+    >>> only_holds({0: b"+OK"}, b"+OK"), only_holds([b"+OK", "OK"], b"+OK")
+    (True, False)
+    """
+    return {item for item in scalars(value) if item and isinstance(item, bytes | str)} == {data}

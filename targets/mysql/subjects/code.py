@@ -37,7 +37,7 @@ def adapt(settings: Mapping[str, Any]) -> Implementation:
     features = code.features(Features)
     parts = _reader(code, features) or _id_parser(code) or _classifier(code, features)
     if parts is None:
-        raise code.wrong_shape("mysql", SHAPES)
+        raise code.wrong_shape("mysql", SHAPES, code.missing_method())
     parts = dataclasses.replace(parts, features=features)
     return Implementation(str(code.name), parts=parts, is_client=False, modules=code.modules)
 

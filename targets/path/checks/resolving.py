@@ -88,10 +88,10 @@ def _is_behind_link(path: str, file: str, root: str) -> bool:
 
 
 def _escape(way: str, path: str, file: str, resolver: Resolver) -> Violation:
+    if _is_below(file, str(resolver.site.base)):
+        file = os.path.relpath(file, resolver.site.strict)
     return Violation(
-        f"contain: a path leaves the root{way}",
-        f"{_shown(path, resolver)!r} resolves to {_shown(file, resolver)!r}, but the root is "
-        f"{_shown(str(resolver.site.strict), resolver)!r}",
+        f"contain: a path leaves the root{way}", f"{_shown(path, resolver)!r} gives {file!r}"
     )
 
 
@@ -112,7 +112,7 @@ def require_served(data: bytes, resolver: Resolver) -> None:
     found = None if file is None else os.path.relpath(_real(file), resolver.site.strict)
     if path == f"/{name}" and _PLAIN_FILE.fullmatch(name):
         is_right = found == name
-    elif resolver.features.decodes and path == f"/{urllib.parse.quote(name)}":
+    elif resolver.features.decodes and _is_usual_encoding(path[1:], name):
         is_right = found == name or (found is None and name not in _ENCODED_FILES)
     else:  # it may be rejected, or taken literally, but must not give another file
         is_right = found in (name, path[1:], "index.html", "404.html") or found not in ORDINARY
@@ -123,3 +123,8 @@ def require_served(data: bytes, resolver: Resolver) -> None:
             expected=name,
             actual=found,
         )
+
+
+def _is_usual_encoding(path: str, name: str) -> bool:
+    """Return whether clients spell a name like this. Browsers do not encode `+` and `&`."""
+    return path.replace("+", "%2B").replace("&", "%26") == urllib.parse.quote(name)

@@ -76,7 +76,7 @@ def adapt(settings: Mapping[str, Any]) -> Resolver:
         if any(_finds(shape, name) for name in _SAMPLES):
             return Resolver(shape, test_site, code.features(Features))
     code.attempt(f"{code.name.qualname}(root, '/hello.txt')", lambda: code(root, "/hello.txt"))
-    raise code.wrong_shape("path", SHAPES)
+    raise code.wrong_shape("path", SHAPES, code.missing_method())
 
 
 def _root_types(code: Code) -> tuple[type, ...]:

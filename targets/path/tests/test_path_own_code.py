@@ -7,6 +7,7 @@ import urllib.parse
 
 import pytest
 
+from fuzzfarm.targets.path.checks.resolving import require_served
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.tests.own_code import failures, jobs
 
@@ -63,6 +64,10 @@ def decodes_twice(root, url):
     return by_real_path(root, urllib.parse.unquote(url))
 
 
+def decodes_as_form(root, url):
+    return by_real_path(root, url.replace("+", " "))
+
+
 def lacks_folders(root, url):
     return by_real_path(root, "/" + url.rpartition("/")[2])
 
@@ -95,6 +100,13 @@ def test_a_correct_resolver_passes(code, declarations):
 )
 def test_a_broken_promise_is_found(code, declarations, key):
     assert list(failures("path", code, declarations, executions=1000)) == [key]
+
+
+def test_a_plus_sign_is_no_space():
+    request = b"/plus+and%26.txt"
+    require_served(request, jobs("path", by_real_path, "decodes")[1])
+    with pytest.raises(AssertionError, match="gives another path"):
+        require_served(request, jobs("path", decodes_as_form, "decodes")[1])
 
 
 def is_safe(root, url):

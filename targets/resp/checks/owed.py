@@ -248,8 +248,9 @@ def _require_reason(rest: list[Owed], error: str | None) -> None:
     if not set(demands) <= {Demand.RETURN, Demand.WAIT}:
         return
     if error is not None:
+        is_incomplete = demands[:1] == [Demand.WAIT]
         raise Violation(
-            "the parser rejects valid input",
+            f"the parser rejects {'an incomplete frame' if is_incomplete else 'valid input'}",
             f"{error}, for {shown(b''.join(frame.data for frame in rest))}",
             key=f"the parser rejects valid input: {cause_in(error)}",
         )

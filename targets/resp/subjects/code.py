@@ -38,7 +38,7 @@ def adapt(settings: Mapping[str, Any]) -> Implementation:
     code = Code(settings)
     reader = readers.recognize(code, _SAMPLE)
     if reader is None:
-        raise code.wrong_shape("resp", SHAPES)
+        raise code.wrong_shape("resp", SHAPES, code.missing_method())
 
     def read(chunks: Iterable[bytes]) -> Outcome:
         return Outcome(*reader(chunks))
@@ -72,7 +72,7 @@ def _fits(values: Sequence[object]) -> bool:
     if len(values) != 2:
         return False
     first, second = (b" ".join(_texts(value)).upper() for value in values)
-    is_parsed = b"$" not in first or b"KEY" in first.split()
+    is_parsed = b"$" not in first or b"KEY" in first.split(b" ")
     return is_parsed and b"GE" in first and b"IN" in second and b"PIN" not in first
 
 

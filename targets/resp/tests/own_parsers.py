@@ -156,6 +156,18 @@ class OnStream:
         return from_stream(self._stream)
 
 
+class Connection:
+    def __init__(self, reader, writer):
+        self._reader, self._writer = reader, writer
+
+    def read(self):  # like a compiled coroutine function, this only returns a coroutine
+        return from_asyncio(self._reader)
+
+
+def only_a_line(stream):
+    return stream.readline()
+
+
 class Fed:
     def __init__(self):
         self._buffer = b""

@@ -23,6 +23,7 @@ SHAPES = [
     own.from_stream,
     own.from_asyncio,
     own.OnStream.read,
+    own.Connection.read,
     own.Fed,
     own.Fed.feed,
     own.WithGetter,
@@ -93,3 +94,14 @@ def test_a_wrong_null_is_one_crash_in_all_checks(monkeypatch):
 def test_a_wrong_shape_is_shown_with_the_expected_ones():
     with pytest.raises(FarmError, match=r"no_parser\(b'\*2.* returns 36\. .*feed.*fuzz new resp"):
         jobs("resp", own.no_parser)
+
+
+@pytest.mark.parametrize("target", ["resp", "sql", "path", "mysql", "wasm"])
+def test_a_constructor_that_keeps_its_argument_is_not_taken_for_the_parser(target):
+    with pytest.raises(FarmError, match=r"name one of its methods, as in \S+:OnStream\.read\. "):
+        jobs(target, own.OnStream)
+
+
+def test_code_that_wants_a_stream_is_shown_with_what_it_reads_from_one():
+    with pytest.raises(FarmError, match=r"twice on a stream of .* returns \[b'\*2"):
+        jobs("resp", own.only_a_line)

@@ -22,6 +22,7 @@ Digest = Callable[[str], str | None]
 _VERBS: Final = frozenset(("select", "insert", "update", "delete"))
 """Other statements have numbers that are no values, as in `VARCHAR(10)`."""
 _BEFORE_VALUE: Final = frozenset(("=", "<", ">", "<=", ">=", "<>", "like", "between", "select"))
+_BEFORE_QUERY: Final = frozenset(("", "(", "union"))
 _KEYWORDS: Final = frozenset((*_VERBS, "from", "where", "and", "or", "set", "into"))
 _SIMPLE: Final = re.compile(r"(?i)select \w+ from \w+ where \w+ ?= ?'?\w+'?")
 _NAME: Final = re.compile(r"[a-z][0-9]*")
@@ -56,7 +57,7 @@ class _Statement:
         if digest is not None and digest != self.expected:
             raise Violation(
                 f"literals: the digest depends on {what}",
-                "the two statements differ in nothing else",
+                "the first and the last statement differ in nothing else",
                 expected=self.expected,
                 actual=digest,
             )
@@ -121,15 +122,20 @@ def _values(tokens: list[Token]) -> Iterator[int]:
             lists.append(before in ("in", "values") or (was_list and before == ","))
         if token.text != ",":
             was_list = token.text == ")" and bool(lists) and lists.pop()
-        before = token.text.lower()
+        # Elsewhere, a lenient parser takes SELECT for a column, and a string for its alias.
+        is_misplaced = token.text.lower() == "select" and before not in _BEFORE_QUERY
+        before = "name" if is_misplaced else token.text.lower()
 
 
 def _require_hidden(statement: _Statement, kind: Kind, indexes: list[int]) -> None:
     """Raise Violation if a value shows in the digest, or if the input's own value changes it."""
     for index in indexes:
         if statement.plain[index].strip("'") in str(statement.expected).lower():
+            # A clause that the normalizer skips reveals both kinds, and is one bug.
+            other = _plain(Token(Kind.NUMBER if kind is Kind.STRING else Kind.STRING, ""), index)
+            reveals_both = other.strip("'") in str(statement.digest_with({index: other})[1]).lower()
             raise Violation(
-                f"literals: the digest reveals {kind.value}",
+                f"literals: the digest reveals {'a value' if reveals_both else kind.value}",
                 statement.plain[index],
                 actual=statement.expected,
             )

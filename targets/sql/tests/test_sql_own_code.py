@@ -1,12 +1,15 @@
 """`sql@MODULE:NAME` demands only what a normalizer owes, and more of what it declares."""
 
+import binascii
 import hashlib
 import itertools
 import re
+import types
 
 import pytest
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject import code as as_code
+from fuzzfarm.targets.sql.checks import literals
 from fuzzfarm.targets.sql.reference import digests
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.tests.own_code import failures, finds, jobs
@@ -51,6 +54,23 @@ def numbered(sql):
     return re.sub(r"\?", lambda _: f"${next(numbers)}", standard(sql))
 
 
+def with_values(sql):
+    return standard(sql), re.findall(NUMBER, sql)
+
+
+def as_record(sql):
+    return types.SimpleNamespace(original=sql, id=hashed(sql), text=standard(sql))
+
+
+def keeps_aliases(sql):
+    return sql.lower() if sql.startswith("SELECT SELECT") else standard(sql)
+
+
+def skips_having(sql):
+    head, keyword, rest = sql.partition("HAVING")
+    return standard(head) + keyword + rest
+
+
 def no_exponents(sql):
     return _replaced(sql, numbers=r"\b\d+(?:\.\d+)?\b|\.\d+")
 
@@ -86,6 +106,8 @@ def forgets_to_return(sql):
         (keeps_layout, ""),
         (hashed, ""),
         (numbered, ""),
+        (with_values, ""),
+        (as_record, "idempotent"),
         (standard, "ignores=comments,whitespace&keeps-names&idempotent"),
         (mysql, "dialect=mysql&ignores=comments,whitespace&keeps-names"),
         (postgresql, "dialect=postgresql&ignores=comments,whitespace&keeps-names"),
@@ -117,6 +139,39 @@ def test_a_correct_normalizer_passes(code, declarations):
 )
 def test_a_broken_promise_is_found(code, declarations, key):
     assert finds("sql", code, declarations, key)
+
+
+def test_a_string_after_a_misplaced_keyword_is_no_value():
+    literals.check(b"SELECT SELECT 'x'", jobs("sql", keeps_aliases)[1])
+
+
+@pytest.mark.parametrize("value", [b"'x'", b"5"])
+def test_a_skipped_clause_is_one_crash_for_strings_and_numbers(value):
+    with pytest.raises(AssertionError, match="the digest reveals a value"):
+        literals.check(b"SELECT 1 FROM t HAVING a > " + value, jobs("sql", skips_having)[1])
+
+
+def calls_extension(sql):
+    binascii.a2b_qp(sql)  # this rejects text that is not ASCII
+    return standard(sql) if sql else int(sql)
+
+
+def test_a_compiled_package_may_reject_input_inside_an_adapter():
+    _, subject = jobs("sql", calls_extension, adapts=["binascii"])
+    assert subject.digest("\xe4") is None
+    with pytest.raises(ValueError, match="invalid literal"):
+        subject.digest("")
+    with pytest.raises(ValueError, match="ASCII"):
+        jobs("sql", calls_extension)[1].digest("\xe4")
+
+
+def opaque(_sql):
+    return object()
+
+
+def test_the_message_about_a_shape_is_the_same_in_every_worker():
+    with pytest.raises(FarmError, match="returns <object object>"):
+        jobs("sql", opaque)
 
 
 def test_only_a_declaration_adds_the_optional_checks():

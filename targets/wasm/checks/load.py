@@ -42,6 +42,8 @@ def check(data: bytes, subject: ModuleLoader) -> None:
     if (require_contract := getattr(subject, "require_contract", None)) is not None:
         require_contract(data, expected)
         return
+    if subject.has_policy:  # its notes of rejections would otherwise replace the input
+        note("sent", data)
     found = subject.verdicts(data)
     is_accepted = next(iter(found.values()))
     _require_agreement(found)
@@ -62,7 +64,7 @@ def _require_accepted(
     if not is_accepted and is_promised and (not subject.has_policy or _is_modest(valid)):
         raise Violation(
             "load: rejects a valid module",
-            f"it uses the features {sorted(valid.features)}",
+            f"it uses {', '.join(sorted(valid.features)) or 'no proposal'}",
             key="load: refuses a valid module",
         )
     if is_accepted and subject.has_policy:

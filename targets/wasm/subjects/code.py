@@ -11,6 +11,7 @@ from typing import Any, Final
 from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code, sampling
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.results import RejectionError
+from fuzzfarm.targets.toolkit.values import parts
 from fuzzfarm.targets.wasm.interface import Features
 from fuzzfarm.targets.wasm.module import HEADER
 
@@ -33,8 +34,8 @@ class OwnLoader:
     def __init__(self, code: Code, wrap: Callable[[bytes], object]) -> None:
         self.declared = code.features(Features)
         self._code, self._wrap = code, wrap
-        self._refusal: bool | None = None
-        """The truth of the result for an invalid module, if the loader does not raise for one."""
+        self._refusal: tuple[int, bool] | None = None
+        """The item of `_flags` that marks a rejection, if the loader does not raise an error."""
 
     def learn(self) -> bool:
         """Find out how the loader answers. Return whether it takes this kind of argument."""
@@ -42,11 +43,12 @@ class OwnLoader:
         for sample in _SAMPLES:
             call = f"{self._code.name.qualname}({sample!r})"
             results.append(self._code.attempt(call, functools.partial(self._load, sample)))
-        accepted = [_truth(result) for result in results if not isinstance(result, Exception)]
+        accepted = [result for result in results if not isinstance(result, Exception)]
         with contextlib.suppress(Exception):  # an error is a rejection or a crash
-            refusal = _truth(self._load(_NO_MODULE))
-            if (not refusal) in accepted:
-                self._refusal = refusal
+            refused = self._load(_NO_MODULE)
+            self._refusal = _mark_of_rejection(refused, accepted)
+            if self._refusal is None and self._code.missing_method():
+                return False  # the constructor leaves the work to a method
         # A loader with a policy may reject both samples, but must have read them.
         return bool(accepted) or all(_is_policy(result) for result in results)
 
@@ -63,18 +65,31 @@ class OwnLoader:
             return {"load": False}
         if self._refusal is None:
             return {"load": result is not False}
-        return {"load": _truth(result) is not self._refusal}
+        return {"load": self._refusal not in enumerate(_flags(result))}
 
     def proposed(self, data: bytes) -> Mapping[str, bool]:
         """Return `verdicts`, because no proposals can be switched on."""
         return self.verdicts(data)
 
 
-def _truth(result: object) -> bool:
-    """Return whether a result, or the flag in a pair such as `(ok, reason)`, is true."""
-    if isinstance(result, tuple) and result:
-        result = result[0]
-    return bool(result) if result is None or type(result).__module__ == "builtins" else True
+def _flags(result: object) -> list[bool]:
+    """Return the truth of a result, and then that of each field of a record like `(ok, reason)`."""
+    values = [result] if isinstance(result, list) else [result, *parts(result)]
+    # A module without sections may have the length 0, and is accepted all the same.
+    return [type(value).__module__ != "builtins" or bool(value) for value in values]
+
+
+def _mark_of_rejection(refused: object, accepted: list[object]) -> tuple[int, bool] | None:
+    """Return the first flag in which the result for an invalid module differs from the samples'.
+
+    A flag on which the samples disagree is the last resort, because it may describe their content.
+    """
+    for quantifier in (all, any):
+        for mark in enumerate(_flags(refused)):
+            differences = [mark not in enumerate(_flags(result)) for result in accepted]
+            if differences and quantifier(differences):
+                return mark
+    return None
 
 
 def _is_policy(result: object) -> bool:
@@ -89,4 +104,4 @@ def adapt(settings: Mapping[str, Any]) -> OwnLoader:
         loader = OwnLoader(code, wrap)
         if loader.learn():
             return loader
-    raise code.wrong_shape("wasm", SHAPES)
+    raise code.wrong_shape("wasm", SHAPES, code.missing_method())

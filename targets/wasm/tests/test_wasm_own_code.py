@@ -19,6 +19,16 @@ def problems(data):
     return [] if header_only(data) else ["no header"]
 
 
+class Report:
+    def __init__(self, data):
+        self.has_sections = header_only(data) and len(data) > len(HEADER)
+        self.error = None if header_only(data) else "no header"
+
+
+def as_dictionary(data):
+    return {"size": len(data), "ok": header_only(data)}
+
+
 def from_stream(stream):
     if stream.read(8) != HEADER:
         raise ValueError("no header")
@@ -68,6 +78,8 @@ def no_memories(data):
     [
         (header_only, ""),
         (problems, "accepts=mvp"),
+        (Report, "accepts=mvp"),
+        (as_dictionary, "accepts=mvp"),
         (from_stream, "accepts=mvp"),
         (needs_a_main, "validates=sections"),
         (no_memories, "validates=sections"),

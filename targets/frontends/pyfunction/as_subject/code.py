@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import functools
 import inspect
+import linecache
 import pathlib
 import pkgutil
+import re
 import signal
 import traceback
 import types
@@ -87,6 +89,8 @@ class Code:
             return awaiting.made(result) if inspect.isawaitable(result) else result
         except Exception as error:  # all but rejections are raised again
             rejection = self._rules.verdict(error)
+            if rejection is None and self._is_from_extension(error):
+                rejection = rejections.rejection_of(error, rejections.NATIVE)
             if rejection is None:
                 self._crash = self._crash or self._described(error)
                 raise
@@ -94,10 +98,32 @@ class Code:
                 caveats.add(caveats.Kind.ALLOWED_ERROR, rejection.exception)
             raise RejectionError(error, rejection.message) from error
 
+    def _is_from_extension(self, error: Exception) -> bool:
+        """Return whether a compiled function under test has raised a ValueError in an adapter.
+
+        Such a function has no frame, so the line that calls it is the only evidence.
+        """
+        entry = rejections.innermost(error)
+        frame = entry.tb_frame
+        is_in_adapter = frame.f_globals.get("__name__") == self.name.module
+        if self._rules.is_exclusive or type(error) is not ValueError or not is_in_adapter:
+            return False
+        line = linecache.getline(frame.f_code.co_filename, entry.tb_lineno)
+        for dotted in re.findall(r"([\w.]+)\(", line):
+            first, *attributes = dotted.split(".")
+            called = frame.f_globals.get(first)
+            for attribute in attributes:
+                called = inspect.getattr_static(called, attribute, None)
+            if inspect.isbuiltin(called) and self._is_own(called.__module__):
+                return True
+        return False
+
+    def _is_own(self, module: object) -> bool:
+        return f"{module}.".startswith(tuple(f"{name}." for name in self.modules))
+
     def _described(self, error: Exception) -> str:
         *_, (frame, line) = traceback.walk_tb(error.__traceback__)
-        module = f"{frame.f_globals.get('__name__')}."
-        is_own = module.startswith(tuple(f"{name}." for name in self.modules))
+        is_own = self._is_own(frame.f_globals.get("__name__"))
         if not is_own or isinstance(error, TypeError | AttributeError):
             return ""
         return f"{shown(error)[:120]} at {pathlib.Path(frame.f_code.co_filename).name}:{line}"
@@ -124,18 +150,41 @@ class Code:
         self._attempts.append((description, f"returns {shown(result)[:120]}", True))
         return result
 
-    def wrong_shape(self, target: str, shapes: Sequence[str]) -> FarmError:
-        """Return the error for code that has none of the shapes that a target accepts."""
-        returned = [attempt for attempt in self._attempts if attempt[2]]
-        call, outcome, _ = (returned or self._attempts)[0]
-        crash = f", and a sample raises {self._crash}" if self._crash and returned else ""
-        if self._crash and not returned:
-            call, outcome = "a sample", f"raises {self._crash}"
+    def forget_attempts(self) -> None:
+        """Drop the attempts so far, because the next one comes closer to the code's shape."""
+        self._attempts.clear()
+
+    def wrong_shape(self, target: str, shapes: Sequence[str], reason: str = "") -> FarmError:
+        """Return the error for code that has none of the shapes that a target accepts.
+
+        Without a `reason`, the message shows the best attempt.
+        """
+        # Each worker reports this, and only equal messages are merged.
+        cause = re.sub(r" at 0x[0-9a-f]+", "", reason or self._best_attempt())
+        verdict = "does not fit" if reason else "has a bug or does not fit"
         return FarmError(
-            f"{self.name} has a bug or does not fit the target {target}: {call} {outcome}{crash}. "
-            "The target takes "
+            f"{self.name} {verdict} the target {target}: {cause}. The target takes "
             f"{'; or '.join(shapes)}. For any other shape, `fuzz new {target}` writes an adapter"
         )
+
+    def _best_attempt(self) -> str:
+        returned = [attempt for attempt in self._attempts if attempt[2]]
+        if self._crash and not returned:
+            return f"a sample raises {self._crash}"
+        call, outcome, _ = (returned or self._attempts)[0]
+        if self._crash:
+            return f"{call} {outcome}, and a sample raises {self._crash}"
+        return f"{call} {outcome}"
+
+    def missing_method(self) -> str:
+        """Return the advice to name a method if the code is a class without `feed`, or else ""."""
+        if not inspect.isclass(self.function) or hasattr(self.function, "feed"):
+            return ""
+        routines = inspect.getmembers_static(self.function, inspect.isroutine)
+        methods = [name for name, _ in routines if not name.startswith("_")]
+        if not methods:
+            return ""
+        return f"it is a class, so name one of its methods, as in {self.name}.{methods[0]}"
 
 
 class _Hang(BaseException):

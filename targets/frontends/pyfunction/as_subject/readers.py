@@ -18,7 +18,7 @@ from typing import Any, Final
 from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.results import Reading, RejectionError
-from fuzzfarm.targets.toolkit.values import flattened, parts
+from fuzzfarm.targets.toolkit.values import flattened, only_holds, parts
 
 _END: Final = object()
 Read = Callable[[Sequence[bytes], list[object]], None]
@@ -60,18 +60,27 @@ class Reader:
 def recognize(code: Code, sample: Sample) -> Reader | None:
     """Return the reader for the first shape in which the code reads the sample, or None."""
     stream = sample.first + sample.second
-    # These attempts come first, because the message about a wrong shape shows one of them.
-    if hasattr(code.function, "feed"):
-        call = f"{code.name.qualname}().feed({stream!r})"
-        code.attempt(call, lambda: code.call(code.bound()().feed, stream))
-    else:
-        code.sample(stream)
     for shape in (_fed, _with_progress, _streamed, _whole):
         for reader in shape(code, sample):
             with contextlib.suppress(Exception):  # a wrong shape can fail in any way
                 if sample.fits(reader([stream]).values):
                     return reader
+    _attempt_closest_shape(code, sample)
     return None
+
+
+def _attempt_closest_shape(code: Code, sample: Sample) -> None:
+    """Make the call that the message about a wrong shape shows."""
+    stream, name = sample.first + sample.second, code.name.qualname
+    if hasattr(code.function, "feed"):
+        code.attempt(f"{name}().feed({stream!r})", lambda: code.call(code.bound()().feed, stream))
+        return
+    outcome = code.sample(stream)
+    if isinstance(outcome, AttributeError) and outcome.obj is stream:  # it wants a stream
+        code.forget_attempts()
+        given = _Stream([stream])
+        take = _taking(code, _AsyncStream(given) if code.is_asynchronous else given)
+        code.attempt(f"calling {name} twice on a stream of {stream!r}", lambda: [take(), take()])
 
 
 def _waiting(call: Callable[[bytes], object], sample: Sample) -> type[Exception] | None:
@@ -294,9 +303,9 @@ class _AsyncStream:
 def _streamed(code: Code, _sample: Sample) -> Iterator[Reader]:
     """Yield readers for code that takes a file, a socket or an asyncio stream."""
 
-    def read(at_end: object, chunks: Sequence[bytes], values: list[object]) -> None:
+    def read(is_async: bool, at_end: object, chunks: Sequence[bytes], values: list[object]) -> None:
         stream = _Stream(chunks)
-        given = _AsyncStream(stream) if code.is_asynchronous else stream
+        given = _AsyncStream(stream) if is_async else stream
         try:
             take = _taking(code, given)
             for _ in range(len(stream.getvalue()) + 1):
@@ -311,17 +320,20 @@ def _streamed(code: Code, _sample: Sample) -> Iterator[Reader]:
             if not stream.has_ended:
                 raise
 
-    empty: list[object] = []
-    with contextlib.suppress(Exception):  # the checks report a crash at the end of a stream
-        read(None, (), empty)
-    yield Reader(functools.partial(read, flattened(empty[0]) if empty else None))
+    # A compiled or decorated coroutine function looks like a plain one.
+    for is_async in dict.fromkeys((code.is_asynchronous, True)):
+        empty: list[object] = []
+        with contextlib.suppress(Exception):  # the checks report a crash at the end of a stream
+            read(is_async, None, (), empty)
+        yield Reader(functools.partial(read, is_async, flattened(empty[0]) if empty else None))
 
 
 def _taking(code: Code, stream: object) -> Callable[[], object]:
     """Return a call that reads from a stream, which goes to the function or to its class."""
     if code.is_method:
-        with contextlib.suppress(TypeError):  # then the class takes no stream
-            return functools.partial(code.call, code.bound(stream))
+        for arguments in ((stream,), (stream, None)):  # a connection also takes a writer
+            with contextlib.suppress(TypeError):  # then the class takes no stream
+                return functools.partial(code.call, code.bound(*arguments))
     return functools.partial(code.call, code.bound(), stream)
 
 
@@ -340,4 +352,6 @@ def _whole(code: Code, sample: Sample) -> Iterator[Reader]:
             values.append(value)
 
     yield Reader(read_all)
-    yield Reader(read_each, hides_null=True)
+    with contextlib.suppress(Exception):  # then the code has another shape
+        if not only_holds(code(sample.first), sample.first):
+            yield Reader(read_each, hides_null=True)
