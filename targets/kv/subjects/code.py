@@ -19,6 +19,7 @@ from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code, sampling
 from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline, imported
 from fuzzfarm.targets.kv.interface import REJECTED, UNKNOWN, Features, Implementation, Operations
 from fuzzfarm.targets.kv.own import Store
+from fuzzfarm.targets.kv.subjects.durations import Unit
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import remarks
 from fuzzfarm.targets.toolkit.results import RejectionError
@@ -37,7 +38,9 @@ _NAMES: Final = {
     "incr": ("incr", "increment"),
 }
 _ARGUMENTS: Final = {"get": 1, "set": 2, "delete": 1, "expire": 2, "ttl": 1, "incr": 2}
-_TIME_TO_LIVE: Final = re.compile(r"(?:ttl|ex|expires?|expiry|timeout|seconds)(?:_\w+)?")
+_OPTIONAL: Final = {"expire": "expire(key, seconds)", "ttl": "ttl(key)", "incr": "incr(key, by)"}
+_TIME_TO_LIVE: Final = re.compile(r"(?:ttl|ex|px|expires?|expiry|timeout|seconds)(?:_(?!at)\w+)?")
+_LONGEST_HISTORY_S: Final = 4000
 _REAL_WAIT_S: Final = 1.2
 
 
@@ -46,40 +49,45 @@ class _Shape:
     """The way in which one kind of store is called."""
 
     code: Code
+    make: Callable[[], object]
     methods: Mapping[str, str]
     """The name of the method for each operation that the store has."""
     ttl_parameter: str
+    units: Mapping[str, Unit]
+    """The unit of the duration that `set` and `expire` take, and of a number that `ttl` returns."""
     key_type: type = str
     value_type: type = bytes
     counter_type: type | None = None
     reporting: frozenset[str] = frozenset()
     """The operations whose result shows whether the key existed."""
 
-    def encoded(self, name: str, key: str, *rest: object) -> list[object]:
+    def encoded(self, name: str, key: str, *rest: Any) -> list[object]:
         """Return the arguments of an operation in the store's types."""
         arguments = [key.encode() if self.key_type is bytes else key, *rest]
         if name == "set":
             value = str(rest[0])
             kind = self.counter_type if self.counter_type and value.isdigit() else self.value_type
             arguments[1] = value.encode() if kind is bytes else kind(value)
+        elif name == "expire":
+            arguments[1] = self.units[name].of(rest[0])
         return arguments
 
     def spelled(self, name: str, key: str, *rest: object) -> str:
         """Return a call as the user would write it."""
         words = [*map(repr, self.encoded(name, key, *rest)[: _ARGUMENTS[name]])]
         if name == "set" and rest[1] is not None:
-            words += (f"{keyword}={value}" for keyword, value in self.expiry(rest[1]).items())
+            words += (f"{keyword}={value!r}" for keyword, value in self.expiry(rest[1]).items())
         return f"{self.methods[name].strip('_')}({', '.join(words)})"
 
     def expiry(self, seconds: Any) -> dict[str, object]:
         """Return the keyword argument that gives a value a time to live."""
         if seconds is None:
             return {}
-        return {self.ttl_parameter: seconds * 1000 if "_ms" in self.ttl_parameter else seconds}
+        return {self.ttl_parameter: self.units["set"].of(seconds)}
 
     def open(self, timeline: Timeline) -> Operations:
         """Return the operations of a new store."""
-        calls = _Calls(self, timeline, timeline.run(self.code.bound()))
+        calls = _Calls(self, timeline, timeline.run(self.make))
         return Operations(**{name: getattr(calls, name) for name in self.methods})
 
 
@@ -124,8 +132,8 @@ class _Calls:
         return result is not REJECTED and bool(result) if name in self.shape.reporting else UNKNOWN
 
     def ttl(self, key: str) -> object:
-        left = self.raw("ttl", key)
-        return left if isinstance(left, int | float) and 0 < left < math.inf else None
+        left_s = self.shape.units["ttl"].seconds_in(self.raw("ttl", key))
+        return left_s if left_s is not None and 0 < left_s < math.inf else None
 
     def incr(self, key: str, by: int) -> object:
         try:
@@ -141,27 +149,48 @@ class _Calls:
 def adapt(settings: Mapping[str, Any]) -> Implementation:
     """Return the user's store as a subject. Raise FarmError if it has another shape."""
     code = imported(settings)
+    features = code.features(Features)
     with Timeline(is_asynchronous=True) as timeline:
-        store = code.attempt(f"{code.name.qualname}()", lambda: timeline.run(code.bound()))
+        store = code.attempt(f"{code.name.qualname}()", lambda: timeline.run(_factory(code)))
+        if isinstance(store, Exception):
+            raise code.wrong_shape("kv", SHAPES)
         methods = _methods_of(store)
-        shapes = _shapes(code, store, methods) if {"get", "set", "delete"} <= {*methods} else ()
-        calls = next(filter(_works, (_Calls(shape, timeline, store) for shape in shapes)), None)
+        if missing := [name for name in ("get", "set", "delete") if name not in methods]:
+            reason = f"{type(store).__name__} has no suitable method {' or '.join(missing)}"
+            raise code.wrong_shape("kv", SHAPES, reason)
+        code.forget_attempts()
+        candidates = (_Calls(shape, timeline, store) for shape in _shapes(code, store, methods))
+        calls = next(filter(_works, candidates), None)
         if calls is None:
             raise code.wrong_shape("kv", SHAPES)
-        shape = _learned(calls)
-        _require_virtual_time(dataclasses.replace(calls, shape=shape))
-    for name in ("expire", "ttl", "incr"):
+        shape = _learned(_with_observed_units(calls))
+        calls = dataclasses.replace(calls, shape=shape)
+        _require_virtual_time(calls)
+        if not features.lifetime:
+            _require_lasting_keys(calls)
+    if not shape.ttl_parameter:
+        remarks.leave_out("set(key, value, ttl)")
+    for name, call in _OPTIONAL.items():
         if name not in methods:
-            remarks.leave_out(name)
+            remarks.leave_out(call)
     functions = (code.function, *(getattr(store, name) for name in methods.values()))
     return Implementation(
         open=shape.open,
         spelled=shape.spelled,
         operations=frozenset(methods),
-        features=code.features(Features),
+        features=features,
         sets_expiry=bool(shape.ttl_parameter),
         is_asynchronous=any(map(inspect.iscoroutinefunction, functions)),
     )
+
+
+def _factory(code: Code) -> Callable[[], object]:
+    """Return the call that makes a store. One that requires a `clock` gets the virtual one."""
+    make = code.bound()
+    for parameter in _parameters(make) if callable(make) else ():
+        if parameter.name == "clock" and parameter.default is parameter.empty:
+            return functools.partial(make, clock=time.time)
+    return make
 
 
 def _methods_of(store: object) -> dict[str, str]:
@@ -198,13 +227,20 @@ def _takes(method: object, count: int) -> bool:
 def _shapes(code: Code, store: object, methods: Mapping[str, str]) -> Iterator[_Shape]:
     """Yield the types of keys and values to try, beginning with those in the type hints."""
     parameters = _parameters(getattr(store, methods["set"]))
-    ttl = next((it.name for it in parameters[2:] if _TIME_TO_LIVE.fullmatch(it.name)), "")
+    ttl = next((it for it in parameters[2:] if _TIME_TO_LIVE.fullmatch(it.name)), None)
+    ttl_name = "" if ttl is None else ttl.name
+    units = dict.fromkeys(("set", "expire", "ttl"), Unit.SECONDS)
+    if ttl is not None:
+        units["set"] = Unit.declared_by(ttl)
+    if "expire" in methods:
+        for duration in _parameters(getattr(store, methods["expire"]))[1:2]:
+            units["expire"] = Unit.declared_by(duration)
     key_hint, value_hint, *_ = [*(str(it.annotation) for it in parameters), "", ""]
     wants_bytes = isinstance(store, Store) or ("bytes" in key_hint and "str" not in key_hint)
     wants_text = "str" in value_hint and "bytes" not in value_hint
     for key_type in (bytes, str) if wants_bytes else (str, bytes):
         for value_type in (str, bytes) if wants_text else (bytes, str):
-            yield _Shape(code, methods, ttl, key_type, value_type)
+            yield _Shape(code, _factory(code), methods, ttl_name, units, key_type, value_type)
 
 
 def _works(calls: _Calls) -> bool:
@@ -242,6 +278,49 @@ def _learned(calls: _Calls) -> _Shape:
     return dataclasses.replace(
         calls.shape, reporting=frozenset(reporting), counter_type=counter_type
     )
+
+
+def _with_observed_units(calls: _Calls) -> _Calls:
+    """Return the calls with the units that no signature shows."""
+
+    def changed(operation: str, unit: Unit) -> _Calls:
+        shape = dataclasses.replace(calls.shape, units={**calls.shape.units, operation: unit})
+        return dataclasses.replace(calls, shape=shape)
+
+    def succeeds(candidate: _Calls, operation: str) -> bool:
+        with contextlib.suppress(Exception):  # a wrong type can fail in any way
+            if operation == "set":
+                return candidate.set("sample", "value", 60) is not REJECTED
+            return candidate.raw("expire", "sample", 60) is not REJECTED
+        return False
+
+    with contextlib.suppress(Exception):  # this is a crash, which the machine will find
+        calls.set("sample", "value", None)
+        for operation in ("set", "expire"):
+            other = changed(operation, Unit.TIMEDELTA)
+            if not succeeds(calls, operation) and succeeds(other, operation):
+                calls = other
+        # Without that condition, a wrong factor in `set` would pass for a unit.
+        if Unit.MILLISECONDS in calls.shape.units.values() and calls.raw("ttl", "sample") > 1000:
+            calls = changed("ttl", Unit.MILLISECONDS)
+    return calls
+
+
+def _require_lasting_keys(calls: _Calls) -> None:
+    """Raise FarmError if a new key without a time to live expires, as it does in many caches."""
+    try:
+        calls.set("lasting", "value", None)
+        was_stored = calls.get("lasting") is not None
+        calls.timeline.wait(_LONGEST_HISTORY_S)
+        has_expired = was_stored and calls.get("lasting") is None
+        calls.delete("lasting")
+    except Exception:  # this is a crash, which the machine will find
+        return
+    if has_expired:
+        raise FarmError(
+            f"{calls.shape.code.name} drops a key that was set without a time to live: if that is "
+            "intended, declare lifetime = SECONDS in its entry in [tool.fuzzfarm.subjects]"
+        )
 
 
 def _require_virtual_time(calls: _Calls) -> None:

@@ -133,6 +133,43 @@ class Fleeting(Lazy):
     incr = None
 
 
+class InMilliseconds(Lazy):
+    def __init__(self, clock):
+        super().__init__(lambda: 1000 * clock())
+
+    def set(self, key, value, px=None):
+        super().set(key, value, px)
+
+    def expire(self, key, ttl_ms):
+        return super().expire(key, ttl_ms)
+
+
+class WithDurations(Lazy):
+    def set(self, key, value, *, expires_in=None):
+        super().set(key, value, expires_in and expires_in.total_seconds())
+
+    def expire(self, key, after):
+        return super().expire(key, after.total_seconds())
+
+    def ttl(self, key):
+        return datetime.timedelta(seconds=super().ttl(key))
+
+
+class WithDeadlines(Lazy):
+    def set(self, key, value, expires_at=None):
+        super().set(key, value, expires_at and expires_at - self.clock())
+
+
+class WithRecords(Lazy):
+    def get(self, key):
+        return [super().get(key)]
+
+
+class Counter:
+    def get(self, key):
+        return len(key)
+
+
 def released():
     store = Lazy()
     return own.Store(
@@ -157,6 +194,9 @@ def search(code, declarations="", examples=40):
         (WithTimers, ""),
         (Small, "capacity=4"),
         (Fleeting, "lifetime=30"),
+        (InMilliseconds, ""),
+        (WithDurations, ""),
+        (WithDeadlines, ""),
         (released, ""),
         (reference_store.Store, ""),
     ],
@@ -174,6 +214,8 @@ def test_a_correct_store_passes(code, declarations):
         (Lazy, "", "ignores-by", WRONG),
         (Lazy, "", "leak", "rejects a write although it has room"),
         (Lazy, "precision=0", "late", KEEPS),
+        (InMilliseconds, "", "stale", LOSES),
+        (WithDurations, "", "revive", KEEPS),
         (released, "", "revive", KEEPS),
         (WithTimers, "", "stale", LOSES),
         (Small, "capacity=4", "larger", "exceeds its capacity"),
@@ -197,9 +239,29 @@ def test_an_injected_bug_of_the_reference_is_found_through_the_interface(name):
         search(reference_store.Store, examples=300)
 
 
-def test_a_wrong_shape_is_shown_with_the_expected_one():
-    with pytest.raises(FarmError, match=r"FullError\(\) returns .*get\(key\).*fuzz new kv"):
-        jobs("kv", FullError)
+def test_a_key_that_has_just_expired_does_not_count_against_the_capacity():
+    state = machine(jobs("kv", Fleeting, "lifetime=30&capacity=4")[1])()
+    try:
+        state.set("a", "x", None)
+        state.wait(30)
+        state.fill(beyond=1)
+        with pytest.raises(Violation, match="exceeds its capacity"):
+            state.fill(beyond=6)
+    finally:
+        state.teardown()
+
+
+@pytest.mark.parametrize(
+    ("code", "message"),
+    [
+        (Counter, r"Counter has no suitable method set or delete.*get\(key\).*fuzz new kv"),
+        (WithRecords, r"and then get returns .*\[b'value'\].*fuzz new kv"),
+        (Fleeting, "declare lifetime = SECONDS"),
+    ],
+)
+def test_a_store_that_does_not_fit_is_refused_with_the_cause(code, message):
+    with pytest.raises(FarmError, match=message):
+        jobs("kv", code)
 
 
 class Threaded(dict):

@@ -104,7 +104,10 @@ class StoreSteps(RuleBasedStateMachine):
     @rule(key=_KEYS)
     def get(self, key: str) -> None:
         """Read a key."""
-        self._call("get", (key,), lambda state: [(state and state.value, state)])
+        self._read(key)
+
+    def _read(self, key: str) -> object:
+        return self._call("get", (key,), lambda state: [(state and state.value, state)])
 
     @rule(key=_KEYS)
     def delete(self, key: str) -> None:
@@ -199,10 +202,8 @@ class StoreSteps(RuleBasedStateMachine):
         self._cleanup.callback(lambda: [self.store.delete(key) for key in keys])
         for key in keys:
             self.set(key, "x", None)
-        for key in (*KEYS, *keys):
-            self.get(key)
+        count = sum(self._read(key) is not None for key in (*KEYS, *keys))
         self._is_quiet = False
-        count = sum(self.model.states(key) != [None] for key in (*KEYS, *keys))
         if count > capacity:
             raise Violation("the store exceeds its capacity", expected=capacity, actual=count)
 
