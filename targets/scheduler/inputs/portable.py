@@ -37,6 +37,7 @@ _YEAR: Final = 2024
 _BEGIN_S: Final = calendar.timegm((_YEAR, 1, 1, 0, 0, 0))
 _DAY_S: Final = 86_400
 _RESTRICTED: Final = st.sampled_from((False, False, True))
+_MONTHS_OF_EACH_LENGTH: Final = st.sampled_from((12, 4, 2))
 _SECONDS: Final = st.sampled_from((0, 1, 30, 59, 0.5, 59.75))
 
 
@@ -72,6 +73,10 @@ def _expressions(draw: st.DrawFn, features: Features) -> str:
         is_open = field == "weekday" and fields["day"] != "*" and not features.days
         if not is_open and draw(st.booleans() if field == "minute" else _RESTRICTED):
             fields[field] = draw(_fields(field, features))
+    if fields["day"] != "*" and draw(_RESTRICTED):
+        # Independent fields rarely select just the last day of a month.
+        month = draw(_MONTHS_OF_EACH_LENGTH)
+        fields.update(day=str(calendar.monthrange(_YEAR, month)[1]), month=str(month))
     if fields["day"] != "*" != fields["weekday"]:
         fields["month"] = "*"  # a date falls on a given weekday too rarely
         schedule = schedule_of(" ".join(fields.values()), features)

@@ -15,7 +15,7 @@ from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code, sampling
 from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline, imported
 from fuzzfarm.targets.scheduler.inputs.portable import moment_of
 from fuzzfarm.targets.scheduler.interface import Features, NextTime, Parts
-from fuzzfarm.targets.scheduler.subjects.code_calls import FORMS, Call, in_form
+from fuzzfarm.targets.scheduler.subjects.code_calls import Call, Form, in_form
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import remarks
 from fuzzfarm.targets.toolkit.oracles import Violation, shown
@@ -54,10 +54,12 @@ def adapt(settings: Mapping[str, Any]) -> Parts:
     return parts
 
 
-def _forms(calls: Iterable[Call]) -> tuple[str, ...]:
+def _forms(calls: Iterable[Call]) -> list[Form]:
     """Return the representations of a time to try. A type hint decides which comes first."""
     hints = " ".join(call.hint("now") for call in calls)
-    return FORMS[::-1] if "datetime" not in hints and hints.strip() else FORMS
+    if hints.strip() and "datetime" not in hints:
+        return sorted(Form, key=lambda form: not form.is_number)
+    return list(Form)
 
 
 def _function(code: Code, features: Features) -> Parts | None:
@@ -68,8 +70,9 @@ def _function(code: Code, features: Features) -> Parts | None:
         code.sample(_SAMPLE)
         return None
     takes_zone = any("zone" in call.roles for call in calls)
+    fitting: list[Parts] = []
     for form in _forms(calls):
-        if features.zones and form != "aware" and not (form == "timestamp" and takes_zone):
+        if features.zones and form is not Form.AWARE and not (form.is_number and takes_zone):
             continue
         ask = functools.partial(_answer, code, calls, form)
         with Timeline(begin_s=_SAMPLE_S, is_asynchronous=code.is_asynchronous) as timeline:
@@ -78,15 +81,19 @@ def _function(code: Code, features: Features) -> Parts | None:
                 f"{name}({_SAMPLE!r}, {in_form(after, form)!r})",
                 functools.partial(ask, timeline, _SAMPLE, after),
             )
-        # The value is for the check to judge, because a bug must not look like a wrong shape.
-        if _time_in(answer, after) is not None:
-            return Parts(
-                features,
-                next_time=functools.partial(_next_time, ask),
-                names={"next_time": name},
-                is_asynchronous=code.is_asynchronous,
-            )
-    return None
+        if (found := _time_in(answer, after)) is None:
+            continue
+        parts = Parts(
+            features,
+            next_time=functools.partial(_next_time, ask),
+            names={"next_time": name},
+            is_asynchronous=code.is_asynchronous,
+        )
+        if found == moment_of(_SAMPLE_S + 30):
+            return parts
+        fitting.append(parts)
+    # A wrong time is for the check to report, because a bug must not look like a wrong shape.
+    return fitting[0] if fitting else None
 
 
 def _calls_of_function(code: Code, features: Features) -> list[Call]:
@@ -102,7 +109,7 @@ def _calls_of_function(code: Code, features: Features) -> list[Call]:
 def _answer(
     code: Code,
     calls: list[Call],
-    form: str,
+    form: Form,
     timeline: Timeline,
     expression: str,
     after: datetime.datetime,
@@ -112,7 +119,10 @@ def _answer(
     if code.is_method:
         instance = code.call(timeline.run, calls[0].bind(code.owner, form, values))
         function = getattr(instance, code.name.qualname.rpartition(".")[2])
-    return code.call(timeline.run, calls[-1].bind(function, form, values))
+    answer = code.call(timeline.run, calls[-1].bind(function, form, values))
+    if form is Form.MILLISECONDS and type(answer) in (int, float):
+        return answer / 1000
+    return answer
 
 
 def _next_time(ask: Callable[..., object], timeline: Timeline) -> NextTime:
@@ -136,16 +146,17 @@ def _time_in(answer: object, after: datetime.datetime) -> datetime.datetime | No
         return None
     elif answer < _LONGEST_DELAY_S:
         answer += after.timestamp()
-    return datetime.datetime.fromtimestamp(answer, after.tzinfo)
+    try:
+        return datetime.datetime.fromtimestamp(answer, after.tzinfo)
+    except (ValueError, OverflowError, OSError):
+        return None
 
 
 def _scheduler(code: Code, features: Features) -> Parts | None:
     shape = _Shape(code.function, features)
-    for method in ("add", "remove", "run_due"):
-        if method not in shape.names:
-            name = code.name.qualname
-            code.attempt(f"{name}.{method}", functools.partial(getattr, code.function, method))
-            return None
+    if missing := [name for name in ("add", "remove", "run_due") if name not in shape.names]:
+        reason = f"{code.name.qualname} has no suitable method {' or '.join(missing)}"
+        raise code.wrong_shape("scheduler", SHAPES, reason)
     for form in _forms(shape.calls.values()):
         make = functools.partial(_Scheduler, code, shape, form)
         parts = Parts(features, make, None, shape.names, shape.is_asynchronous)
@@ -204,7 +215,7 @@ class _Shape:
 class _Scheduler:
     """An instance of the user's class as a `Scheduler` that is `Pausing` and `Restarting`."""
 
-    def __init__(self, code: Code, shape: _Shape, form: str, timeline: Timeline) -> None:
+    def __init__(self, code: Code, shape: _Shape, form: Form, timeline: Timeline) -> None:
         self._code, self._shape, self._form, self._timeline = code, shape, form, timeline
         self._called: list[str] = []
         values = {"now": self._now(), "clock": lambda: in_form(self._now(), form)}

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import datetime
+import enum
 import functools
 import inspect
 import re
@@ -22,8 +23,20 @@ _PARAMETERS: Final = {
 }
 """The usual names of a parameter for each role."""
 _VARIADIC: Final = (inspect.Parameter.VAR_POSITIONAL, inspect.Parameter.VAR_KEYWORD)
-FORMS: Final = ("naive", "aware", "timestamp")
-"""The representations of a time, in the order in which they are tried."""
+
+
+class Form(enum.Enum):
+    """The representations of a time, in the order in which they are tried."""
+
+    NAIVE = enum.auto()
+    AWARE = enum.auto()
+    TIMESTAMP = enum.auto()
+    MILLISECONDS = enum.auto()
+
+    @property
+    def is_number(self) -> bool:
+        """Whether a time is a number, which has no zone."""
+        return self in (Form.TIMESTAMP, Form.MILLISECONDS)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -61,7 +74,7 @@ class Call:
             return ""
         return str(parameter.annotation)
 
-    def bind(self, function: Any, form: str, values: Mapping[str, Any]) -> Callable[[], Any]:
+    def bind(self, function: Any, form: Form, values: Mapping[str, Any]) -> Callable[[], Any]:
         """Return the call of a function with the values for its roles."""
         arguments, keywords = [], {}
         for role, parameter in self.roles.items():
@@ -69,7 +82,7 @@ class Call:
             if role == "now":
                 value = in_form(value, form)
                 hint = self.hint(role)
-                if form == "timestamp" and "int" in hint and "float" not in hint:
+                if form is Form.TIMESTAMP and "int" in hint and "float" not in hint:
                     value = int(value)
             elif role == "zone" and re.search("tzinfo|ZoneInfo", self.hint(role)):
                 value = zoneinfo.ZoneInfo(value)
@@ -80,8 +93,10 @@ class Call:
         return functools.partial(function, *arguments, **keywords)
 
 
-def in_form(moment: datetime.datetime, form: str) -> Any:
-    """Return an aware time in one of `FORMS`."""
-    if form == "timestamp":
+def in_form(moment: datetime.datetime, form: Form) -> Any:
+    """Return an aware time in another representation."""
+    if form is Form.TIMESTAMP:
         return moment.timestamp()
-    return moment if form == "aware" else moment.astimezone(datetime.UTC).replace(tzinfo=None)
+    if form is Form.MILLISECONDS:
+        return round(1000 * moment.timestamp())
+    return moment if form is Form.AWARE else moment.astimezone(datetime.UTC).replace(tzinfo=None)

@@ -33,6 +33,15 @@ def timestamp(start: float, spec: str) -> float:
     return aware(spec, datetime.datetime.fromtimestamp(start, UTC)).timestamp()
 
 
+def milliseconds(spec: str, epoch: int) -> int:
+    return int(timestamp(epoch // 1000, spec)) * 1000
+
+
+def searches_one_year(expression, after):
+    found = naive(expression, after)
+    return found if (found - after).days <= 366 else None
+
+
 class Cron:
     def __init__(self, text):
         self.text = text

@@ -43,6 +43,7 @@ def test_one_check_tests_either_shape():
         (samples.aware, ""),
         (samples.aware, "zones=true"),
         (samples.timestamp, ""),
+        (samples.milliseconds, ""),
         (samples.Cron.next_after, ""),
         (samples.Cron.seconds_to_wait, ""),
         (samples.from_monday, "weekday-zero=monday"),
@@ -68,6 +69,7 @@ def test_correct_code_passes(code, declarations):
     ("code", "declarations", "key"),
     [
         (samples.from_monday, "", WEEKDAY),
+        (samples.searches_one_year, "", "due: the next time is wrong"),
         (samples.includes_start, "", "due: the next time is wrong"),
         (
             samples.ignores_clock_changes,
@@ -130,7 +132,7 @@ def test_the_clock_is_real_after_a_failure():
 
 @pytest.mark.parametrize(
     ("code", "attempt"),
-    [(samples.describes, "returns 'at * * * * *'"), (samples.Cron, "Cron.add raises")],
+    [(samples.describes, "returns 'at * * * * *'"), (samples.Cron, "no suitable method add")],
 )
 def test_a_wrong_shape_gets_the_expected_ones(code, attempt):
     with pytest.raises(FarmError, match=r"takes next_time\(expression, after\).*run_due") as raised:
