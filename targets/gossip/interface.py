@@ -79,15 +79,15 @@ class Features:
     map: str = feature("", "a replicated map", EVENTUAL, (EVENTUAL, OWNED))
     """The kind of replicated map.
 
-    An eventual map converges to a written value. In an owned map the last write wins, and a value
-    may be large, may expire, and disappears with its writer.
+    An eventual map converges to one of the latest writes. In an owned map the last write wins, and
+    a value may be large, may expire, and disappears with its writer.
     """
     discovers: bool = feature(False)
     """Whether a new node needs only the earlier nodes as seeds, so that the first has none."""
     forgets_after: float = feature(0.0)
     """The time after which a dead member is no longer listed."""
     keeps_deletions: float = feature(0.0)
-    """The time for which an owned map remembers a deletion, if that is limited."""
+    """The time for which the map remembers a deletion, if that is limited."""
     secret: bool = feature(False)
     """Whether a node that is made with another `secret` is kept out."""
     moves: bool = feature(False)
@@ -118,6 +118,8 @@ class Implementation:
         contextlib.nullcontext
     )
     """The context that is entered for as long as a world exists."""
+    deletes: bool = True
+    """Whether its map, if it has one, can delete a key."""
 
 
 @dataclasses.dataclass(slots=True, eq=False)

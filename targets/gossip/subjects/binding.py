@@ -14,6 +14,7 @@ _NAMES: Final = {
     "generation": "generation incarnation epoch",
     "rng": "rng random rand",
     "now": "now now_s",
+    "elapsed": "elapsed elapsed_s dt delta",
     "data": "data message msg payload packet datagram",
     "sender": "sender source src peer origin from_ address addr",
     "ttl": "ttl ttl_s",

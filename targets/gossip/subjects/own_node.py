@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import copy
 import inspect
+import ipaddress
 import time
 from collections.abc import Collection, Iterable, Mapping
 from typing import Any, Final
@@ -21,8 +22,14 @@ _NOW: Final = ("now", "now_ms")
 _MADE_WITH: Final = ("host", "name", "address", "seeds", "generation", "rng", "send", "clock")
 _TICK: Final = ("tick", "on_tick", "step")
 _RECEIVE: Final = ("receive", "handle", "handle_message", "on_message")
-_MEMBERS: Final = ("live_members", "alive_members", "live_nodes", "alive_nodes", "members")
+_SET: Final = ("set", "put")
+_MEMBERS: Final = ("live_members", "alive_members", "live_nodes", "alive_nodes", "alive", "members")
 """The names of the view, in order of preference, because `members` may include the dead."""
+_NAME_TYPES: Final = (str, tuple, ipaddress.IPv4Address)
+_NO_NAMES: Final = "gossip: the members are no names, or names with a bool"
+_NO_PAIRS: Final = "gossip: the messages to send are no (peer, data) pairs"
+MISFITS: Final = (_NO_NAMES, _NO_PAIRS)
+"""The violations that show another shape if a healthy cluster has them."""
 
 
 class _Envelope(bytes):
@@ -50,16 +57,18 @@ class OwnNode(asyncio.DatagramProtocol):
         runs_itself = inspect.iscoroutinefunction(getattr(node, "run", None))
         self._is_plain = hasattr(node, "tick") or not runs_itself
         if self._is_plain:
-            self._tick = method(node, _TICK, _NOW, ("now",))
+            self._tick = method(node, _TICK, (*_NOW, "elapsed"), ("now",))
             self._receive = method(node, _RECEIVE, ("data", "sender", *_NOW), ("data",))
             self._leave = method(node, ("leave",), _NOW) if features.leaves_within else None
-        view = next((name for name in _MEMBERS if hasattr(node, name)), "members")
+        # An attribute `alive` may also be a flag about the node itself.
+        views = (name for name in _MEMBERS if not isinstance(getattr(node, name, False), bool))
+        view = next(views, "members")
         is_attribute = hasattr(node, view) and not callable(getattr(node, view))
         self._view = (
             (lambda _: getattr(node, view)) if is_attribute else method(node, (view,), _NOW, _NOW)
         )
         if features.map:
-            is_apart = not hasattr(node, "set")
+            is_apart = not any(hasattr(node, name) for name in _SET)
             self.store = _Store(self, getattr(node, "store", node) if is_apart else node, features)
 
     def _create(self, join: tuple[str, ...], secret: bytes) -> Any:
@@ -89,6 +98,7 @@ class OwnNode(asyncio.DatagramProtocol):
             "clock": time.time,
             "secret": secret.decode() if "str" in make.hint("secret") else secret,
         }
+        self._has_seeds = make.takes("seeds")
         return self.call(make, **values)
 
     def call(self, function: Any, **values: object) -> Any:
@@ -102,12 +112,14 @@ class OwnNode(asyncio.DatagramProtocol):
 
     def _now(self) -> dict[str, object]:
         now_s = self._host.time()
-        return {"now": now_s, "now_ms": round(1000 * now_s)}
+        return {"now": now_s, "now_ms": round(1000 * now_s), "elapsed": self._features.tick}
 
     def probe(self) -> None:
         """Raise an exception if the results of the node's methods have another shape."""
         if self._is_plain:
-            _pairs(self.call(self._tick))
+            if not self._has_seeds:
+                raise ShapeError("its constructor has no parameter `seeds`")
+            self.send_all(self.call(self._tick))
         else:
             self._host.world.run(0.0)
         self.members()
@@ -116,9 +128,11 @@ class OwnNode(asyncio.DatagramProtocol):
         """Return whether each known member is considered alive. A node need not list itself."""
         view = self.call(self._view)
         if isinstance(view, Iterable) and not isinstance(view, Mapping | str | bytes):
-            view = dict.fromkeys(view, True)
+            view = list(view)
+            if all(isinstance(member, _NAME_TYPES) for member in view):
+                view = dict.fromkeys(map(self._name_of, view), True)
         if not isinstance(view, Mapping) or any(type(it) is not bool for it in view.values()):
-            raise Violation("gossip: the members are no names, or names with a bool", shown(view))
+            raise Violation(_NO_NAMES, shown(view))
         return {self._host.name: True} | {self._name_of(it): view[it] for it in view}
 
     def _name_of(self, member: object) -> str:
@@ -177,7 +191,7 @@ def _pairs(messages: Any) -> Collection[tuple[str, object]]:
             isinstance(it, tuple | list) and len(it) == 2 and isinstance(it[0], str) for it in pairs
         ):
             return pairs
-    raise Violation("gossip: the messages to send are no (peer, data) pairs", shown(messages))
+    raise Violation(_NO_PAIRS, shown(messages))
 
 
 class _Store:
@@ -186,9 +200,11 @@ class _Store:
     def __init__(self, node: OwnNode, store: object, features: Features) -> None:
         self._node = node
         timed = ("ttl",) if features.map == OWNED else ()
-        self._set = method(store, ("set",), ("key", "value", *timed, *_NOW), ("key", "value"))
+        self._set = method(store, _SET, ("key", "value", *timed, *_NOW), ("key", "value"))
         self._get = method(store, ("get",), ("key", *_NOW), ("key",))
-        self._delete = method(store, ("delete",), ("key", *_NOW), ("key",))
+        self.deletes = bool(timed) or hasattr(store, "delete")
+        if self.deletes:
+            self._delete = method(store, ("delete",), ("key", *_NOW), ("key",))
         if timed and not self._set.takes("ttl"):
             raise ShapeError("an owned map needs set(key, value, ttl)")
 

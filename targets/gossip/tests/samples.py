@@ -85,11 +85,15 @@ class Replica:
                 self.entries[key] = entry
 
     def set(self, key, value):
-        if not has_bug("lose"):
+        if has_bug("version"):
+            self.entries[key] = [1, self.name, value]
+        elif not has_bug("lose"):
             self.entries[key] = [self.entries.get(key, [0])[0] + 1, self.name, value]
 
     def delete(self, key):
         self.set(key, "")
+        if has_bug("tombstone"):
+            del self.entries[key]
 
     def get(self, key):
         return self.entries[key][2] or None
@@ -131,3 +135,31 @@ class WithRecords(Heartbeats):
 class WithConfiguration(Heartbeats):
     def __init__(self, name, seeds, configuration):
         super().__init__(name, seeds, configuration.incarnation)
+
+
+class WithLateRecords(Heartbeats):
+    def alive(self):
+        return [{"name": name} for name in self.seen]
+
+
+class WithoutSeeds(Heartbeats):
+    def __init__(self, name):
+        super().__init__(name, ())
+
+
+class Publisher:
+    """A node that adds up the elapsed time, and whose map cannot delete."""
+
+    def __init__(self, name, seeds):
+        self.replica, self.now = Replica(name, seeds), 0
+        self.put, self.get = self.replica.set, self.replica.get
+
+    def tick(self, dt):
+        self.now += dt
+        return self.replica.tick()
+
+    def handle(self, data, sender):
+        self.replica.receive(data, sender, self.now)
+
+    def alive(self):
+        return self.replica.live_nodes(self.now)

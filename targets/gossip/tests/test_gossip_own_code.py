@@ -21,12 +21,14 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 SOON = "converges-within=20&detects-within=12"
 """Deadlines that keep the histories short."""
 HEALS = f"{SOON}&heals=true"
-REPLICA = "converges-within=25&detects-within=22&heals=true&leaves-within=2&map=eventual"
+PUBLISHER = "converges-within=25&detects-within=22&heals=true&map=eventual"
+REPLICA = f"{PUBLISHER}&leaves-within=2"
 ALIVE = "a stopped member is considered alive"
 DEAD = "a running member is considered dead"
 PARTITION = [("part", {"first": 1}), ("wait", {"seconds": 40.0})]
 LATE_RESTART = [("wait", {"seconds": 300.0}), ("restart", {"one": 0, "moves": False})]
 WRITES = [("write_at_once", {"one": 0, "other": 1, "key": "x"})]
+TURNS = [("take_turns", {"one": 1, "other": 1, "key": "x", "late": False})]
 
 
 def machine_of(node, declarations=""):
@@ -49,6 +51,7 @@ def play(node, declarations, steps):
         (samples.Heartbeats, f"{HEALS}&discovers=true&moves=true&clock-jumps=true"),
         (samples.Unforgiving, SOON),
         (samples.Replica, REPLICA),
+        (samples.Publisher, PUBLISHER),
         (samples.OverUdp, f"{HEALS}&stalls=true"),
     ],
 )
@@ -65,6 +68,8 @@ def test_a_correct_node_passes(node, declarations):
         (samples.Replica, REPLICA, "leave", [("leave", {"one": 0, "calm": True})], "gracefully"),
         (samples.Replica, REPLICA, "tie", WRITES, "never agree on the value"),
         (samples.Replica, REPLICA, "lose", WRITES, "all nodes lose a value"),
+        (samples.Publisher, PUBLISHER, "version", TURNS, "keep an outdated value"),
+        (samples.Replica, REPLICA, "tombstone", TURNS, "keep an outdated value"),
         (samples.OverUdp, SOON, "raises", PARTITION, "10.0.0."),
     ],
     ids=lambda value: value if isinstance(value, str) and value.isalpha() else "",
@@ -88,6 +93,8 @@ def test_healing_is_demanded_only_if_it_is_declared():
         (samples.has_bug, "", "has no method tick"),
         (samples.WithoutReceivers, "", r"are no \(peer, data\) pairs"),
         (samples.WithRecords, "", "the members are no names"),
+        (samples.WithLateRecords, "", "the members are no names"),
+        (samples.WithoutSeeds, "", "no parameter `seeds`"),
         (samples.WithConfiguration, "", "unknown argument 'configuration'"),
         (samples.Heartbeats, "leaves-within=5", "has no method leave"),
         (samples.Heartbeats, "map=eventual", "has no method set"),

@@ -5,17 +5,18 @@ from __future__ import annotations
 from hypothesis.stateful import RuleBasedStateMachine
 
 from fuzzfarm.targets.gossip.checks.machine.schedules import Schedules
-from fuzzfarm.targets.gossip.interface import OWNED, Features, Implementation
+from fuzzfarm.targets.gossip.interface import OWNED, Implementation
 
 
 def machine(subject: Implementation) -> type[RuleBasedStateMachine]:
     """Return the state machine for a subject, without the rules that its features do not allow."""
-    absent = {name: None for name, applies in _rules(subject.features).items() if not applies}
+    absent = {name: None for name, applies in _rules(subject).items() if not applies}
     return type("Cluster", (Schedules,), {"subject": subject, **absent})
 
 
-def _rules(features: Features) -> dict[str, object]:
+def _rules(subject: Implementation) -> dict[str, object]:
     """Return whether each optional rule applies."""
+    features = subject.features
     is_owned = features.map == OWNED
     return {
         "restart": features.restarts,
@@ -25,7 +26,8 @@ def _rules(features: Features) -> dict[str, object]:
         "stranger": features.secret,
         "hold_up": features.stalls,
         "set_clock": features.clock_jumps,
-        **dict.fromkeys(("write", "write_at_once", "delete", "take_turns"), features.map),
+        **dict.fromkeys(("write", "write_at_once", "take_turns"), features.map),
+        "delete": features.map and subject.deletes,
         **dict.fromkeys(("fail_early", "answer_late"), features.map and features.restarts),
         **dict.fromkeys(("write_many", "burst", "end_unannounced"), is_owned),
         "miss_deletion": is_owned and features.keeps_deletions and features.restarts,

@@ -14,6 +14,8 @@ WATCHED: Final = ("x", "y")
 """The keys that are checked after every step. Other keys are checked only after convergence."""
 ROUNDING_S: Final = 0.01
 """The virtual seconds around an expiry time in which the value may be present or absent."""
+SHORTEST_GRACE_S: Final = 30.0
+"""The virtual seconds for which an eventual map must remember a deletion by default."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -207,15 +209,28 @@ class Promises:
 
 
 class WrittenValues(Promises):
-    """The history of all writes to an eventual map, in which any write of a key may win."""
+    """The history of all writes to an eventual map, in which any concurrent write may win."""
+
+    def __init__(self, now_s: Callable[[], float], features: Features) -> None:
+        super().__init__(now_s, features)
+        self._grace_s = features.keeps_deletions or SHORTEST_GRACE_S
 
     def look(self, member: Member) -> None:
         """Do nothing, because a node may return any value until the cluster has converged."""
 
-    def _allowed(self, key: str, apart_s: float) -> set[bytes | None]:  # noqa: ARG002 - overrides
+    def _allowed(self, key: str, apart_s: float) -> set[bytes | None]:
         writes = self._writes[key]
+        recent = [write for write in writes if write.number >= self._agreed_count]
+        if recent and all(self._replaces_older(write, apart_s) for write in recent):
+            return {write.value for write in recent}
         lost = set() if all(write.stands for write in writes) else {None}
         return {write.value for write in writes} | lost
+
+    def _replaces_older(self, write: Write, apart_s: float) -> bool:
+        """Return whether every kind of version orders a write after the last agreed value."""
+        has_seen_them = write.stands and write.by.since_s < self._agreed_s
+        may_be_forgotten = write.value is None and apart_s >= self._grace_s
+        return has_seen_them and not may_be_forgotten and not self.clocks_were_set
 
 
 def describe(value: bytes | None) -> str:

@@ -58,8 +58,9 @@ class Schedules(Clients):
         for writer, size in ((one, 1), (second, 1), (second, 2000)):
             self.write(writer, key, size, None)
             self.cluster.settle()
-        self.delete(one, key)
-        self.cluster.settle()
+        if self.subject.deletes:
+            self.delete(one, key)
+            self.cluster.settle()
 
     @rule(one=HOSTS, key=KEYS)
     def end_unannounced(self, one: int, key: str) -> None:
