@@ -18,6 +18,7 @@ from fuzzfarm.targets.discovery.registry import Found, Registry, discover
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.secrets.publishing import published
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
+from fuzzfarm.targets.toolkit import stories
 from fuzzfarm.triage.faults import Hunt, Terms, hunt
 from fuzzfarm.triage.text import safe
 
@@ -140,7 +141,8 @@ def _row(item: Hunt, chosen: Sequence[tuple[Found, str]]) -> str:
         f"{head:{width}}  {item.seconds:5.1f} s {item.executions:>9,} executions  :{item.check}  "
         f"{shown}{safe(item.title)}{also}"
     )
-    return "\n    ".join([row, *map(safe, item.program)])
+    steps = stories.lines_in(item.program) or item.program
+    return "\n    ".join([row, *map(safe, steps)])
 
 
 def _json(item: Hunt) -> str:

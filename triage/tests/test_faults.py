@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import json
 import pathlib
+import types
 
 import pytest
 
 from fuzzfarm.harness.tests.farm import Done, Farm
 from fuzzfarm.targets.toolkit import faults
-from fuzzfarm.triage.faults import in_rounds
+from fuzzfarm.triage.commands.faults import _row
+from fuzzfarm.triage.faults import Hunt, in_rounds
 from fuzzfarm.triage.minimize.jobs import Result
 
 INIT = '''
@@ -170,3 +172,9 @@ def test_the_input_of_a_fault_is_minimized_unless_that_is_turned_off(farm: Farm)
         for options in (("--no-minimize",), ())
     )
     assert found != minimized == b"G0".hex()
+
+
+def test_a_machine_with_a_story_is_shown_without_its_rules():
+    found = Hunt("gossip", "ghost", "machine", program=("# | at 1 s: kill a", "state.kill(one=0)"))
+    row = _row(found, [(types.SimpleNamespace(name="gossip"), "ghost")])
+    assert row.splitlines()[1:] == ["    at 1 s: kill a"]
