@@ -130,6 +130,7 @@ class Search:
         self._failures: dict[str, Examples] = {}
         self._shrinking_s = SHRINK_SHARE * HEAD_START_S if around.is_time_limited else -SHRINK_S
         """The seconds that count against the share of time for shrinking."""
+        self._shrinking_executions = 0
         self.fingerprints: set[str] = set()
         """The fingerprints of this test's failures."""
         self.explorer = Explorer(
@@ -145,12 +146,17 @@ class Search:
             self.explorer.known.know(fingerprint)
 
     @property
+    def tried(self) -> int:
+        """The executions without those of `shrink`, whose number depends on the machine's speed."""
+        return self.explorer.executions - self._shrinking_executions
+
+    @property
     def warning(self) -> str:
         """A warning for the user if the test is ineffective after `MANY` test cases, or an empty
         string.
         """
         explorer = self.explorer
-        if explorer.executions < MANY:
+        if self.tried < MANY:
             return ""
         if not explorer.valid:
             return "nothing was tested, because assume() or filter() rejected every test case"
@@ -181,9 +187,10 @@ class Search:
     def shrink(self, spent_s: float, clock: Callable[[], float]) -> None:
         """Work on the next waiting failure, unless that has used up its share of `spent_s`."""
         if self._shrinking_s <= SHRINK_SHARE * spent_s and (waiting := self.unfinished()):
-            before_s = clock()
+            before_s, before = clock(), self.explorer.executions
             min(waiting, key=lambda examples: examples.attempts).work()
             self._shrinking_s += clock() - before_s
+            self._shrinking_executions += self.explorer.executions - before
 
     def _report(self, shrunk: Shrunk, cause: Cause | None) -> None:
         if cause is None and not self._name:

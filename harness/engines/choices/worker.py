@@ -130,7 +130,7 @@ class ChoicesWorker:
         for item in shelf.first():
             self._take(item)
         self._report_coverage(INITIAL)
-        while spec.executions < 0 or search.explorer.executions < spec.executions:
+        while spec.executions < 0 or search.tried < spec.executions:
             kept = (self._planned or search).step()
             if kept is not None:
                 shelf.store(kept)
