@@ -78,9 +78,13 @@ def _attempt_closest_shape(code: Code, sample: Sample) -> None:
     outcome = code.sample(stream)
     if isinstance(outcome, AttributeError) and outcome.obj is stream:  # it wants a stream
         code.forget_attempts()
-        given = _Stream([stream])
-        take = _taking(code, _AsyncStream(given) if code.is_asynchronous else given)
-        code.attempt(f"calling {name} twice on a stream of {stream!r}", lambda: [take(), take()])
+        call = f"calling {name} twice on a stream of {stream!r}"
+        code.attempt(call, functools.partial(_read_twice, code, _Stream([stream])))
+
+
+def _read_twice(code: Code, stream: _Stream) -> list[object]:
+    take = _taking(code, _AsyncStream(stream) if code.is_asynchronous else stream)
+    return [take(), take()]
 
 
 def _waiting(call: Callable[[bytes], object], sample: Sample) -> type[Exception] | None:
