@@ -17,7 +17,7 @@ class Unit(enum.Enum):
 
     @classmethod
     def declared_by(cls, parameter: inspect.Parameter) -> Unit:
-        """Return the unit of a number from its name, because a sample cannot tell it from a bug."""
+        """Return the unit in a parameter's name. In a sample, a wrong factor looks like a unit."""
         if re.search(r"(?:^|_)(?:ms|px|millis|milliseconds)$", parameter.name):
             return cls.MILLISECONDS
         return cls.SECONDS
