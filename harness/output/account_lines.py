@@ -13,7 +13,14 @@ from fuzzfarm.targets.discovery.own_code import short_form
 
 MOST_NAMES, MOST_REASONS, MOST_STATEMENTS = 4, 6, 16
 MOST_OPERATIONS: Final = 12
-_COUNTED: Final = (Owed.JOB, Owed.KEPT_INPUT, Owed.FILE, Owed.MODULE, Owed.OPERATION)
+_COUNTED: Final = (
+    Owed.JOB,
+    Owed.KEPT_INPUT,
+    Owed.OPEN_CRASH,
+    Owed.FILE,
+    Owed.MODULE,
+    Owed.OPERATION,
+)
 
 
 def lines(items: Sequence[Item], shown: Collection[str] = ()) -> Iterator[str]:
@@ -37,7 +44,8 @@ def totals(items: Sequence[Item]) -> Iterator[str]:
     parts = []
     for kind in _COUNTED:
         if states := [item["tested"] for item in items if item["kind"] == kind]:
-            parts.append(f"{sum(states):,} of {counted(len(states), kind)}")
+            plural = "es" if kind == Owed.OPEN_CRASH else "s"
+            parts.append(f"{sum(states):,} of {counted(len(states), kind, plural)}")
     if parts:
         yield f"tested {', '.join(parts)}"
 

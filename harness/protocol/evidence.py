@@ -13,6 +13,8 @@ class Owed(enum.StrEnum):
     """A regression input. Evidence names it by its file name, which is usually a crash ID."""
     UNSELECTED_INPUT = "unselected input"
     """A regression input of a test that the job's own paths or options leave out."""
+    OPEN_CRASH = "open crash"
+    """A stored crash that is not fixed. Evidence names it by its ID."""
     FINDING = "finding"
     """A failure that still had to be confirmed, or a program that had to be compared."""
     CHECK = "check"

@@ -120,6 +120,7 @@ class Account:
                 item["exit_code"] = 0
             yield item
         yield from self._kept_inputs(code)
+        yield from self._open_crashes(code if "known" in self._options.fail_on else 0)
         for crash in sorted_crashes(self._crashes, self._options).unjudged:
             yield not_tested(Owed.FINDING, crash, "the run ended before its replay", code)
         statements = frozenset(int(key[2]) for key in self._reports if key[0] == Owed.STATEMENT)
@@ -135,6 +136,16 @@ class Account:
                     item["never_succeeded"] = success["detail"]
                 yield item
         yield from (*self._check_errors(), *self._plan.omitted, *concluded)
+
+    def _open_crashes(self, code: int) -> Iterable[Item]:
+        """Return one item for each open crash, which is tested if any of its jobs replayed it."""
+        found: dict[str, Item] = {}
+        for (kind, job, name), item in sorted(self._reports.items()):
+            if kind == Owed.OPEN_CRASH and item["tested"]:
+                found[name] = item
+            elif kind == Owed.OPEN_CRASH:
+                found.setdefault(name, not_tested(kind, name, item["detail"], code, job))
+        return found.values()
 
     def _check_errors(self) -> Iterable[Item]:
         """Return one item for each bug of a check, however many jobs have met it."""

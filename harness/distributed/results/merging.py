@@ -199,7 +199,12 @@ class Merger:
                 if (new := self._omissions.add(kind, names, reason)) is not None:
                     yield from self._once(new, job, new)
             case events.Evidence(
-                kind=Owed.KEPT_INPUT | Owed.CHECK | Owed.MODULE | Owed.OPERATION | Owed.SUCCESS
+                kind=Owed.KEPT_INPUT
+                | Owed.OPEN_CRASH
+                | Owed.CHECK
+                | Owed.MODULE
+                | Owed.OPERATION
+                | Owed.SUCCESS
             ) if job:
                 yield job, event
             case events.AttemptBlocked():

@@ -97,6 +97,24 @@ def test_the_summary_gives_the_totals_and_the_reasons(tmp_path):
     ]
 
 
+@pytest.mark.parametrize(("fail_on", "expected"), [(("new",), 0), (("new", "known"), 3)])
+def test_an_open_crash_counts_once_and_is_tested_by_any_of_its_jobs(tmp_path, fail_on, expected):
+    owed = Evidence("open crash", ("crash-1", "crash-2", "crash-3"), False, "nothing replayed it")
+    reports = [
+        (ONE, owed),
+        (TWO, owed._replace(names=("crash-1", "crash-2"))),
+        (ONE, Evidence("open crash", ("crash-1",), True, "it still fails")),
+        (TWO, Evidence("open crash", ("crash-2",), True, "it still fails")),
+        (ONE, Evidence("open crash", ("crash-3",), False, "its test is skipped")),
+    ]
+    items, code = settle(tmp_path, [*BOTH, *reports], {"fail_on": fail_on})
+    assert code == expected
+    assert [*account_lines.lines(items)] == [
+        "tested 2 of 2 jobs, 2 of 3 open crashes",
+        "  not tested: crash-3: its test is skipped",
+    ]
+
+
 def test_the_summary_names_the_operations_that_no_worker_saw_succeed(tmp_path):
     labels = ("GET /a", "GET /b", "GET /c")
     reports = [
