@@ -98,6 +98,17 @@ def default_root() -> pathlib.Path:
     return pathlib.Path(os.environ.get("FUZZ_HOME") or nearest(DEFAULT))
 
 
+def is_state_directory(folder: pathlib.Path) -> bool:
+    """Return whether a folder holds only our state, even if a copy has lost its hidden files."""
+    if folder.name == DEFAULT or folder == default_root().resolve():
+        return not pathlib.Path.cwd().is_relative_to(folder)
+    home = Home(folder)
+    has_records = any(home.crashes.glob("crash-*/crash.json")) or any(
+        home.runs.glob("*/events.jsonl")
+    )
+    return has_records and not pathlib.Path.cwd().is_relative_to(folder)
+
+
 def home_option(root: pathlib.Path | None) -> str:
     """Return ` --home ROOT` for appending to a printed command, or "" if `root` is None."""
     return f" --home {shlex.quote(str(root))}" if root else ""

@@ -3,21 +3,23 @@
 from __future__ import annotations
 
 import dataclasses
-import functools
 import time
 from collections.abc import Sequence
 
 from fuzzfarm.harness.crashes import rulings
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import Crash, Trial, tried
-from fuzzfarm.harness.crashes.examples import with_sample, without_examples
+from fuzzfarm.harness.crashes.examples import without_examples
 from fuzzfarm.harness.crashes.facts import Gap
 from fuzzfarm.harness.engines.interface import PASSES_FOR_A_FIX
 from fuzzfarm.harness.home import Home
-from fuzzfarm.harness.jobs import replay_cases, replay_evidence
+from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Outcome
 from fuzzfarm.harness.jobs.replay_cases import Case
+from fuzzfarm.harness.jobs.replay_evidence import Unshown
+from fuzzfarm.harness.runs import fix_check
+from fuzzfarm.harness.runs.fix_check import USUAL_EFFORT, Effort, FixCheck
 from fuzzfarm.targets.discovery.registry import Registry
 
 PROCESSES = 3
@@ -36,22 +38,52 @@ class Verified:
     others: tuple[str, ...] = ()
     gap: Gap | None = None
     """The reason why replays that did not show the crash are no evidence of a fix."""
+    is_incomplete: bool = False
+    """Whether a change has made some inputs of the crash pass, but not its new example."""
+    fix: FixCheck | None = None
+    """The evidence, if this verification has shown a fix."""
 
 
-def verify(home: Home, registry: Registry, crash: Crash, case: Case, times: int) -> Verified:
-    """Replay `case` of `crash` `times` times, and store the result.
+def verify(
+    home: Home,
+    registry: Registry,
+    crash: Crash,
+    case: Case,
+    times: int,
+    effort: Effort = USUAL_EFFORT,
+) -> Verified:
+    """Replay `case` of `crash` `times` times, check a fix if it passes, and store the result.
 
     Raise FarmError or MissingError if it cannot be run.
     """
     case = dataclasses.replace(case, selection=replay_cases.as_configured(case.selection))
     job = replay_cases.job_of(case, registry, home)
     outcomes: list[Outcome] = []
+    done = _of_examples(home, job, crash, times, outcomes)
+    if done.trial.failed:
+        return done
+    unshown = Unshown(done.crash, outcomes, done.trial.tries, done.trial.reason)
+    is_fix = unshown.looks_fixed(job)
+    (found,) = fix_check.check(home, job, [unshown], effort)
+    if found.failed is None:
+        fix = found if is_fix and found.gap is None else None
+        return dataclasses.replace(done, crash=found.crash, gap=found.gap, fix=fix)
+    again = _of_examples(home, found.failed.job, found.crash, times, [])
+    if not again.trial.failed:  # only the replay that found it has failed
+        trial = dataclasses.replace(again.trial, failed=1, tries=again.trial.tries + 1)
+        again = Verified(crashes.change(home, crash.id, lambda known: tried(known, trial)), trial)
+    return dataclasses.replace(again, others=done.others, is_incomplete=is_fix)
+
+
+def _of_examples(
+    home: Home, job: Job, crash: Crash, times: int, outcomes: list[Outcome]
+) -> Verified:
+    """Replay each example of a crash, append to `outcomes`, and store the result if one fails."""
     by_process: list[list[bool]] = []
     others: list[str] = []
-    fixed: list[bytes] = []
-    has_cases = bool(crash.other_cases)
-    # A crash with samples may be several bugs, so it is fixed only if all of them pass.
-    for data in (case.data, *(sample.input for sample in crash.other_samples)):
+    passing: list[bytes] = []
+    inputs = (crash.data, *(sample.input for sample in crash.other_cases))
+    for data in inputs:
         start, has_failed = len(outcomes), any(map(any, by_process))
         crash, results, more = _replayed(
             home, job, crash, data, 1 if has_failed else times, outcomes
@@ -61,26 +93,20 @@ def verify(home: Home, registry: Registry, crash: Crash, case: Case, times: int)
         others += more
         if not has_failed:
             by_process = results
-        if not has_cases and any(map(any, results)):
-            crashes.change(home, crash.id, functools.partial(with_sample, data=data))
-            break
-        if has_cases and not any(
-            replay_evidence.gap_in(each, job, crash) for each in outcomes[start:]
-        ):
-            fixed.append(data)
-    if fixed and "==" not in case.selection:  # a pinned release may be older than the bug
-        crash = crashes.change(home, crash.id, functools.partial(without_examples, fixed=fixed))
-    failed = sum(map(sum, by_process))
-    times = sum(map(len, by_process))
+        if len(inputs) > 1 and Unshown(crash, outcomes[start:], times).gap(job) is None:
+            passing.append(data)
+    failed, tries = sum(map(sum, by_process)), sum(map(len, by_process))
+    is_incomplete = bool(failed and passing) and Unshown(crash, (), times).looks_fixed(job)
+    # A pinned release may be older than the bug.
+    if 0 < len(passing) < len(inputs) and job.selected.version is None:
+        crash = crashes.change(home, crash.id, lambda known: without_examples(known, passing))
     reason = suspected(crash.kind, by_process)
     if reason and job.usual_engine.capabilities.repeats_trials:
         reason = "the result depends on the timing of the nodes"
-    trial = replay_cases.trial(job, failed, times, reason, crash.example.failure)
+    trial = replay_cases.trial(job, failed, tries, reason, crash.example.failure)
     if failed:
-        known, gap = crashes.change(home, crash.id, lambda stored: tried(stored, trial)), None
-    else:
-        known, gap = replay_evidence.record(home, job, crash, outcomes, times, reason)
-    return Verified(known, trial, tuple(dict.fromkeys(others)), gap)
+        crash = crashes.change(home, crash.id, lambda known: tried(known, trial))
+    return Verified(crash, trial, tuple(dict.fromkeys(others)), is_incomplete=is_incomplete)
 
 
 def _replayed(

@@ -7,6 +7,7 @@ import os
 import pathlib
 from collections.abc import Mapping
 
+from fuzzfarm.harness.home import is_state_directory
 from fuzzfarm.targets.support import git
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.git import GitError
@@ -117,7 +118,9 @@ def _changed_files(root: pathlib.Path, commit: str) -> tuple[pathlib.Path, ...]:
     new = [name for name in added if not _is_from_cargo(root, pathlib.Path(name))]
     # Bytecode only mirrors its source, and not every project has it in .gitignore.
     names = {name for name in (*differ, *new) if name and "__pycache__" not in name}
-    return tuple(root / name for name in sorted(names))
+    folders = {folder for name in names for folder in pathlib.Path(name).parents[:-1]}
+    state = tuple(f"{folder}/" for folder in folders if is_state_directory(root / folder))
+    return tuple(root / name for name in sorted(names) if not name.startswith(state))
 
 
 def _is_from_cargo(root: pathlib.Path, untracked: pathlib.Path) -> bool:

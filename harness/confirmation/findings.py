@@ -13,14 +13,14 @@ import time
 from collections.abc import Collection, Iterator, Mapping, Sequence
 
 from fuzzfarm.harness.confirmation import preceding_inputs, rechecks
-from fuzzfarm.harness.confirmation.earlier_inputs import UNSEEN, EarlierInputs
+from fuzzfarm.harness.confirmation.earlier_inputs import EarlierInputs
 from fuzzfarm.harness.confirmation.known_failures import Known
-from fuzzfarm.harness.confirmation.reproduction import Suspect, Trials, Verdict
+from fuzzfarm.harness.confirmation.reproduction import UNSEEN, Suspect, Trials, Verdict
+from fuzzfarm.harness.confirmation.witness_collection import WITNESS, WitnessCollection
 from fuzzfarm.harness.corpora import corpus_secrets
 from fuzzfarm.harness.crashes import dismissal, rulings, withheld
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.harness.crashes.examples import with_sample
 from fuzzfarm.harness.crashes.rulings import Rulings
 from fuzzfarm.harness.crashes.store import Occurrence
 from fuzzfarm.harness.crashes.succession import shared_ids
@@ -29,10 +29,11 @@ from fuzzfarm.harness.failures.case_report import CaseReport
 from fuzzfarm.harness.failures.exit_cause import EXTERNAL
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.fingerprint import title
-from fuzzfarm.harness.failures.unnamed import Variety, is_unnamed
+from fuzzfarm.harness.failures.unnamed import Variety
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.jobs.witness_replays import Failed
 from fuzzfarm.harness.output.crash_description import (
     describe,
     early_title,
@@ -55,24 +56,27 @@ class Findings:
     """The crashes of one run."""
 
     def __init__(self, home: Home, run: str, trials: Trials, suffix: str = "") -> None:
-        self._home = home
+        self.home = home
         self._run = run
         self._trials = trials
-        self._suffix = suffix
+        self.suffix = suffix
         self._known: dict[tuple[str, str], Known] = {}
         self._occurrences: dict[str, Occurrence] = {}
         self._provisional: dict[tuple[str, str], Verdict] = {}
         self._unrepeated: set[tuple[str, str]] = set()
         """The failures that their workers have reported, but not tried again yet."""
         self._jobs: dict[str, Job] = {}
-        self._earlier = EarlierInputs(home, trials)
+        self.earlier = EarlierInputs(home, trials)
+        self.witnesses = WitnessCollection(home, trials, self._known)
+        self.smallest: dict[str, Failed] = {}
+        """The smallest input of each crash that has failed in a replay of this run."""
         self._variety = Variety()
         self._rulings: dict[str, Rulings] = {}
         self.found: dict[str, CrashFound] = {}
         """The event that was reported for each crash, by crash ID."""
-        self.fixed = self._earlier.fixed
+        self.fixed = self.earlier.fixed
         """The IDs of stored crashes that do not reproduce on the current code."""
-        self.unreplayed = self._earlier.unreplayed
+        self.unreplayed = self.earlier.unreplayed
         """The regression inputs whose replays gave no verdict, with the IDs of their crashes."""
         self.kept: set[str] = set()
         """The crashes that a regression input shows, whose name may be an earlier ID."""
@@ -80,7 +84,7 @@ class Findings:
         """The error that prevented a crash from being stored."""
         self.trusts_store = False
         """Whether a crash needs no replay if another process has confirmed it on the same code."""
-        self._trusted: list[tuple[Job, CrashFound]] = []
+        self._unreported: list[tuple[Job, CrashFound | Evidence]] = []
         self._notices: dict[str, bool] = {}
         """Messages about the crash store, each with whether it has been reported."""
 
@@ -109,7 +113,7 @@ class Findings:
         is_example = self._known.setdefault(key, Known(size)).admits_example(job, failure, data)
         if known is not None and not known.admits_input(size, is_sample=is_sample or is_example):
             return
-        corpus = self._home.corpus(job.selected.found.name, job.corpus)
+        corpus = self.home.corpus(job.selected.found.name, job.corpus)
         before = functools.partial(
             preceding_inputs.inputs, corpus, recent, job.selected.check.keeps_data
         )
@@ -125,11 +129,11 @@ class Findings:
     def _trust(self, job: Job, fingerprint: str, failure: Failure) -> None:
         """Store an occurrence without a replay, if the store has its crash as a confirmed one."""
         crash = replay_cases.occurrence(job, failure, b"", self._run, 0.0).crash
-        if stored := rechecks.confirmed(self._home, job, crash):
+        if stored := rechecks.confirmed(self.home, job, crash):
             known = self._known[job.selected.name, fingerprint] = Known(doubts.size(stored.data))
             suspect = Suspect(job, fingerprint, stored.example.failure, stored.data)
             if event := self._store(Verdict(suspect, suspect.failure, fingerprint, 0, 0), known):
-                self._trusted.append((job, event))
+                self._unreported.append((job, event))
             known.settled = True
 
     def take(self, verdict: Verdict, *, is_final: bool) -> Iterator[CrashFound]:
@@ -147,6 +151,14 @@ class Findings:
         if not (is_first or is_final or is_repeated):
             self._provisional[key] = verdict
         elif event := self._store(verdict, known, replaces=verdict.tries > 0):
+            yield event
+
+    def confirm(self, failed: Failed, owner: Job, tries: int = 1) -> Iterator[CrashFound]:
+        """Store an input that has failed `tries` replays elsewhere, for a job of the run."""
+        suspect = Suspect(failed.job, failed.fingerprint, failed.failure, failed.data)
+        verdict = Verdict(suspect, failed.failure, failed.fingerprint, tries, tries)
+        for event in self.take(verdict, is_final=True):
+            self._jobs[event.crash] = owner
             yield event
 
     def settle(self) -> Iterator[tuple[Job, CrashFound]]:
@@ -207,23 +219,24 @@ class Findings:
     def look_again(self, jobs: Sequence[Job], options: Options) -> list[Noticed]:
         """Queue the inputs of earlier crashes for replay.
 
-        These are the regression inputs, and the stored crashes that have not been replayed on the
-        current code. Resting jobs replay only their regression inputs. Return notices about
-        dismissed crashes, and about crash folders that cannot be read.
+        These are the regression inputs and the stored crashes, but for resting jobs only the
+        former. Return notices about dismissed crashes, and about folders that cannot be read.
         """
-        stored = rechecks.stored_for(self._home, jobs)
+        stored = rechecks.stored_for(self.home, jobs)
         known = [one for one in stored if isinstance(one, Crash)]
         decided = {job.selected.found.name: self._decided(job) for job in jobs}
-        dismissed = dismissal.apply(self._home, known, decided)
+        dismissed = dismissal.apply(self.home, known, decided)
         known = [crash for crash in known if crash.id not in dismissed]
         notices = [
             Noticed(f"{crash} was removed, as {rulings.FILE} dismisses it") for crash in dismissed
         ]
         for job in jobs:
             if job.lane == 1:
-                self._earlier.queue(job, known, options)
+                self._unreported += (
+                    (job, owed) for owed in self.earlier.queue(job, known, options)
+                )
         damaged = [one for one in stored if not isinstance(one, Crash)]
-        more = f"; `triage list{self._suffix}` shows {len(damaged) - 1} more" if damaged[1:] else ""
+        more = f"; `triage list{self.suffix}` shows {len(damaged) - 1} more" if damaged[1:] else ""
         notices += [Noticed(f"{first}; it was left unchanged{more}") for first in damaged[:1]]
         return notices
 
@@ -243,8 +256,10 @@ class Findings:
         return {known.crash for (of, _), known in self._known.items() if of == name and known.crash}
 
     def inputs_of(self, crash: str) -> set[bytes]:
-        """Return the inputs that have shown a crash in this run."""
-        return {data for it in self._known.values() if it.crash == crash for data in it.inputs}
+        """Return the inputs that have shown a crash in the job that has found it first."""
+        name = self._jobs[crash].selected.name
+        own = (known for (of, _), known in self._known.items() if of == name)
+        return {data for known in own if known.crash == crash for data in known.inputs}
 
     def failure_of(self, crash: str) -> Failure:
         """Return the latest failure of a crash in this run."""
@@ -261,15 +276,17 @@ class Findings:
     ) -> Iterator[tuple[Job, CrashFound | Noticed | Evidence]]:
         """Store the results of reproduction attempts, and yield the events for them.
 
-        Each crash is yielded the first time that it occurs in this run. A notice is yielded for
-        each accepted or stored crash that has stopped reproducing, and evidence for each
-        regression input.
+        Each crash is yielded the first time that it occurs in this run. Evidence is yielded for
+        each regression input and each open crash.
         """
-        while self._trusted:
-            yield self._trusted.pop(0)
+        while self._unreported:
+            yield self._unreported.pop(0)
         for verdict in verdicts:
             suspect = verdict.suspect
-            for report in self._earlier.judge(verdict, self._decided(suspect.job)):
+            if suspect.regression == WITNESS:
+                self.witnesses.judge(verdict)
+                continue
+            for report in self.earlier.judge(verdict):
                 yield suspect.job, report
             is_open = not verdict.tries and suspect.failure is not UNSEEN
             if suspect.regression and not verdict.failed and not is_open:
@@ -282,7 +299,7 @@ class Findings:
             if verdict.is_cut_short and known.crash:
                 self._notice(
                     f"{known.crash} may need fewer of the inputs that ran before it; "
-                    f"`triage minimize {known.crash}{self._suffix}` removes the others"
+                    f"`triage minimize {known.crash}{self.suffix}` removes the others"
                 )
             for text in [text for text, is_reported in self._notices.items() if not is_reported]:
                 self._notices[text] = True
@@ -298,7 +315,7 @@ class Findings:
         for crash in self.found:
             job = self._jobs[crash]
             with contextlib.suppress(FarmError):  # it was removed or merged in the meantime
-                yield job, describe(crashes.load(self._home, crash), job, self._suffix)
+                yield job, describe(crashes.load(self.home, crash), job, self.suffix)
 
     def flush(self) -> None:
         """Store the occurrence counts of this run that have not been stored yet."""
@@ -315,10 +332,10 @@ class Findings:
         The crash is returned even if it cannot be stored.
         """
         try:
-            return crashes.record(self._home, occurrence, decided, self._notice)
+            return crashes.record(self.home, occurrence, decided, self._notice)
         except OSError as error:
             self.error, crash = error, decided.ruled(crashes.of(occurrence))
-            is_new = not os.path.lexists(self._home.crash(crash.id))
+            is_new = not os.path.lexists(self.home.crash(crash.id))
             if is_new:
                 data = base64.b64encode(crash.example.shown).decode()
                 self._notice(f"{crash.id} cannot be stored; its input in base64: {data}")
@@ -341,25 +358,21 @@ class Findings:
             failed=verdict.failed,
             tries=verdict.tries,
             count=0 if verdict.is_shortened else 1,
-            taken_ids=self._earlier.kept.get(job.selected.name, ()),
+            taken_ids=self.earlier.kept.get(job.selected.name, ()),
         )
         decided = self._decided(job)
         is_older_id = suspect.regression and suspect.regression in shared_ids(occurrence)
         if is_older_id or _is_accepted_elsewhere(suspect, occurrence, decided):
             occurrence = dataclasses.replace(occurrence, former_ids=(suspect.regression,))
-        is_sample = is_unnamed(verdict.failure) and verdict.failure.case is None
-        if is_sample and suspect.stored and suspect.regression == occurrence.crash:
-            crashes.add(self._home, occurrence.crash, lambda it: with_sample(it, suspect.data))
         crash, new = self._record(occurrence, decided)
-        new = (new or self._continues_new_crash(crash)) and not withheld.has(self._home, crash)
-        for warning in corpus_secrets.warnings(crash, self._home.crash(crash.id)):
+        new = (new or self._continues_new_crash(crash)) and not withheld.has(self.home, crash)
+        for warning in corpus_secrets.warnings(crash, self.home.crash(crash.id)):
             self._notice(warning)
         if not {crash.id, suspect.regression}.isdisjoint(occurrence.taken_ids):
             self.kept.add(crash.id)
         accepted = decided.acceptance(crash)
         known.note(verdict, crash, occurrence.count)
-        self._occurrences[crash.id] = occurrence
-        self._jobs.setdefault(crash.id, job)
+        self._note(crash.id, job, occurrence)
         before = self.found.get(crash.id)
         replaces |= before is not None and crash.grounds.weakness < before.weakness
         if before is not None and not replaces and not (verdict.failed and not before.failed_again):
@@ -376,7 +389,7 @@ class Findings:
             title=early_title(crash),
             has_choices=has_choices(crash),
             size_bytes=len(crash.data),
-            replay=replay_command(crash, job) + self._suffix,
+            replay=replay_command(crash, job) + self.suffix,
             accepted=accepted.reason if accepted else "",
             regressed=accepted is None and crash.state == "regressed",
             doubt=crash.doubt,
@@ -389,10 +402,17 @@ class Findings:
         self.found[crash.id] = event
         return event
 
+    def _note(self, crash: str, job: Job, occurrence: Occurrence) -> None:
+        self._occurrences[crash] = occurrence
+        self._jobs.setdefault(crash, job)
+        best, data = self.smallest.get(crash), occurrence.data
+        if occurrence.failed and (best is None or doubts.size(data) <= doubts.size(best.data)):
+            self.smallest[crash] = Failed(job, data, occurrence.failure)
+
     def _withdraw_aliases(self, crash: Crash) -> tuple[str, ...]:
         """Stop counting a crash under the IDs that it had earlier in this run, and return those."""
         reported = (alias for alias in crash.aliases if alias in self.found and alias != crash.id)
-        former = tuple(alias for alias in reported if not self._home.crash(alias).exists())
+        former = tuple(alias for alias in reported if not self.home.crash(alias).exists())
         for alias in former:
             del self.found[alias]
         for known in self._known.values():

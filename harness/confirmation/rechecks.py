@@ -1,22 +1,26 @@
-"""Selects the stored crashes that a run replays because the code under test has changed."""
+"""Selects the stored crashes that a run replays."""
 
 from __future__ import annotations
 
-import itertools
 from collections.abc import Sequence
 from typing import Final
 
-from fuzzfarm.harness.crashes import pending
+from fuzzfarm.harness.crashes import pending, witnesses
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import Crash, Trial
+from fuzzfarm.harness.crashes.examples import selection_for
 from fuzzfarm.harness.crashes.succession import is_outdated
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.jobs.witness_replays import selects
+from fuzzfarm.harness.planning.options import Options
 from fuzzfarm.targets.discovery.own_code import named_in
 
-MOST: Final = 50
-"""The maximum number of crashes per job that a run replays. The smallest inputs come first."""
+MOST_SETTLED: Final = 50
+"""The number of fixed and allowed crashes of a job that one run replays."""
+HANG_SHARE: Final = 0.1
+"""The share of the budget that the replays of a job's hangs may take."""
 
 
 def names_of(job: Job) -> list[str]:
@@ -34,30 +38,61 @@ def stored_for(home: Home, jobs: Sequence[Job]) -> list[Crash | crashes.Problem]
     names = {name for job in jobs for name in names_of(job)}
     # A crash that was found before its exception was allowed has another selection.
     allows = any(key in named_in(name)[1] for name in names for key in replay_cases.ALLOWING)
-    return list(crashes.crashes(home, () if allows else names))
+    # A test can be selected by its file, its folder or its name.
+    has_tests = any(job.usual_engine.inputs.test_name for job in jobs)
+    return list(crashes.crashes(home, () if allows or has_tests else names))
 
 
 def due(stored: Sequence[Crash], job: Job) -> list[Crash]:
-    """Return the crashes of the job's check and subject that were never replayed on this code,
-    or not under the current fingerprint rules.
+    """Return all open crashes of a job, and then some settled ones whose code has changed."""
+    mine = sorted(
+        (crash for crash in stored if inputs_for(crash, job)),
+        key=lambda crash: (len(crash.data), crash.id),
+    )
+    settled = [crash for crash in mine if not crash.is_open and _needs_replay(crash, job)]
+    # Those that have waited longest come first, so that each has its turn.
+    settled.sort(key=lambda crash: max((each.time_s for each in crash.trials.values()), default=0))
+    return [*(crash for crash in mine if crash.is_open), *settled[:MOST_SETTLED]]
 
-    Hangs that were replayed before are left to `triage verify`, because each one would take its
-    whole time limit.
-    """
-    names = names_of(job)
-    mine = [crash for crash in stored if _is_due(crash, job, names)]
-    return sorted(mine, key=lambda crash: (len(crash.data), crash.id))[:MOST]
+
+def postponed(crashes: Sequence[Crash], job: Job, options: Options) -> set[str]:
+    """Return the IDs of the crashes whose replays would take too much of the run's time."""
+    if "known" in options.fail_on:  # the exit code depends on them
+        return set()
+    able = job.usual_engine.capabilities
+    if able.repeats_trials or able.is_finite:
+        return {crash.id for crash in crashes if not _needs_replay(crash, job)}
+    hangs = [crash for crash in crashes if crash.kind == "hang" and crash.trials and crash.is_open]
+    hangs.sort(key=lambda crash: max(trial.time_s for trial in crash.trials.values()))
+    time_s = 0 if options.deterministic else HANG_SHARE * options.budget_s
+    return {crash.id for crash in hangs[int(time_s / job.selected.check.timeout_s) :]}
 
 
-def _is_due(crash: Crash, job: Job, names: Sequence[str]) -> bool:
-    if crash.example.requirements or (crash.kind == "hang" and crash.trials):
-        return False
-    selection = crash.example.selection.partition("==")[0]
-    has_new_settings = selection not in names
-    if has_new_settings and replay_cases.as_configured(selection) not in names:
-        return False
+def is_own(crash: Crash, job: Job) -> bool:
+    """Return whether the crash's example belongs to the job."""
+    example = crash.example.witness
+    return example.selection in names_of(job) or selects(job, example)
+
+
+def inputs_for(crash: Crash, job: Job) -> list[bytes]:
+    """Return the examples of a crash that belong to a job, or else its smallest witness there."""
+    if crash.example.requirements not in ((), job.with_):
+        return []
+    inputs = [crash.data] if is_own(crash, job) else []
+    for sample in crash.other_cases:
+        if selects(job, witnesses.of(sample.data, selection_for(crash, sample), 0.0)):
+            inputs.append(sample.input)
+    if inputs or not crash.is_open:
+        return inputs
+    others = (witness.input for witness in crash.witnesses if selects(job, witness))
+    return sorted(others, key=len)[:1]
+
+
+def _needs_replay(crash: Crash, job: Job) -> bool:
+    """Return whether a crash has no verdict on this code, these settings and today's rules."""
     if not _was_replayed(crash, job) or crash.gap is not None:
         return True
+    has_new_settings = crash.example.witness.selection not in names_of(job)
     return crash.state != "fixed" and (has_new_settings or is_outdated(crash))
 
 
@@ -75,15 +110,6 @@ def confirmed(home: Home, job: Job, crash: str) -> Crash | None:
         return None
     trials = [trial for trial in known.trials.values() if _is_of(trial, job)]
     return known if trials and all(trial.failed for trial in trials) else None
-
-
-def next_sample(home: Home, crash: str, data: bytes) -> bytes | None:
-    """Return the input of an unnamed crash to replay after `data` has passed, or None."""
-    known = pending.known(home, (crash,))
-    inputs = (
-        [known.data, *(it.input for it in known.other_samples)] if isinstance(known, Crash) else []
-    )
-    return dict(itertools.pairwise(inputs)).get(data)
 
 
 def _was_replayed(crash: Crash, job: Job) -> bool:

@@ -22,6 +22,8 @@ from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Outcome, Replayer
 from fuzzfarm.harness.jobs.replayers import replayer_for
 
+UNSEEN = Failure("regression", "")
+"""The placeholder failure of an input that has not been seen to fail yet."""
 _STATE_DEPENDENT = ("exception", "oracle", "death")
 """The kinds of failures that may depend on earlier inputs. The others depend on a limit."""
 TRIES = 3
@@ -316,6 +318,8 @@ class Trials:
     def _is_to_fail_again(self, last: Verdict) -> bool:
         """Return whether the input must fail once more to be confirmed."""
         enough = SURE_HANG if last.failure.kind == "hang" else SURE
+        if last.suspect.regression and last.suspect.is_spare():  # it only adds a witness
+            return False
         return self._deterministic and last.failed == last.tries < enough
 
     def _continue_search(self, trial: _Trial, outcome: Outcome | None) -> Iterator[Verdict]:

@@ -12,11 +12,12 @@ import json
 from collections.abc import Iterable, Mapping
 from typing import Any, TypeVar
 
-from fuzzfarm.harness.crashes import samples, stored_meanings
+from fuzzfarm.harness.crashes import samples, stored_meanings, witnesses
 from fuzzfarm.harness.crashes.facts import Bisection, Example, Gap, Issue, Seen
 from fuzzfarm.harness.crashes.lifecycle import SETTLED, STATES, Trial, state
 from fuzzfarm.harness.crashes.occurrence import Occurrence
 from fuzzfarm.harness.crashes.samples import Sample
+from fuzzfarm.harness.crashes.witnesses import Witness
 from fuzzfarm.harness.failures import fingerprint
 from fuzzfarm.harness.failures.failure import to_record
 from fuzzfarm.harness.failures.masked import Scope, exact_line, ids_of, line_of, masked, with_part
@@ -73,6 +74,8 @@ class Crash:
     """The further inputs of a crash that may be several bugs."""
     last_gap: Gap | None = None
     """The latest replay that neither showed the crash nor was evidence of a fix."""
+    witnesses: tuple[Witness, ...] = ()
+    """The other inputs that have shown the crash."""
 
     @property
     def gap(self) -> Gap | None:
@@ -110,6 +113,7 @@ class Crash:
             seen_in=self.versions,
             minimized=self.example.original_bytes is not None,
             filed=bool(self.issues),
+            replaced_s=self.example.replaced_s,
         )
 
     @property
@@ -301,6 +305,9 @@ def without_secrets(crash: Crash) -> Crash:
         crash = dataclasses.replace(
             crash, samples=samples.without_secrets(crash.samples, crash.scope)
         )
+    if any(map(witnesses.has_secret, crash.witnesses)):
+        public = (witness for witness in crash.witnesses if not witnesses.has_secret(witness))
+        crash = dataclasses.replace(crash, witnesses=tuple(public))
     example = crash.example
     failure, line = masked(example.failure, crash.scope, example.data), crash.fingerprint
     if failure is example.failure:
@@ -330,9 +337,9 @@ def merge(a: Crash, b: Crash) -> Crash:
     """Merge two records of the same crash. The operation is commutative, associative and
     idempotent.
 
-    The shorter input is kept, and at equal length a minimized one, but an input that has reproduced
-    is never replaced by one that was not replayed. Raise ValueError if the records are of different
-    crashes.
+    The shorter input becomes the example, and at equal length a minimized one. An input that has
+    stopped failing or was never replayed comes last. The other example becomes a witness.
+    Raise ValueError if the records are of different crashes.
     """
     # A user may have merged a server's crash into one that is named after its address.
     packages = {it.package for it in (a, b) if not it.has_address} or {min(a.package, b.package)}
@@ -354,8 +361,16 @@ def merge(a: Crash, b: Crash) -> Crash:
         issues=_newest(a.issues, b.issues),
         bisections=_newest(a.bisections, b.bisections),
         samples=_merged_samples(a, b, better.example),
+        witnesses=_merged_witnesses(a, b, better.example),
         last_gap=max(filter(None, (a.last_gap, b.last_gap)), key=dataclasses.astuple, default=None),
     )
+
+
+def _merged_witnesses(a: Crash, b: Crash, main: Example) -> tuple[Witness, ...]:
+    """Return the witnesses of both, and any example that `main` has displaced."""
+    found = {*a.witnesses, *b.witnesses}
+    found.update(crash.example.witness for crash in (a, b) if not crash.example.has_secret)
+    return witnesses.kept(found - {main.witness})
 
 
 def _merged_samples(a: Crash, b: Crash, main: Example) -> tuple[Sample, ...]:
@@ -394,6 +409,7 @@ def _preference(crash: Crash) -> tuple[object, ...]:
     example = crash.example
     rest = json.dumps([crash.fingerprint, example_record(example), example.failure.text])
     return (
+        -example.replaced_s,
         example.failed == 0,
         example.failed < example.tries,
         crash.grounds.weakness,
@@ -437,4 +453,5 @@ def example_record(example: Example) -> dict[str, Any]:
         "tries": example.tries,
         "original_bytes": example.original_bytes,
         "source": example.source,
+        **({"replaced_s": example.replaced_s} if example.replaced_s else {}),
     }

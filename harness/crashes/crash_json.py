@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from fuzzfarm.harness.crashes import samples
+from fuzzfarm.harness.crashes import samples, witnesses
 from fuzzfarm.harness.crashes.facts import Bisection, Example, Issue, Seen
 from fuzzfarm.harness.crashes.lifecycle import STATES, Trial
 from fuzzfarm.harness.crashes.occurrence import Occurrence
@@ -17,6 +17,7 @@ from fuzzfarm.harness.crashes.crash import FORMAT, Crash, example_record
 
 def to_json(crash: Crash) -> dict[str, Any]:
     """Convert a crash to plain values, with the input's SHA-256 and without the traceback."""
+    further = [*map(witnesses.to_record, crash.witnesses)]
     return {
         "format": FORMAT,
         "id": crash.id,
@@ -47,6 +48,7 @@ def to_json(crash: Crash) -> dict[str, Any]:
         "bisections": _records(crash.bisections),
         "example": example_record(crash.example),
         **({"samples": list(map(samples.to_record, crash.samples))} if crash.samples else {}),
+        **({"witnesses": further} if further else {}),
     }
 
 
@@ -54,11 +56,13 @@ def _trial_records(trials: Mapping[str, Trial]) -> dict[str, Any]:
     """Return `trials` and the tables next to it. Older versions reject new fields in a trial."""
     records = _records(trials)
     provenance = {key: plain(record.pop("provenance")) for key, record in records.items()}
-    conditions = {}
+    conditions: dict[str, dict[str, Any]] = {}
     for key, record in records.items():
         packages, needs = record.pop("packages"), record.pop("needs")
         if packages or needs is not None:
             conditions[key] = {"packages": packages and plain(packages), "needs": needs}
+        if searched := record.pop("searched"):
+            conditions.setdefault(key, {})["searched"] = searched
     tables = {"trials": records, "provenance": provenance}
     return tables | {"conditions": conditions} if conditions else tables
 

@@ -1,50 +1,94 @@
-"""Replaces the fixed examples of a crash with those of its samples that still fail."""
+"""Replaces the example of a crash once it passes, and keeps the old one as a witness."""
 
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Collection
+import time
+from collections.abc import Collection, Iterable
 
-from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.crashes import witnesses
+from fuzzfarm.harness.crashes.crash import Crash, merge
+from fuzzfarm.harness.crashes.facts import Example
 from fuzzfarm.harness.crashes.samples import Sample
+from fuzzfarm.harness.crashes.witnesses import Witness
 from fuzzfarm.harness.failures import fingerprint
 
 
-def with_sample(crash: Crash, data: bytes) -> Crash:
-    """Return the crash with its sample `data` as the example, because the old one passes."""
-    sample = next((it for it in crash.other_samples if it.data == data), None)
-    if sample is None:
+def with_witnesses(crash: Crash, more: Iterable[Witness]) -> Crash:
+    """Return the crash with those of the witnesses that may be stored."""
+    if crash.example.has_secret:  # their secrets may be mutated, and so cannot be recognized
         return crash
-    if sample.failure is not None:
-        title = fingerprint.title(sample.failure, crash.example.own)
-        example = dataclasses.replace(
-            crash.example, data=data, failure=sample.failure, title=title, original_bytes=None
-        )
-        example = dataclasses.replace(example, selection=selection_for(crash, sample))
-        others = tuple(other for other in crash.other_samples if other is not sample)
-        return dataclasses.replace(crash, example=example, samples=others)
-    failure = dataclasses.replace(crash.example.failure, text=sample.output, evidence=None)
-    example = dataclasses.replace(
-        crash.example, data=sample.data, failure=failure, original_bytes=None
+    usable = (witness for witness in more if not witnesses.has_secret(witness))
+    return dataclasses.replace(crash, witnesses=witnesses.kept((*crash.witnesses, *usable)))
+
+
+def with_example(crash: Crash, example: Example) -> Crash:
+    """Return the crash with an example that fails, in place of one that no longer shows it."""
+    if example.data == crash.data:
+        return crash
+    crash = with_witnesses(crash, [crash.example.witness])
+    # The clock of the machine that chose the last example may be ahead of ours.
+    replaced_s = max(time.time(), crash.example.replaced_s + 0.001)
+    return dataclasses.replace(
+        crash,
+        example=dataclasses.replace(example, replaced_s=replaced_s),
+        samples=tuple(sample for sample in crash.other_samples if sample.data != example.data),
     )
-    return dataclasses.replace(crash, example=example)
+
+
+def as_successor(latest: Crash, known: Crash) -> Crash:
+    """Return a crash that has just occurred with the rank that its example has in a merge.
+
+    It competes with the stored example by size, unless that has passed and the bug is back.
+    """
+    if not latest.example.failed:
+        return latest
+    example = dataclasses.replace(latest.example, replaced_s=known.example.replaced_s)
+    if known.state == "fixed" and merge(known, latest).is_open and latest.data != known.data:
+        example = with_example(known, example).example
+    return dataclasses.replace(latest, example=example)
+
+
+def with_sample(crash: Crash, data: bytes) -> Crash:
+    """Return the crash with its further test case `data` as the example."""
+    sample = next((sample for sample in crash.other_cases if sample.data == data), None)
+    if sample is None or sample.failure is None:
+        return crash
+    example = dataclasses.replace(
+        crash.example,
+        data=sample.data,
+        selection=selection_for(crash, sample),
+        failure=sample.failure,
+        title=fingerprint.title(sample.failure, crash.example.own),
+        original_bytes=None,
+    )
+    return with_example(crash, example)
 
 
 def selection_for(crash: Crash, sample: Sample) -> str:
     """Return the selection that has a sample's test, which a run of other files may have found."""
     own = crash.example.selection
     test = sample.failure.case.test if sample.failure and sample.failure.case else ""
-    for selection in (own, *(f"{own.partition('@')[0]}@{name}" for name in crash.subjects)):
-        for word in selection.partition("://")[2].split():
-            path = word.strip("'").removeprefix("./").rstrip("/")
-            if path in (test, ".", "") or test.startswith((f"{path}/", f"{path}::", f"{path}[")):
-                return selection
-    return own
+    others = (f"{own.partition('@')[0]}@{name}" for name in crash.subjects)
+    return next((selection for selection in (own, *others) if has_test(selection, test)), own)
 
 
-def without_examples(crash: Crash, fixed: Collection[bytes]) -> Crash:
-    """Return the crash without its fixed test cases, unless all of them are fixed."""
-    left = tuple(sample for sample in crash.other_samples if sample.data not in fixed)
-    if crash.data not in fixed:
-        return dataclasses.replace(crash, samples=left)
-    return with_sample(dataclasses.replace(crash, samples=left), left[0].data) if left else crash
+def has_test(selection: str, test: str) -> bool:
+    """Return whether the paths in the selection of a suite include a test."""
+    for word in selection.partition("://")[2].split():
+        path = word.strip("'").removeprefix("./").rstrip("/")
+        if path in (test, ".", "") or test.startswith((f"{path}/", f"{path}::", f"{path}[")):
+            return True
+    return False
+
+
+def without_examples(crash: Crash, passing: Collection[bytes]) -> Crash:
+    """Return the crash with its passing test cases as mere witnesses. One example always stays."""
+    former = [
+        witnesses.of(sample.input, selection_for(crash, sample), crash.example.replaced_s)
+        for sample in crash.other_cases
+        if sample.data in passing
+    ]
+    left = tuple(sample for sample in crash.other_samples if sample.data not in passing)
+    crash = with_witnesses(dataclasses.replace(crash, samples=left), former)
+    return with_sample(crash, left[0].data) if left and crash.data in passing else crash

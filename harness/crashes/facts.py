@@ -5,6 +5,7 @@ from __future__ import annotations
 import dataclasses
 import hashlib
 
+from fuzzfarm.harness.crashes import stored_meanings, witnesses
 from fuzzfarm.harness.crashes.lifecycle import is_local
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.targets.support.secrets.masking import blanked
@@ -75,6 +76,14 @@ class Example:
     """The size of the input before it was minimized, or None if it was not minimized."""
     source: str = ""
     """The digest of the code on which the input failed, if that code came from a local folder."""
+    replaced_s: float = 0.0
+    """The time at which an earlier example was given up because it had stopped failing, or 0."""
+
+    @property
+    def witness(self) -> witnesses.Witness:
+        """The record that is left of this example when another one takes its place."""
+        data = stored_meanings.input_of(self.data, self.failure)
+        return witnesses.of(data, self.selection, self.replaced_s)
 
     @property
     def replay_selection(self) -> str:

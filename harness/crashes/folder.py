@@ -19,7 +19,7 @@ import tempfile
 from collections.abc import Collection, Mapping
 from typing import Any, TypeVar
 
-from fuzzfarm.harness.crashes import migration, needs, packages, provenance, samples
+from fuzzfarm.harness.crashes import migration, needs, packages, provenance, samples, witnesses
 from fuzzfarm.harness.crashes.crash import (
     FORMAT,
     Bisection,
@@ -98,7 +98,7 @@ def is_newer(folder: pathlib.Path) -> bool:
 
 
 def failed_on(folder: pathlib.Path, names: Collection[str]) -> bool:
-    """Return whether the crash's example may have failed on one of these selections, without
+    """Return whether an input of the crash may have failed on one of these selections, without
     parsing it.
 
     Return True as well if the file is unreadable or looks incomplete.
@@ -246,6 +246,7 @@ def _decoded(record: dict[str, Any], files: Files) -> Crash:
         example=example,
         samples=samples.distinct(map(samples.from_record, record.get("samples", ())[:100])),
         last_gap=_gap(record.get("last_gap")),
+        witnesses=witnesses.kept(map(witnesses.from_record, record.get("witnesses", ())[:100])),
     )
     if not crash.runs:
         raise ValueError("the field `runs` is empty")
@@ -264,6 +265,7 @@ def _trials(record: dict[str, Any]) -> dict[str, Trial]:
             provenance=provenance.from_record(record.get("provenance", {}).get(key, {})),
             packages=packages.from_record(conditions.get("packages")),
             needs=None if needed is None else needs.from_records(needed),
+            searched=_number(conditions.get("searched", 0)),
         )
     return trials
 
@@ -287,6 +289,7 @@ def _example(record: dict[str, Any], files: Files) -> Example:
         tries=_number(record["tries"]),
         original_bytes=None if original_bytes is None else _number(original_bytes),
         source=str(record.get("source", "")),
+        replaced_s=_moment(record.get("replaced_s", 0)),
     )
 
 

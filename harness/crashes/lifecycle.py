@@ -56,6 +56,8 @@ class Trial:
     """The installed packages, or None if they are unknown or the code does not use them."""
     needs: tuple[Need, ...] | None = None
     """The detectors and limits that showed the failure, or None if they were not recorded."""
+    searched: int = 0
+    """The number of executions in which a search from the witnesses has not found the crash."""
 
     @property
     def key(self) -> str:
@@ -73,11 +75,12 @@ def state(
     seen_in: Sequence[str],
     minimized: bool,
     filed: bool,
+    replaced_s: float = 0.0,
 ) -> str:
     """Return the state of a crash, which is one of `STATES`.
 
     `seen_s` is the time of its first occurrence, and `seen_in` lists the versions in which it
-    occurred. The latest attempt on the newest version decides.
+    occurred. The latest attempt on the newest version decides. `replaced_s` is the example's.
     """
     ordered = sorted(trials, key=_order)
     if not ordered:
@@ -92,9 +95,9 @@ def state(
     if last.failed < last.tries:
         return "flaky"  # even after attempts that all passed, which were luck and not a fix
     before = [trial for trial in ordered if not trial.failed and _is_before(trial, last)]
-    if any(
-        _is_later(trial, failing[:-1], seen_s, seen_in) for trial in before if _differ(trial, last)
-    ):
+    # A pass on the same code was luck, unless it was the pass of another input.
+    before = [trial for trial in before if _differ(trial, last) or trial.time_s < replaced_s]
+    if any(_is_later(trial, failing[:-1], seen_s, seen_in) for trial in before):
         return "regressed"
     return "filed" if filed else "minimized" if minimized else "confirmed"
 

@@ -24,6 +24,7 @@ from fuzzfarm.harness.crashes.crash import (
     tried,
 )
 from fuzzfarm.harness.crashes.crash_json import to_json
+from fuzzfarm.harness.crashes.examples import as_successor
 from fuzzfarm.harness.crashes.folder import (
     Problem,
     failed_on,
@@ -126,6 +127,8 @@ def _counted(latest: Crash, known: Crash | Problem | None) -> Crash:
     """Return the crash of one occurrence, with the earlier occurrences of its run added to the
     count.
     """
+    if isinstance(known, Crash) and known.id == latest.id:
+        latest = as_successor(latest, known)
     ((run, ours),) = latest.runs.items()
     if not isinstance(known, Crash) or run not in known.runs:
         return latest

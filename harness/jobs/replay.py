@@ -112,6 +112,13 @@ class Replayer(abc.ABC):
         self.submit(data)
         return self.wait()
 
+    def attempt(self, data: bytes) -> Outcome:
+        """Run `data` and return the outcome, even if that is a refusal."""
+        self.submit(data)
+        while (outcome := self.poll_briefly()) is None:
+            pass
+        return outcome
+
     def wait(self) -> Outcome:
         """Wait for the outcome. Raise FarmError or MissingError if the input cannot be run."""
         while (outcome := self.poll_briefly()) is None:

@@ -1,25 +1,31 @@
 """Decides whether a replay is evidence that a crash is fixed.
 
 It is if the same test ran, the detector that saw the crash was active, and the input passed.
-Only `record` stores a replay without a failure, so no other code can make a crash `fixed`.
+`runs.fix_check` then tries the other witnesses, and a search.
 """
 
 from __future__ import annotations
 
 import dataclasses
-import os
 import time
 from collections.abc import Sequence
+from typing import NamedTuple
 
 from fuzzfarm.harness.crashes import input_records, regressions
 from fuzzfarm.harness.crashes import store as crashes
-from fuzzfarm.harness.crashes.crash import Crash, tried
+from fuzzfarm.harness.crashes.crash import Crash, Trial, tried
 from fuzzfarm.harness.crashes.facts import Gap
 from fuzzfarm.harness.crashes.needs import Need
 from fuzzfarm.harness.failures.fingerprint import title
 from fuzzfarm.harness.failures.masked import Scope, masked
 from fuzzfarm.harness.home import Home
-from fuzzfarm.harness.jobs import replay_cases, replay_conditions, replay_meaning, replay_reach
+from fuzzfarm.harness.jobs import (
+    replay_cases,
+    replay_conditions,
+    replay_meaning,
+    replay_reach,
+    witness_replays,
+)
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Outcome, Replayer
 from fuzzfarm.harness.jobs.replay_cases import Case
@@ -27,6 +33,29 @@ from fuzzfarm.targets.discovery.own_code import named_in, recognized, short_form
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.secrets.masking import mask
 from fuzzfarm.targets.toolkit.caveats import Kind
+
+
+class Unshown(NamedTuple):
+    """A crash whose examples have been replayed `tries` times without showing it."""
+
+    crash: Crash
+    outcomes: Sequence[Outcome]
+    tries: int
+    reason: str = ""
+    """The suspected cause, in case the crash turns out to be flaky."""
+
+    def gap(self, job: Job) -> Gap | None:
+        """Return why one of the replays is no evidence of a fix, or None if all are."""
+        gaps = (gap_in(outcome, job, self.crash) for outcome in self.outcomes)
+        return next(filter(None, gaps), None)
+
+    def trial(self, job: Job) -> Trial:
+        """Return the record of the replays."""
+        return replay_cases.trial(job, 0, self.tries, self.reason)
+
+    def looks_fixed(self, job: Job) -> bool:
+        """Return whether the examples have passed, and on newer code than they failed on."""
+        return self.gap(job) is None and tried(self.crash, self.trial(job)).state == "fixed"
 
 
 def gap_in(
@@ -42,7 +71,7 @@ def gap_in(
         own = job.selected.subject.instrument
         other = title(masked(outcome.failure, Scope(own=own)), own)
         return gap(f"the input now fails in another way, which may hide this crash: {other}")
-    if found := _gap_in_caveats(outcome, job, crash):
+    if found := _gap_in_caveats(outcome, crash):
         return found
     if crash is not None:
         if _is_another_test(job, crash):
@@ -61,13 +90,11 @@ def gap_in(
     return gap(reason) if reason else None
 
 
-def _gap_in_caveats(outcome: Outcome, job: Job, crash: Crash | None) -> Gap | None:
+def _gap_in_caveats(outcome: Outcome, crash: Crash | None) -> Gap | None:
     if change := replay_meaning.change_in(outcome):
         advice = "restore the test to check a fix"
-        if crash is not None and job.home:
-            advice += (
-                f", or delete {os.path.relpath(Home(job.home).crash(crash.id))} and fuzz again"
-            )
+        if crash is not None:
+            advice += f", or run `triage dismiss {crash.id} --everywhere`"
         return gap(f"{change}: {advice}")
     for kind, text in outcome.caveats:
         if kind is Kind.NOT_RUN:
@@ -102,7 +129,7 @@ def required(outcome: Outcome, job: Job, crash: Crash | None) -> Outcome:
 
 
 def first_failure(replayer: Replayer, job: Job, case: Case) -> tuple[Case, Outcome]:
-    """Replay an input, and if it passes, the other test cases of its crash until one fails.
+    """Replay an input, and if it passes, the other witnesses of its crash until one fails.
 
     Return that input and its outcome. If none fails, raise MissingError like `required`.
     """
@@ -112,6 +139,11 @@ def first_failure(replayer: Replayer, job: Job, case: Case) -> tuple[Case, Outco
         outcomes.append(replayer.run(data))
         if outcomes[-1].failure is not None:
             return dataclasses.replace(case, data=data), outcomes[-1]
+    if case.crash and not _is_another_test(job, case.crash):
+        for data in witness_replays.further_inputs(case.crash, job):
+            outcome = replayer.attempt(data)
+            if outcome.failure is not None and case.is_shown_by(outcome):
+                return dataclasses.replace(case, data=data), outcome
     for outcome in outcomes:
         required(outcome, job, case.crash)
     return case, outcomes[0]
@@ -120,20 +152,6 @@ def first_failure(replayer: Replayer, job: Job, case: Case) -> tuple[Case, Outco
 def gap(reason: str, *, is_allowed: bool = False) -> Gap:
     """Return the record of a replay that has just ended without evidence."""
     return Gap(time.time(), mask(reason), is_allowed)
-
-
-def record(
-    home: Home, job: Job, crash: Crash, outcomes: Sequence[Outcome], tries: int, reason: str = ""
-) -> tuple[Crash, Gap | None]:
-    """Store that `tries` replays did not show a crash. Return the crash, and the gap if any.
-
-    `reason` is the suspected cause, in case the crash turns out to be flaky.
-    """
-    for outcome in outcomes:
-        if found := gap_in(outcome, job, crash):
-            return record_gap(home, crash, found), found
-    trial = replay_cases.trial(job, 0, tries, reason)
-    return crashes.add(home, crash.id, lambda known: tried(known, trial)), None
 
 
 def record_gap(home: Home, crash: Crash, found: Gap) -> Crash:

@@ -1,11 +1,13 @@
-"""The argument and the result of `Options.compare_with_base`."""
+"""The arguments and the result of `Options.compare_with_base`."""
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from typing import NamedTuple
 
+from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.jobs.witness_replays import Failed
 
 
 class Failing(NamedTuple):
@@ -21,6 +23,15 @@ class Failing(NamedTuple):
     """Whether it is only a possible bug of a package."""
 
 
+class Repeats(NamedTuple):
+    """The inputs with which one job has shown a failure, any of which may pass on the base."""
+
+    crash: Crash
+    job: Job
+    inputs: Sequence[bytes]
+    is_possible: bool = False
+
+
 class Comparison(NamedTuple):
     """The crashes that the base of a change has too, and those that the change has brought."""
 
@@ -28,3 +39,5 @@ class Comparison(NamedTuple):
     new: Sequence[str] = ()
     notices: Sequence[tuple[Job, str]] = ()
     """The reasons why other crashes were not compared with the base."""
+    widened: Mapping[str, Failed] = {}
+    """An input that passes on the base, for each crash that would otherwise be tolerated."""

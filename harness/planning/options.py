@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.jobs.plan import Job
-    from fuzzfarm.harness.planning.comparison import Comparison, Failing
+    from fuzzfarm.harness.planning.comparison import Comparison, Failing, Repeats
 
 ENDLESS_S: Final = 86400.0
 """The time budget in seconds for a run that ends by itself, after N executions or a suite."""
@@ -64,6 +64,8 @@ class Options:
     Such a run reads the whole corpus and adds nothing to it. Its stored inputs do not count toward
     `executions`.
     """
+    checks_fix: bool = False
+    """Whether `seeds` are the witnesses of crashes, and replace the seeds of the jobs."""
     resting: frozenset[str] = frozenset()
     """The names of jobs that only replay their regression inputs."""
     optional: frozenset[str] = frozenset()
@@ -72,7 +74,7 @@ class Options:
     """The names of jobs whose crashes count, but which the run does not need for a verdict."""
     is_required: Callable[[Job, str], bool] | None = None
     """A function that returns whether an optional job with this error counts nevertheless."""
-    compare_with_base: Callable[[Sequence[Failing]], Comparison] | None = None
+    compare_with_base: Callable[[Sequence[Failing], Sequence[Repeats]], Comparison] | None = None
     """A function that asks the base of a change which crashes count."""
     inherited: Mapping[str, Mapping[str, bytes]] = dataclasses.field(default_factory=dict)
     """The regression inputs that each job has from its earlier names."""

@@ -274,6 +274,15 @@ def seed_of(given: int | str | None) -> int:
     return int.from_bytes(hashlib.sha256(text.encode()).digest()[:4], "little") >> 1
 
 
+def needs_consent(job: Job) -> bool:
+    """Return whether fuzzing would change a server that the settings do not name."""
+    selected = job.selected
+    if not selected.subject.changes or selected.subject.described is not None:
+        return False
+    address = selected.subject_name.partition("://")[2]
+    return attached_servers.at(address, selected.found.name) is None
+
+
 def _require_consent(jobs: Sequence[Job], consent: bool, warn: Callable[[str], None]) -> None:
     """Report what the run does to the user's servers. Raise FarmError if that is not allowed."""
     for job in {job.selected.subject_name: job for job in jobs}.values():
@@ -281,9 +290,7 @@ def _require_consent(jobs: Sequence[Job], consent: bool, warn: Callable[[str], N
         if not subject.changes:
             continue
         target = job.selected.found.name
-        address = name.partition("://")[2]
-        known = subject.described is not None or attached_servers.at(address, target) is not None
-        if not (consent or known):
+        if needs_consent(job) and not consent:
             raise FarmError(
                 f"{target}@{name}: a run {subject.changes}: allow it with --yes, or name the "
                 f"server in pyproject.toml: [{TABLE}.NAME]"

@@ -143,6 +143,19 @@ class Occurrence(NamedTuple):
     input: str
 
 
+class FurtherInput(NamedTuple):
+    """One of the inputs with which a failure has happened; see `workers.further_inputs`."""
+
+    fingerprint: str
+    input_hex: str
+    route: str
+    """A digest of the calls that led to the failure."""
+    is_novel: bool = False
+    """Whether the input has a new stack or may have a new branch, and so another cause."""
+    is_expected: bool = False
+    """Whether an `xfail` mark expects the failure, which is therefore no crash."""
+
+
 class Judging(NamedTuple):
     """The input in the file `input` may have failed, and the worker needs time to find out.
 
@@ -297,6 +310,7 @@ Message = (
     | Progress
     | Coverage
     | Occurrence
+    | FurtherInput
     | Judging
     | Judged
     | Reproduced

@@ -94,6 +94,8 @@ class Spec:
     """Whether the run is deterministic: it depends on inputs, seed and counts, and never on a
     clock.
     """
+    checks_fix: bool = False
+    """Whether the seeds are the witnesses of crashes, and the search is to stay near them."""
     scale: float = 1.0
     """The size of a suite's scenarios, relative to their usual size."""
     executions: int = -1

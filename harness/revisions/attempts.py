@@ -80,15 +80,21 @@ def attempts(
     deterministic: bool = False,
 ) -> Generator[Attempt]:
     """Yield the verdict of `attempt` for each example of one crash."""
-    job = Job(selected, environment, crashes[0].example.requirements, home=home.root)
     try:
-        if not environment.builds:  # a git revision brings its own
-            job = with_instrumented_builds(job, release=environment.version)
+        job = job_for(home, crashes[0], selected, environment)
         with replaying(home, job, deterministic=deterministic) as replays:
             for crash in crashes:
                 yield _verdict_of(crash, job, replays)
     except FarmError as error:  # for example, the adapter imports a module that this version lacks
         yield _skipped(error)
+
+
+def job_for(home: Home, crash: Crash, selected: Selected, environment: Environment) -> Job:
+    """Return the job that runs a crash in one version. Raise FarmError if a build fails."""
+    job = Job(selected, environment, crash.example.requirements, home=home.root)
+    if environment.builds:  # a git revision brings its own
+        return job
+    return with_instrumented_builds(job, release=environment.version)
 
 
 def _skipped(error: FarmError) -> Attempt:
@@ -108,9 +114,7 @@ def _verdict_of(crash: Crash, job: Job, replays: Replayer) -> Attempt:
     other: Outcome | None = None
     is_accepted = False
     for _ in range(tries_of(crash.example.failed, crash.example.tries)):
-        replays.submit(crash.data)
-        while (outcome := replays.poll_briefly()) is None:
-            pass
+        outcome = replays.attempt(crash.data)
         if outcome.refused is not None:
             skipped = _skipped(replays.error_of(outcome))
             return dataclasses.replace(skipped, is_unfit=not outcome.is_unloadable)

@@ -2,14 +2,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Generator
+import collections
+from collections.abc import Collection, Generator, Iterator
 
 from fuzzfarm.harness.confirmation.findings import Findings
+from fuzzfarm.harness.confirmation.reproduction import SURE
+from fuzzfarm.harness.crashes import rulings, store
 from fuzzfarm.harness.events.events import Event, Noticed
 from fuzzfarm.harness.failures.frames import is_library
+from fuzzfarm.harness.jobs import replay_cases, witness_replays
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.planning.comparison import Failing
+from fuzzfarm.harness.jobs.witness_replays import Failed
+from fuzzfarm.harness.output.crash_description import describe
+from fuzzfarm.harness.planning.comparison import Failing, Repeats
 from fuzzfarm.harness.planning.options import Options
+from fuzzfarm.harness.runs.fix_check import shown_input
 from fuzzfarm.harness.runs.run_status import SortedCrashes, sorted_crashes
 
 
@@ -20,23 +27,82 @@ def compared(
     found, crashes = findings.found, sorted_crashes(findings.found, options)
     if options.compare_with_base is None:
         return crashes
-    twins = _twins(findings, sorted({*crashes.new, *crashes.known}.difference(excused)), options)
+    confirmed = sorted({*crashes.new, *crashes.known}.difference(excused))
+    twins = _twins(findings, confirmed, options)
     names = sorted({*crashes.unaccepted}.difference(excused, twins))
-    comparison = options.compare_with_base([_failing(findings, name) for name in names])
+    comparison = options.compare_with_base(
+        [_failing(findings, name) for name in names],
+        [*_repeats(findings, confirmed, options), *_expected(findings)],
+    )
     yield from ((job, Noticed(text)) for job, text in comparison.notices)
     for name in comparison.new:
-        before = found[name]
-        event = before._replace(new=before.new or not before.regressed, is_optional=False)
-        if event != before:
-            found[name] = event._replace(doubt="", weakness=0)
-            yield findings.jobs[name], found[name]
+        yield from _as_new(findings, name)
     for name, first in twins.items():
         accepted = found[name].accepted or found[first].accepted
         found[name] = found[name]._replace(new=False, regressed=False, accepted=accepted)
         yield findings.jobs[name], Noticed(f"{name} is known, as the same failure as {first}")
         yield findings.jobs[name], found[name]
-    old = [*comparison.old, *(name for name, first in twins.items() if first in comparison.old)]
+    wider = comparison.widened
+    for name, failed in wider.items():
+        if twins.get(name) not in (*wider, *comparison.new):
+            yield from _widened(findings, failed)
+    old = [name for name in comparison.old if name not in wider]
+    old += [name for name, first in twins.items() if first in old and name not in wider]
     return sorted_crashes(found, options).with_old(old)
+
+
+def _as_new(findings: Findings, name: str) -> Iterator[tuple[Job, Event]]:
+    before = findings.found[name]
+    event = before._replace(new=before.new or not before.regressed, is_optional=False)
+    if event != before:
+        findings.found[name] = event._replace(doubt="", weakness=0)
+        yield findings.jobs[name], findings.found[name]
+
+
+def _widened(findings: Findings, failed: Failed) -> Iterator[tuple[Job, Event]]:
+    """Report an input that passes on the base. Unless its crash is accepted, that crash is new."""
+    job, crash = failed.job, failed.as_crash(findings.home)
+    text = f"now also fails for an input that passes on the base: {shown_input(crash)}"
+    before = findings.found.get(crash.id)
+    decided = rulings.read(rulings.place(job.selected.found))
+    if decided.acceptance(crash) or (before and before.accepted):
+        yield job, Noticed(f"{crash.id} is accepted, but {text}")
+        return
+    yield from ((job, event) for event in findings.confirm(failed, job, SURE))
+    crash = witness_replays.make_example(findings.home, crash.id, failed)
+    yield job, Noticed(f"{crash.id} counts as new, because it {text}")
+    yield from _as_new(findings, crash.id)
+    yield job, describe(crash, job, findings.suffix)
+
+
+def _repeats(findings: Findings, names: Collection[str], options: Options) -> Iterator[Repeats]:
+    """Yield the inputs with which each job has shown each of these crashes."""
+    inputs: dict[tuple[str, str], list[bytes]] = collections.defaultdict(list)
+    jobs = {job.name: job for job in findings.jobs.values()}
+    for name in names:
+        inputs[name, findings.jobs[name].name] += sorted(findings.inputs_of(name), key=_by_size)
+    for name, offers in findings.witnesses.of_crashes():
+        jobs[offers.job.name] = offers.job
+        inputs[name, offers.job.name] += offers.inputs(expected=False)
+    for (name, job), own in sorted(inputs.items()):
+        if name in names and job not in options.resting:
+            crash, is_possible = store.load(findings.home, name), findings.found[name].is_optional
+            yield Repeats(crash, jobs[job], [*dict.fromkeys(own)], is_possible)
+
+
+def _expected(findings: Findings) -> Iterator[Repeats]:
+    """Yield the inputs of each failure that an `xfail` mark has kept from becoming a crash."""
+    for _, offers in sorted(findings.witnesses.offers.items()):
+        if inputs := offers.inputs(expected=True):
+            with replay_cases.replaying(findings.home, offers.job, deterministic=True) as replayer:
+                failure = replayer.attempt(inputs[0]).failure
+            if failure is not None:
+                crash = Failed(offers.job, inputs[0], failure).as_crash(findings.home)
+                yield Repeats(crash, offers.job, inputs)
+
+
+def _by_size(data: bytes) -> tuple[int, bytes]:
+    return len(data), data
 
 
 def _twins(findings: Findings, names: Collection[str], options: Options) -> dict[str, str]:

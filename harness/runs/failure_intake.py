@@ -18,6 +18,7 @@ from fuzzfarm.harness.protocol import messages
 from fuzzfarm.harness.runs.running_job import Death, RunningJob
 from fuzzfarm.harness.runs.unjudged_inputs import UnjudgedInputs
 from fuzzfarm.harness.workers.failure_recorder import RECENT
+from fuzzfarm.harness.workers.further_inputs import FurtherInputs
 from fuzzfarm.targets.support.errors import MissingError
 
 Occurrence = tuple[Job, str, Failure, bytes, pathlib.Path | None]
@@ -39,6 +40,7 @@ class FailureIntake:
     def __init__(self, findings: Findings, *, is_deterministic: bool) -> None:
         self._findings, self._is_deterministic = findings, is_deterministic
         self._postponed: list[Occurrence] = []
+        self._of_deaths: dict[str, FurtherInputs] = {}
         self.growth = Growth(findings)
         self.unjudged = UnjudgedInputs(findings)
 
@@ -52,6 +54,8 @@ class FailureIntake:
                 path = pathlib.Path(name)
                 recent = path.with_suffix(RECENT)
                 self.add((job, fingerprint, from_record(record), path.read_bytes(), recent))
+            case messages.FurtherInput():
+                self._findings.witnesses.offer(job, message)
             case messages.Judging() | messages.Judged():
                 self.unjudged.receive(running, message)
             case messages.Reproduced(fingerprint=fingerprint, failure=record, input=name):
@@ -68,6 +72,12 @@ class FailureIntake:
         if death.cause not in WORKER_TIMERS:
             fingerprint = fingerprint_of(death.failure, job.selected.subject.instrument)
             self.add((job, fingerprint, death.failure, data, None))
+            further = self._of_deaths.setdefault(
+                job.name, FurtherInputs(is_thorough=self._is_deterministic)
+            )
+            is_first = not running.totals.failures[fingerprint]
+            if report := further.of_native(fingerprint, death.failure, data, is_novel=is_first):
+                self._findings.witnesses.offer(job, report)
             self._findings.count(job, {fingerprint: 1})
             running.totals.failures[fingerprint] += 1
             return None

@@ -181,6 +181,7 @@ class RunningJob:
             executions=self._left(),
             scale=self._options.scale,
             deterministic=deterministic,
+            checks_fix=self._options.checks_fix,
             test_files=fork_servers.test_files(job),
             writable=tuple(map(str, (self._folder.parent, *worker_folders(self.corpus)))),
         )

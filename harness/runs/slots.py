@@ -199,14 +199,16 @@ class Slots:
         """Stage a job's seeds and prepare its corpus, before its first worker reads them."""
         deterministic = self._options.deterministic
         stored = [running.corpus.folder] if deterministic else []
-        sources = [running.job.seeds, *self._options.seeds, *stored]
+        checks_fix = self._options.checks_fix
+        own = [] if checks_fix else [running.job.seeds]
+        sources = [*own, *self._options.seeds, *stored]
         limit = running.job.selected.check.max_size_bytes
         running.large_seeds, problems = stage_seeds(
             [source for source in sources if source.is_dir()],
             running.seeds_folder,
             limit,
             # Users of libFuzzer expect that all seeds of their harness are mutated.
-            limit if running.job.inputs.collect else LARGE_BYTES,
+            limit if running.job.inputs.collect or checks_fix else LARGE_BYTES,
             # A number of executions is meant to include all seeds.
             may_defer=running.job.engine.capabilities.defers_seeds and not self._options.executions,
         )

@@ -46,8 +46,10 @@ from fuzzfarm.harness.planning.options import Options, Stop
 from fuzzfarm.harness.protocol import messages
 from fuzzfarm.harness.protocol.corpus_index import SPENT
 from fuzzfarm.harness.protocol.messages import Begun, Measured, Message, Ready
+from fuzzfarm.harness.runs import fix_verdicts
 from fuzzfarm.harness.runs.diagnosis_queue import DiagnosingTrials
 from fuzzfarm.harness.runs.failure_intake import FailureIntake
+from fuzzfarm.harness.runs.fix_check import USUAL_EFFORT
 from fuzzfarm.harness.runs.group_evidence import Collector
 from fuzzfarm.harness.runs.instrumentation_fallback import InstrumentationFallback
 from fuzzfarm.harness.runs.plateau import Plateaus
@@ -87,7 +89,7 @@ class Supervisor:
         stop: Stop,
         steering: Steering | None = None,
     ) -> None:
-        self._steering = steering
+        self._home, self._steering = home, steering
         self._options = options
         self._stop = stop
         self._slots = slots
@@ -137,6 +139,8 @@ class Supervisor:
             self._collector.close()
         for job, found in (*self._findings.settle(), *self._findings.judge(abandoned)):
             yield self._envelope(found, job)
+        if broke is None and not self._stop.requested:
+            yield from self._settle_fixes()
         for owner, notice in overtime.unfinished(self._findings, self._suffix):
             yield self._envelope(notice, owner)
         yield from self._remedy(0.0)
@@ -342,10 +346,19 @@ class Supervisor:
     def _judge(self) -> Iterator[Envelope]:
         for job, found in self._findings.judge(self._trials.poll()):
             yield self._envelope(found, job)
+        if not self._options.deterministic:
+            self._findings.witnesses.store(is_urgent=not self._is_working)
+        if self._steering is not None:
+            yield from self._settle_fixes()
         # A gate's result must not depend on the clock, so it always restarts the job, even if it
         # then times out.
         left_s = math.inf if self._options.deterministic else self._slots.left_s()
         yield from self._remedy(left_s if self._is_working else 0.0)
+
+    def _settle_fixes(self) -> Iterator[Envelope]:
+        effort = USUAL_EFFORT if self._steering is None else fix_verdicts.ON_NODE
+        for job, event in fix_verdicts.settled(self._home, self._findings, effort):
+            yield self._envelope(event, job)
 
     def _remedy(self, left_s: float) -> Iterator[Envelope]:
         return (self._envelope(event, job) for job, event in self._fallback.apply(left_s))
@@ -392,6 +405,7 @@ class Supervisor:
         yield from self._stop_workers([it for it in self._jobs if it not in repeating])
         yield from self._adopt(last=True)
         yield from self._try_held()
+        self._findings.witnesses.store(is_urgent=True)
         self._trials.hurry(self._options.parallel)
         while self._trials.pending or repeating:
             urgent = self._trials.urgent + len(repeating)

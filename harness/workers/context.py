@@ -32,4 +32,6 @@ class WorkerContext:
 
     def recorder(self, recent: Sequence[bytes] = ()) -> FailureRecorder:
         """Create the recorder of failures. `recent` holds the latest inputs, oldest first."""
-        return FailureRecorder(self.channel, self.folder, self.loaded.own, recent, self.leaks)
+        recorder = FailureRecorder(self.channel, self.folder, self.loaded.own, recent, self.leaks)
+        recorder.further.is_thorough = self.spec.deterministic
+        return recorder

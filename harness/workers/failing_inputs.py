@@ -1,7 +1,7 @@
 """Saves the failing inputs that may have reached a new branch, for `fuzz coverage`.
 
-The corpus has no failing inputs, and a crash stores only one. Without these files, every other way
-to the same crash would look like a branch that no input has passed.
+The corpus has no failing inputs, and a crash stores only a few. Without these files, every other
+way to the same crash would look like a branch that no input has passed.
 """
 
 from __future__ import annotations
@@ -26,8 +26,8 @@ class FailingInputs:
         self._folder = folder
         self._reached = self._files = self._size_bytes = 0
 
-    def offer(self, data: bytes) -> None:
-        """Save the input of a failure, if the worker has found a branch since the previous one."""
+    def offer(self, data: bytes) -> bool:
+        """Save a failing input and return True, if a branch was found since the previous one."""
         reached = branch_counts.reached() + len(branch_counts.newly_reached)
         reached += traced_counts.reached()
         before, self._reached = self._reached, reached
@@ -36,3 +36,4 @@ class FailingInputs:
             name = PATTERN.replace("*", hashlib.sha256(data).hexdigest()[:16])
             with contextlib.suppress(OSError):  # the failure itself must still be reported
                 (self._folder / name).write_bytes(data)
+        return reached > before

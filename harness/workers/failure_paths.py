@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import traceback
+from collections.abc import Iterator
+
 from fuzzfarm.harness.failures.failure import quick_key
 from fuzzfarm.harness.failures.fingerprint import fingerprint, template
 from fuzzfarm.harness.workers import servers
@@ -12,6 +15,7 @@ MAX_LINKS = 50
 """The maximum number of causes, contexts and group members of an exception that go into its key."""
 MAX_CHARACTERS = 200
 """The maximum number of characters of a message that go into the key."""
+_ENGINES = ("fuzzfarm.harness.", "hypothesis.")
 
 
 def path_of(error: BaseException) -> object:
@@ -42,8 +46,20 @@ def _message_template(error: BaseException) -> str:
     """Return the constant part of the error's message, which can distinguish two bugs in one
     function.
     """
+    message = message_of(error)
+    return message if isinstance(error, NameError) else template(message)
+
+
+def calls_of(error: BaseException) -> Iterator[tuple[str, int]]:
+    """Yield each function in the error's stack, with the line counted from its beginning."""
+    for frame, line in traceback.walk_tb(error.__traceback__):
+        if not str(frame.f_globals.get("__name__")).startswith(_ENGINES):
+            yield frame.f_code.co_name, (line or 0) - frame.f_code.co_firstlineno
+
+
+def message_of(error: BaseException) -> str:
+    """Return the beginning of the error's message."""
     try:
-        message = str(error)[:MAX_CHARACTERS]
-        return message if isinstance(error, NameError) else template(message)
+        return str(error)[:MAX_CHARACTERS]
     except Exception:  # the subject's `__str__` may raise; see `from_exception`
         return "?"

@@ -19,10 +19,11 @@ from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.harness.failures.unnamed import Variety
 from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.evidence import Owed
-from fuzzfarm.harness.protocol.messages import Blocked, Evidence, Occurrence
+from fuzzfarm.harness.protocol.messages import Blocked, Evidence, FurtherInput, Occurrence
 from fuzzfarm.harness.workers import confinement, servers
 from fuzzfarm.harness.workers.failing_inputs import FailingInputs
-from fuzzfarm.harness.workers.failure_paths import MAX_PATHS, path_of
+from fuzzfarm.harness.workers.failure_paths import MAX_PATHS, calls_of, message_of, path_of
+from fuzzfarm.harness.workers.further_inputs import FurtherInputs
 from fuzzfarm.harness.workers.leak_detection import leaks
 from fuzzfarm.targets.toolkit import doubts, input_sequences, remarks
 
@@ -81,6 +82,7 @@ class FailureRecorder:
         """The fingerprint of the latest error that `keep` got, or None if that was no verdict."""
         self.is_expected: Callable[[BaseException], bool] = lambda _error: False
         """A function that recognizes and counts the failures that the user has declared."""
+        self.further = FurtherInputs(is_thorough=False)
         self.takes_smaller = True
         """Whether a smaller input of a known failure is reported."""
         self.counts: dict[str, int] = {}
@@ -96,15 +98,42 @@ class FailureRecorder:
         self.latest = None
         if self.is_blocked(error):
             return None
-        self._failing.offer(data)
+        has_new_branch, paths = self._failing.offer(data), len(self._fingerprint_of)
         try:
-            return self._keep(error, data, math.inf if only_if_new else doubts.size(data))
+            new = self._keep(error, data, math.inf if only_if_new else doubts.size(data))
+            is_novel = has_new_branch or len(self._fingerprint_of) > paths
+            if report := self._further(error, self.latest or "", lambda: data, is_novel):
+                self._channel.send(report)
+            return new
         finally:
             is_gone = servers.is_failure(error) and not error.has_survived
             if is_gone and isinstance(self._recent, collections.deque):
                 self._recent.clear()  # these inputs cannot cause the server's next failure
                 self._writes.clear()
                 self._writes_bytes = 0
+
+    def offer(
+        self, error: BaseException, data: Callable[[], bytes | None], *, is_expected: bool = False
+    ) -> None:
+        """Consider the input of a failure that is not counted. `data` returns it, if it is fit."""
+        paths = len(self._fingerprint_of)
+        fingerprint = self.fingerprint_of(error)
+        if report := self._further(error, fingerprint, data, len(self._fingerprint_of) > paths):
+            self._channel.send(report._replace(is_expected=is_expected))
+
+    def _further(
+        self,
+        error: BaseException,
+        fingerprint: str,
+        data: Callable[[], bytes | None],
+        is_novel: bool,
+    ) -> FurtherInput | None:
+        message = message_of(error) if self.further.is_thorough else ""
+        if not self.further.is_due(fingerprint, is_novel=is_novel, message=message):
+            return None
+        if (content := data()) is None:
+            return None
+        return self.further.report(fingerprint, content, calls_of(error), is_novel=is_novel)
 
     def await_servers(self) -> None:
         """Record a delayed failure after the last input, which no further input would notice."""

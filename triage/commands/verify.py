@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import json
 import pathlib
+from typing import Any
 
 import click
 
@@ -15,6 +16,7 @@ from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.lifecycle import Trial
 from fuzzfarm.harness.home import Home, default_root, open_home
 from fuzzfarm.harness.jobs import replay_cases, replay_evidence
+from fuzzfarm.harness.runs.fix_check import USUAL_EFFORT, Effort, shown_input
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.triage import damaged_folders
@@ -27,6 +29,14 @@ from fuzzfarm.triage.verification import Verified, verify
 @click.option("--all", "everything", is_flag=True, help="Verify all stored crashes.")
 @click.option(
     "--times", type=int, default=10, show_default=True, help="Replay each crash this many times."
+)
+@click.option(
+    "--executions",
+    type=int,
+    metavar="N",
+    default=USUAL_EFFORT.executions,
+    show_default=True,
+    help="Test a fix with a search of N executions.",
 )
 @click.option(
     "--on",
@@ -43,14 +53,7 @@ from fuzzfarm.triage.verification import Verified, verify
 )
 @consent
 @no_sandbox
-def command(
-    crash_ids: tuple[str, ...],
-    everything: bool,
-    times: int,
-    on: str | None,
-    home: pathlib.Path | None,
-    as_json: bool,
-) -> int:
+def command(crash_ids: tuple[str, ...], everything: bool, as_json: bool, **given: Any) -> int:
     """Replay crashes in fresh processes and update their states.
 
     \b
@@ -60,15 +63,17 @@ def command(
 
     Each crash runs on the version in which it was found, and also on the installed version if that
     differs. Its state becomes confirmed, flaky (with the suspected reason), fixed, regressed or
-    allowed. It is fixed only if the same test ran, its detector was active, and the input passed.
+    allowed. It is fixed only if its stored inputs pass, and a short search from them finds no
+    other.
 
     Exits with code 1 if a crash regressed, and with code 3 if a replay gave no verdict.
     """
+    times, on, effort = given["times"], given["on"], _effort(given["executions"])
     if times < 1:
         raise FarmError(f"--times {times}: give a number of at least 1")
     if bool(crash_ids) == everything:
         raise FarmError("give either crash IDs (see `triage list`) or --all, but not both")
-    store = open_home(home or default_root())
+    store = open_home(given["home"] or default_root())
     registry = discover()
     chosen = (
         [it for it in damaged_folders.readable(store) if not it.is_report]
@@ -80,7 +85,7 @@ def command(
         for selection in [on] if on else _selections(crash):
             try:
                 case = replay_cases.of_crash(crash, registry, selection)
-                done = verify(store, registry, crash, case, times)
+                done = verify(store, registry, crash, case, times, effort)
             except FarmError as refused:
                 click.echo(f"triage: {crash.id}: {safe(str(refused))}", err=True)
                 code = max(code, MissingError.exit_code)
@@ -92,6 +97,12 @@ def command(
             elif done.crash.state == "regressed":
                 code = max(code, 1)
     return code or damaged_folders.exit_code()
+
+
+def _effort(executions: int) -> Effort:
+    if executions < 0:
+        raise FarmError(f"--executions {executions}: give a number of 0 or more")
+    return Effort(executions, "" if executions else "--executions is 0")
 
 
 def _note_refusal(
@@ -127,9 +138,12 @@ def _line(done: Verified) -> str:
         prefix = "" if done.gap.is_allowed else "no verdict: "
         why = f" ({prefix}{safe(done.gap.reason)})"
     others = f"; the same input also triggers {', '.join(done.others)}" if done.others else ""
+    evidence = f"\n  {safe(done.fix.grounds)}" if done.fix else ""
+    if done.is_incomplete:
+        why, evidence = " (incomplete fix)", f"\n  this input still fails: {shown_input(crash)}"
     return (
         f"{crash.id}  {crash.state}{why}: {trial.failed} of {trial.tries} replays failed{version}"
-        f"{others}  {safe(crash.title)}"
+        f"{others}  {safe(crash.title)}{evidence}"
     )
 
 
@@ -144,4 +158,7 @@ def _record(done: Verified) -> dict[str, object]:
         "reason": done.gap.reason if done.gap else trial.reason,
         "unverified": done.gap.reason if done.gap else "",
         "others": done.others,
+        "incomplete": done.is_incomplete,
+        "still_failing": shown_input(done.crash) if done.is_incomplete else "",
+        "searched": done.fix.searched if done.fix else 0,
     }

@@ -171,9 +171,12 @@ def closed(crash: Crash, passed: Trial, count: int = 1) -> str:
             f"Fixed: each of the {count:,} crashes has passed its fresh-process replays, the last "
             f"of them in {_named(crash, passed)}.\n\n{mark}"
         )
+    search = "The verdict rests on replays."
+    if passed.searched:
+        search = f"A search of {passed.searched:,} executions found no other input."
     return (
         f"Fixed: the input did not fail in {passed.tries} fresh-process replays of "
-        f"{_named(crash, passed)}.{first}\n\n{mark}"
+        f"{_named(crash, passed)}.{first} {search}\n\n{mark}"
     )
 
 

@@ -22,6 +22,7 @@ from fuzzfarm.harness.crashes.crash import (
     tried,
     without_secrets,
 )
+from fuzzfarm.harness.crashes.examples import with_witnesses
 from fuzzfarm.harness.crashes.rulings import Rulings
 from fuzzfarm.harness.crashes.succession import is_outdated
 from fuzzfarm.harness.failures.failure import Failure
@@ -30,6 +31,7 @@ from fuzzfarm.harness.failures.masked import exact_line
 from fuzzfarm.harness.home import Home, write_atomic
 from fuzzfarm.harness.jobs import replay_cases, replay_evidence
 from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.runs import fix_check
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 from fuzzfarm.targets.toolkit.references import load
@@ -61,12 +63,18 @@ class Minimized:
 
 
 def minimize_crash(
-    home: Home, registry: Registry, crash: Crash, options: Options, report: Reporter
+    home: Home,
+    registry: Registry,
+    crash: Crash,
+    options: Options,
+    report: Reporter,
+    *,
+    may_retry: bool = True,
 ) -> Minimized:
     """Minimize a stored crash on the version in which it was found, and store the result.
 
     Raise FarmError or MissingError if it cannot be run. If the crash does not reproduce, that is
-    recorded, and its input stays unchanged.
+    recorded. If another input still shows it, `may_retry` has that one minimized instead.
     """
     job = replay_cases.job_of(replay_cases.of_crash(crash, registry), registry, home)
     decided = rulings.read(rulings.place(job.selected.found))
@@ -78,7 +86,7 @@ def minimize_crash(
             replays.run(crash.data)  # the subject may set the secret that its fingerprint has
     place = crashes.place(home, crash.id)
     unfinished = place / UNFINISHED
-    if not (place / ORIGINAL).exists():
+    if not (place / ORIGINAL).exists() or _is_replaced(crash, place):
         write_atomic(place / ORIGINAL, crash.data)
     options = dataclasses.replace(options, resume=_read(unfinished), splits=_splits(decided, crash))
     unfinished.parent.mkdir(exist_ok=True)
@@ -101,8 +109,15 @@ def minimize_crash(
     elif result.failed:
         write_atomic(unfinished, result.data)
     known = _store(home, crash, job, result)
+    if not result.failed and known.data != crash.data and may_retry:  # the fix is incomplete
+        return minimize_crash(home, registry, known, options, report, may_retry=False)
     others = _record_others(home, crash, job, result, decided)
     return Minimized(known, result, _original_bytes(known, place), others)
+
+
+def _is_replaced(crash: Crash, place: pathlib.Path) -> bool:
+    """Return whether the saved original is that of an example which has stopped failing."""
+    return (place / ORIGINAL).stat().st_mtime < crash.example.replaced_s
 
 
 def _renamed(home: Home, crash: Crash, job: Job, decided: Rulings) -> Crash:
@@ -145,13 +160,14 @@ class _Save:
 
 def _store_pass(home: Home, crash: Crash, job: Job, tries: int) -> Crash:
     """Store that the crash did not reproduce. A minimizer does not observe why its inputs pass."""
-    inputs = (crash.data, *(sample.input for sample in crash.other_samples))
+    inputs = (crash.data, *(sample.input for sample in crash.other_cases))
     with replay_cases.replaying(home, job) as replays:
         outcomes = [replays.run(data) for data in inputs]
     if any(outcome.fingerprint == exact_fingerprint(crash) for outcome in outcomes):
         trial = replay_cases.trial(job, 1, tries + 1, "", crash.example.failure)
         return crashes.change(home, crash.id, lambda known: tried(known, trial))
-    return replay_evidence.record(home, job, crash, outcomes, tries)[0]
+    unshown = replay_evidence.Unshown(crash, outcomes, tries)
+    return fix_check.check(home, job, [unshown], fix_check.USUAL_EFFORT)[0].crash
 
 
 def _store(home: Home, crash: Crash, job: Job, result: Result) -> Crash:
@@ -164,6 +180,8 @@ def _store(home: Home, crash: Crash, job: Job, result: Result) -> Crash:
         example = known.example
         if example.data == crash.data and failure is not None:
             original = example.original_bytes or (home.crash(crash.id) / ORIGINAL).stat().st_size
+            if result.data != example.data:  # the minimizer may have slipped to another cause
+                known = with_witnesses(known, [example.witness])
             example = dataclasses.replace(
                 example,
                 data=bytes(result.data),

@@ -17,6 +17,8 @@ from fuzzfarm.harness.confirmation import rechecks
 from fuzzfarm.harness.crashes import folder as crash_folder
 from fuzzfarm.harness.crashes import pending, provenance, rulings, store, withheld
 from fuzzfarm.harness.crashes.crash import Crash, Occurrence, Seen, Trial, merge
+from fuzzfarm.harness.crashes.examples import with_witnesses
+from fuzzfarm.harness.crashes.witnesses import MOST_OF_ROUTE
 from fuzzfarm.harness.distributed.results import parcel
 from fuzzfarm.harness.distributed.results.parcel import ELSEWHERE, CrashNews
 from fuzzfarm.harness.distributed.results.paths import Translator
@@ -98,7 +100,7 @@ class Crashes:
         if len(self._ids) >= MAX_IDS:
             raise RejectedError(f"the run has received {MAX_IDS:,} crashes")
         entry = self.entry(node, news.id)
-        if news.files and not _is_as_good(entry, news.files["input"]):
+        if news.files and not _is_as_good(entry, news.files):
             job, latest = self._rebuilt(news, paths)
             entry = self._entry_for(latest)
             self._ids[node, news.id] = latest.id
@@ -166,7 +168,18 @@ class Crashes:
         )
         latest, _ = store.identified(self._home, occurrence)
         ruled = self.rulings[occurrence.target].ruled(latest)
-        return job, dataclasses.replace(ruled, runs=latest.runs, trials={}, samples=theirs.samples)
+        ruled = dataclasses.replace(
+            ruled,
+            example=dataclasses.replace(
+                ruled.example, replaced_s=min(example.replaced_s, time.time())
+            ),
+            runs=latest.runs,
+            trials={},
+            samples=theirs.samples,
+        )
+        selection = ruled.example.witness.selection
+        own = (witness for witness in theirs.witnesses if witness.selection == selection)
+        return job, with_witnesses(ruled, own)
 
     def _job_of(self, selection: str) -> tuple[Job, str | None]:
         """Return the job of this run that a selection names, and the version that was tested."""
@@ -272,11 +285,13 @@ def _without_ids(failure: Failure) -> Failure:
     return dataclasses.replace(failure, masking=Masking(input_spans=spans) if spans else None)
 
 
-def _is_as_good(entry: Entry | None, data: bytes) -> bool:
-    """Return whether a crash has a confirmed input that is no larger than `data`."""
-    if entry is None:
+def _is_as_good(entry: Entry | None, files: Mapping[str, bytes]) -> bool:
+    """Return whether a node's record adds no input to a crash, without parsing the record."""
+    if entry is None or b'"replaced_s":' in files["crash.json"]:
         return False
-    example = entry.crash.example
+    if b'"witnesses":' in files["crash.json"] and len(entry.crash.witnesses) < MOST_OF_ROUTE:
+        return False
+    example, data = entry.crash.example, files["input"]
     return example.failed == example.tries > 0 and example.size_bytes <= len(data)
 
 

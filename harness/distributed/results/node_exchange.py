@@ -12,7 +12,7 @@ from fuzzfarm.harness.archive import local_corpus, pack
 from fuzzfarm.harness.archive.pack import CLAIMED_LETTER, UNKNOWN, Item, Key
 from fuzzfarm.harness.crashes import folder as crash_folder
 from fuzzfarm.harness.crashes import store
-from fuzzfarm.harness.crashes.crash import Crash, Example, Trial
+from fuzzfarm.harness.crashes.crash import Crash, Trial
 from fuzzfarm.harness.distributed.results import parcel, paths
 from fuzzfarm.harness.distributed.results.parcel import CrashNews, Parcel
 from fuzzfarm.harness.home import Home
@@ -48,7 +48,7 @@ class NodeExchange:
         for news in received.crashes:
             crash = crash_folder.parse(news.id, news.files)
             if isinstance(crash, Crash):
-                self._examples.setdefault(crash.id, set()).add(_identity(crash.example))
+                self._examples.setdefault(crash.id, set()).add(_identity(crash))
                 self._trials.setdefault(crash.id, set()).update(crash.trials.values())
                 store.join(self._home, crash)
         if received.pack:
@@ -107,11 +107,11 @@ class NodeExchange:
         trials = [trial for trial in crash.trials.values() if trial not in known]
         facts = parcel.facts_of(crash, trials)
         runs, examples = facts["runs"], self._examples.setdefault(crash.id, set())
-        is_own = bool(runs) and _identity(crash.example) not in examples
+        is_own = bool(runs) and _identity(crash) not in examples
         if not (trials or is_own) and runs == self._runs.get(crash.id, []):
             return None
         known.update(trials)
-        examples.add(_identity(crash.example))
+        examples.add(_identity(crash))
         self._runs[crash.id] = runs
         return CrashNews(crash.id, facts, parcel.files_of(crash) if is_own else {})
 
@@ -125,8 +125,9 @@ class NodeExchange:
             yield data
 
 
-def _identity(example: Example) -> tuple[str, ...]:
-    return example.sha256, example.selection, example.reproduced
+def _identity(crash: Crash) -> tuple[str, ...]:
+    example, routes = crash.example, sorted(filter(None, (it.route for it in crash.witnesses)))
+    return example.sha256, example.selection, example.reproduced, *routes
 
 
 class _Corpus:

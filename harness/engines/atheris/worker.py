@@ -175,7 +175,10 @@ class AtherisWorker:
         for path in spec.inputs:
             search.measure(pathlib.Path(path).read_bytes())
         for data in (b"", *seeds):
-            search.take(data[: search.subject.max_size])
+            kept = len(search.pool.entries)
+            outcome, _ = search.take(data[: search.subject.max_size])
+            if spec.checks_fix and data and outcome is None and len(search.pool.entries) == kept:
+                search.adopt(data)  # each witness is a parent, even without coverage of its own
         if self._intake is not None:
             self._intake.begin(takes_all=clock.is_counted)
         return 0 if spec.deterministic else len(spec.inputs)

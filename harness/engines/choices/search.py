@@ -211,6 +211,9 @@ class Search:
         if not self._name:
             refuse(error, self._around.context.channel)
         if self._around.recorder.is_expected(error):  # the search learns to avoid it
+            self._around.recorder.offer(
+                error, lambda: self._form(cases.stored(data)), is_expected=True
+            )
             return self._around.recorder.fingerprint_of(error)
         if self._around.recorder.is_blocked(error):
             return None

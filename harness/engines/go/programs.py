@@ -27,6 +27,7 @@ from fuzzfarm.harness.protocol import messages
 from fuzzfarm.harness.protocol.corpus_index import IDLE, NEEDED, REACHED, SPENT
 from fuzzfarm.harness.protocol.messages import Message, Progress, Refused
 from fuzzfarm.harness.protocol.spec import Spec
+from fuzzfarm.harness.workers.further_inputs import FurtherInputs
 from fuzzfarm.harness.workers.replay import CAVEATS
 from fuzzfarm.targets.frontends.gofuzz import edited_files, source
 from fuzzfarm.targets.frontends.gofuzz.settings import GoSettings
@@ -152,6 +153,7 @@ class Fuzzer(_GoProgram):
         self._exported: set[str] = set()
         self._fingerprints: dict[int, str] = {}
         """The first fingerprint of each of the coordinator's groups of failures."""
+        self._further = FurtherInputs(is_thorough=False)
         self._smallest: dict[str, int] = {}
         self._deferred = 0
         """The number of postponed inputs that the end of the run has to hand over."""
@@ -181,6 +183,7 @@ class Fuzzer(_GoProgram):
     def variables(self, spec: Spec) -> dict[str, str]:
         """Return the variables of the coordinator's hooks, too."""
         # A run with a number of executions must not end while a slow input is postponed.
+        self._further.is_thorough = spec.deterministic
         defers = spec.executions < 0 and not spec.deterministic
         control = [*_python("control"), *launching.replay_command(self.settings)]
         return super().variables(spec) | {
@@ -254,10 +257,14 @@ class Fuzzer(_GoProgram):
         text = path.with_suffix(".txt").read_text(encoding="utf-8", errors="replace")
         failure, size = reports.failure_of(text, 1, self.settings), path.stat().st_size
         identity = fingerprint(failure, ())
+        is_novel = group not in self._fingerprints
         self._fingerprints.setdefault(group, identity)
         if size < self._smallest.get(identity, size + 1):
             self._smallest[identity] = size
             yield messages.Occurrence(identity, to_record(failure), str(path))
+        data = path.read_bytes()
+        if report := self._further.of_native(identity, failure, data, is_novel=is_novel):
+            yield report
 
     def _verdicts(self, status: dict[str, Any]) -> Iterator[Message]:
         """Yield the verdicts on stored inputs, from the number of features that each has added."""

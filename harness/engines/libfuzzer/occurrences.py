@@ -14,6 +14,7 @@ from fuzzfarm.harness.failures.unnamed import MAX_REPORTED, Variety
 from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.messages import Judged, Judging, Occurrence
 from fuzzfarm.harness.workers.failure_recorder import is_worth_it
+from fuzzfarm.harness.workers.further_inputs import FurtherInputs
 
 
 @dataclasses.dataclass(slots=True)
@@ -25,7 +26,7 @@ class _Named:
 class Occurrences:
     """The failures of one worker. A key stands for a stack of addresses, and is never stored."""
 
-    def __init__(self, folder: pathlib.Path, channel: Channel) -> None:
+    def __init__(self, folder: pathlib.Path, channel: Channel, *, is_thorough: bool) -> None:
         self._folder, self._channel = folder, channel
         self._named: dict[Hashable, _Named] = {}
         self._smallest: dict[str, int] = {}
@@ -33,6 +34,7 @@ class Occurrences:
         self._counts = collections.Counter[str]()
         self._announced = 0
         self._variety = Variety()
+        self._further = FurtherInputs(is_thorough=is_thorough)
 
     def is_known(self, key: Hashable) -> bool:
         """Return whether the failure with this key has been named."""
@@ -70,6 +72,8 @@ class Occurrences:
             path = self._folder / f"failure-{next(self._numbers)}"
             path.write_bytes(data)
             self._channel.send(Occurrence(fingerprint, to_record(named.failure), str(path)))
+        if report := self._further.of_native(fingerprint, named.failure, data, is_novel=is_new):
+            self._channel.send(report)
 
     def _is_better(self, named: _Named, size: int) -> bool:
         # Confirming another input of a hang would take the whole time limit again.

@@ -69,7 +69,7 @@ class _Worker:
         self._chance = random.Random(spec.seed)
         self._inputs = Inputs(spec)
         self._runner = Runner(binary, self._folder / "replay", self._while_waiting)
-        self._occurrences = Occurrences(self._folder, channel)
+        self._occurrences = Occurrences(self._folder, channel, is_thorough=spec.deterministic)
         self._verdicts = Verdicts(binary, self._runner, self._occurrences)
         self._shared = Shared(binary.check.max_size_bytes)
         self._dictionary = words.dictionary(spec, binary)

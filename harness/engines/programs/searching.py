@@ -11,6 +11,7 @@ import traceback
 from collections.abc import Callable
 from typing import Any
 
+from fuzzfarm.harness.engines.atheris.corpus_intake import files_in
 from fuzzfarm.harness.engines.atheris.worker import AtherisWorker
 from fuzzfarm.harness.engines.programs.evidence import CallEvidence
 from fuzzfarm.harness.engines.programs.search.interruptions import Interrupted
@@ -24,6 +25,7 @@ from fuzzfarm.harness.search.loop import Outcome, Subject
 from fuzzfarm.harness.search.scheduler import Strategy
 from fuzzfarm.harness.workers import confinement, lifecycle
 from fuzzfarm.harness.workers.context import WorkerContext
+from fuzzfarm.targets.frontends.pyfunction.programs.program import loads
 from fuzzfarm.targets.frontends.pyfunction.programs.recording import stored
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.doubts import HEAD
@@ -36,10 +38,13 @@ class ProgramsWorker(AtherisWorker):
     def __init__(self, context: WorkerContext) -> None:
         loaded = context.loaded
         self._calls = loaded.adapter.calls
+        if context.spec.checks_fix:
+            self._narrow_to(files_in(context.spec.seeds))
         self._session = session = self._new_session(context, random.Random(context.spec.seed))
         # Some code keeps what it is given, and a program's arguments are new objects each time.
         judged = dataclasses.replace(loaded, run=self._execute)
         super().__init__(dataclasses.replace(context, loaded=judged, leaks=None))
+        session.reporter.recorder = self._executor.recorder
         self._programs = CallSearch(self._search, session, self._calls)
         self._public = {member.name for member in self._calls.targets}
         self._evidence = CallEvidence(self._calls, session, self._channel.send)
@@ -50,6 +55,13 @@ class ProgramsWorker(AtherisWorker):
         if self._rests:
             self._search.guard(self._rests.guarded)
         confinement.also_on_block(session.blocked)
+
+    def _narrow_to(self, witnesses: list[bytes]) -> None:
+        """Make the callables that these programs use the only targets."""
+        programs = filter(None, map(loads, witnesses))
+        names = {step.name for program in programs for step in program.steps}
+        if used := [member for member in self._calls.targets if member.name in names]:
+            self._calls.targets = used
 
     def _new_session(self, context: WorkerContext, rng: random.Random) -> Session:
         loaded = context.loaded

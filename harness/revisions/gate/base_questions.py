@@ -13,10 +13,11 @@ from fuzzfarm.harness.changes import local_files
 from fuzzfarm.harness.changes.changed_files import Changes
 from fuzzfarm.harness.crashes import regressions, store
 from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.failures.meaning import attached, meaning_of
 from fuzzfarm.harness.failures.unnamed import is_unnamed
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.planning.comparison import Failing
+from fuzzfarm.harness.planning.comparison import Failing, Repeats
 from fuzzfarm.harness.revisions import project_revisions
 from fuzzfarm.harness.revisions.changed_code import ChangedCode
 from fuzzfarm.harness.revisions.gate import moved_calls
@@ -50,13 +51,33 @@ def question(home: Home, code: ChangedCode, tree: WorkingTree, failing: Failing)
     Raise FarmError with the reason if the base cannot excuse the crash.
     """
     crash, job = store.load(home, failing.crash), failing.job
-    change = code.changes
-    folders = {folder.resolve() for folder in regressions.folders_of(job.selected)}
+    if not failing.is_known:  # keeping the input of an open crash does not claim a fix
+        _require_unkept(code.changes, crash, failing)
+    is_several = is_unnamed(crash.example.failure)
+    others = [it.data for it in crash.samples] if is_several else failing.inputs
+    inputs = tuple(sorted({crash.data, *others}, key=lambda it: (len(it), it)))
+    if front_ends.is_of_package(job.name) and not is_several:
+        inputs += tuple(moved_calls.variants(crash.data, code))
+    return Question(crash, job.environment, _ways(home, code, tree, Repeats(crash, job, inputs)))
+
+
+def of_repeats(home: Home, code: ChangedCode, tree: WorkingTree, repeats: Repeats) -> Question:
+    """Return the ways to run the repeats of a crash on the base, or raise like `question`."""
+    ways = _ways(home, code, tree, repeats)
+    return Question(repeats.crash, repeats.job.environment, ways, is_of_repeats=True)
+
+
+def _require_unkept(change: Changes, crash: Crash, failing: Failing) -> None:
+    folders = {folder.resolve() for folder in regressions.folders_of(failing.job.selected)}
     for file in (it for it in change.files if it.parent in folders and it.is_file()):
         if file.name in (crash.id, *crash.aliases) or file.read_bytes() in failing.inputs:
             name = os.path.relpath(file)
             raise PartOfChangeError(f"its regression input {name} is part of the change")
-    if reason := next(_obstacles(change, tree, failing, crash), ""):
+
+
+def _ways(home: Home, code: ChangedCode, tree: WorkingTree, repeats: Repeats) -> tuple[Way, ...]:
+    crash, job, inputs, change = repeats.crash, repeats.job, tuple(repeats.inputs), code.changes
+    if reason := next(_obstacles(change, tree, job, crash), ""):
         raise FarmError(reason)
     # The job has the binary of the working tree in its settings.
     unbuilt, *_ = select([job.selected.name], discover())
@@ -66,11 +87,6 @@ def question(home: Home, code: ChangedCode, tree: WorkingTree, failing: Failing)
         raise FarmError(f"the base cannot be built: {error.cause}") from None
     if f"{tree.top}/" in today.command:  # it would build, or even overwrite, the working tree
         raise FarmError("the base cannot be built: the build command names the working tree")
-    is_several = is_unnamed(crash.example.failure)
-    others = [it.data for it in crash.samples] if is_several else failing.inputs
-    inputs = tuple(sorted({crash.data, *others}, key=lambda it: (len(it), it)))
-    if front_ends.is_of_package(job.name) and not is_several:
-        inputs += tuple(moved_calls.variants(crash.data, code))
     own = dataclasses.replace(today, harness=(), command="", targets_from=None)
     harness = today.harness + (() if job.selected.found.built_in else (job.selected.found.folder,))
     missing = tuple(it for it in harness if _is_added(change, it))
@@ -83,12 +99,12 @@ def question(home: Home, code: ChangedCode, tree: WorkingTree, failing: Failing)
         ways.append(Way(dataclasses.replace(own, harness=missing), inputs))
     if not ways:
         raise PartOfChangeError(f"it fails in {os.path.relpath(missing[0])}, which the base lacks")
-    return Question(crash, job.environment, tuple(ways))
+    return tuple(ways)
 
 
-def _obstacles(change: Changes, tree: WorkingTree, failing: Failing, crash: Crash) -> Iterator[str]:
+def _obstacles(change: Changes, tree: WorkingTree, job: Job, crash: Crash) -> Iterator[str]:
     """Yield the reasons why a failure of the base would prove nothing."""
-    job, failure = failing.job, crash.example.failure
+    failure = crash.example.failure
     found = job.selected.found
     is_in_project = found.built_in and found.folder.is_relative_to(tree.project)
     if is_in_project and found.folder / "__init__.py" in tree.files:
@@ -157,7 +173,9 @@ def _under_earlier_names(
         for old in renames.earlier(builder.root, location) if scopes else ():
             ids = ("::".join((it.file, *scopes[:-1], it.definition)) for it in (location, old))
             new_id, old_id = (it.encode() for it in ids)
-            renamed = tuple(it.replace(new_id, old_id, 1) for it in inputs)
+            renamed = tuple(
+                attached(data.replace(new_id, old_id, 1), meaning_of(data)) for data in inputs
+            )
             yield Way(dataclasses.replace(builder, name=name.replace(file, old.file)), renamed)
     elif described is not None and described.identity:
         identities = sorted(former_names.identities(described))

@@ -5,6 +5,7 @@ The gate's process has imported the targets of the working tree, and would find 
 
 from __future__ import annotations
 
+import collections
 import contextlib
 import dataclasses
 import enum
@@ -25,7 +26,8 @@ from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.failures.failure import Frame
 from fuzzfarm.harness.failures.unnamed import is_unnamed
 from fuzzfarm.harness.jobs.interpreter import Environment
-from fuzzfarm.harness.revisions.attempts import Attempt, Verdict, attempts
+from fuzzfarm.harness.revisions.attempts import Attempt, Verdict, attempts, job_for
+from fuzzfarm.harness.revisions.gate import same_errors, widening
 from fuzzfarm.harness.revisions.gate.working_tree import WorkingTree
 from fuzzfarm.harness.revisions.project_revisions import Builder
 from fuzzfarm.targets.discovery.selection import Selected
@@ -58,6 +60,8 @@ class Answer(NamedTuple):
 
     outcome: OnBase
     reason: str = ""
+    passing: Sequence[int] = ()
+    """For a question about repeats, the numbers of some inputs that pass on the base."""
 
 
 class Way(NamedTuple):
@@ -73,6 +77,8 @@ class Question(NamedTuple):
     crash: Crash
     environment: Environment
     ways: tuple[Way, ...]
+    is_of_repeats: bool = False
+    """Whether it asks which inputs pass, instead of whether the base has the crash."""
 
 
 class Request(NamedTuple):
@@ -85,12 +91,12 @@ class Request(NamedTuple):
 
 def ask(
     request: Request, variables: Mapping[str, str], deadline_s: float
-) -> Iterator[tuple[str, Answer]]:
-    """Yield the ID and the verdict of each crash that is judged before the monotonic deadline."""
+) -> Iterator[tuple[int, Answer]]:
+    """Yield the number and the answer of each question that is settled before the deadline."""
     file = request.copy.parent.with_name("request")
     file.write_bytes(pickle.dumps(request))
     answers = file.with_name("answers")
-    answers.touch()
+    answers.write_bytes(b"")
     with subprocess.Popen(
         [sys.executable, "-P", "-c", _MAIN, str(file)],
         cwd=request.copy / request.tree.project.relative_to(request.tree.top),
@@ -108,11 +114,11 @@ def ask(
         finally:
             _end(process)
     for line in answers.read_text("utf-8").split("\n")[:-1]:
-        crash, outcome, note = json.loads(line)
+        number, outcome, note, passing = json.loads(line)
         # The name of the temporary folder would make the output differ each time.
         note = note.partition("; the working directory was ")[0]
         note = note.replace(f"{request.copy}/", "").replace(str(request.copy), "the base")
-        yield crash, Answer(OnBase(outcome), note and f"the base cannot be run: {note}")
+        yield number, Answer(OnBase(outcome), note and f"the base cannot be run: {note}", passing)
 
 
 def _end(process: subprocess.Popen[bytes]) -> None:
@@ -130,11 +136,9 @@ def main(file: str) -> int:
     def answer() -> int:
         request: Request = pickle.loads(path.read_bytes())
         base = _Base(request, path.with_name("scratch"))
-        # Today's harness must not break the build of the base's own, so it is copied last.
-        for question in sorted(request.questions, key=lambda it: bool(it.ways[-1].builder.harness)):
-            found = base.verdict(question)
+        for number, found in base.answers(request.questions):
             with path.with_name("answers").open("a", encoding="utf-8") as answers:
-                answers.write(json.dumps([question.crash.id, *found]) + "\n")
+                answers.write(json.dumps([number, *found]) + "\n")
         return 0
 
     return signals.run(answer)
@@ -144,11 +148,52 @@ class _Base:
     """The copy of the base, in which each target is built once."""
 
     def __init__(self, request: Request, scratch: pathlib.Path) -> None:
-        self._tree, self._copy, self._scratch = request.tree, request.copy, scratch
+        self._tree, self._scratch = request.tree, scratch
         self._project = pathlib.Path.cwd()
         self._built: dict[Builder, Selected | FarmError] = {}
 
-    def verdict(self, question: Question) -> Answer:
+    def answers(self, questions: Sequence[Question]) -> Iterator[tuple[int, Answer]]:
+        """Yield the number and the answer of each question."""
+        # Today's harness must not break the build of the base's own, so it is copied last.
+        ordered = sorted(enumerate(questions), key=lambda it: bool(it[1].ways[-1].builder.harness))
+        brought = set()
+        for number, question in ordered:
+            if not question.is_of_repeats:
+                answer = self._verdict(question)
+                yield number, answer
+                if answer.outcome is OnBase.PASSES:
+                    brought.add(question.crash.id)
+        repeats = {number: question for number, question in ordered if question.is_of_repeats}
+        passing = self._passing(
+            {number: each for number, each in repeats.items() if each.crash.id not in brought}
+        )
+        for number in repeats:
+            yield number, Answer(OnBase.SAME, passing=passing.get(number, ()))
+
+    def _passing(self, questions: Mapping[int, Question]) -> dict[int, list[int]]:
+        """Return the passing inputs of each question. Those of one target run together."""
+        of_builder: dict[Builder, list[tuple[int, Way]]] = collections.defaultdict(list)
+        for number, question in questions.items():
+            for way in question.ways:
+                of_builder[way.builder].append((number, way))
+        passing: dict[int, list[int]] = {}
+        answered: set[int] = set()
+        for builder, ways in of_builder.items():
+            if builder.command and answered.issuperset(number for number, _ in ways):
+                continue  # a second build of the same code
+            with builder.entered(self._project, self._scratch), contextlib.suppress(FarmError):
+                built, first = self._build(builder), questions[ways[0][0]]
+                if isinstance(built, FarmError) or self._imported_from_change(built):
+                    continue
+                job = job_for(builder.home, first.crash, built, first.environment)
+                inputs = [(questions[number].crash, way.inputs) for number, way in ways]
+                results = widening.passing_on_base(builder.home, job, inputs)
+                for (number, _), numbers in zip(ways, results, strict=True):
+                    passing.setdefault(number, []).extend(numbers)
+                    answered.add(number)
+        return passing
+
+    def _verdict(self, question: Question) -> Answer:
         """Return whether the base has a crash."""
         reasons = []
         for builder, inputs in question.ways:
@@ -209,7 +254,7 @@ class _Base:
         now, own = crash.example.failure, crash.example.own
         if seen.failure is None or seen.is_exact:
             return seen.is_exact
-        return self._tree.is_moved(now, seen.failure, own, self._copy)
+        return same_errors.is_alike(now, seen.failure, own)
 
     def _imported_from_change(self, selected: Selected) -> pathlib.Path | None:
         """Return code under test that the base would take from an installation of the change."""

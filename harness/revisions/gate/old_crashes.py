@@ -10,15 +10,16 @@ from typing import Final
 
 from fuzzfarm.harness import signals
 from fuzzfarm.harness.changes.checkout import checkout_of
-from fuzzfarm.harness.crashes import pending, store
+from fuzzfarm.harness.crashes import pending, store, stored_meanings
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.engines.programs.rules import MISTAKES, Rule
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.jobs.witness_replays import Failed
 from fuzzfarm.harness.output.crash_description import describe
-from fuzzfarm.harness.planning.comparison import Comparison, Failing
+from fuzzfarm.harness.planning.comparison import Comparison, Failing, Repeats
 from fuzzfarm.harness.revisions.changed_code import ChangedCode
-from fuzzfarm.harness.revisions.gate import base_environment, base_questions, base_replay
+from fuzzfarm.harness.revisions.gate import base_environment, base_questions, base_replay, widening
 from fuzzfarm.harness.revisions.gate.base_replay import Answer, OnBase
 from fuzzfarm.harness.revisions.gate.working_tree import frames_of
 from fuzzfarm.targets.support import git
@@ -48,25 +49,52 @@ class Base:
     fails_on_known: bool = False
     """Whether every likely bug fails the gate, whatever the base does."""
 
-    def compare(self, crashes: Sequence[Failing]) -> Comparison:
+    def compare(self, crashes: Sequence[Failing], repeats: Sequence[Repeats]) -> Comparison:
         """Return the old crashes, and the known or possible ones that the change has brought."""
         changes = self.code.changes
         if not (changes.files or changes.unknown):
             # Only regression inputs have run, and there is no change that they could fail unjustly.
             return Comparison([])
-        crashes = [crash for crash in crashes if self._is_in_question(crash)]
-        answers = self._answers(crashes)
+        decided = {crash.crash for crash in crashes if not self._is_in_question(crash)}
+        crashes = [crash for crash in crashes if crash.crash not in decided]
+        repeats = [each for each in repeats if self._may_widen(each, decided)]
+        answers = self._answers([*crashes, *repeats])
         old, new, reasons, doubts = [], [], {}, []
-        for crash in crashes:
-            answer = answers[crash.crash]
+        for crash, answer in zip(crashes, answers, strict=False):
             if answer.outcome is OnBase.SAME:
                 old.append(crash.crash)
             elif self._is_brought(crash, answer.outcome):
                 new.append(crash.crash)
                 reasons[crash.crash] = answer.reason
-            elif crash.is_possible and not self._is_type_error(crash):
+            elif crash.is_possible and not _is_type_error(store.load(self.home, crash.crash)):
                 doubts.append((crash.job, self._doubt(crash, answer)))
-        return Comparison(old, new, [*_notices(crashes, reasons), *doubts])
+        widened: dict[str, Failed] = {}
+        for each, answer in zip(repeats, answers[len(crashes) :], strict=True):
+            name = each.crash.id
+            if name in old and answer.outcome is OnBase.UNKNOWN:
+                doubts.append((each.job, f"{name} may have become wider: {answer.reason}"))
+            elif name not in (*new, *widened) and (failed := self._regression(each, answer)):
+                widened[name] = failed
+        return Comparison(old, new, [*_notices(crashes, reasons), *doubts], widened)
+
+    def _may_widen(self, repeats: Repeats, decided: Collection[str]) -> bool:
+        """Return whether an input that passes on the base could change what the gate reports."""
+        if repeats.crash.id in decided or not repeats.inputs:
+            return False
+        if repeats.job.usual_engine.capabilities.repeats_trials:  # a pass may be luck
+            return False
+        return not repeats.is_possible or self._is_near(repeats.crash)
+
+    def _regression(self, repeats: Repeats, answer: Answer) -> Failed | None:
+        """Return the smallest input that passes on the base and fails now, or None."""
+        inputs = [repeats.inputs[number] for number in answer.passing]
+        failing = widening.confirmed(self.home, repeats.job, inputs) if inputs else []
+        if failing and failing[0].failure.case is not None:
+            # The base's test may have made other values from the same choices.
+            values = [stored_meanings.input_of(each.data, each.failure) for each in failing]
+            (again,) = self._answers([repeats._replace(inputs=values)])
+            failing = [failing[number] for number in sorted(again.passing)]
+        return next(iter(failing), None)
 
     def _doubt(self, failing: Failing, answer: Answer) -> str:
         """Return the notice for a possible bug near the change, which the base does not share."""
@@ -81,21 +109,20 @@ class Base:
             if self.fails_on_known:
                 return False
             return crash.is_known or crash.job.name not in self.strict
-        stored = store.load(self.home, crash.crash)
+        return self._is_near(store.load(self.home, crash.crash))
+
+    def _is_near(self, stored: Crash) -> bool:
+        """Return whether a possible bug is one that the change may have brought."""
         failure, rules = stored.example.failure, grounds_of(stored.data, "").rules
         # As in `fuzz diff`, an argument of the wrong type may fail in a new way.
         has_usual_values = Rule.CALLBACK.code in rules and _OF_USE.issuperset(rules)
-        if self._is_type_error(crash) and not has_usual_values:
+        if _is_type_error(stored) and not has_usual_values:
             return False
         near = {(file, scope.rpartition(".")[2]) for file, scope, _ in self.code.change.focus.near}
         return any(
             (os.path.realpath(frame.file), frame.function.rpartition(".")[2]) in near
             for frame in frames_of(failure)
         )
-
-    def _is_type_error(self, crash: Failing) -> bool:
-        failure = store.load(self.home, crash.crash).example.failure
-        return failure.type in (error.__name__ for error in MISTAKES)
 
     def _is_brought(self, crash: Failing, outcome: OnBase) -> bool:
         if crash.is_possible:  # only the base can show that its unusual input is valid
@@ -117,35 +144,39 @@ class Base:
         origins = [trial.provenance for trial in crash.trials.values() if trial.failed]
         return any(not (origin.is_modified or origin.commit in own) for origin in origins)
 
-    def _answers(self, crashes: Sequence[Failing]) -> dict[str, Answer]:
-        answers: dict[str, Answer] = {}
+    def _answers(self, asked: Sequence[Failing | Repeats]) -> list[Answer]:
+        answers: dict[int, Answer] = {}
         reason = self.code.changes.unknown
-        if crashes and not reason:
+        if asked and not reason:
             try:
-                self._ask(crashes, answers)
+                self._ask(asked, answers)
                 reason = self._why_stopped() or "the replay on the base ended unexpectedly"
             except (OSError, FarmError, git.GitError) as error:
                 reason = f"the base cannot be run: {error}"
-        return {crash.crash: Answer(OnBase.UNKNOWN, reason) for crash in crashes} | answers
+        return [answers.get(at, Answer(OnBase.UNKNOWN, reason)) for at in range(len(asked))]
 
-    def _ask(self, crashes: Sequence[Failing], answers: dict[str, Answer]) -> None:
-        changes = self.code.changes
-        tree = base_questions.working_tree(changes)
-        questions = []
-        for crash in crashes:
+    def _ask(self, asked: Sequence[Failing | Repeats], answers: dict[int, Answer]) -> None:
+        home, code = self.home, self.code
+        tree = base_questions.working_tree(code.changes)
+        questions = {}
+        for at, item in enumerate(asked):
             try:
-                questions.append(base_questions.question(self.home, self.code, tree, crash))
+                if isinstance(item, Repeats):
+                    questions[at] = base_questions.of_repeats(home, code, tree, item)
+                else:
+                    questions[at] = base_questions.question(home, code, tree, item)
             except base_questions.PartOfChangeError as error:
-                answers[crash.crash] = Answer(OnBase.LACKS, str(error))
+                answers[at] = Answer(OnBase.LACKS, str(error))
             except FarmError as error:
-                answers[crash.crash] = Answer(OnBase.UNKNOWN, str(error))
+                answers[at] = Answer(OnBase.UNKNOWN, str(error))
         if questions and not self._why_stopped():
-            checkout = checkout_of(changes)
+            checkout, positions = checkout_of(code.changes), [*questions]
             if not checkout.project.is_dir():
                 raise FarmError("it lacks the project's folder")
-            request = base_replay.Request(tree, checkout.folder, questions)
+            request = base_replay.Request(tree, checkout.folder, [*questions.values()])
             variables = base_environment.variables(checkout)
-            answers.update(base_replay.ask(request, variables, self.deadline_s))
+            for number, answer in base_replay.ask(request, variables, self.deadline_s):
+                answers[positions[number]] = answer
 
     def _why_stopped(self) -> str:
         """Return why the base may not be examined any further, or ""."""
@@ -153,6 +184,10 @@ class Base:
             return "the gate was interrupted before the base had run"
         is_late = time.monotonic() >= self.deadline_s
         return "the time limit was reached before the base had run" if is_late else ""
+
+
+def _is_type_error(crash: Crash) -> bool:
+    return crash.example.failure.type in (error.__name__ for error in MISTAKES)
 
 
 def _notices(crashes: Sequence[Failing], reasons: Mapping[str, str]) -> list[tuple[Job, str]]:

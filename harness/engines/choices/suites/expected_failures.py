@@ -22,7 +22,8 @@ class ExpectedFailures:
         self._ids: dict[str, tuple[str, ...]] = {}
         """The crash IDs of each fingerprint."""
         self._counts = collections.Counter[str]()
-        recorder.is_expected = self._is_expected
+        if not context.spec.checks_fix:  # the mark may still name the crash
+            recorder.is_expected = self._is_expected
 
     def has_failed(self, test: str) -> bool:
         """Return whether a test has failed as its mark expects."""

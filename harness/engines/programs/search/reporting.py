@@ -14,6 +14,7 @@ from fuzzfarm.harness.engines.programs.model.knowledge import (
 from fuzzfarm.harness.engines.programs.ranking.judge import Judge, Standard
 from fuzzfarm.harness.engines.programs.ranking.program_doubts import with_verdict
 from fuzzfarm.harness.engines.programs.rules import (
+    MISTAKES,
     WORST,
     Effect,
     Rank,
@@ -23,6 +24,7 @@ from fuzzfarm.harness.engines.programs.rules import (
 from fuzzfarm.harness.engines.programs.search.reduction import Judged, Reducer, failure_key
 from fuzzfarm.harness.failures.failure import Hang
 from fuzzfarm.harness.search.loop import Outcome
+from fuzzfarm.harness.workers.failure_recorder import FailureRecorder
 from fuzzfarm.targets.frontends.pyfunction.programs import properties
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     Program,
@@ -76,6 +78,8 @@ class Reporter:
         self._runner, self._knowledge = reducer.runner, reducer.knowledge
         self._seen: dict[object, _Seen] = collections.defaultdict(_Seen)
         self._shrinking = Account("shrinking", credit_s=2.0)
+        self.recorder: FailureRecorder | None = None
+        """The recorder to which the repeats of reported failures are offered."""
 
     def occurrences(self, error: BaseException) -> int:
         """Return how often the latest failure has occurred."""
@@ -87,6 +91,9 @@ class Reporter:
         seen = self._seen[key]
         seen.count += 1
         is_skipped = seen.count > FREQUENT and seen.count % SAMPLED
+        recorder = self.recorder if seen.reported != WORST else None
+        if recorder and (recorder.further.is_thorough or not is_skipped):
+            recorder.offer(error, lambda: self._as_witness(seen, error))
         # Each violation of a property may have another cause.
         if (seen.reported[0] is Rank.LIKELY or is_skipped) and not seen.causes:
             return Outcome.REPEAT
@@ -116,6 +123,16 @@ class Reporter:
         if seen.reported == WORST and program.steps[-1].name not in self._knowledge.left_out:
             seen.reported = (Rank.POSSIBLE, 0)  # only a likely bug may replace this example
             self._send(program, error, Verdict.of(rule.reason()))
+        elif self.recorder:
+            self.recorder.offer(error, lambda: dumps(program))
+
+    def _as_witness(self, seen: _Seen, error: BaseException) -> bytes | None:
+        """Return the latest program with its rank, unless it fails by a mistake of the caller."""
+        failure = self._reducer.judged(error)
+        rank = failure.verdict.rank
+        if rank is Rank.REJECTED or (rank > seen.reported[0] and isinstance(error, MISTAKES)):
+            return None
+        return self._stored(failure.program, failure.verdict)
 
     def _has_time(self) -> bool:
         return self._shrinking.left_s(SHRINK_SHARE) > 0
@@ -195,9 +212,12 @@ class Reporter:
         self._knowledge.of(program.steps[-1]).is_reached = True
         if uses_stand_in(program) and not isinstance(error, Hang | MemoryError):
             self._reducer.attempt(program)  # whether a result is lazy depends on the callback
+        return self._report(error, self._stored(program, verdict))
+
+    def _stored(self, program: Program, verdict: Verdict) -> bytes:
         names = {step.name for step in program.steps}
         lazy = {name: way for name, way in self._runner.lazy.items() if name in names}
-        return self._report(error, dumps(with_verdict(program, verdict)._replace(lazy=lazy)))
+        return dumps(with_verdict(program, verdict)._replace(lazy=lazy))
 
     def _with_literals(self, error: BaseException, key: object) -> BaseException:
         """Run the latest program with literals in place of plain results, which can be judged."""

@@ -69,7 +69,7 @@ class Session:
         standard = Standard.PACKAGE if calls.settings.is_package else Standard.NAMED
         self.judge = Judge(knowledge, self.properties, calls.runner, standard)
         reducer = Reducer(calls.runner, knowledge, self.interruptions, self.attempt, self.judged)
-        self._reporter = Reporter(reducer, self.judge, report)
+        self.reporter = Reporter(reducer, self.judge, report)
         self.is_from_change: Callable[[BaseException], bool] = lambda _: False
         """A function that returns whether an error has passed a changed statement."""
         self._targets = {known.member.key for known in knowledge.targets}
@@ -219,14 +219,14 @@ class Session:
         if program.prop or self.knowledge.of(program.steps[-1]).returns:
             return False
         is_defect = isinstance(error, AssertionError | NameError) and self.is_from_change(error)
-        return is_defect and self._reporter.occurrences(error) >= MANY_FAILURES
+        return is_defect and self.reporter.occurrences(error) >= MANY_FAILURES
 
     def _failed(self, error: BaseException) -> Outcome:
-        return self._reporter.failed(error, is_from_change=self.is_from_change(error))
+        return self.reporter.failed(error, is_from_change=self.is_from_change(error))
 
     def report_recorded(self, error: BaseException) -> None:
         """Report the failure of the recorded call that has just run, unless it is a known one."""
-        self._reporter.failed_as_recorded(error)
+        self.reporter.failed_as_recorded(error)
 
     def usual(self, program: Program, path: Path) -> list[Value]:
         """Return the values that the tests pass at a position."""

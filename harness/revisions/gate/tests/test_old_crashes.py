@@ -306,16 +306,45 @@ def test_an_incomplete_fix_fails_and_so_does_the_option(tmp_path):
 
 
 @pytest.mark.integration
-@pytest.mark.parametrize(
-    "condition", [pytest.param('text[:1] == "k"', marks=nightly), 'text[:4] == "kkkk"']
-)
-def test_one_input_that_fails_on_the_base_makes_a_crash_old(tmp_path, condition):
-    """The base fails for the smallest input, or only for the seed that the search shortens."""
-    library = LIBRARY.replace("    return", f"    if {condition}:\n        return")
-    files = {"rows.py": library, "fuzz_rows_seed_corpus/long": "k" * 9}
-    farm = committed(tmp_path, FLAT | files)
-    edit(farm.project / "rows.py", condition, '"k" in text')
-    assert_old(gate(farm, "--executions", "2000"))
+def test_an_old_crash_with_a_new_input_fails_until_it_is_accepted(tmp_path):
+    library = LIBRARY.replace("    return", '    if text[:1] == "k":\n        return')
+    seeds = {"fuzz_rows_seed_corpus/old": "k", "fuzz_rows_seed_corpus/new": "aaak"}
+    farm = committed(tmp_path, FLAT | seeds | {"rows.py": library})
+    (crash,) = named(farm.fuzz("run", "--executions", "50", "--jobs", "1"))
+    edit(farm.project / "rows.py", 'text[:1] == "k"', 'text[:1] == "k" or text == "aaak"')
+    done = gate(farm)
+    assert_new(done, "now also fails for an input that passes on the base: b'aaak'")
+    assert "b'aaak'" in done.stdout
+    assert farm.triage("accept", crash, "--reason", "It is rare.").code == 0
+    done = gate(farm)
+    assert (done.code, f"{crash} is accepted, but now also fails" in done.stderr) == (0, True), done
+
+
+@pytest.mark.integration
+def test_a_rewritten_known_crash_passes_with_its_kept_input_in_the_change(tmp_path):
+    farm = committed(tmp_path, FLAT)
+    farm = Farm(farm.project / "state", farm.project)
+    (crash,) = named(farm.fuzz("run", "--executions", "50", "--jobs", "1"))
+    assert farm.triage("keep", crash).code == 0
+    (farm.home / ".gitignore").unlink()  # as after a download of an artifact
+    append(farm.project / "rows.py")
+    done = gate(farm, "--json")
+    assert (done.code, '"state/' in done.stdout) == (0, False), done
+    commit(farm.project, "Keep")
+    rewrite = 'cells = text.split(",")\n    return [cells[at] for at in (1,)].pop()'
+    edit(farm.project / "rows.py", 'return text.split(",")[1]', rewrite)
+    assert_old(gate(farm))
+
+
+@pytest.mark.integration
+def test_a_mark_tolerates_only_the_values_that_fail_on_the_base(tmp_path):
+    test = TEST.replace('st.text("ab,")', 'st.sampled_from(["a", "a,b", "c,d"])')
+    test = "import pytest\n" + test.replace("@given", "@pytest.mark.xfail\n@given")
+    farm = committed(tmp_path, {"pyproject.toml": "", "rows.py": LIBRARY, "test_rows.py": test})
+    edit(farm.project / "test_rows.py", '"a", "a,b"', '"a,b", "a"')
+    assert gate(farm, "test_rows.py").code == 0
+    edit(farm.project / "rows.py", "    return", '    text = text.rstrip(",d")\n    return')
+    assert_new(gate(farm, "test_rows.py"), "passes on the base: text='c,d'")
 
 
 @pytest.mark.integration

@@ -1,0 +1,98 @@
+"""Replays the stored crashes of a run's jobs, and collects those that may be fixed."""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Iterator
+
+from fuzzfarm.harness.confirmation import rechecks
+from fuzzfarm.harness.confirmation.reproduction import UNSEEN, Suspect, Trials, Verdict
+from fuzzfarm.harness.crashes import pending
+from fuzzfarm.harness.crashes import store as crashes
+from fuzzfarm.harness.crashes.crash import Crash, tried
+from fuzzfarm.harness.crashes.examples import without_examples
+from fuzzfarm.harness.events.events import Evidence
+from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.jobs import replay_evidence
+from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.jobs.replay import Outcome
+from fuzzfarm.harness.jobs.replay_evidence import Unshown
+from fuzzfarm.harness.jobs.witness_replays import Failed
+from fuzzfarm.harness.protocol.evidence import Owed
+
+
+@dataclasses.dataclass(slots=True)
+class _Recheck:
+    crash: Crash
+    """The record from before the run."""
+    inputs: list[bytes]
+    verdicts: list[Verdict] = dataclasses.field(default_factory=list)
+
+
+class StoredCrashes:
+    """The replays of stored crashes in one run."""
+
+    def __init__(self, home: Home, trials: Trials) -> None:
+        self._home, self._trials = home, trials
+        self._rechecks: dict[tuple[str, str], _Recheck] = {}
+        self._unshown: dict[str, tuple[Job, Unshown]] = {}
+
+    def queue(self, job: Job, crash: Crash) -> None:
+        """Queue the inputs of a crash that belong to a job."""
+        inputs = rechecks.inputs_for(crash, job)
+        self._rechecks[job.name, crash.id] = _Recheck(crash, inputs)
+        for data in inputs:
+            self._trials.add(Suspect(job, "", UNSEEN, data, crash.id, stored=True))
+
+    def judge(self, verdict: Verdict) -> Iterator[Evidence]:
+        """Note a verdict, and yield the evidence once all inputs of its crash have one."""
+        job, name = verdict.suspect.job, verdict.suspect.regression
+        recheck = self._rechecks[job.name, name]
+        recheck.verdicts.append(verdict)
+        if len(recheck.verdicts) < len(recheck.inputs):
+            return
+        stored = pending.known(self._home, (name,))
+        detail = self._conclude(job, recheck) if isinstance(stored, Crash) else "it has a new ID"
+        if detail and recheck.crash.is_open:
+            yield Evidence(Owed.OPEN_CRASH, (name,), True, detail)
+
+    def _conclude(self, job: Job, recheck: _Recheck) -> str:
+        """Return the result of the replays, or "" if there is none yet."""
+        crash, verdicts = recheck.crash, recheck.verdicts
+        outcomes = {each.suspect.data: each.outcome for each in verdicts if each.outcome}
+        passing = [
+            data for data in outcomes if not replay_evidence.gap_in(outcomes[data], job, crash)
+        ]
+        examples = {crash.data, *(sample.data for sample in crash.other_cases)}
+        if crash.other_cases and passing:
+            crashes.add(self._home, crash.id, lambda known: without_examples(known, passing))
+        for verdict in (each for each in verdicts if each.failed):
+            if Failed(job, verdict.suspect.data, verdict.failure).shows(self._home, crash):
+                return "it was replayed and failed"
+            outcomes[verdict.suspect.data] = Outcome(verdict.failure)
+        if len(outcomes) < len(verdicts):
+            return ""
+        if not (rechecks.is_own(crash, job) and examples <= outcomes.keys()):
+            return "another job has its other inputs"
+        unshown = Unshown(crash, tuple(outcomes.values()), verdicts[-1].tries)
+        if crash.state != "fixed":
+            self._unshown[crash.id] = (job, unshown)
+        elif gap := unshown.gap(job):
+            replay_evidence.record_gap(self._home, crash, gap)
+        else:
+            crashes.add(self._home, crash.id, lambda known: _still_fixed(known, job, unshown))
+        return ""
+
+    def take_unshown(self) -> list[tuple[Job, list[Unshown]]]:
+        """Return and forget the crashes of each job that their examples no longer show."""
+        of_job: dict[str, tuple[Job, list[Unshown]]] = {}
+        for name, (job, unshown) in sorted(self._unshown.items()):
+            if self._home.crash(name).exists():
+                of_job.setdefault(job.name, (job, []))[1].append(unshown)
+        self._unshown.clear()
+        return [*of_job.values()]
+
+
+def _still_fixed(crash: Crash, job: Job, unshown: Unshown) -> Crash:
+    """Return a fixed crash with one more pass, unless the search has just found it again."""
+    return tried(crash, unshown.trial(job)) if crash.state == "fixed" else crash

@@ -1,0 +1,109 @@
+"""Replays the further witnesses of a crash, and recognizes the crash in their failures."""
+
+from __future__ import annotations
+
+import dataclasses
+import time
+from typing import NamedTuple
+
+from fuzzfarm.harness.crashes import pending, rulings
+from fuzzfarm.harness.crashes import store as crashes
+from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.crashes.examples import has_test, with_example
+from fuzzfarm.harness.crashes.witnesses import Witness
+from fuzzfarm.harness.failures import fingerprint
+from fuzzfarm.harness.failures.failure import Failure
+from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.jobs import replay_cases
+from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.targets.toolkit import front_ends, input_sequences
+
+
+class Failed(NamedTuple):
+    """An input that has just failed in a clean process."""
+
+    job: Job
+    data: bytes
+    failure: Failure
+
+    @property
+    def fingerprint(self) -> str:
+        """The fingerprint of the failure."""
+        return fingerprint.fingerprint(self.failure, self.job.selected.subject.instrument)
+
+    def as_crash(self, home: Home) -> Crash:
+        """Return the crash that this failure would be stored as."""
+        crash, _ = self._identified(home)
+        return rulings.read(rulings.place(self.job.selected.found)).ruled(crash)
+
+    def _identified(self, home: Home) -> tuple[Crash, str]:
+        seen = replay_cases.occurrence(self.job, self.failure, self.data, "", time.time())
+        return crashes.identified(home, dataclasses.replace(seen, failed=1, tries=1))
+
+    def shows(self, home: Home, crash: Crash) -> bool:
+        """Return whether this is an occurrence of a stored crash."""
+        found = self.as_crash(home)
+        if self.data == crash.data and self._identified(home)[1] == crash.id:
+            return True
+        return found.id == crash.id or crash.is_older_form_of(found)
+
+    def may_hide(self, home: Home, crash: Crash) -> bool:
+        """Return whether this may be a crash's own bug, under the ID of a rewritten statement."""
+        found = self.as_crash(home)
+        if _outline(found) != _outline(crash) or rulings.whole(found).id == rulings.whole(crash).id:
+            return False
+        other = pending.known(home, (found.id,))
+        if not isinstance(other, Crash):
+            return True
+        # Two crashes that have existed side by side are two bugs.
+        return other.first_s > crash.last_s and other.runs.keys().isdisjoint(crash.runs)
+
+
+def _outline(crash: Crash) -> tuple[str, ...]:
+    failure = crash.example.failure
+    frame = fingerprint.where(failure, crash.example.own)
+    function = frame.function.partition(".<")[0] if frame else ""
+    detail = failure.about if failure.kind == "oracle" else fingerprint.template(failure.message)
+    return failure.kind, failure.type, function, detail
+
+
+def selects(job: Job, witness: Witness) -> bool:
+    """Return whether a job has the check and the subject of a witness, or its test."""
+    name = job.selected.name.partition("==")[0]
+    if name in (witness.selection, replay_cases.as_configured(witness.selection)):
+        return True
+    test_of = job.usual_engine.inputs.test_name
+    if test_of is None or name.partition("@")[0] != witness.selection.partition("@")[0]:
+        return False
+    return has_test(name, test_of(input_sequences.split(witness.data)[-1]) or "")
+
+
+def runs_on(job: Job, crash: Crash, witness: Witness) -> bool:
+    """Return whether the job that replays a crash's example replays this witness too."""
+    own = crash.example.witness.selection
+    if witness.selection == own or selects(job, witness):
+        return True
+    # A binary's path and a server's address may have changed, and now lead to an old build.
+    has_moved = bool(job.server_names) or front_ends.is_one_binary(job.name)
+    return has_moved and witness.selection.partition("@")[0] == own.partition("@")[0]
+
+
+def further_inputs(crash: Crash, job: Job) -> list[bytes]:
+    """Return the inputs of a crash for this job, apart from its examples, smallest first."""
+    examples = {crash.data, *(sample.data for sample in crash.other_cases)}
+    inputs = [sample.data for sample in crash.other_samples]
+    inputs += (witness.input for witness in crash.witnesses if runs_on(job, crash, witness))
+    return sorted((data for data in dict.fromkeys(inputs) if data not in examples), key=len)
+
+
+def make_example(home: Home, crash: str, failed: Failed) -> Crash:
+    """Store an input as the example of a crash whatever its size, and return the crash."""
+    latest = failed.as_crash(home)
+
+    def replaced(known: Crash) -> Crash:
+        known = with_example(known, latest.example)
+        if known.id != latest.id:  # its fingerprint has to match its older ID
+            return known
+        return dataclasses.replace(known, fingerprint=latest.fingerprint)
+
+    return crashes.add(home, crash, replaced)

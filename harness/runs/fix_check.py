@@ -1,0 +1,174 @@
+"""Decides whether a crash is fixed, once its examples have stopped showing it.
+
+It is if its other witnesses do not show it either, and a short search from them does not find it.
+Runs, `triage verify` and `triage minimize` all ask this module.
+"""
+
+from __future__ import annotations
+
+import collections
+import contextlib
+import dataclasses
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Final, NamedTuple
+
+from fuzzfarm.harness import signals
+from fuzzfarm.harness.crashes import store as crashes
+from fuzzfarm.harness.crashes.crash import Crash, tried
+from fuzzfarm.harness.crashes.examples import without_examples
+from fuzzfarm.harness.crashes.facts import Gap
+from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.jobs import replay_cases, replay_evidence, witness_replays
+from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.jobs.replay import Replayer
+from fuzzfarm.harness.jobs.replay_evidence import Unshown
+from fuzzfarm.harness.jobs.witness_replays import Failed
+from fuzzfarm.harness.output.presentation import presenting
+from fuzzfarm.harness.output.wording import counted
+from fuzzfarm.harness.runs import fix_search
+from fuzzfarm.targets.discovery.registry import discover
+from fuzzfarm.targets.support.errors import FarmError
+
+
+class Effort(NamedTuple):
+    """The length of the search for each crash, and the reason if that is 0."""
+
+    executions: int = fix_search.EXECUTIONS
+    reason: str = ""
+
+
+USUAL_EFFORT: Final = Effort()
+
+
+@dataclasses.dataclass(slots=True)
+class FixCheck:
+    """The evidence on one crash. `crash` is the stored record."""
+
+    unshown: Unshown
+    crash: Crash
+    gap: Gap | None = None
+    failed: Failed | None = None
+    """The input that still shows the crash, and has become its example."""
+    passing: int = 0
+    """The number of its inputs that have passed."""
+    searched: int = 0
+    obstacle: str = ""
+    """The reason why there was no search."""
+
+    @property
+    def grounds(self) -> str:
+        """The evidence for a fix, as a clause."""
+        passed = f"{counted(self.passing, 'stored input')} passed"
+        if self.searched:
+            return f"{passed}, and so did a search of {counted(self.searched, 'execution')}"
+        return f"{passed}; the verdict rests on replays, because {self.obstacle}"
+
+
+def shown_input(crash: Crash) -> str:
+    """Return the example of a crash as one line."""
+    return presenting.of_crash(crash).reproducer.short.text
+
+
+def check(home: Home, job: Job, unshown: Sequence[Unshown], effort: Effort) -> list[FixCheck]:
+    """Judge crashes whose examples have run on this job, and store the results."""
+    checks = [FixCheck(each, each.crash, each.gap(job)) for each in unshown]
+    with replay_cases.replaying(home, job) as replayer:
+        for each in checks:
+            if _needs_witnesses(each, job):
+                _replay_witnesses(home, job, replayer, each)
+    candidates = [
+        each for each in checks if not (each.failed or each.gap) and each.unshown.looks_fixed(job)
+    ]
+    for each in candidates:
+        each.obstacle = effort.reason or fix_search.obstacle(job, each.crash)
+    if searchable := [each for each in candidates if not each.obstacle]:
+        _search(home, job, searchable, effort.executions)
+    for each in checks:
+        each.crash = _stored(home, job, each)
+    return checks
+
+
+def _needs_witnesses(found: FixCheck, job: Job) -> bool:
+    if found.gap is not None:
+        return not found.gap.is_allowed
+    return found.unshown.looks_fixed(job) or bool(found.crash.other_samples)
+
+
+def _replay_witnesses(home: Home, job: Job, replayer: Replayer, found: FixCheck) -> None:
+    found.passing = 1 + len(found.crash.other_cases)
+    _replay(home, job, replayer, witness_replays.further_inputs(found.crash, job), found)
+    if found.failed is None:
+        for other, inputs in _of_other_jobs(home, job, found.crash):
+            with replay_cases.replaying(home, other) as own:
+                _replay(home, other, own, inputs, found)
+
+
+def _of_other_jobs(home: Home, job: Job, crash: Crash) -> Iterator[tuple[Job, list[bytes]]]:
+    """Yield the other checks and harnesses that have shown the crash, if they still exist."""
+    if job.environment.version is not None or job.with_ or job.users_package:
+        return  # they would run on other code
+    inputs = collections.defaultdict(list)
+    for witness in crash.witnesses:
+        if not witness_replays.runs_on(job, crash, witness):
+            inputs[replay_cases.as_configured(witness.selection)].append(witness.input)
+    for selection, own in inputs.items():
+        with contextlib.suppress(FarmError):
+            other = replay_cases.job_of(replay_cases.Case(b"", selection), discover(), home)
+            if other.package == crash.package:
+                yield other, sorted(own, key=len)
+
+
+def _replay(
+    home: Home, job: Job, replayer: Replayer, inputs: Iterable[bytes], found: FixCheck
+) -> None:
+    """Replay further inputs until one shows the crash.
+
+    One that can no longer run, or that now reaches another bug, says nothing about this one.
+    """
+    crash = found.crash
+    for data in inputs:
+        if found.failed or signals.received():
+            return
+        outcome = replayer.attempt(data)
+        if outcome.is_unloadable:
+            return
+        failed = outcome.failure and Failed(job, data, outcome.failure)
+        if failed and failed.shows(home, crash):
+            found.failed, found.gap = failed, None
+            return
+        gap = replay_evidence.gap_in(outcome, job, None)
+        found.passing += gap is None
+        # Each sample of an unnamed crash may be a bug of its own.
+        is_sample = any(sample.data == data for sample in crash.other_samples)
+        if is_sample or (failed and failed.may_hide(home, crash)):
+            found.gap = found.gap or gap
+
+
+def _search(home: Home, job: Job, checks: Sequence[FixCheck], executions: int) -> None:
+    result = fix_search.search(home, job, [each.crash for each in checks], executions)
+    for each in checks:
+        each.failed, each.searched = result.found.get(each.crash.id), result.executions
+        if not result.executions:
+            each.obstacle = result.obstacle or "the search ran no input"
+        if each.failed is None and each.crash.id in result.unconfirmed:
+            each.gap = replay_evidence.gap(
+                "a search has met it again, with an input that passes by itself: `fuzz run` "
+                "looks for the inputs that must come first"
+            )
+
+
+def _stored(home: Home, job: Job, found: FixCheck) -> Crash:
+    name = found.crash.id
+    if found.crash.other_cases and found.unshown.looks_fixed(job) and job.selected.version is None:
+        passing = [sample.data for sample in found.crash.other_cases]
+        crashes.add(home, name, lambda known: without_examples(known, passing))
+    if found.failed is not None:
+        witness_replays.make_example(home, name, found.failed)
+        trial = replay_cases.trial(found.failed.job, 1, 1, "", found.failed.failure)
+    else:
+        if found.gap is None and signals.received():
+            found.gap = replay_evidence.gap("the check of its fix was interrupted")
+        if found.gap is not None:
+            return replay_evidence.record_gap(home, found.crash, found.gap)
+        trial = dataclasses.replace(found.unshown.trial(job), searched=found.searched)
+    return crashes.add(home, name, lambda known: tried(known, trial))
