@@ -13,9 +13,11 @@ from fuzzfarm.harness.confirmation.diagnosis import LOAD, SETUP, Diagnosis, Symp
 from fuzzfarm.harness.confirmation.reproduction import Suspect, Trials, Verdict
 from fuzzfarm.harness.failures.exit_cause import EXTERNAL
 from fuzzfarm.harness.failures.failure import Failure
+from fuzzfarm.harness.jobs.fork_servers import subject_of
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.runs.running_job import RunningJob
 from fuzzfarm.targets.frontends.pytest.stored import stored
+from fuzzfarm.targets.support.platform import host
 
 MAX_DIAGNOSES: Final = 50
 """The number of failures per check that a run diagnoses. Further ones are reported as flaky."""
@@ -83,6 +85,17 @@ class DiagnosingTrials(Trials):
     def fds(self) -> list[int]:
         """Descriptors to wait on."""
         return [*super().fds, *(self._diagnosis.fds if self._diagnosis else ())]
+
+    def expect_crashes(self) -> None:
+        """Start a replay process early if a core is idle while the first subject is imported.
+
+        A released package nearly always fails within its first second, and the replay would
+        otherwise have to import it at that point.
+        """
+        begun = [running for running in self._jobs if running.started]
+        is_idle = len({subject_of(running.job) for running in begun}) < len(host.cores())
+        if begun and is_idle and begun[0].job.selected.subject.package:
+            self.expect(begun[0].job)
 
     def has_doubts(self, job: Job) -> bool:
         """Return whether a failure of the job may still be attributed to instrumentation."""

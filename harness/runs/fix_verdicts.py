@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-import contextlib
 from collections.abc import Iterator
 
 from fuzzfarm.harness.confirmation.findings import Findings
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.events.events import Event, Evidence, Noticed
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import witness_replays
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay_evidence import Unshown
@@ -20,19 +18,24 @@ from fuzzfarm.targets.support.errors import FarmError
 ON_NODE = Effort(0, "a node does not search for one crash, as `triage verify` does")
 
 
-def settled(home: Home, findings: Findings, effort: Effort) -> Iterator[tuple[Job, Event]]:
+def settled(findings: Findings, *, is_node: bool) -> Iterator[tuple[Job, Event]]:
     """Yield the verdict on each crash that waits for one. This blocks during a search."""
+    effort = ON_NODE if is_node else fix_check.USUAL_EFFORT
     for job, unshown in findings.earlier.stored.take_unshown():
-        # A crash may have been dismissed or merged in the meantime.
-        with contextlib.suppress(FarmError):
-            yield from ((job, event) for event in _of_job(home, findings, job, unshown, effort))
+        try:
+            yield from ((job, event) for event in _of_job(findings, job, unshown, effort))
+        except FarmError as error:  # for example, a crash was dismissed in the meantime
+            names = tuple(each.crash.id for each in unshown)
+            yield job, Evidence(Owed.OPEN_CRASH, names, False, str(error))
+        except OSError as error:
+            findings.error = error
     yield from findings.earlier.withdrawals(findings.found)
 
 
 def _of_job(
-    home: Home, findings: Findings, job: Job, unshown: list[Unshown], effort: Effort
+    findings: Findings, job: Job, unshown: list[Unshown], effort: Effort
 ) -> Iterator[Event]:
-    undecided = []
+    home, undecided = findings.home, []
     for each in unshown:
         name = each.crash.id
         failed = findings.smallest.get(name)

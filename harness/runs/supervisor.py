@@ -38,7 +38,6 @@ from fuzzfarm.harness.events.events import (
 from fuzzfarm.harness.exit_status import InternalError
 from fuzzfarm.harness.home import Home, home_option
 from fuzzfarm.harness.jobs import confinement
-from fuzzfarm.harness.jobs.fork_servers import subject_of
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.output import blocked
 from fuzzfarm.harness.output.omissions import Omissions
@@ -49,7 +48,6 @@ from fuzzfarm.harness.protocol.messages import Begun, Measured, Message, Ready
 from fuzzfarm.harness.runs import fix_verdicts
 from fuzzfarm.harness.runs.diagnosis_queue import DiagnosingTrials
 from fuzzfarm.harness.runs.failure_intake import FailureIntake
-from fuzzfarm.harness.runs.fix_check import USUAL_EFFORT
 from fuzzfarm.harness.runs.group_evidence import Collector
 from fuzzfarm.harness.runs.instrumentation_fallback import InstrumentationFallback
 from fuzzfarm.harness.runs.plateau import Plateaus
@@ -66,7 +64,6 @@ from fuzzfarm.harness.runs.running_job import Death, RunningJob
 from fuzzfarm.harness.runs.searches import Searches
 from fuzzfarm.harness.runs.slots import Slots
 from fuzzfarm.harness.runs.steering import Steering
-from fuzzfarm.targets.support.platform import host
 
 LAST_S = 1.0
 """The grace period after the deadline in which a starting job may reach its first execution."""
@@ -89,7 +86,7 @@ class Supervisor:
         stop: Stop,
         steering: Steering | None = None,
     ) -> None:
-        self._home, self._steering = home, steering
+        self._steering = steering
         self._options = options
         self._stop = stop
         self._slots = slots
@@ -166,7 +163,7 @@ class Supervisor:
     def _work(self) -> Generator[Envelope, None, str]:
         jobs = [running.job for running in self._jobs]
         yield from map(self._envelope, blocked.unconfined(jobs))
-        self._expect_crashes()
+        self._trials.expect_crashes()
         for notice in self._findings.look_again(jobs, self._options):
             yield self._envelope(notice)
         while True:
@@ -218,17 +215,6 @@ class Supervisor:
     ) -> Iterator[Envelope]:
         events = final_events(self._slots, self._findings, self._searches, jobs, unhealthy)
         return (self._envelope(event, job) for job, event in events)
-
-    def _expect_crashes(self) -> None:
-        """Start a replay process early if a core is idle while the first subject is imported.
-
-        A released package nearly always fails within its first second, and the replay would
-        otherwise have to import it at that point.
-        """
-        begun = [running for running in self._jobs if running.started]
-        is_idle = len({subject_of(running.job) for running in begun}) < len(host.cores())
-        if begun and is_idle and begun[0].job.selected.subject.package:
-            self._trials.expect(begun[0].job)
 
     def _notices(self) -> Iterator[Envelope]:
         for problem, job in self._slots.problems:
@@ -356,9 +342,8 @@ class Supervisor:
         yield from self._remedy(left_s if self._is_working else 0.0)
 
     def _settle_fixes(self) -> Iterator[Envelope]:
-        effort = USUAL_EFFORT if self._steering is None else fix_verdicts.ON_NODE
-        for job, event in fix_verdicts.settled(self._home, self._findings, effort):
-            yield self._envelope(event, job)
+        events = fix_verdicts.settled(self._findings, is_node=self._steering is not None)
+        return (self._envelope(event, job) for job, event in events)
 
     def _remedy(self, left_s: float) -> Iterator[Envelope]:
         return (self._envelope(event, job) for job, event in self._fallback.apply(left_s))

@@ -15,8 +15,10 @@ from typing import Final
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.protocol.messages import FurtherInput
 
-ORDINARY: Final = (2, 8, 64, 1024)
-"""The numbers of the repeats that a run takes. Those that are far apart have different parents."""
+ORDINARY: Final = (0, 2, 8, 32, 128)
+"""The repeat from which on a run takes its next input. Distant ones have different parents."""
+PATIENCE: Final = 256
+"""The repeat after which a run takes only novel inputs."""
 MOST: Final = 16
 THOROUGH_MOST: Final = 3000
 THOROUGH_FIRST: Final = 256
@@ -44,7 +46,9 @@ class FurtherInputs:
         repeats = self._repeats[fingerprint]
         repeats.count += 1
         if not self.is_thorough:
-            return len(repeats.sent) < MOST and (is_novel or repeats.count in ORDINARY)
+            sent = len(repeats.sent)
+            is_next = sent < len(ORDINARY) and ORDINARY[sent] <= repeats.count <= PATIENCE
+            return sent < MOST and (is_novel or is_next)
         # A message often quotes the value that has failed.
         if len(repeats.messages) < THOROUGH_MESSAGES and hash(message) not in repeats.messages:
             repeats.messages.add(hash(message))

@@ -69,7 +69,7 @@ def test_a_run_owes_a_crash_that_no_search_finds_and_replays_each_witness(tmp_pa
     guard(farm, second)
     done = run(farm, "fuzz_rows.py", "--fail-on", "known")
     assert (done.code, "1 fixed" in done.stdout) == (1, False), done
-    assert "incomplete fix; this input still fails: b'a longer voucher'" in done.stderr
+    assert "incomplete fix; this input still fails: 'a longer voucher'" in done.stderr
 
     guard(farm, "True")
     done = farm.triage("verify", crash, "--times", "1", "--executions", "0")

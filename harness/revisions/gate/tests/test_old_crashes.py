@@ -313,8 +313,8 @@ def test_an_old_crash_with_a_new_input_fails_until_it_is_accepted(tmp_path):
     (crash,) = named(farm.fuzz("run", "--executions", "50", "--jobs", "1"))
     edit(farm.project / "rows.py", 'text[:1] == "k"', 'text[:1] == "k" or text == "aaak"')
     done = gate(farm)
-    assert_new(done, "now also fails for an input that passes on the base: b'aaak'")
-    assert "b'aaak'" in done.stdout
+    assert_new(done, "now also fails for an input that passes on the base: 'aaak'")
+    assert "'aaak'" in done.stdout
     assert farm.triage("accept", crash, "--reason", "It is rare.").code == 0
     done = gate(farm)
     assert (done.code, f"{crash} is accepted, but now also fails" in done.stderr) == (0, True), done
