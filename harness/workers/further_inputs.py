@@ -15,7 +15,7 @@ from typing import Final
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.protocol.messages import FurtherInput
 
-ORDINARY: Final = (0, 2, 8, 32, 128)
+ORDINARY: Final = (0, 2, 4, 16, 64)
 """The repeat from which on a run takes its next input. Distant ones have different parents."""
 PATIENCE: Final = 256
 """The repeat after which a run takes only novel inputs."""
