@@ -80,7 +80,7 @@ def dropped(change: Changes, given: Sequence[str], *, has_unusable: bool) -> lis
     """
     if not change.commit or not (has_unusable or _may_remove_targets(change)):
         return []
-    printed = _run(change, _LIST, *given)
+    printed = run_python(change, _LIST, *given)
     try:
         before = [Part(*it) for it in json.loads(printed.rstrip().rpartition("\n")[2])]
     except ValueError:  # nothing can have run there
@@ -135,9 +135,14 @@ def has_broken(change: Changes, job: Job, refusal: str) -> bool:
         return change.root / source in change.files
     if any(word in refusal.lower().replace(",", " ").split() for word in _removed_words(change)):
         return "not installed" in refusal
+    return '"JobReady"' in events_of(change, job.name, executions=1, seed=1)
+
+
+def events_of(change: Changes, job: str, executions: int, seed: int) -> str:
+    """Fuzz a job on the base, and return its events as lines of JSON."""
     with temporary_folder("fuzzfarm-base-") as home:
-        options = ("--executions", "1", "--jobs", "1", "--home", str(home))
-        return '"JobReady"' in _run(change, _RUN, "run", job.name, "--json", *options)
+        options = (f"--executions={executions}", f"--seed={seed}", "--jobs=1", "--home", str(home))
+        return run_python(change, _RUN, "run", job, "--json", *options)
 
 
 def _removed_words(change: Changes) -> set[str]:
@@ -151,7 +156,7 @@ def _removed_words(change: Changes) -> set[str]:
     return {it for name in names for it in (name, name.removeprefix("py")) if len(it) > 2}
 
 
-def _run(change: Changes, code: str, *arguments: str) -> str:
+def run_python(change: Changes, code: str, *arguments: str) -> str:
     """Run Python code in the base's copy of the working directory, and return its output."""
     try:
         checkout = checkout_of(change)
