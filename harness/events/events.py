@@ -322,6 +322,12 @@ class SuiteTestFinished(NamedTuple):
     has_died: bool = False
     is_xfail: bool = False
     expected_failures: int = 0
+    is_vacuous: bool = False
+    """Whether no test case of a Hypothesis test has failed or run to its end."""
+    objection: str = ""
+    """The reason why plain pytest fails the test although no test case fails, or ""."""
+    open_crashes: tuple[str, ...] = ()
+    """The IDs of the test's open crashes, whether or not the search has met them."""
 
 
 class JobFinished(NamedTuple):

@@ -20,12 +20,13 @@ _COUNTED: Final = (
     Owed.FILE,
     Owed.MODULE,
     Owed.OPERATION,
+    Owed.TEST,
 )
 
 
 def lines(items: Sequence[Item], shown: Collection[str] = ()) -> Iterator[str]:
     """Yield the totals and the gaps, apart from jobs and the reasons that are `shown`."""
-    if any(item["kind"] != Owed.JOB or not item["tested"] for item in items):
+    if any(item["kind"] not in (Owed.JOB, Owed.TEST) or not item["tested"] for item in items):
         yield from totals(items)
     yield from gaps([item for item in items if item["detail"] not in shown])
     yield from _without_success(items)

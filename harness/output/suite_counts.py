@@ -36,6 +36,8 @@ class Tally:
             has_died=report.has_died,
             is_xfail=report.is_xfail,
             expected_failures=report.expected_failures,
+            is_vacuous=report.is_vacuous,
+            objection=report.objection,
         )
 
     def forget(self, fingerprint: str, *, notes: bool) -> None:
@@ -51,18 +53,20 @@ class Tally:
 
 
 def with_xfail_notes(tests: Sequence[SuiteTestFinished]) -> list[SuiteTestFinished]:
-    """Return the totals of a suite, with notes on whether its marked tests still fail."""
+    """Return the totals of a suite, with notes on `xfail` marks and on open crashes."""
     # One mark covers all parameters of a function, of which only some need to fail.
     still_failing = {
         test.test.partition("[")[0]
         for test in tests
-        if test.expected_failures or test.failures or test.has_died
+        if test.expected_failures or test.failures or test.has_died or test.open_crashes
     }
     noted = []
     for test in tests:
         note, function = test.note, test.test.partition("[")[0]
         if test.expected_failures:
             note = "; ".join(filter(None, ("still fails, as its xfail mark expects", note)))
+        elif test.open_crashes and not (test.failures or test.has_died):
+            note = "; ".join(filter(None, (f"still open: {', '.join(test.open_crashes)}", note)))
         elif test.is_xfail and test.executions and not note and function not in still_failing:
             note = "marked xfail, but did not fail: remove the mark if the bug is fixed"
         noted.append(test._replace(note=note))
@@ -86,6 +90,16 @@ def together(tests: Iterable[SuiteTestFinished]) -> list[SuiteTestFinished]:
                 idle=test.idle and before.idle,
                 has_died=test.has_died or before.has_died,
                 expected_failures=before.expected_failures + test.expected_failures,
+                is_vacuous=test.is_vacuous and before.is_vacuous,
+                objection=_objection(before, test),
             )
         )
     return list(found.values())
+
+
+def _objection(*reports: SuiteTestFinished) -> str:
+    """Return the objection that no process contradicts, because health checks depend on chance."""
+    objections = [report.objection for report in reports if not report.is_vacuous]
+    if objections:
+        return objections[0] if all(objections) else ""
+    return max(report.objection for report in reports)

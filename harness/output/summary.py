@@ -48,7 +48,8 @@ def summary(
     lines += job_lines.shortcomings(record, is_verbose=layout.is_verbose)
     lines += account_lines.never_planned(record.items, record.omissions.reasons)
     lines += [*remarks, *_tested_code(record)]
-    ending = [*account_lines.lines(record.items, record.omissions.reasons)]
+    shown = record.omissions.reasons | {test.note for test in record.tests}
+    ending = [*account_lines.lines(record.items, shown)]
     ending += [*open_crashes.of_run(record, run), _last(run)]
     if command := _next_command(record, run):
         ending.append(f"next: {command}")

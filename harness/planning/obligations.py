@@ -6,6 +6,8 @@ from typing import NamedTuple
 
 from fuzzfarm.harness.events.records import Item
 from fuzzfarm.harness.protocol.evidence import Owed
+from fuzzfarm.targets.discovery.registry import Broken
+from fuzzfarm.targets.support.errors import MissingError
 
 
 class Results(NamedTuple):
@@ -15,6 +17,8 @@ class Results(NamedTuple):
     """The jobs that were tested."""
     statements: frozenset[int]
     """The changed statements that ran, as indexes of `Focus.points`."""
+    tests: frozenset[str] = frozenset()
+    """The tests that pytest has collected."""
 
 
 def was_tested(kind: str, name: str, evidence: str, job: str = "") -> Item:
@@ -27,6 +31,16 @@ def not_tested(kind: str, name: str, reason: str, exit_code: int = 0, job: str =
     return Item(
         kind=str(kind), name=name, job=job, tested=False, detail=reason, exit_code=exit_code
     )
+
+
+def as_old(item: Item) -> Item:
+    """Return an untested item as one that is only listed, because the change is not its cause."""
+    return {**item, "exit_code": 0, "detail": f"{item['detail']} (the base has this too)"}
+
+
+def of_broken(target: Broken) -> Item:
+    """Return the item for a target that was to run, but cannot be loaded."""
+    return not_tested(Owed.JOB, target.name, str(target.error), MissingError.exit_code)
 
 
 def left_out(line: str) -> Item:

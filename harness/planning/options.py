@@ -10,6 +10,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
+    from fuzzfarm.harness.events.records import Item
     from fuzzfarm.harness.jobs.plan import Job
     from fuzzfarm.harness.planning.comparison import Comparison, Failing, Repeats
 
@@ -74,6 +75,8 @@ class Options:
     """The names of jobs whose crashes count, but which the run does not need for a verdict."""
     is_required: Callable[[Job, str], bool] | None = None
     """A function that returns whether an optional job with this error counts nevertheless."""
+    is_old_gap: Callable[[Item], bool] | None = None
+    """A function that returns whether a job's item was untested on the base of a change, too."""
     compare_with_base: Callable[[Sequence[Failing], Sequence[Repeats]], Comparison] | None = None
     """A function that asks the base of a change which crashes count."""
     inherited: Mapping[str, Mapping[str, bytes]] = dataclasses.field(default_factory=dict)

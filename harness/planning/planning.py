@@ -30,7 +30,8 @@ from fuzzfarm.targets.discovery.project_code import (
     is_discovered,
     with_settings,
 )
-from fuzzfarm.targets.discovery.registry import Registry, discover
+from fuzzfarm.targets.discovery.project_targets import broken_targets
+from fuzzfarm.targets.discovery.registry import Broken, Registry, discover
 from fuzzfarm.targets.frontends.project_parts import Parts
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.platform import host
@@ -98,7 +99,7 @@ def _plan(request: RunRequest, command: str, warn: Callable[[str], None], make: 
     if runs == 0 and for_nodes:
         raise FarmError("-runs=0 and input files are replayed on this machine: remove --distribute")
     given = {**flags, **code_options.options_of(request)}
-    selections = selected(named, tuple(map(str, request.pytest)), given, warn, for_nodes)
+    selections, unusable = _chosen(named, request, given, warn, for_nodes)
     code_options.require_use(request, selections)
     code_options.warn_of_unfit(request, selections, warn)
     parallel = request.jobs or len(host.cores())
@@ -144,15 +145,37 @@ def _plan(request: RunRequest, command: str, warn: Callable[[str], None], make: 
         plan = Plan(home, jobs, _for_replay(options), files=files, owes_kept_inputs=not files)
     else:
         plan = Plan(home, jobs, options, next(iter(folders), None))
-    if missing:
-        plan = _with_missing(plan, missing)
+    lost = broken_targets(registry, () if is_default else selections)
+    plan = _with_missing(plan, (*unusable, *missing), lost)
     return with_project(plan, registry, is_whole=is_default)
 
 
-def _with_missing(plan: Plan, lines: Sequence[str]) -> Plan:
+def _chosen(
+    named: tuple[str, ...],
+    request: RunRequest,
+    options: CodeOptions,
+    warn: Callable[[str], None],
+    for_nodes: bool,
+) -> tuple[tuple[str, ...], list[str]]:
+    """Return the selections, and a line for each discovered harness that cannot be among them."""
+    unusable: list[str] = []
+
+    def leave_out(line: str) -> None:
+        unusable.append(line)
+        warn(line)
+
+    return selected(named, tuple(map(str, request.pytest)), options, leave_out, for_nodes), unusable
+
+
+def _with_missing(plan: Plan, lines: Sequence[str], broken: Sequence[Broken]) -> Plan:
+    """Return the plan with an item for all that could not become a job."""
+    if not (lines or broken):
+        return plan
     from fuzzfarm.harness.planning import obligations  # the events would delay the first worker
 
-    return plan._replace(omitted=[*map(obligations.left_out, lines)])
+    return plan._replace(
+        omitted=[*map(obligations.left_out, lines), *map(obligations.of_broken, broken)]
+    )
 
 
 def with_recordings(jobs: list[Job], warn: Callable[[str], object]) -> list[Job]:
@@ -245,6 +268,8 @@ def selected(
             for line in skipped:
                 warn(line)
     if not selections and not suites:
+        if broken := broken_targets(discover()):
+            raise NothingSelectedError(str(broken[0].error))
         if applications := Parts().of(PartKind.APPLICATION):
             raise NothingSelectedError(
                 f"nothing is selected, and the application {applications[0].name} has no entry: "

@@ -268,6 +268,8 @@ class Test(NamedTuple):
     has_died: bool = False
     is_xfail: bool = False
     expected_failures: int = 0
+    is_vacuous: bool = False
+    objection: str = ""
 
 
 class Outcome(NamedTuple):

@@ -17,10 +17,12 @@ from fuzzfarm.harness.events.events import Envelope, Event
 from fuzzfarm.harness.events.records import Item
 from fuzzfarm.harness.exit_status import BROKEN, INTERRUPTED
 from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.output.suite_counts import together
 from fuzzfarm.harness.output.wording import counted
-from fuzzfarm.harness.planning.obligations import Results, not_tested, was_tested
+from fuzzfarm.harness.planning.obligations import Results, as_old, not_tested, was_tested
 from fuzzfarm.harness.planning.planning import Plan
 from fuzzfarm.harness.protocol.evidence import Owed
+from fuzzfarm.harness.runs import suite_account
 from fuzzfarm.harness.runs.run_status import FAILED, NOT_TESTED, is_error, sorted_crashes
 from fuzzfarm.targets.support.errors import FarmError
 
@@ -52,6 +54,8 @@ def settled(
             code = exit_code(event.reason, items, has_findings=event.exit_code == FAILED)
             yield envelope._replace(event=events.Accounted(items))
             yield envelope._replace(event=event._replace(exit_code=code))
+        elif isinstance(event, events.SuiteTestFinished) and not forwards_evidence:
+            yield envelope._replace(event=account.with_open_crashes(event))
         elif forwards_evidence or not isinstance(event, events.Evidence):
             yield envelope
 
@@ -67,6 +71,10 @@ class Account:
         self._refusals: dict[str, events.JobRefused] = {}
         self._problems: dict[str, events.JobNotTested] = {}
         self._crashes: dict[str, events.CrashFound] = {}
+        self._named_crashes: set[str] = set()
+        """The crashes that the run has found or owes."""
+        self._open = suite_account.OpenCrashes(plan.home)
+        self._tests = collections.defaultdict[str, list[events.SuiteTestFinished]](list)
         self._reports: dict[tuple[str, str, str], Item] = {}
         """The best report on each item, by kind, job and name."""
         self._kept: dict[tuple[str, str, bytes], list[str]] = collections.defaultdict(list)
@@ -95,17 +103,25 @@ class Account:
                 self._refusals[job] = event
             case events.JobNotTested():
                 self._problems[job] = event
+            case events.SuiteTestFinished():
+                self._tests[job].append(event)
             case events.CrashFound():
+                self._named_crashes.add(event.crash)
                 self._crashes[event.crash] = event
                 for crash in event.former:
                     self._crashes.pop(crash, None)
             case events.Evidence(kind=kind, detail=detail):
+                self._named_crashes.update(event.names if kind == Owed.OPEN_CRASH else ())
                 for name in event.names:
                     earlier = self._reports.get((kind, job, name))
                     if event.is_tested:
                         self._reports[kind, job, name] = was_tested(kind, name, detail, job)
                     elif earlier is None or not earlier["tested"]:
                         self._reports[kind, job, name] = not_tested(kind, name, detail, job=job)
+
+    def with_open_crashes(self, test: events.SuiteTestFinished) -> events.SuiteTestFinished:
+        """Return the result of a test with its open crashes, which its worker cannot know."""
+        return test._replace(open_crashes=self._open.of_test(test.test, self._named_crashes))
 
     def items(self, end: events.RunFinished) -> Iterator[Item]:
         """Yield the final state of all items."""
@@ -123,9 +139,13 @@ class Account:
         yield from self._open_crashes(code if "known" in self._options.fail_on else 0)
         for crash in sorted_crashes(self._crashes, self._options).unjudged:
             yield not_tested(Owed.FINDING, crash, "the run ended before its replay", code)
+        tests = [*self._single_tests(code)]
+        for item in (*tests, *self._held_back(code if self._options.fail_on else 0)):
+            yield self._excused(item, end)
         statements = frozenset(int(key[2]) for key in self._reports if key[0] == Owed.STATEMENT)
         tested_jobs = frozenset(item["name"] for item in jobs if item["tested"])
-        concluded = [*self._plan.conclude(Results(tested_jobs, statements))]
+        collected = frozenset(item["name"] for item in tests)
+        concluded = [*self._plan.conclude(Results(tested_jobs, statements, collected))]
         replaced = {(item["kind"], item["name"]) for item in concluded}
         for (kind, job, name), item in sorted(self._reports.items()):
             if kind == Owed.FINDING and not item["tested"]:
@@ -136,6 +156,33 @@ class Account:
                     item["never_succeeded"] = success["detail"]
                 yield item
         yield from (*self._check_errors(), *self._plan.omitted, *concluded)
+
+    def _single_tests(self, code: int) -> Iterator[Item]:
+        for name, job in self._jobs.items():
+            if job.engine.capabilities.tests_project:
+                tests = together(self._tests[name])
+                yield from (suite_account.item_of(test, name, code) for test in tests)
+        # The user has asked pytest to pass over broken files, but a change must not break more.
+        broken_code = code if self._options.is_old_gap else 0
+        for (kind, owner, name), item in sorted(self._reports.items()):
+            if kind == Owed.TEST:
+                yield item
+            elif kind == Owed.BROKEN_TESTS:
+                yield not_tested(Owed.TEST, name, item["detail"], broken_code, owner)
+
+    def _held_back(self, code: int) -> Iterator[Item]:
+        for (kind, job, name), item in sorted(self._reports.items()):
+            if kind == Owed.HELD_BACK:
+                yield not_tested(Owed.FINDING, name, item["detail"], code, job)
+
+    def _excused(self, item: Item, end: events.RunFinished) -> Item:
+        """Return an item without its exit code if the base of the change has the same gap."""
+        is_old = self._options.is_old_gap
+        # Asking the base takes time, and cannot help a run that does not pass anyway.
+        is_lost = end.exit_code == FAILED or end.reason in _OF_REASON or is_error(end.reason)
+        if item["exit_code"] and is_old is not None and not is_lost and is_old(item):
+            return as_old(item)
+        return item
 
     def _open_crashes(self, code: int) -> Iterable[Item]:
         """Return one item for each open crash, which is tested if any of its jobs replayed it."""

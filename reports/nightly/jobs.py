@@ -21,6 +21,7 @@ from fuzzfarm.reports.nightly.limits import is_native, margin_minutes
 from fuzzfarm.targets.discovery.own_code import selections_of, suite_of, with_short_names
 from fuzzfarm.targets.discovery.patterns import parse
 from fuzzfarm.targets.discovery.project_code import Part, PartKind, named
+from fuzzfarm.targets.discovery.project_targets import broken_targets
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.discovery.selection import Selected, select
 from fuzzfarm.targets.frontends.project_parts import Parts
@@ -119,7 +120,8 @@ def plan(registry: Registry, config: Settings, scale: float = 1.0) -> list[Job]:
     """
     project = Parts(registry, warn=lambda line: print(line, file=sys.stderr))
     parts = [] if config.select else project.default(is_one_run=False)
-    if not (parts or config.select or config.report_only):
+    broken = broken_targets(registry, config.select)
+    if not (parts or broken or config.select or config.report_only):
         raise FarmError(
             "there are no nightly jobs, because this project has no targets or Hypothesis tests: "
             "add functions with `fuzz suggest --write`, create a target with `fuzz new NAME`, or "
@@ -134,6 +136,10 @@ def plan(registry: Registry, config: Settings, scale: float = 1.0) -> list[Job]:
             jobs.append(_of_own(part, minutes))
     if tests := tuple(part.name for part in parts if part.kind is PartKind.TESTS):
         jobs.append(Job("tests", tests, minutes))
+    for target in broken:
+        # Its job fails with the error, so the results show the gap and the other jobs still run.
+        print(f"{target.name} cannot be loaded: {target.error}", file=sys.stderr)
+        jobs.append(Job(_named(target.name), (target.name,), minutes))
     for text in config.report_only:
         for job in _of_text(text, registry, minutes):
             jobs.append(dataclasses.replace(job, is_report_only=True))

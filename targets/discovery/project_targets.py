@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 import difflib
+import fnmatch
 import os
 import pathlib
+from collections.abc import Sequence
 
 from fuzzfarm.targets.discovery import default_subjects
 from fuzzfarm.targets.discovery.hypothesis_files import tests_in
 from fuzzfarm.targets.discovery.ignored import is_ignored
-from fuzzfarm.targets.discovery.registry import Registry
+from fuzzfarm.targets.discovery.patterns import is_glob
+from fuzzfarm.targets.discovery.registry import Broken, Registry
 from fuzzfarm.targets.discovery.server_subjects import takes_servers
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.project import find_project
@@ -25,6 +28,22 @@ def own_targets(registry: Registry) -> tuple[str, ...]:
         it.name for it in own if takes_servers(it.target) and len(it.target.subjects) == 1
     }
     return tuple(it.name for it in own if it.name not in only_served)
+
+
+def broken_targets(registry: Registry, selections: Sequence[str] = ()) -> list[Broken]:
+    """Return the targets that cannot be loaded, and that these selections would silently lack.
+
+    No selection stands for the whole project. A target that is named in full raises its error.
+    """
+    targets = (text.partition("@")[0].partition(":")[0] for text in selections or ("*",))
+    globs = [*filter(is_glob, targets)]
+    return [
+        broken
+        for broken in registry.broken
+        if broken.is_target
+        and any(fnmatch.fnmatchcase(broken.name, glob) for glob in globs)
+        and not is_ignored(broken.name)
+    ]
 
 
 def targets_of_own_code(registry: Registry) -> tuple[str, ...]:

@@ -90,6 +90,8 @@ class Broken:
 
     name: str
     error: FarmError
+    is_target: bool = True
+    """Whether a target is lost. An unknown setting is only reported."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -230,7 +232,7 @@ def _of_project(start: pathlib.Path) -> Iterator[_Location | Broken]:
     file, table = project
     for key in sorted(table.keys() - SETTINGS):
         line = f"{file}: [tool.fuzzfarm] has no setting {key!r}: use {', '.join(SETTINGS)}"
-        yield Broken("pyproject.toml", FarmError(line))
+        yield Broken("pyproject.toml", FarmError(line), is_target=False)
     line = f'{file}: tool.fuzzfarm.targets must be a list of packages: ["my_fuzz_targets"]'
     try:
         names = as_strings(table.get("targets", []), line, allows_empty=True)

@@ -201,6 +201,9 @@ class Merger:
             case events.Evidence(
                 kind=Owed.KEPT_INPUT
                 | Owed.OPEN_CRASH
+                | Owed.TEST
+                | Owed.BROKEN_TESTS
+                | Owed.HELD_BACK
                 | Owed.CHECK
                 | Owed.MODULE
                 | Owed.OPERATION

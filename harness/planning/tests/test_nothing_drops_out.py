@@ -148,6 +148,24 @@ def test_a_function_and_a_target_of_the_base_must_still_run(farm):
 
 
 @pytest.mark.integration
+def test_a_target_that_cannot_be_loaded_is_owed_unless_the_base_has_it_too(farm):
+    add_settings(farm, 'targets = ["prices"]\n')
+    write(farm, "prices/__init__.py", "import renamed_helper\n")
+    done = gate(farm)
+    assert (done.code, "not tested: prices: " in done.stdout) == (3, True)
+    commit(farm.project, "Add a broken target")
+    assert gate(farm).code == 0
+
+    write(farm, "fuzz/fuzz_pairs.py", "import atheris\natheris.Setup((")
+    assert farm.fuzz("run", "--executions", "1", "--jobs", "1").code == 3
+    (account,) = farm.said("Accounted")
+    gaps = {item["name"]: item["exit_code"] for item in account["items"] if not item["tested"]}
+    assert gaps == {"prices": 3, "fuzz/fuzz_pairs.py": 0}
+    done = farm.fuzz("nightly", "--job", "prices")
+    assert (done.code, "renamed_helper" in done.stdout) == (3, True)
+
+
+@pytest.mark.integration
 def test_a_renamed_harness_keeps_its_regression_inputs_and_its_corpus(farm):
     crash, _ = keep(farm, "fuzz/fuzz_pairs.py")
     (corpus,) = farm.home.glob("corpus/pyharness/atheris-*")

@@ -17,13 +17,14 @@ from fuzzfarm.harness.planning.planning import Plan
 from fuzzfarm.harness.protocol.evidence import Owed
 from fuzzfarm.harness.revisions.affected import Choice, choose
 from fuzzfarm.harness.revisions.changed_code import ChangedCode
-from fuzzfarm.harness.revisions.gate import base_commit
+from fuzzfarm.harness.revisions.gate import base_commit, lost_tests, old_gaps
 from fuzzfarm.harness.revisions.import_graph import Project
 from fuzzfarm.harness.revisions.interfaces import Imports
 from fuzzfarm.harness.revisions.versions import Base, Pair
 from fuzzfarm.harness.runs.run_status import NOT_TESTED
 from fuzzfarm.targets.discovery import harness_arguments, ignored
 from fuzzfarm.targets.discovery.project_code import Part
+from fuzzfarm.targets.discovery.project_targets import broken_targets
 from fuzzfarm.targets.discovery.registry import Registry, discover
 from fuzzfarm.targets.frontends import tested_code
 from fuzzfarm.targets.frontends.project_parts import DISCOVERED, Parts
@@ -77,7 +78,12 @@ class Gate:
         resting = frozenset(name for choice in choices if not choice.runs for name in choice.jobs)
         packages = [job for job in jobs if front_ends.is_of_package(job.name)]
         imports = self._imports(packages, choices, code)
-        options = dataclasses.replace(options, resting=resting, is_required=self._is_required)
+        options = dataclasses.replace(
+            options,
+            resting=resting,
+            is_required=self._is_required,
+            is_old_gap=old_gaps.OldGaps(self._changes, jobs, options).has,
+        )
         if self._is_default:
             has_others = len(packages) < len(jobs) or bool(self._failed)
             needed = [job for job in packages if not has_others and self._has_changed(job)]
@@ -89,6 +95,7 @@ class Gate:
 
         def conclude(results: obligations.Results) -> Iterator[Item]:
             yield from imports.items()
+            yield from lost_tests.items(self._changes, results.tests)
             # A package that cannot run is excused only if another job has run.
             is_untested = (self.added & options.supplementary) - resting and not results.jobs
             for item in code.items(results, imports.imported):
@@ -107,12 +114,12 @@ class Gate:
 
     def _usual_jobs(self, home: Home) -> list[Job]:
         """Return the jobs that `fuzz run` would have, too."""
-        if not self.selections:
-            return []
-        jobs, missing = make_jobs(self.selections, self._registry, home, (), 1)
-        broken = (f"{target.name}: {target.error}" for target in self._registry.broken)
-        self._unusable += (f"left out: {line}" for line in (*missing, *broken))
-        for line in self._unusable:
+        jobs: list[Job] = []
+        if self.selections:
+            jobs, missing = make_jobs(self.selections, self._registry, home, (), 1)
+            self._unusable += (f"left out: {line}" for line in missing)
+        broken = (f"left out: {target.name}: {target.error}" for target in self._registry.broken)
+        for line in (*self._unusable, *broken):
             self._warn(line)
         # Bugs in third-party packages must not fail the gate.
         return [job for job in jobs if _is_own(job) or not self._is_default]
@@ -171,9 +178,16 @@ class Gate:
             return True
         return base_commit.has_broken(self._changes, job, error)
 
+    def _broken_targets(self) -> Iterator[Item]:
+        """Yield the targets that cannot be loaded. One that the change adds counts, too."""
+        broken = broken_targets(self._registry, () if self._is_default else self.selections)
+        old = old_gaps.broken_targets(self._changes) if broken else ()
+        for item in map(obligations.of_broken, broken):
+            yield obligations.as_old(item) if item["name"] in old else item
+
     def _with_omissions(self, plan: Plan, code: ChangedCode) -> Plan:
         """Return the plan with the items for all that should have been among its jobs."""
-        items = [*map(obligations.left_out, self._unusable)]
+        items = [*map(obligations.left_out, self._unusable), *self._broken_targets()]
         project = Project(self._changes.root, locating.search_folders())
         for part, error in self._failed.items():
             if code.touches(project.reach([part.name.partition(":")[0]]).files):
@@ -185,7 +199,8 @@ class Gate:
         if not (plan.jobs or self._failed):
             reason = "all of their subjects are third-party code; select them by name"
             items.append(obligations.not_tested(Owed.JOB, "the targets", reason, NOT_TESTED))
-        dropped = base_commit.dropped(self._changes, self._named, has_unusable=bool(self._unusable))
+        has_unusable = bool(self._unusable or self._registry.broken)
+        dropped = base_commit.dropped(self._changes, self._named, has_unusable=has_unusable)
         reason = f"this ran on the base; if it is meant to stop, add the name to {ignored.SETTING}"
         items += (obligations.not_tested(Owed.JOB, name, reason, NOT_TESTED) for name in dropped)
         notes = (*plan.notes, LeftOut("target", tuple(dropped), reason)) if dropped else plan.notes

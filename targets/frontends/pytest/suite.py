@@ -13,7 +13,7 @@ import pathlib
 import shlex
 import sys
 import traceback
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Final
 
 from fuzzfarm.targets.frontends.pytest import plugins, xfail
@@ -253,6 +253,16 @@ class TestSuite:
             if has_name and (self.root / file).resolve().is_relative_to(named):
                 return False
         return not set(self._config.args).isdisjoint(self._arguments)
+
+    def missing(self) -> Iterator[tuple[str, str]]:
+        """Yield the selected Hypothesis tests and files that do not run, each with the reason."""
+        for reason, names in self.left_out.items():
+            if reason != _PLAIN:
+                yield from ((name, reason) for name in names if not self.leaves_out(name))
+
+    def is_broken(self, file: str) -> bool:
+        """Return whether pytest could not collect a file."""
+        return file in self._watcher.broken
 
     def is_plain(self, test: str) -> bool:
         """Return whether a test calls `@given` functions, rather than being one."""

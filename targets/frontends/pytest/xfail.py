@@ -17,6 +17,8 @@ class Expectation:
     """The mark's exception types or matcher, or None for any exception."""
     crashes: frozenset[str]
     """The crash IDs in the reasons. If there are any, no other crash is expected."""
+    is_strict: bool = False
+    """Whether pytest fails the test if it passes."""
 
     def has_type(self, error: BaseException) -> bool:
         """Return whether pytest would report the error as an expected failure."""
@@ -39,7 +41,7 @@ def expectation_of(item: Any) -> Expectation | None:
     if mark is None:
         return None
     reasons = " ".join(str(each.kwargs.get("reason")) for each in item.iter_markers("xfail"))
-    return Expectation(mark.raises, frozenset(CRASH_ID.findall(reasons)))
+    return Expectation(mark.raises, frozenset(CRASH_ID.findall(reasons)), bool(mark.strict))
 
 
 def has_expected_failure_decorator(item: Any) -> bool:

@@ -16,6 +16,7 @@ from hypothesis.database import choices_from_bytes
 from fuzzfarm.harness.engines.choices.internals import ConjectureData, database_of, fixed_random
 from fuzzfarm.harness.engines.choices.plain_runs import PlainRuns
 from fuzzfarm.harness.engines.choices.search import COUNTED_PER_S, Search
+from fuzzfarm.harness.engines.choices.suites.first_run import FirstRun
 from fuzzfarm.harness.engines.choices.suites.lending import Borrower, Lender
 from fuzzfarm.harness.engines.choices.suites.solving import Solver
 from fuzzfarm.harness.engines.choices.walks import Walk
@@ -50,6 +51,7 @@ class Strategies:
     ) -> None:
         self._search, self._explorer, self._keep, self._clock = search, search.explorer, keep, clock
         self._plain = PlainRuns(self._adopt, rng, state.settings.max_examples, fixed_random(state))
+        self.first_run = FirstRun(state.settings)
         self._generated, self._rng, walk = 0, rng, Walk(search.explorer, rng)
         self._goes_on: Callable[[], bool] = lambda: False
         self._lender, self._borrower = lender, Borrower(lender, search.explorer.pool, rng)
@@ -97,7 +99,7 @@ class Strategies:
         """Run at least one test case, and more of a batch as long as `goes_on` returns True."""
         explorer = self._explorer
         if self.is_starting:
-            self._plain.run(lambda: self.is_starting and goes_on())
+            self._continue_first_run(goes_on)
             return
         end = explorer.executions + BATCH
         self._goes_on = lambda: explorer.executions < end and goes_on()
@@ -105,6 +107,11 @@ class Strategies:
         turn.strategy.step(0.0)
         cost_s = max(self._clock() - began_s, 1 / COUNTED_PER_S)
         self._scheduler.charge(turn, cost_s, self._finds() - finds)
+
+    def _continue_first_run(self, goes_on: Callable[[], bool]) -> None:
+        self._plain.run(lambda: self.is_starting and goes_on())
+        if not self.is_starting:
+            self.first_run.finish(is_complete=self._plain.finished > 0)
 
     def _offer_entry(self) -> None:
         pool = self._explorer.pool
@@ -121,6 +128,10 @@ class Strategies:
         self._generated += 1
         if self._explorer.adopt(data) is not None:
             self._keep(data)
+        if self._explorer.failed or self._explorer.case.skipped:
+            self.first_run.abandon()
+        else:
+            self.first_run.count(data.status)
 
     def _draw(self) -> ConjectureData | None:
         return self._explorer.skim((), self._rng.choice(GROWTHS))

@@ -18,7 +18,7 @@ from fuzzfarm.harness.engines.choices.internals import ConjectureData, protect_u
 from fuzzfarm.harness.engines.choices.provider import Recorder
 from fuzzfarm.harness.engines.choices.search import COUNTED_PER_S, Search, Surroundings, words
 from fuzzfarm.harness.engines.choices.stored_cases import Shelf
-from fuzzfarm.harness.engines.choices.suites import suite_order
+from fuzzfarm.harness.engines.choices.suites import objections, suite_order
 from fuzzfarm.harness.engines.choices.suites.expected_failures import ExpectedFailures
 from fuzzfarm.harness.engines.choices.suites.inner_given import InnerCalls, SuiteCase
 from fuzzfarm.harness.engines.choices.suites.lending import Lender
@@ -26,7 +26,6 @@ from fuzzfarm.harness.engines.choices.suites.strategies import ExampleDatabase, 
 from fuzzfarm.harness.engines.choices.suites.suite_entry import Tested
 from fuzzfarm.harness.engines.choices.suites.suite_schedule import SHARES, Purpose, Schedule, Slice
 from fuzzfarm.harness.engines.choices.worker import REPORT_S
-from fuzzfarm.harness.instrumentation import omissions
 from fuzzfarm.harness.protocol import last_input
 from fuzzfarm.harness.protocol.messages import (
     IMPORTED,
@@ -36,6 +35,7 @@ from fuzzfarm.harness.protocol.messages import (
     InternalError,
     Over,
     Progress,
+    Test,
 )
 from fuzzfarm.harness.workers import lifecycle, limits
 from fuzzfarm.harness.workers.context import WorkerContext
@@ -150,8 +150,7 @@ class SuiteEngine:
         self._watch.start()
         limits.limit_memory(self._loaded.check.memory_mib)
         self._channel.send_ready()
-        for reason, names in self._suite.left_out.items():
-            omissions.report("test", names, reason)
+        objections.report_left_out(self._suite, self._channel)
         for data in self._shelf.begin():
             self._sort(Item("", data, needed=True))
         for item in self._shelf.first():
@@ -171,7 +170,7 @@ class SuiteEngine:
         if last is not None:
             self._report_test(self._keep(last, ended))
         if last is not None and not any(test.has_tested for test in self._tests):
-            self._channel.send(last.message()._replace(idle=True))  # the run must not pass
+            self._channel.send(self._message(last)._replace(idle=True))  # the run must not pass
         if all(test.over for test in self._tests):
             self._channel.send(Over())
         self._shelf.send()
@@ -278,9 +277,24 @@ class SuiteEngine:
         strategies.run_batch(goes_on)  # once a call is set up, it runs however short the time is
         while not is_start and goes_on() and test.weight == weight:
             strategies.run_batch(goes_on)
+        if self._is_counted:
+            self._settle_first_run(test, strategies, case)
         self._suite.patches.undo()
         self._report_coverage(SEARCH)
         return has_work
+
+    def _settle_first_run(self, test: Tested, strategies: Strategies, case: SuiteCase) -> None:
+        """Go on while pytest seems about to fail a test, so that a small budget cannot hide it."""
+        run = strategies.first_run
+        must_fail = objections.must_fail(self._suite, test.name)
+
+        def goes_on() -> bool:
+            if self._around.stopping or case.held is not None or not strategies.is_starting:
+                return False
+            return run.is_in_doubt or (must_fail and run.is_open)
+
+        while goes_on():
+            strategies.run_batch(goes_on)
 
     def _begin(self, test: Tested, label: str, case: SuiteCase) -> None:
         """Create the search of a call, and replay the failures that plain pytest would replay."""
@@ -307,7 +321,19 @@ class SuiteEngine:
             test.waiting.setdefault(label_of(item.data), []).append(item)
 
     def _report_test(self, test: Tested) -> None:
-        self._channel.send(self._expected.added_to(test.message()))
+        self._channel.send(self._message(test))
+
+    def _message(self, test: Tested) -> Test:
+        runs = [strategies.first_run for strategies in test.strategies.values()]
+        if test.meant or (test.inner is not None and any(test.inner.notes())):
+            runs = []  # the code around the calls decides, and may expect Hypothesis's error
+        return objections.added_to(
+            self._expected.added_to(test.message()),
+            self._suite,
+            max((run.objection for run in runs), default=""),
+            has_tested=test.has_tested,
+            has_passed=bool(runs) and all(run.has_passed for run in runs),
+        )
 
     def _report_coverage(self, origin: str) -> None:
         if self._current is not None:

@@ -9,15 +9,14 @@ import traceback
 from collections.abc import Iterable
 from typing import Final
 
-from hypothesis.errors import HypothesisException
+from hypothesis.errors import FailedHealthCheck, HypothesisException, Unsatisfiable
 
 from fuzzfarm.harness.engines.choices.stored_cases import Shelf
-from fuzzfarm.harness.engines.choices.suites import suite_order
+from fuzzfarm.harness.engines.choices.suites import objections, suite_order
 from fuzzfarm.harness.engines.choices.suites.expected_failures import ExpectedFailures
 from fuzzfarm.harness.engines.choices.suites.suite_replay import run_unwatched
 from fuzzfarm.harness.engines.choices.unguided import rounds
 from fuzzfarm.harness.engines.choices.unguided.calls import given_call
-from fuzzfarm.harness.instrumentation import omissions
 from fuzzfarm.harness.protocol.messages import InternalError, Over, Test
 from fuzzfarm.harness.workers import lifecycle
 from fuzzfarm.harness.workers.context import WorkerContext
@@ -29,6 +28,10 @@ from fuzzfarm.targets.frontends.pytest.watcher import Ended
 from fuzzfarm.targets.support.unpatched import unpatched
 
 MOST_DOUBLINGS: Final = 5
+MANY_CASES: Final = 3 * rounds.MIN_EXAMPLES
+"""The number of test cases from which a first round has rejected suspiciously many."""
+_FILTERS: Final = "filter_too_much"
+"""The name of the health check, which its error has only in its message."""
 
 
 @dataclasses.dataclass(slots=True)
@@ -54,6 +57,10 @@ class _Tested:
     """Whether the test is left out on purpose."""
     over: bool = False
     has_died: bool = False
+    rejection: str = ""
+    """Hypothesis's objection to an ordinary run of the test."""
+    has_passed: bool = False
+    """Whether an ordinary run of the test has passed."""
 
     @property
     def executions(self) -> int:
@@ -124,8 +131,7 @@ class SuiteWorker:
         process = self._process
         signal.signal(signal.SIGTERM, self._stop)
         process.begin()
-        for reason, names in self._suite.left_out.items():
-            omissions.report("test", names, reason)
+        objections.report_left_out(self._suite, self._channel)
         self._sort(self._shelf.begin())
         self._sort(item.data for item in self._shelf.first())
         for test in self._tests.values():
@@ -143,7 +149,7 @@ class SuiteWorker:
             self._keep(last, ended)
             tested = any(test.has_tested for test in self._tests.values())
             if not tested and not any(map(self._expected.has_failed, self._tests)):
-                self._channel.send(last.message()._replace(idle=True))  # the run must not pass
+                self._channel.send(self._message(last)._replace(idle=True))  # the run must not pass
         if chosen is None:
             self._channel.send(Over())
         process.report()
@@ -157,7 +163,16 @@ class SuiteWorker:
         self._process.is_stopping = True
 
     def _report(self, test: _Tested) -> None:
-        self._channel.send(self._expected.added_to(test.message()))
+        self._channel.send(self._message(test))
+
+    def _message(self, test: _Tested) -> Test:
+        return objections.added_to(
+            self._expected.added_to(test.message()),
+            self._suite,
+            test.rejection,
+            has_tested=test.has_tested,
+            has_passed=test.has_passed,
+        )
 
     def _sort(self, inputs: Iterable[bytes]) -> None:
         for data in inputs:
@@ -197,10 +212,41 @@ class SuiteWorker:
             self._compare(test, ended.error, after)
         else:
             self._keep(test, ended)
+        if not test.turns and self._is_in_doubt(test):
+            self._run_as_pytest(test, after)
         test.turns += 1
         test.active_s += now_s() - began_s
         test.review(ended, is_plain=is_plain)
         self._report(test)
+
+    def _is_in_doubt(self, test: _Tested) -> bool:
+        """Return whether a test's first round suggests that pytest fails it without a crash."""
+        report = self._message(test)
+        if report.failures or report.expected_failures or self._process.is_stopping:
+            return False
+        if test.searches and objections.must_fail(self._suite, test.name):
+            return True
+        return any(
+            not search.has_tested or search.executions >= MANY_CASES
+            for search in test.searches.values()
+        )
+
+    def _run_as_pytest(self, test: _Tested, after: str | None) -> None:
+        """Run a test with its own settings, because rounds suppress the health checks."""
+        rejection = ""
+
+        def body(call: Call) -> None:
+            nonlocal rejection
+            try:
+                run_unwatched(call)
+            except (Unsatisfiable, FailedHealthCheck) as error:
+                if isinstance(error, Unsatisfiable) or _FILTERS in str(error):
+                    rejection = objections.UNHEALTHY.format(_FILTERS)
+                raise
+
+        ended = self._suite.turn(test.name, body, after, lambda _: False)
+        test.rejection = rejection if ended.reason else ""  # a plain test may catch the error
+        test.has_passed = ended.error is None and not ended.reason
 
     def _explore(self, test: _Tested, call: Call, *, keeps: bool) -> rounds.Found | None:
         if call.label not in test.searches:
