@@ -66,6 +66,12 @@ class Denial(NamedTuple):
         return not (self.is_background and self.peer is Peer.REMOTE)
 
 
+def is_connection_error(error: BaseException) -> bool:
+    """Return whether an error reports a failed connection, as that of a compiled driver does."""
+    texts = (_text_of(link) for link in chain_of(error) if not isinstance(link, Violation))
+    return any(_REFUSED.search(text) or _UNRESOLVED.search(text) for text in texts)
+
+
 def chain_of(error: BaseException) -> Iterator[BaseException]:
     """Yield an error, its causes and contexts, and the members of groups."""
     links = [error]

@@ -109,6 +109,11 @@ class Sandbox(Observer):
                     return self._described(denial)
         return self.blocked_at_start()
 
+    def is_shown_in(self, error: BaseException) -> bool:
+        """Return whether an error for which `cause_of` has a line shows that cause itself."""
+        is_explained = self._guard is not None and self._guard.explain(error) is not None
+        return is_explained or denials.is_connection_error(error)
+
     def blocked_at_start(self) -> str | None:
         """Return a line about a server that the application was denied at its start, or None."""
         if not self.policy.is_application:

@@ -125,6 +125,11 @@ def blocked_attempt(error: BaseException) -> str | None:
     return None if _sandbox is None else _sandbox.cause_of(error)
 
 
+def only_follows_block(error: BaseException) -> bool:
+    """Return whether an error that has a `blocked_attempt` may as well be a bug of the subject."""
+    return _sandbox is not None and not _sandbox.is_shown_in(error)
+
+
 def blocked_server() -> str | None:
     """Return a line about a server that was denied to the running input, or None.
 

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 from fuzzfarm.harness.failures.case_report import CaseReport, Cause
 from fuzzfarm.harness.failures.check_errors import check_error
 from fuzzfarm.harness.failures.failure import Failure, to_record
-from fuzzfarm.harness.failures.fingerprint import fingerprint
+from fuzzfarm.harness.failures.fingerprint import fingerprint, title
 from fuzzfarm.harness.failures.unnamed import Variety
 from fuzzfarm.harness.protocol.channel import Channel
 from fuzzfarm.harness.protocol.evidence import Owed
@@ -75,6 +75,7 @@ class FailureRecorder:
         self._reports: dict[str, int] = {}
         self._variety = Variety()
         self._check_errors: set[str] = set()
+        self._held_back: set[str] = set()
         self._blocked = self._blocked_reported = 0
         self._aftermath: Aftermath | None = None
         confinement.on_block(self._follow_block)
@@ -187,11 +188,24 @@ class FailureRecorder:
         if self._leaks is not None and isinstance(error, leaks.SHORTAGES):
             let_go(error)
             self._leaks.after_failure()
-        if not confinement.blocked_attempt(error):
+        if not (attempt := confinement.blocked_attempt(error)):
             return False
+        if confinement.only_follows_block(error):
+            self._hold_back(error, attempt)
         if self._aftermath is None or not self._aftermath.has_counted:
             self._count_blocked()
         return True
+
+    def _hold_back(self, error: BaseException, attempt: str) -> None:
+        """Report once that a failure gets no verdict, so that the run does not pass over it."""
+        if (identity := self.fingerprint_of(error)) in self._held_back:
+            return
+        self._held_back.add(identity)
+        failure = servers.failure_of(error)
+        if failure.kind == "exception":  # the name must not depend on the input
+            failure = dataclasses.replace(failure, message="")
+        reason = f"this failure was not judged, because it followed a blocked call: {attempt}"
+        self._channel.send(Evidence(Owed.HELD_BACK, (title(failure, self._own),), False, reason))
 
     def _is_of_check(self, error: BaseException) -> bool:
         """Return whether the error is a bug of a built-in check, and report it the first time."""

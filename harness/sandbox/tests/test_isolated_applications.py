@@ -110,7 +110,14 @@ def test_no_form_of_a_blocked_call_is_a_bug(project, store, tmp_path, is_portabl
     (attempt,) = run.of("AttemptBlocked")
     assert attempt["resource"].endswith(f":{port}")
     untested = [item for item in run.of("Accounted")[0]["items"] if port in item["detail"]]
-    assert [item["name"] for item in untested] == [f"POST /{name}" for name in held_back]
+    operations = [item["name"] for item in untested if item["kind"] == "operation"]
+    assert operations == [f"POST /{name}" for name in held_back]
+    # The errors of the other two operations show that the sandbox has caused them.
+    unjudged = {item["name"]: item["exit_code"] for item in untested if item["kind"] == "finding"}
+    assert unjudged == {
+        "AttributeError in web.swallowed": 3,
+        "POST /answered: server error: status 503": 3,
+    }
 
 
 def test_a_failure_after_a_blocked_start_is_neither_a_crash_nor_a_pass(project, store):
