@@ -5,7 +5,7 @@ from __future__ import annotations
 import pathlib
 import re
 import xml.etree.ElementTree as ET
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Iterator
 from typing import Final
 
 from fuzzfarm.harness.events.events import (
@@ -25,6 +25,7 @@ from fuzzfarm.harness.output.findings import OLD
 from fuzzfarm.harness.output.job_names import full_name
 from fuzzfarm.harness.output.presentation import layout
 from fuzzfarm.harness.output.suite_counts import with_xfail_notes
+from fuzzfarm.harness.protocol.evidence import Owed
 from fuzzfarm.targets.support.escaping import for_markup
 from fuzzfarm.targets.support.secrets.publishing import published
 
@@ -42,6 +43,7 @@ class Junit:
         self._descriptions: dict[str, CrashTold] = {}
         self._results: list[tuple[str, ET.Element, SuiteTestFinished | JobFinished]] = []
         """The cases whose results depend on which crashes turn out to be old."""
+        self._items: tuple[Item, ...] = ()
 
     def receive(self, envelope: Envelope) -> None:
         """Add an event of the run to the JUnit report, and write the file when the run finishes."""
@@ -67,10 +69,11 @@ class Junit:
                     case, "error", type=_safe(problem.reason), message=_safe(problem.text)
                 )
             case Accounted(items=items):
-                self._add_gaps(items)
-            case RunFinished(old_crashes=old):
+                self._items = items
+            case RunFinished() as run:
+                self._add_gaps()
                 for result in self._results:
-                    self._settle(*result, old)
+                    self._settle(*result, run)
                 self._write()
 
     def _add(self, job: str, name: str, time_s: float) -> ET.Element:
@@ -78,39 +81,59 @@ class Junit:
         self._jobs.setdefault(job, []).append(case)
         return case
 
-    def _add_gaps(self, items: Iterable[Item]) -> None:
+    def _add_gaps(self) -> None:
         """Add an error for each item that fails the run and has no case yet."""
-        for item in items:
-            if item["exit_code"] not in (0, INTERRUPTED) and item["name"] not in self._jobs:
+        tests = {end.test for _, _, end in self._results if isinstance(end, SuiteTestFinished)}
+        for item in self._items:
+            has_case = item["name"] in self._jobs or item["name"] in tests
+            if item["exit_code"] not in (0, INTERRUPTED) and not has_case:
                 case = self._add(item["job"] or item["kind"], item["name"], 0.0)
                 ET.SubElement(case, "error", type="not tested", message=_safe(item["detail"]))
 
     def _settle(
-        self, job: str, case: ET.Element, end: SuiteTestFinished | JobFinished, old: Collection[str]
+        self, job: str, case: ET.Element, end: SuiteTestFinished | JobFinished, run: RunFinished
     ) -> None:
-        """Give a case its result. An old crash is only mentioned in the case's output."""
+        """Give a case its result. With an open crash that does not count, it is skipped."""
+        old = run.old_crashes
         found = [self._updated(crash) for crash in self._crashes.get(job, ())]
         reports: list[str] = []
         failing = [it for it in found if it.crash not in old]
         excused = {it.crash: it.title for it in found if it.crash in old}
         if isinstance(end, JobFinished):
             failures = [f"{it.crash}: {it.title}" for it in failing]
-            note, skipped = f"{end.executions} executions", False
+            skipped = bool(end.crashes or excused) or self._owes_crash(job, run)
+            note = f"{end.executions} executions"
+            note += "; it has an open crash" if skipped and not failures else ""
             reports = [text for crash in failing for text in self._reports(crash, "")]
         else:
-            count = len(end.failures)
+            # Only a replay may have shown a crash, or another job may have reported it first.
+            counted = {it.crash: it for crashes in self._crashes.values() for it in crashes}
+            own = [counted[it] for it in end.open_crashes if it in counted and it not in old]
+            failing = [*map(self._updated, own)] or failing
+            count = len(end.failures) or len(own)
             if failing or not count:  # otherwise each failure of the test is an old crash
                 excused = {it: excused[it] for it in excused if self._fails(it, end.test)}
-            is_old = bool(excused) and (not failing or len(excused) >= count)
+            is_old = bool(excused) and not own and (not failing or len(excused) >= count)
             failures = [f"distinct failures: {count}"] if count and not is_old else []
-            note, skipped = end.note, not (end.executions or is_old)
-            if end.expected_failures and not failures:  # as in pytest's own reports
+            note = end.objection or end.note
+            skipped = is_old or end.is_vacuous or bool(end.objection) or not end.executions
+            if end.objection and not failures and self._stops_run(end.test):
+                ET.SubElement(case, "error", type="not tested", message=_safe(note))
+                return
+            if (end.expected_failures or end.open_crashes) and not failures:  # as pytest's xfail
                 note, skipped = with_xfail_notes([end])[0].note, True
             reports = [text for crash in failing for text in self._reports(crash, end.test)]
         if failures:
             failures += reports or [f"{it.title}\n{it.replay}" for it in failing]
         notes = (note, *(f"{crash} is {OLD}: {title}" for crash, title in excused.items()))
         _fill(case, failures, "\n".join(filter(None, notes)), skipped=skipped)
+
+    def _owes_crash(self, job: str, run: RunFinished) -> bool:
+        owed = (item for item in self._items if item["kind"] == Owed.OPEN_CRASH)
+        return any(item["job"] == job and item["name"] not in run.fixed_crashes for item in owed)
+
+    def _stops_run(self, test: str) -> bool:
+        return any(item["name"] == test and item["exit_code"] for item in self._items)
 
     def _updated(self, found: CrashFound) -> CrashFound:
         description = self._descriptions.get(found.crash)

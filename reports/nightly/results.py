@@ -5,7 +5,9 @@ from __future__ import annotations
 import dataclasses
 from collections.abc import Iterator
 
+from fuzzfarm.harness.exit_status import INTERRUPTED
 from fuzzfarm.harness.output.wording import counted
+from fuzzfarm.harness.protocol.evidence import Owed
 from fuzzfarm.reports.fold import Run
 from fuzzfarm.reports.nightly.jobs import Job
 from fuzzfarm.targets.toolkit import machine_load
@@ -36,6 +38,7 @@ class Result:
     rows: tuple[Row, ...] = ()
     crashes: tuple[str, ...] = ()
     """IDs of the new crashes. They made the job fail, unless it only reports them."""
+    has_open_crashes: bool = False
 
 
 def result(job: Job, run: Run | None) -> Result:
@@ -48,13 +51,17 @@ def result(job: Job, run: Run | None) -> Result:
     rows = tuple(_rows(job, run))
     crashes = ended.urgent_crashes or ended.new_crashes
     if ended.exit_code == 0:
-        return Result(job, PASSED, "", ended.wall_s, rows, ended.urgent_crashes)
+        owed = {item["name"] for item in run.items if item["kind"] == Owed.OPEN_CRASH}
+        is_open = bool(ended.new_crashes or ended.known_crashes or owed - {*ended.fixed_crashes})
+        return Result(job, PASSED, "", ended.wall_s, rows, ended.urgent_crashes, is_open)
     if ended.exit_code == 1:
         return Result(job, FAILED, "", ended.wall_s, rows, crashes)
     is_refused = any(item.refused for item in run.jobs.values())
     if not is_refused and any(row.measured.startswith(machine_load.NOT_MEASURED) for row in rows):
         return Result(job, NOT_MEASURED, "", ended.wall_s, rows)
     refused = [why for item in run.jobs.values() if (why := item.not_tested or item.refused)]
+    gaps = (item for item in run.items if item["exit_code"] not in (0, INTERRUPTED))
+    refused += (f"{item['name']}: {item['detail']}" for item in gaps)
     return Result(job, MISSING, refused[0] if refused else ended.reason, ended.wall_s, rows)
 
 
@@ -62,7 +69,7 @@ def _rows(job: Job, run: Run) -> Iterator[Row]:
     thresholds = dict(job.thresholds)
     tests = [test for item in run.jobs.values() for test in item.tests.values()]
     for test in tests:
-        failing = "fails" if test.failures else ""
+        failing = "fails" if test.failures or test.expected_failures or test.open_crashes else ""
         threshold = thresholds.get(test.test, "no failures")
         yield Row(test.test, threshold, test.note or failing or counted(test.executions, "case"))
     if job.minutes is None or run.finished is None:  # a suite has only the rows of its scenarios

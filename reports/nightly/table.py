@@ -51,6 +51,8 @@ def total(results: Sequence[Result]) -> str:
     missing = sum(one.state not in (PASSED, FAILED, NOT_MEASURED) for one in results)
     passed = len(results) - failed - unmeasured - missing
     parts = [f"{passed} of {counted(len(results), 'job')} passed"]
+    if with_crashes := sum(one.has_open_crashes for one in results):
+        parts.append(f"{with_crashes} of them with open crashes")
     parts += [f"{failed} failed"] if failed else []
     parts += [f"{unmeasured} not measured"] if unmeasured else []
     parts += [f"{missing} did not run"] if missing else []
@@ -60,7 +62,7 @@ def total(results: Sequence[Result]) -> str:
 def _rows(results: Sequence[Result]) -> Iterator[tuple[str, ...]]:
     for one in results:
         took = f"{one.wall_s:.0f} s" if one.wall_s else ""
-        head = (one.job.name, one.state, took)
+        head = (one.job.name, "open crashes" if one.has_open_crashes else one.state, took)
         rows = one.rows
         if one.reason or not rows:
             rows = (Row(one.job.text, "", one.reason or "nothing was measured"), *rows)

@@ -175,11 +175,12 @@ class Page:
         self._runs = [it for it in self._facts.runs() if self._wanted.run in (None, it.name)]
         jobs, most = runs.latest(self._runs), 32
         ends = [job.finished for run in self._runs for job in run.jobs.values()]
-        days = runs.days(self._runs, [bug.crash for bug in self._bugs])
+        crashes = [bug.crash for bug in self._bugs]
+        days, tests = runs.days(self._runs, crashes), runs.suites(jobs, self._registry, crashes)
         parts = {
             "targets": runs.targets(jobs),
             "figures": lambda own: runs.figures(own, self._facts),
-            "suites": sorted(runs.suites(jobs, self._registry), key=lambda it: not it[1].failures),
+            "suites": sorted(tests, key=lambda it: not (it[1].failures or it[1].open_crashes)),
             "crashes": {bug.crash.fingerprint: bug.crash for bug in self._bugs},
             "days": days,
             "history": [*runs.history(days)] if len(days) > 1 else [],

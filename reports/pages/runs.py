@@ -13,6 +13,7 @@ from markupsafe import Markup
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.events.events import SuiteTestFinished
 from fuzzfarm.harness.output import outlook
+from fuzzfarm.harness.output.crash_description import failing_cases, has_choices
 from fuzzfarm.harness.output.job_names import target_name
 from fuzzfarm.harness.output.suite_counts import with_xfail_notes
 from fuzzfarm.reports.fold import Job, Run
@@ -92,14 +93,25 @@ def figures(jobs: Sequence[Latest], facts: Facts) -> Iterator[tuple[str, Markup]
 
 
 def suites(
-    jobs: Sequence[Latest], registry: Registry
+    jobs: Sequence[Latest], registry: Registry, crashes: Sequence[Crash]
 ) -> Iterator[tuple[Latest, SuiteTestFinished, str]]:
-    """Yield each scenario or test with its job and its threshold."""
+    """Yield each scenario or test with its job and its threshold.
+
+    A test gets its open `crashes`, which may have been imported or merged since its latest run.
+    """
+    of_tests = collections.defaultdict[str, set[str]](set)
+    for crash in crashes:
+        for case in failing_cases(crash) if crash.is_open and has_choices(crash) else ():
+            of_tests[case["test"]].add(crash.id)
     for one in jobs:
         target, _, check = one.job.name.partition("@")[0].partition(":")
         found = registry.found.get(target)
         goals = getattr(found and found.target.checks.get(check), "thresholds", {})
-        for test in with_xfail_notes([*one.job.tests.values()]):
+        tests = [
+            test._replace(open_crashes=tuple(sorted(of_tests[name])) or test.open_crashes)
+            for name, test in one.job.tests.items()
+        ]
+        for test in with_xfail_notes(tests):
             yield one, test, goals.get(test.test, "no failures")
 
 

@@ -64,6 +64,14 @@ def test_a_job_matches_its_event_log(job, events, state, cells) -> None:
     assert table.exit_code([one]) == {PASSED: 0, FAILED: 1, MISSING: 3}[state]
 
 
+def test_a_job_with_an_open_crash_is_not_called_passed_and_fails_nothing() -> None:
+    end = ended(0)._replace(known_crashes=("crash-1",))
+    one = result(HUNT, fold("r", log_lines(RUN, WORK, end)))
+    assert table.text([one]).splitlines()[1].split()[1:3] == ["open", "crashes"]
+    assert table.total([one]) == "1 of 1 job passed, 1 of them with open crashes"
+    assert table.exit_code([one]) == 0
+
+
 def test_a_page_shows_what_failed_first_and_nothing_in_it_is_live() -> None:
     wrong = result(
         STORM, fold("r", log_lines(RUN, STORMED._replace(note="<b>|"), ended(1, "crash-1")))
