@@ -8,11 +8,21 @@ from collections.abc import Mapping
 from typing import Final
 
 from fuzzfarm.harness.protocol import last_input
+from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.targets.frontends.pytest.stored import test_of
 
 GOLDEN: Final = 0.618
 DEATHS: Final = 5
 """The number of processes that a test may kill before it is no longer scheduled."""
+
+
+def wanted(tests: tuple[str, ...], spec: Spec) -> tuple[str, ...]:
+    """Return the tests to run. The check of a fix keeps to those of the crash, if they exist."""
+    if not spec.checks_fix:
+        return tests
+    files = (file for folder in spec.seeds for file in pathlib.Path(folder).iterdir())
+    failed = {(test_of(file.read_bytes()) or "").partition("[")[0] for file in files}
+    return tuple(test for test in tests if test.partition("[")[0] in failed) or tests
 
 
 def ordered(tests: tuple[str, ...], job: str, killed: Mapping[str, int]) -> tuple[str, ...]:

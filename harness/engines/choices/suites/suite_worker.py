@@ -79,9 +79,8 @@ class SuiteEngine:
         self._is_counted = spec.deterministic or spec.executions >= 0
         self._around.is_time_limited = not self._is_counted
         self._around.finds_causes = True
-        self._tests = [
-            Tested(name) for name in suite_order.ordered(self._suite.tests, spec.job, deaths)
-        ]
+        wanted = suite_order.wanted(self._suite.tests, spec)
+        self._tests = [Tested(name) for name in suite_order.ordered(wanted, spec.job, deaths)]
         for test in self._tests:
             if self._suite.is_plain(test.name):
                 test.inner = InnerCalls(

@@ -120,7 +120,7 @@ class SuiteWorker:
         deaths = suite_order.deaths(context.folder)
         self._process = rounds.Process(context)
         self._expected = ExpectedFailures(context, suite, self._process.recorder)
-        names = suite_order.ordered(suite.tests, spec.job, deaths)
+        names = suite_order.ordered(suite_order.wanted(suite.tests, spec), spec.job, deaths)
         self._tests = {name: _Tested(name, has_died=name in deaths) for name in names}
         for name, test in self._tests.items():
             if deaths.get(name, 0) >= suite_order.DEATHS:
