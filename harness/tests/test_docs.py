@@ -37,7 +37,7 @@ OWN_CODE = ("pytest", "pyharness", "pyfunction", "gofuzz", "libfuzzer")
 BUILT_IN = [found for found in discover().found.values() if found.built_in]
 NOT_SETTINGS = {"name", "port", "project"}
 """Fields of settings that are not keys in `pyproject.toml`."""
-MAX_MANUAL_WORDS = 40_000
+MAX_MANUAL_WORDS = 20_000
 LEADING = re.compile(r"^(?:\$ |sudo |uv run (?:--all-extras )?|run: )+")
 WORKFLOW_COMMAND = re.compile(r"^\s*(?:- )?(?:run: )?(uv run .+)$", re.MULTILINE)
 
@@ -229,9 +229,9 @@ def test_every_target_has_a_page_with_the_same_layout(name: str) -> None:
 
 
 def test_the_manual_is_short() -> None:
-    """Words are counted as by `wc -w`, including code, tables and generated pages."""
-    pages = [page.read_text(encoding="utf-8") for page in (ROOT / "docs").rglob("*.md")]
-    words = sum(len(page.split()) for page in pages)
+    """Words are counted as by `wc -w`, including code and tables. The reference has no limit."""
+    pages = {*(ROOT / "docs").rglob("*.md")} - {*(ROOT / "docs/reference").rglob("*.md")}
+    words = sum(len(page.read_text(encoding="utf-8").split()) for page in pages)
     assert words < MAX_MANUAL_WORDS
 
 
