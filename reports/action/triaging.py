@@ -44,7 +44,7 @@ class Triage:
         """Replay the crashes that may be fixed, because closing an issue takes several replays."""
         if run.fixed_crashes:
             self._run("verify", *run.fixed_crashes)
-        # A run does not replay hangs, so their issues would stay open after the fix.
+        # A short run replays few hangs, so their issues would stay open after the fix.
         seen = {*run.new_crashes, *run.known_crashes, *run.flaky_crashes}
         hangs = [crash for crash in self._open() if crash.kind == "hang" and crash.id not in seen]
         if hangs:

@@ -116,6 +116,7 @@ def _lines(
     label = front_ends.named(crash.target).command_label
     runs = {run.partition(AS)[0] for run in crash.runs}
     finding = presenting.of_crash(crash, home_option(home))
+    further = {witness.data for witness in crash.witnesses} - {crash.data}
     is_own = not is_verbose and "://" in example.selection
     yield f"{crash.id}  {safe(crash.title)}"
     yield ""
@@ -125,6 +126,7 @@ def _lines(
         "kind": crash.kind,
         "state": f"{crash.state}{tried}",
         "last replay": crash.gap.reason if crash.gap else "",
+        "witnesses": counted(len(further), "further input") if further else "",
         "rules": ", ".join(crash.grounds.rules),
         "accepted": f"{accepted.reason} {accepted.upstream}".strip() if accepted else "",
         "aliases": ", ".join(crash.aliases),
