@@ -2,13 +2,20 @@
 
 from __future__ import annotations
 
+import pathlib
 from collections.abc import Iterable
 
 import hypothesis
 from hypothesis import stateful
 from hypothesis import strategies as st
 
+from fuzzfarm.harness.tests.verdicts.inputs.project import Kind
+from fuzzfarm.harness.tests.verdicts.inputs.session import InputSession
+from fuzzfarm.harness.tests.verdicts.layouts.session import LAYOUTS, LayoutSession
 from fuzzfarm.harness.tests.verdicts.session import Session, Step
+
+KINDS = (LAYOUTS, *(kind.value for kind in Kind))
+COMMANDS_IN_A_SESSION = 12
 
 
 class Maintainer(stateful.RuleBasedStateMachine):
@@ -47,11 +54,16 @@ class Maintainer(stateful.RuleBasedStateMachine):
         self.session.take(texts[int(fraction * len(texts))])
 
 
-def explore(session: Session, seed: int, commands: int) -> None:
+def start(kind: str, folder: pathlib.Path) -> Session:
+    """Return a new session of one of `KINDS`."""
+    return LayoutSession(folder) if kind == LAYOUTS else InputSession(folder, Kind(kind))
+
+
+def explore(session: Session, seed: int) -> None:
     """Run one example of the state machine, and leave its mismatches in the session."""
     settings = hypothesis.settings(
         max_examples=1,
-        stateful_step_count=commands + 1,
+        stateful_step_count=COMMANDS_IN_A_SESSION + 1,
         phases=[hypothesis.Phase.generate],
         database=None,
         deadline=None,

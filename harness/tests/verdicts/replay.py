@@ -6,12 +6,13 @@ import pathlib
 import sys
 import tempfile
 
-from fuzzfarm.harness.tests.verdicts.session import Session
+from fuzzfarm.harness.tests.verdicts.machine import start
 
 
 def main() -> int:
-    session = Session(pathlib.Path(tempfile.mkdtemp(prefix="verdicts-")))
-    for step in filter(None, map(str.strip, sys.stdin)):
+    kind, *steps = filter(None, map(str.strip, sys.stdin))
+    session = start(kind, pathlib.Path(tempfile.mkdtemp(prefix="verdicts-")))
+    for step in steps:
         session.take(step)
     print(*session.mismatches, sep="\n")
     print(f"The project is in {session.farm.project}, and its state in {session.farm.home}.")

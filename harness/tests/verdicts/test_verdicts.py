@@ -2,18 +2,19 @@
 
 from __future__ import annotations
 
-import collections
 import os
 import pathlib
-import time
 
 import pytest
 
+from fuzzfarm.harness.tests.verdicts.inputs.project import Kind
+from fuzzfarm.harness.tests.verdicts.inputs.session import InputSession
+from fuzzfarm.harness.tests.verdicts.layouts.session import LayoutSession
 from fuzzfarm.harness.tests.verdicts.machine import explore
+from fuzzfarm.harness.tests.verdicts.search import search
 from fuzzfarm.harness.tests.verdicts.session import Session
 
 COMMANDS = {"run", "diff", "gate", "keep", "accept", "undo", "verify"}
-COMMANDS_IN_A_SESSION = 12
 LIFE_OF_A_BUG = (
     *("add a bug to measure3", "gate", "diff --fail-on crashes", "commit", "run"),
     *("keep {crash}", "accept {crash}", "rename measure3 to weigh3", "gate"),
@@ -21,26 +22,62 @@ LIFE_OF_A_BUG = (
     *("commit", "add a bug to weigh3", "run"),
 )
 """Steps in which every command has something to decide. `{crash}` is the first stored crash."""
+CHANGING_INPUTS = {
+    Kind.CALLS: (
+        "break the count 1",
+        "run",
+        "fix the reported inputs",
+        "verify --json",
+        "replay {crash}",
+        "commit",
+        "break the count 3",
+        "gate",
+        "commit",
+        "rewrite the statement",
+        "gate",
+    ),
+    Kind.ASSERTION: (
+        "break the count 1",
+        "run",
+        "fix the reported inputs",
+        "reorder the strategy",
+        "verify",
+        "mark {crash}",
+        "commit",
+        "break the count 3",
+        "gate",
+    ),
+}
+
+
+def follow(session: Session, steps: tuple[str, ...]) -> None:
+    for step in steps:
+        session.take(step.format(crash=min(session.farm.crashes, default="")))
+    if session.mismatches:
+        pytest.fail("\n".join(session.mismatches), pytrace=False)
 
 
 @pytest.mark.integration
 def test_every_command_agrees_with_the_model_during_the_life_of_a_bug(
     tmp_path: pathlib.Path,
 ) -> None:
-    session = Session(tmp_path)
-    for step in LIFE_OF_A_BUG:
-        session.take(step.format(crash=min(session.model.stored, default="")))
-        if session.mismatches:
-            pytest.fail(session.mismatches[0], pytrace=False)
+    session = LayoutSession(tmp_path)
+    follow(session, LIFE_OF_A_BUG)
     assert set(session.counts) >= COMMANDS
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("kind", CHANGING_INPUTS)
+def test_verdicts_follow_the_failing_inputs(kind: Kind, tmp_path: pathlib.Path) -> None:
+    follow(InputSession(tmp_path, kind), CHANGING_INPUTS[kind])
 
 
 @pytest.mark.nightly
 def test_every_command_agrees_with_the_model_in_random_sessions(tmp_path: pathlib.Path) -> None:
     used: set[str] = set()
     for seed in (3, 5, 7):
-        session = Session(tmp_path / str(seed))
-        explore(session, seed, COMMANDS_IN_A_SESSION)
+        session = LayoutSession(tmp_path / str(seed))
+        explore(session, seed)
         if session.mismatches:
             pytest.fail(session.mismatches[0], pytrace=False)
         used.update(session.counts)
@@ -49,16 +86,6 @@ def test_every_command_agrees_with_the_model_in_random_sessions(tmp_path: pathli
 
 @pytest.mark.nightly
 def test_a_long_search_finds_no_mismatch(tmp_path: pathlib.Path) -> None:
-    deadline_s = time.monotonic() + 60 * float(os.environ.get("VERDICTS_MINUTES", "10"))
+    minutes = float(os.environ.get("VERDICTS_MINUTES", "10"))
     seed = int(os.environ.get("VERDICTS_SEED", "100"))
-    counts: collections.Counter[str] = collections.Counter()
-    mismatches = 0
-    while time.monotonic() < deadline_s:
-        session = Session(tmp_path / str(seed))
-        explore(session, seed, COMMANDS_IN_A_SESSION)
-        print(f"seed {seed}: {dict(session.counts)}", *session.mismatches, sep="\n", flush=True)
-        counts += session.counts
-        mismatches += len(session.mismatches)
-        seed += 1
-    print(f"in all: {dict(counts)}")
-    assert mismatches == 0, "the output has the steps of each mismatch"
+    assert search(tmp_path, minutes, seed) == 0, "the output has the steps of each mismatch"

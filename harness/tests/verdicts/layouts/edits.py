@@ -6,7 +6,13 @@ from collections.abc import Iterator
 from dataclasses import replace
 from typing import Any, NamedTuple
 
-from fuzzfarm.harness.tests.verdicts.project import Caller, Function, Layout, Module, Project
+from fuzzfarm.harness.tests.verdicts.layouts.project import (
+    Caller,
+    Function,
+    Layout,
+    Module,
+    Project,
+)
 
 MODULE_NAMES = (
     *("lab.core", "lab.words", "lab.parts.text", "lab._impl"),

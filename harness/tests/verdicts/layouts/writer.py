@@ -6,7 +6,7 @@ import pathlib
 import shutil
 import textwrap
 
-from fuzzfarm.harness.tests.verdicts.project import (
+from fuzzfarm.harness.tests.verdicts.layouts.project import (
     PACKAGE,
     STABLE_FUNCTION,
     Caller,
@@ -70,7 +70,6 @@ def write(project: Project, folder: pathlib.Path) -> None:
         if Caller.ENTRY in function.callers:
             settings += f'\n[[tool.fuzzfarm.functions]]\nname = "{project.public_name(number)}"\n'
     (folder / "pyproject.toml").write_text(settings)
-    (folder / ".gitignore").write_text("__pycache__/\n.hypothesis/\n")
 
 
 def _sources(project: Project) -> dict[str, str]:

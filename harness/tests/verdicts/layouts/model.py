@@ -9,13 +9,8 @@ import dataclasses
 import enum
 from collections.abc import Iterable
 
-from fuzzfarm.harness.tests.verdicts.project import FIRST, STABLE_FUNCTION, Caller, Project
-
-
-class State(enum.Enum):
-    OPEN = "open"
-    FIXED = "fixed"
-    REGRESSED = "regressed"
+from fuzzfarm.harness.tests.verdicts.layouts.project import FIRST, STABLE_FUNCTION, Caller, Project
+from fuzzfarm.harness.tests.verdicts.session import State
 
 
 class Replay(enum.Enum):
