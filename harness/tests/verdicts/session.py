@@ -13,8 +13,6 @@ from typing import NamedTuple
 
 from fuzzfarm.harness.tests.farm import Done, Farm, git
 
-BUDGET = ("--executions", "300", "--jobs", "1")
-
 
 class State(enum.Enum):
     OPEN = "open"

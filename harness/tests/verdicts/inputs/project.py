@@ -60,9 +60,12 @@ class Version:
 def create(kind: Kind, folder: pathlib.Path) -> None:
     """Write the project without a bug."""
     settings = '[project]\nname = "lab"\nversion = "1"\n'
-    if kind is not Kind.CALLS:
+    if kind is Kind.PROPERTY:
         # The gate would also call the package, which would hide a wrong verdict on the test.
-        settings += '\n[tool.fuzzfarm]\nignore = ["lab"]\n' if kind is Kind.PROPERTY else ""
+        settings += '\n[tool.fuzzfarm]\nignore = ["lab"]\n'
+    if kind is Kind.CALLS:
+        settings += '\n[[tool.fuzzfarm.functions]]\nname = "lab:price"\n'
+    else:
         (folder / "tests").mkdir()
         (folder / "tests/__init__.py").touch()
         (folder / TEST_FILE).write_text(_TEST)

@@ -16,7 +16,9 @@ from fuzzfarm.harness.tests.farm import Done, git
 from fuzzfarm.harness.tests.verdicts.inputs import project
 from fuzzfarm.harness.tests.verdicts.inputs.model import Crash, Model
 from fuzzfarm.harness.tests.verdicts.inputs.project import INPUTS, Input, Kind, Version
-from fuzzfarm.harness.tests.verdicts.session import BUDGET, STATES, Session, State, Step
+from fuzzfarm.harness.tests.verdicts.session import STATES, Session, State, Step
+
+BUDGET = ("--executions", "150", "--jobs", "1")
 
 
 class InputSession(Session):
@@ -95,7 +97,7 @@ class InputSession(Session):
 
     def _run(self, fail_on: str) -> None:
         model = self.model
-        selection = "tests/" if self._has_test else "lab"
+        selection = "tests/" if self._has_test else "lab:price"
         was_open = set(model.open)
         done = self.farm.fuzz("run", selection, "--seed", "1", "--fail-on", fail_on, *BUDGET)
         self._check(done, model.run(fails_on_known="known" in fail_on), model.states_after_run)

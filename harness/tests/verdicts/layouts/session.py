@@ -16,8 +16,9 @@ from fuzzfarm.harness.tests.verdicts.layouts import writer
 from fuzzfarm.harness.tests.verdicts.layouts.edits import possible_edits
 from fuzzfarm.harness.tests.verdicts.layouts.model import Crash, Model, Replay
 from fuzzfarm.harness.tests.verdicts.layouts.project import PACKAGE, Project
-from fuzzfarm.harness.tests.verdicts.session import BUDGET, STATES, Session, State, Step
+from fuzzfarm.harness.tests.verdicts.session import STATES, Session, State, Step
 
+BUDGET = ("--executions", "300", "--jobs", "1")
 LAYOUTS = "a package changes its layout"
 
 
