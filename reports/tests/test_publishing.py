@@ -51,6 +51,7 @@ UNPUBLISHED = {
     "reports/action/issue_numbers.py",
     "triage/decisions.py",
     "triage/export/function_calls.py",
+    "triage/export/observation.py",
 }
 """The modules that write only local state, names, numbers or finished packs."""
 

@@ -17,11 +17,20 @@ from fuzzfarm.targets.discovery.registry import Registry, discover
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage import damaged_folders
 from fuzzfarm.triage.crash_entry import entries
-from fuzzfarm.triage.export import junit, markdown, marks, patches, records, sarif
+from fuzzfarm.triage.export import (
+    diffs,
+    junit,
+    markdown,
+    marks,
+    observation,
+    patches,
+    records,
+    sarif,
+)
 from fuzzfarm.triage.export.cases import case_of
 from fuzzfarm.triage.export.closure import Library
 from fuzzfarm.triage.export.examples import Replayers
-from fuzzfarm.triage.export.standalone import file_name, pytest_file
+from fuzzfarm.triage.export.standalone import file_name, source_of
 from fuzzfarm.triage.text import safe
 
 FORMATS = ("pytest", "patch", "xfail", "json", "sarif", "junit", "markdown")
@@ -36,11 +45,12 @@ STDOUT = pathlib.Path("-")
 @click.option(
     "--output",
     "-o",
-    type=pathlib.Path,
-    default=STDOUT,
+    "destination",
+    default="-",
     metavar="FILE",
-    help="Write to FILE (default: -, which is stdout). For several pytest files, name a folder.",
+    help="Write to FILE (default: -, which is stdout). For pytest files, name a FOLDER/.",
 )
+@click.option("--no-run", is_flag=True, help="Do not run pytest files to check that they fail.")
 @click.option(
     "--state",
     "states",
@@ -56,7 +66,8 @@ STDOUT = pathlib.Path("-")
 def command(
     crash_ids: tuple[str, ...],
     form: str,
-    output: pathlib.Path,
+    destination: str,
+    no_run: bool,
     states: tuple[str, ...],
     home: pathlib.Path | None,
 ) -> int:
@@ -75,6 +86,9 @@ def command(
     fuzz them. The json format holds all data, and `triage import` reads it. The sarif format is
     SARIF 2.1.0 for code scanning, junit is XML for CI systems, and markdown is a page to read.
 
+    The test of an open crash is run once, in the sandbox. A warning on stderr reports if it does
+    not fail.
+
     SARIF omits fixed and accepted crashes, because GitHub would show them as open alerts. To
     include them, give their IDs, or --state fixed for the fixed ones. Damaged crash folders are
     reported on stderr.
@@ -82,10 +96,17 @@ def command(
     store = find_home(home or default_root())
     chosen = _chosen(store, crash_ids, states)
     registry = discover()
+    output = pathlib.Path(destination)
+    is_folder = destination.endswith(("/", "/.")) or (output != STDOUT and output.is_dir())
     if form == "pytest":
-        return _write_tests(chosen, registry, output, store) or damaged_folders.exit_code()
-    if output.is_dir():
-        raise FarmError(f"--output {output} is a folder: name a file for format {form}")
+        is_folder = is_folder or (output != STDOUT and len(chosen) > 1)
+        tests, code = _write_tests(chosen, registry, output, store, is_folder=is_folder)
+        if not no_run:
+            for warning in observation.warnings(tests, registry, store):
+                _warn(warning)
+        return code or damaged_folders.exit_code()
+    if is_folder:
+        raise FarmError(f"--output {destination} is a folder: name a file for format {form}")
     if form == "patch":
         return _write_patch(chosen, registry, output, store) or damaged_folders.exit_code()
     if form == "xfail":
@@ -135,8 +156,10 @@ def _without_secret_inputs(chosen: list[Crash]) -> list[Crash]:
     return [crash for crash in chosen if not crash.example.has_secret]
 
 
-def _write_tests(chosen: list[Crash], registry: Registry, output: pathlib.Path, store: Home) -> int:
-    """Write a test file for each crash and return the exit code.
+def _write_tests(
+    chosen: list[Crash], registry: Registry, output: pathlib.Path, store: Home, *, is_folder: bool
+) -> tuple[list[observation.Exported], int]:
+    """Write a test file for each crash, and return the tests and the exit code.
 
     A crash that cannot be exported makes the exit code 2, but does not stop the others.
     """
@@ -144,33 +167,41 @@ def _write_tests(chosen: list[Crash], registry: Registry, output: pathlib.Path, 
         raise FarmError(
             "there is no crash to export as a test: `triage list` shows the stored crashes"
         )
-    into_folder = output != STDOUT and (len(chosen) > 1 or output.is_dir())
-    if not into_folder:
+    if not is_folder:
         if len(chosen) > 1:
             raise FarmError(
                 f"{len(chosen)} tests do not fit into one file: name a folder with --output, "
                 "or give one crash ID"
             )
-        _write(output, pytest_file(chosen[0], registry, home=store))
-        return 0
-    code, library = 0, Library()
-    replayers = click.get_current_context().with_resource(Replayers())
+        case = case_of(chosen[0], registry, store)
+        _write(output, source := source_of(case))
+        if output != STDOUT and not output.suffix and output.is_file() and not output.is_symlink():
+            _warn(f"pytest does not collect the file {output}: end the name with .py, or with /")
+        return [observation.Exported(case, source)], 0
+    tests, code, library = [], 0, Library()
     try:
         output.mkdir(parents=True, exist_ok=True)
     except OSError as error:
         raise FarmError(
             f"--output {output} cannot be created: {error.strerror}: name a folder"
         ) from error
-    for crash in chosen:
-        path = output / file_name(crash)
-        try:
-            _write(path, pytest_file(crash, registry, library, store, replayers))
-        except FarmError as error:
-            click.echo(f"triage: {safe(str(error))}", err=True)
-            code = error.exit_code
-        else:
-            click.echo(path)
-    return code
+    with Replayers() as replayers:
+        for crash in chosen:
+            path = output / file_name(crash)
+            try:
+                case = case_of(crash, registry, store, replayers)
+                _write(path, source := source_of(case, library))
+            except FarmError as error:
+                click.echo(f"triage: {safe(str(error))}", err=True)
+                code = error.exit_code
+            else:
+                click.echo(path)
+                tests.append(observation.Exported(case, source))
+    return tests, code
+
+
+def _warn(text: str) -> None:
+    click.echo(f"warning: {safe(text)}", err=True)
 
 
 def _write_patch(chosen: list[Crash], registry: Registry, output: pathlib.Path, store: Home) -> int:
@@ -186,7 +217,12 @@ def _write_patch(chosen: list[Crash], registry: Registry, output: pathlib.Path, 
         reasons = ["it is not a failure of a Hypothesis test in a pytest suite"]
         if case.is_of_suite:
             reasons = [patches.obstacle(example, root) for example in case.examples]
-            examples += [each for each, why in zip(case.examples, reasons, strict=True) if not why]
+            added = [each for each, why in zip(case.examples, reasons, strict=True) if not why]
+            examples += added
+            has_failed = any(example.has_failed for example in added)
+            problem = observation.unreliability(crash, has_failed=has_failed)
+            if added and crash.is_open and problem:
+                _warn(f"the example of {crash.id} {problem}")
         for reason in dict.fromkeys(filter(None, reasons)):
             problems.append(f"{crash.id} has no patch, because {reason}: use --format pytest")
     for problem in problems:
@@ -230,10 +266,13 @@ def _write_marks(chosen: list[Crash], output: pathlib.Path) -> int:
 
 
 def _write(output: pathlib.Path, text: str | bytes) -> None:
-    """Write the text to stdout, a device or a pipe, or replace a regular file atomically."""
+    """Write a text or a patch to stdout, a device or a pipe, or replace a file atomically."""
     data = text.encode("utf-8") if isinstance(text, str) else text
     if output == STDOUT:
-        click.echo(data, nl=False)
+        if isinstance(text, bytes):
+            diffs.print_patch(text)
+        else:
+            click.echo(data, nl=False)
         return
     try:
         path = output.resolve()

@@ -109,12 +109,7 @@ def case_of(
     crash: Crash, registry: Registry, home: Home | None, shared: Replayers | None = None
 ) -> Case:
     """Return what the test of a crash runs. Raise FarmError if it cannot be exported."""
-    if crash.example.has_secret:
-        raise FarmError(
-            f"{crash.id} cannot be exported as a test, because its input contains a secret: "
-            "replay it with "
-            f"'fuzz replay {crash.id}'"
-        )
+    _require_usable_input(crash)
     pattern = parse(crash.example.selection)
     found = registry.found.get(pattern.target)
     if found is None:
@@ -162,6 +157,20 @@ def case_of(
     if found.built_in and pattern.subject == server_subjects.APPLICATION and subject.describe:
         server = application_entry(pattern.argument)
     return Case(crash, pattern, found, cast("Fuzz | Wire", check), subject, server=server)
+
+
+def _require_usable_input(crash: Crash) -> None:
+    if crash.kind == "leak":
+        raise FarmError(
+            f"{crash.id} is a leak, which a single execution cannot show: use "
+            f"`triage keep {crash.id}`, so that every run checks it"
+        )
+    if crash.example.has_secret:
+        raise FarmError(
+            f"{crash.id} cannot be exported as a test, because its input contains a secret: "
+            "replay it with "
+            f"'fuzz replay {crash.id}'"
+        )
 
 
 def _with_examples(case: Case, registry: Registry, home: Home, shared: Replayers | None) -> Case:

@@ -30,6 +30,8 @@ class Example(NamedTuple):
     log: Log
     site: Site
     steps: tuple[Step, ...] | None
+    has_failed: bool
+    """Whether the replay failed."""
 
     @property
     def modules(self) -> set[str]:
@@ -85,7 +87,8 @@ def _example(crash: Crash, replayer: ForkReplayer, data: bytes) -> Example:
         is_written = rebuilt.fingerprint == outcome.fingerprint and not _why_not_run(rebuilt)
     if not is_written and log.report.is_rebuilt:
         raise not_exportable(crash, "the test changed, and a value has no source code")
-    return Example(data, log, log.site, meaning.steps if is_written else None)
+    steps = meaning.steps if is_written else None
+    return Example(data, log, log.site, steps, has_failed=outcome.failure is not None)
 
 
 def _why_not_run(outcome: Outcome) -> str:

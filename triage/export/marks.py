@@ -17,11 +17,12 @@ from typing import Final, NamedTuple
 from fuzzfarm.harness.crashes import regressions
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.targets.toolkit import front_ends, input_sequences
+from fuzzfarm.triage.export.diffs import difference
 from fuzzfarm.triage.export.examples import call
 from fuzzfarm.triage.export.source_edits import (
     Function,
     Names,
-    difference,
+    first_line,
     lines_of,
     with_insertions,
 )
@@ -87,7 +88,7 @@ def with_marks(source: bytes, marks: Sequence[Mark]) -> bytes:
             missing[node].append(mark)
     if not missing:
         return source
-    names = Names(tree, min(map(_first_line, missing)), "")
+    names = Names(tree, min(map(first_line, missing)), "")
     xfail = f"{names.of_module('pytest')}.mark.xfail"
     inserted: dict[int, list[str]] = collections.defaultdict(list)
     for node, of_node in missing.items():
@@ -159,9 +160,3 @@ def _existing_marks(tree: ast.Module, node: ast.stmt, test: str) -> list[str]:
         calls = (ast.unparse(other) for other in _statements(tree) if isinstance(other, ast.Expr))
         texts = [text for text in calls if text.endswith(f"({_names_in(test)[0]})")]
     return [text for text in texts if re.search(r"\bxfail\(", text)]
-
-
-def _first_line(node: ast.stmt) -> int:
-    if isinstance(node, Function | ast.ClassDef) and node.decorator_list:
-        return node.decorator_list[0].lineno
-    return node.lineno

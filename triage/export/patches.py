@@ -16,11 +16,11 @@ from typing import NamedTuple
 from fuzzfarm.harness.failures.meaning import Value
 from fuzzfarm.harness.failures.ownership import INSTALLED_FILE
 from fuzzfarm.triage.export import printable
+from fuzzfarm.triage.export.diffs import difference
 from fuzzfarm.triage.export.examples import Example, call
 from fuzzfarm.triage.export.source_edits import (
     Function,
     Names,
-    difference,
     lines_of,
     with_insertions,
 )

@@ -18,15 +18,24 @@ from fuzzfarm.harness.failures.meaning import Step
 from fuzzfarm.harness.protocol.case_log import RuleCall, Site
 from fuzzfarm.targets.support.stored_choices import bound_of
 from fuzzfarm.targets.toolkit.kinds import Check
-from fuzzfarm.triage.export import isolated
+from fuzzfarm.triage.export import isolated, original_files
 from fuzzfarm.triage.export.cases import Case
 from fuzzfarm.triage.export.closure import Closure
 from fuzzfarm.triage.export.examples import Example, call, keywords, not_exportable
 from fuzzfarm.triage.export.literals import in_docstring
 
 _STANDARD: Final = (
-    *("contextlib", "functools", "inspect", "multiprocessing", "pathlib", "resource", "runpy"),
-    *("sys", "unittest.mock"),
+    "contextlib",
+    "functools",
+    "importlib.util",
+    "inspect",
+    "multiprocessing",
+    "pathlib",
+    "resource",
+    "runpy",
+    "sys",
+    "types",
+    "unittest.mock",
 )
 _FROM_HYPOTHESIS: Final = (
     "from hypothesis import HealthCheck, Phase, given, settings",
@@ -34,30 +43,29 @@ _FROM_HYPOTHESIS: Final = (
 )
 _SEARCH: Final = """\
 # The original tests are imported from the project around this file or the working directory.
-FOLDERS = (*pathlib.Path(__file__).resolve().parents, pathlib.Path.cwd())
+FOLDERS = (*pathlib.Path(__file__).resolve().parents, pathlib.Path.cwd(){root})
 ROOT = next((it for it in FOLDERS if (it / {marker!r}).exists()), FOLDERS[-1])
 sys.path[:0] = [str(ROOT / name) for name in {names!r}]"""
 
 
 def suite_parts(crash: Crash, check: Check, examples: Sequence[Example]) -> list[str]:
     """Return the top-level statements of a file with one test for each example."""
+    originals, examples = original_files.with_variables(examples)
     tests = []
     for number, example in enumerate(examples, 1):
         name = crash.id.replace("-", "_") + (f"_{number}" if len(examples) > 1 else "")
         tests.append(_test(crash, check, example, name))
     sites = [example.site for example in examples]
     folders = (os.path.relpath(folder, site.root) for site in sites for folder in site.folders)
-    marker = examples[0].log.report.test.partition("::")[0]
-    search = _SEARCH.format(marker=marker, names=list(dict.fromkeys(folders)))
-    search += "".join(
-        f"\nif {module!r} not in sys.modules:\n    pytest.register_assert_rewrite({module!r})"
-        for module in sorted({site.module for site in sites})
-    )
+    marker = original_files.file_of(examples[0])
+    to_root = os.path.relpath(sites[0].root)
+    root = "" if to_root == os.curdir else f", pathlib.Path({to_root!r}).resolve()"
+    search = _SEARCH.format(marker=marker, root=root, names=list(dict.fromkeys(folders)))
     modules = {name for each in examples for name in (*each.modules, *each.site.modules)}
     own = "\n".join(f"import {module}  # noqa: E402" for module in sorted(modules))
     fixtures = "\n".join(dict.fromkeys(line for site in sites for line in _fixtures(site)))
-    imports, helpers = _support("\n".join([search, fixtures, *tests]))
-    return [imports, search, own, *helpers, *filter(None, [fixtures]), *tests]
+    imports, helpers = _support("\n".join([search, *originals, fixtures, *tests]))
+    return [*filter(None, [imports, search, *helpers, "\n".join(originals), own, fixtures, *tests])]
 
 
 def calls_of_check(case: Case, closure: Closure, calls: isolated.Calls) -> isolated.Calls:

@@ -1,10 +1,10 @@
-"""Inserts lines and imports into a module's source, and writes the change as a diff."""
+"""Inserts lines and imports into a module's source, and leaves all other bytes alone."""
 
 from __future__ import annotations
 
 import ast
 import builtins
-import difflib
+import codecs
 import io
 import tokenize
 from collections.abc import Mapping, Sequence
@@ -21,25 +21,28 @@ def lines_of(source: bytes) -> list[str]:
 
 def with_insertions(source: bytes, inserted: Mapping[int, Sequence[str]]) -> bytes:
     """Return a module with new texts after the lines of these numbers."""
-    lines = lines_of(source)
-    newline = "\r\n" if lines[0].endswith("\r\n") else "\n"
-    if len(lines) in inserted and not lines[-1].endswith("\n"):
+    mark = codecs.BOM_UTF8 if source.startswith(codecs.BOM_UTF8) else b""
+    encoding = _encoding(source).removesuffix("-sig")
+    # Decoding and encoding a line may change its bytes, as in Windows-932.
+    lines = source.removeprefix(mark).splitlines(keepends=True)
+    newline = lines[0].removeprefix(lines[0].rstrip(b"\r\n")) or b"\n"
+    if len(lines) in inserted and not lines[-1].endswith((b"\r", b"\n")):
         lines[-1] += newline
     for index in sorted(inserted, reverse=True):
-        lines[index:index] = [f"{text}\n".replace("\n", newline) for text in inserted[index]]
-    return "".join(lines).encode(_encoding(source), "backslashreplace")
+        added = "".join(f"{text}\n" for text in inserted[index])
+        lines.insert(index, added.encode(encoding, "backslashreplace").replace(b"\n", newline))
+    return mark + b"".join(lines)
+
+
+def first_line(node: ast.stmt) -> int:
+    """Return the number of the line in which a statement begins, including its decorators."""
+    if isinstance(node, Function | ast.ClassDef) and node.decorator_list:
+        return node.decorator_list[0].lineno
+    return node.lineno
 
 
 def _encoding(source: bytes) -> str:
-    return tokenize.detect_encoding(io.BytesIO(source).readline)[0]
-
-
-def difference(name: bytes, old: bytes, new: bytes) -> bytes:
-    """Return the unified diff of one file."""
-    before, after = (io.BytesIO(content).readlines() for content in (old, new))
-    lines = difflib.diff_bytes(difflib.unified_diff, before, after, b"a/" + name, b"b/" + name)
-    unfinished = b"\n\\ No newline at end of file\n"
-    return b"".join(line if line.endswith(b"\n") else line + unfinished for line in lines)
+    return tokenize.detect_encoding(iter(source.splitlines(keepends=True)).__next__)[0]
 
 
 class Names(ast.NodeTransformer):
@@ -52,8 +55,10 @@ class Names(ast.NodeTransformer):
         self._taken: set[str] = set()
         self.needed: set[str] = set()
         """The import statements to add."""
-        self.end = (tree.body[0].end_lineno or 0) if ast.get_docstring(tree) else 0
-        """The line after which they belong."""
+        self.end = first_line(tree.body[0]) - 1
+        """The line after which they belong. A comment with the encoding has to stay at the top."""
+        if ast.get_docstring(tree):
+            self.end = tree.body[0].end_lineno or 0
         for node in tree.body:
             if isinstance(node, Function | ast.ClassDef):
                 self._taken.add(node.name)

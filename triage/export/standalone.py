@@ -43,7 +43,6 @@ from fuzzfarm.triage.export import (
 from fuzzfarm.triage.export.cases import Case, case_of
 from fuzzfarm.triage.export.closure import Closure, Library
 from fuzzfarm.triage.export.dependencies import below
-from fuzzfarm.triage.export.examples import Replayers
 from fuzzfarm.triage.export.literals import as_docstring, in_docstring, is_packed, of_bytes
 from fuzzfarm.triage.export.statements import Import
 
@@ -58,7 +57,6 @@ def pytest_file(
     registry: Registry,
     library: Library | None = None,
     home: Home | None = None,
-    replayers: Replayers | None = None,
 ) -> str:
     """Return the source of a test file for `crash`, whose target is in `registry`.
 
@@ -68,20 +66,18 @@ def pytest_file(
     """
     if described := os.environ.get(DESCRIPTIONS):
         return descriptions.recorded_test(pathlib.Path(described), crash.id)
-    if crash.kind == "leak":
-        raise FarmError(
-            f"{crash.id} is a leak, which a single execution cannot show: use `triage keep "
-            f"{crash.id}`, "
-            "so that every run checks it"
-        )
-    case = case_of(crash, registry, home, replayers)
+    return source_of(case_of(crash, registry, home), library)
+
+
+def source_of(case: Case, library: Library | None = None) -> str:
+    """Return the source of the test file for a case, like `pytest_file`."""
     if case.is_of_suite:
         return _of_suite(case)
     wanted = tuple(map(_start, case.references))
     closure = (library or Library()).closure(_roots(case), wanted)
     if case.call and not case.is_isolated:
         parts = [_docstring(case, closure), *case.call.top, _function(case, case.call.body)]
-        _require_python(crash, source := published(_joined(parts)), source)
+        _require_python(case.crash, source := published(_joined(parts)), source)
         return printable.python(source)
     return _with_copied_code(case, closure)
 

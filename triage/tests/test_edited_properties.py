@@ -106,7 +106,7 @@ def test_verdicts_and_exported_tests_follow_the_fix_and_not_the_edits(farm):
     assert shown["A shelf returns its numbers."] == ([], ["state = Shelf()"])
 
     done = farm.triage("export", "--format", "pytest", "-o", "exported")
-    assert done.code == 0, done.stderr
+    assert (done.code, done.stderr) == (0, "")
     texts = [path.read_text() for path in farm.project.glob("exported/*.py")]
     assert sum("with_choices" in text for text in texts) == 1
     assert f"\n{TESTS} failed in" in plain_pytest(farm, "exported")

@@ -32,7 +32,7 @@ def export(capsys: pytest.CaptureFixture[str]) -> Export:
     """Return a function that runs `triage export` and returns its exit code, stdout and stderr."""
 
     def ran(*args: str) -> tuple[int, str, str]:
-        code = exit_status.run(command, args)
+        code = exit_status.run(command, ["--no-run", *args])  # the crashes here are made up
         shown = capsys.readouterr()
         return code, shown.out, shown.err
 
@@ -123,6 +123,13 @@ def test_several_tests_go_into_a_folder(home: Home, export: Export) -> None:
     assert (code, out, err) == (0, f"tests/test_{one.id.replace('-', '_')}.py\n", "")
 
 
+def test_a_slash_makes_a_folder_for_a_single_test(home: Home, export: Export) -> None:
+    name = f"new/test_{stored(home).id.replace('-', '_')}.py"
+    assert export("--format", "pytest", "-o", "new/") == (0, f"{name}\n", "")
+    assert pathlib.Path(name).is_file()
+    assert "pytest does not collect" in export("--format", "pytest", "-o", "other")[2]
+
+
 def test_a_damaged_crash_is_named(home: Home, export: Export) -> None:
     """The rest is exported, as `triage list` would show it."""
     good, bad = stored(home), stored(home, "odd")
@@ -145,6 +152,7 @@ def test_mistakes_are_one_line(home: Home, export: Export) -> None:
         (["--format", "pytest"], "2 tests do not fit into one file"),
         (["--format", "pytest", "--state", "fixed"], "there is no crash to export as a test"),
         (["--format", "json", "-o", "absent/x.json"], "cannot be written: No such file"),
+        (["--format", "json", "-o", "new/"], "is a folder: name a file"),
         (["--format", "json", "-o", "home"], "is a folder: name a file"),
         (["--format", "pytest", "-o", os.devnull], "cannot be created: File exists"),
         (["--format", "json", "--home", "/nowhere/at/all"], "cannot be read"),

@@ -52,7 +52,15 @@ def test_tests_of_one_check_share_their_code(
         store.record(home, one)
     parsed, listed = counted(ast, "parse"), counted(importlib.metadata, "packages_distributions")
     code, out, err = ran(
-        capsys, "export", "--home", home.root, "--format", "pytest", "--output", tmp_path / "tests"
+        capsys,
+        "export",
+        "--home",
+        home.root,
+        "--format",
+        "pytest",
+        "--no-run",
+        "--output",
+        tmp_path / "tests",
     )
     assert (code, len(out.splitlines())) == (0, MANY), err
     assert parsed

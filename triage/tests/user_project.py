@@ -44,6 +44,7 @@ def exported_test(farm: Farm, crash: str) -> Callable[[], str]:
     file.parent.mkdir(exist_ok=True)
     done = farm.triage("export", crash, "--format", "pytest", "-o", str(file))
     assert done.code == 0, done.stderr
+    assert "warning: the test" not in done.stderr
     lines = [line.strip() for line in file.read_text(encoding="utf-8").splitlines()]
     assert "def embedded" in "".join(lines) or not any(
         line.startswith(("import fuzzfarm", "from fuzzfarm")) for line in lines

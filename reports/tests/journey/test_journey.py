@@ -141,7 +141,7 @@ def test_export_pytest(project):
     command = f"triage export {project.crash} --format pytest -o ../test_exported.py"
     if is_rejected(project, "export_pytest", command):
         return
-    project.type(command)
+    assert "warning: the test" not in project.type(command).stderr
     test = "python -m pytest -p no:cacheprovider ../test_exported.py"
     failed = project.type(test, 1).stdout
     assert ("1 failed" in failed, project.row.title.split()[0] in failed) == (True, True)

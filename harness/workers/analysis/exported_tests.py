@@ -1,0 +1,190 @@
+"""Runs exported test files in the sandbox of their job, each in a process of its own.
+
+The arguments are a specification file with their paths, and `Options` as JSON.
+"""
+
+from __future__ import annotations
+
+import enum
+import json
+import multiprocessing
+import os
+import pathlib
+import sys
+import traceback
+import types
+from collections.abc import Iterator
+from typing import Any, Final, NamedTuple
+
+from fuzzfarm.harness.protocol import answers
+from fuzzfarm.harness.protocol.spec import Spec, read
+from fuzzfarm.harness.workers import confinement, limits
+from fuzzfarm.targets.support import descriptors
+
+PASSING_CODES: Final = (42, 43)
+"""The exit codes of its own process with which a test passes."""
+
+
+class Style(enum.StrEnum):
+    """The way to run a file. Only the tests of a suite need pytest to be installed."""
+
+    SUITE = enum.auto()
+    FUNCTION = enum.auto()
+    PROGRAM = enum.auto()
+    """The test starts its own file. A new interpreter would lack the sandbox's guard."""
+
+
+class Options(NamedTuple):
+    """The way in which each of the files is run."""
+
+    style: Style
+    limit_s: float
+    memory_mib: int
+    has_generated_calls: bool
+    original: str
+    """A file of the suite, from which pytest finds its configuration."""
+
+
+class Ending(enum.StrEnum):
+    """The outcome of a test. A file has the first of these that any of its tests has."""
+
+    FAILED = enum.auto()
+    DIED = enum.auto()
+    UNKNOWN = enum.auto()
+    BROKEN = enum.auto()
+    SKIPPED = enum.auto()
+    PASSED = enum.auto()
+
+
+class Result(NamedTuple):
+    """An outcome, with one line about its cause and the traceback."""
+
+    ending: Ending
+    reason: str = ""
+    trace: str = ""
+
+
+def main(arguments: list[str]) -> int:
+    """Answer with the `Result` of each file."""
+    limits.die_with_parent()
+    limits.no_core_file()
+    spec, (style, *others) = read(pathlib.Path(arguments[0])), json.loads(arguments[1])
+    options = Options(Style(style), *others)
+    limits.configure(spec.memory_limit)
+    # `python -m pytest` would find the modules in the working directory, too.
+    sys.path += [*spec.sys_path, str(pathlib.Path.cwd())]
+    confinement.begin_loading(spec)
+    if options.style is Style.SUITE:
+        import hypothesis  # noqa: F401 - the forks share these imports
+        import pytest  # noqa: F401
+    results = []
+    for number, file in enumerate(spec.inputs):
+        folder = pathlib.Path(spec.folder, f"result-{number}")
+        folder.mkdir()
+        process = multiprocessing.get_context("fork").Process(
+            target=_answer, args=(spec, options, file, folder)
+        )
+        process.start()
+        process.join(options.limit_s)
+        results.append(_result_of(process.exitcode, folder, options.limit_s))
+        process.kill()
+        process.join()
+    answers.write(pathlib.Path(spec.folder), {"results": results})
+    return 0
+
+
+def _result_of(exit_code: int | None, folder: pathlib.Path, limit_s: float) -> Result:
+    if answer := answers.read(folder):
+        return Result(**answer)
+    if exit_code is None:
+        return Result(Ending.UNKNOWN, f"it was still running after {limit_s:g} s")
+    return Result(Ending.PASSED if exit_code in PASSING_CODES else Ending.DIED)
+
+
+def _answer(spec: Spec, options: Options, file: str, folder: pathlib.Path) -> None:
+    limits.die_with_parent()
+    # A server that the test leaves behind would keep the command's pipes open.
+    descriptors.discard(sys.stdout.fileno())
+    descriptors.discard(sys.stderr.fileno())
+    confinement.begin_executing(spec, folder)
+    limits.limit_unwatched_memory(options.memory_mib)
+    run = _run_pytest if options.style is Style.SUITE else _run_file
+    try:
+        result = run(file, options)
+    except BaseException as error:  # importing the code under test may raise anything
+        result = _of_error(error, Ending.BROKEN)
+    answers.write(folder, result._asdict())
+    os._exit(0)  # the test's threads must not delay the end
+
+
+def _run_file(file: str, options: Options) -> Result:
+    sys.argv = [file]
+    module = types.ModuleType(pathlib.Path(file).stem)
+    module.__file__ = file
+    sys.modules[module.__name__] = module
+    exec(compile(pathlib.Path(file).read_bytes(), file, "exec"), vars(module))
+    if options.has_generated_calls:
+        confinement.forbid_programs()
+    try:
+        getattr(module, "main" if options.style is Style.PROGRAM else module.__name__)()
+    except BaseException as error:  # a hang and pytest's skip are no `Exception`
+        return _of_error(error, Ending.FAILED)
+    return Result(Ending.PASSED)
+
+
+def _of_error(error: BaseException, ending: Ending) -> Result:
+    if blocked := confinement.blocked_attempt(error):
+        return Result(Ending.UNKNOWN, blocked)
+    name, message = type(error).__name__, str(error).strip().partition("\n")[0]
+    if name in ("Skipped", "SkipTest", "XFailed"):
+        return Result(Ending.SKIPPED, message)
+    return Result(ending, f"{name}: {message}", "".join(traceback.format_exception(error)))
+
+
+def _run_pytest(file: str, options: Options) -> Result:
+    """Run a file with the project's configuration, as if pytest had found it there."""
+    import pytest
+
+    from fuzzfarm.targets.frontends.pytest import plugins
+    from fuzzfarm.targets.frontends.pytest.watcher import keep_quiet
+
+    results: list[Result] = []
+
+    class Observer:
+        @pytest.hookimpl(hookwrapper=True)
+        def pytest_load_initial_conftests(self, early_config: Any) -> Iterator[None]:
+            keep_quiet(early_config.known_args_namespace)
+            yield
+
+        @pytest.hookimpl(hookwrapper=True)
+        def pytest_cmdline_main(self, config: Any) -> Iterator[None]:
+            keep_quiet(config.option)
+            config.option.xmlpath = None  # the project's own report must stay
+            config.args = [file]
+            yield
+
+        def pytest_exception_interact(self, call: Any) -> None:
+            if call.when == "collect":
+                error = call.excinfo.value
+                results.append(_of_error(error.__cause__ or error, Ending.BROKEN))
+
+        @pytest.hookimpl(tryfirst=True)
+        def pytest_runtest_makereport(self, item: Any, call: Any) -> None:
+            # The errors of a unittest case reach `call` only later.
+            caught = next(iter(getattr(item, "_excinfo", None) or ()), call.excinfo)
+            if caught:
+                ending = Ending.BROKEN if call.when == "setup" else Ending.FAILED
+                results.append(_of_error(caught.value, ending))
+            elif call.when == "call":
+                results.append(Result(Ending.PASSED))
+
+    arguments = [
+        options.original,
+        *plugins.unwanted(),
+        "--tb=no",
+        f"--override-ini=cache_dir={pathlib.Path(file).with_name('cache')}",
+        "-Wignore:Module already imported:pytest.PytestAssertRewriteWarning",
+    ]
+    code = pytest.main(arguments, [Observer()])
+    nothing = Result(Ending.UNKNOWN, f"pytest ran no test, and exited with code {int(code)}")
+    return min(results, key=lambda result: list(Ending).index(result.ending), default=nothing)
