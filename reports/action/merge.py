@@ -81,7 +81,8 @@ def _combine(inputs: ActionInputs, home: Home, states: list[pathlib.Path]) -> in
     option = ("--home", str(home.root))
     codes = []
     if stored := [str(state) for state in states if artifacts.has_results(state)]:
-        codes.append(follow("triage", "import", *stored, *option)[0])
+        # This job replays nothing, but the gates that restore its state need the stored values.
+        codes.append(follow("triage", "import", "--trusted", *stored, *option)[0])
     for state in states:
         privacy.add_records(state, inputs.kept)
         corpus = state / "corpus"

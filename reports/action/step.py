@@ -139,7 +139,8 @@ def _restore(
     if states := [
         str(state) for state in (inputs.kept, inputs.missed) if artifacts.has_results(state)
     ]:
-        code, error = follow("triage", "import", *states, "--home", str(inputs.home))
+        # The state comes from this branch or its base, whose code this job runs anyway.
+        code, error = follow("triage", "import", "--trusted", *states, "--home", str(inputs.home))
         if code:
             github.warn(f"a part of the saved crashes and event logs was not restored: {error}")
     if inputs.missed.is_dir():

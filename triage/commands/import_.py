@@ -54,6 +54,11 @@ ABANDONED_AFTER_S = 24 * 3600.0
     help="Extract at most this many MiB from all archives together.",
 )
 @click.option(
+    "--trusted",
+    is_flag=True,
+    help="Keep stored objects, which replays rebuild by running code from PATH.",
+)
+@click.option(
     "--home",
     type=pathlib.Path,
     help="Use this state directory (default: $FUZZ_HOME, or else .fuzz).",
@@ -65,6 +70,7 @@ def command(
     paths: tuple[pathlib.Path, ...],
     on: str | None,
     max_mib: int,
+    trusted: bool,
     home: pathlib.Path | None,
     as_json: bool,
 ) -> int:
@@ -93,7 +99,7 @@ def command(
     store, registry = open_home(home or default_root()), discover()
     job = job_of(on, registry, store) if on else None
     with _scratch(store) as folder:
-        intake = Intake(store, registry, folder, Budget(max_mib << 20))
+        intake = Intake(store, registry, folder, Budget(max_mib << 20), is_trusted=trusted)
         for path in paths:
             intake.take(path, as_input=job is not None)
         if job is not None:

@@ -59,14 +59,24 @@ class Account:
 
 
 class Intake:
-    """One import into the state directory `home`, with a scratch folder and a size budget."""
+    """One import into the state directory `home`, with a scratch folder and a size budget.
+
+    Stored values that are rebuilt by running code are imported only if the source `is_trusted`.
+    """
 
     def __init__(
-        self, home: Home, registry: Registry, scratch: pathlib.Path, budget: Budget
+        self,
+        home: Home,
+        registry: Registry,
+        scratch: pathlib.Path,
+        budget: Budget,
+        *,
+        is_trusted: bool,
     ) -> None:
         self.account = Account()
         self._registry = registry
         self._home = home
+        self._is_trusted = is_trusted
         self._unpacker = Unpacker(scratch, budget)
         self._rulings: dict[str, Rulings] = {}
         self._inputs: list[Entry] = []
@@ -210,7 +220,7 @@ class Intake:
         if isinstance(crash, Refused):
             self.account.refused.append(crash)
             return None
-        return self._merged(crash)
+        return self._merged(crash if self._is_trusted else stored.screened(crash))
 
     def _merged(self, crash: Crash) -> Crash:
         """Merge a crash into the state directory, and return the result."""

@@ -69,19 +69,19 @@ def _read(content: Mapping[str, bytes], name: str, label: str) -> Crash | Refuse
     """Parse the contents of a crash folder that is called `name`."""
     found = crash_folder.parse(name, content)
     if isinstance(found, Crash):
-        found = _without_code(found)
         return merge(found, found)  # merging with itself sorts every list
     return Refused(label, found.reason)
 
 
-def _without_code(found: Crash) -> Crash:
+def screened(found: Crash) -> Crash:
     """Remove the stored values that a replay would have to rebuild by running foreign code."""
     example = dataclasses.replace(found.example, failure=without_code(found.example.failure))
     samples = tuple(
         dataclasses.replace(sample, failure=sample.failure and without_code(sample.failure))
         for sample in found.samples
     )
-    return dataclasses.replace(found, example=example, samples=samples)
+    found = dataclasses.replace(found, example=example, samples=samples)
+    return merge(found, found)
 
 
 def exported(entry: Entry) -> Iterator[Crash | Refused] | None:
