@@ -9,11 +9,13 @@ from fuzzfarm.harness.failures.meaning import Meaning
 from fuzzfarm.harness.jobs.replay import Outcome
 from fuzzfarm.targets.toolkit.caveats import Caveat, Kind
 
-_REBUILT: Final = "# The test has changed, so it ran on the stored values:"
+_REBUILT: Final = "# The test or Hypothesis has changed, so the test ran on the stored values:"
 
 
 def has_changed(stored: Meaning, outcome: Outcome) -> bool:
     """Return whether the test must run on the stored values, given the outcome of the choices."""
+    if outcome.refused is not None and stored.steps and not outcome.is_blocked:
+        return True  # this version of Hypothesis may be unable to read the choices
     if outcome.log is None:
         return False
     seen = outcome.log.report.meaning or Meaning()

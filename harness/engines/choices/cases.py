@@ -139,15 +139,16 @@ class Case:
 
     def describe(self, stored: bytes, emit: Callable[[object], None]) -> None:
         """Run the test case that is serialized in `stored`, and describe it as `narrate` does."""
-        guidance.require_choices(stored)
         choices = choices_from_bytes(stored)
-        if choices is not None:
-            with Recorder() as recorder:
+        with Recorder() as recorder:
+            if recorder.is_rebuilding:
                 recorder.watch(self._state)
-                if recorder.is_rebuilding:
-                    self.rebuild(choices, emit, recorder)
-                else:
-                    self.narrate(choices, emit)
+                self.rebuild(choices or (), emit, recorder)
+                return
+            guidance.require_choices(stored)
+            if choices is not None:
+                recorder.watch(self._state)
+                self.narrate(choices, emit)
 
     def rebuild(
         self, choices: Sequence[Any], emit: Callable[[object], None], recorder: Recorder

@@ -66,11 +66,11 @@ class Replays(abc.ABC):
         if test is None or test not in self.suite.tests:
             caveats.not_run(f"pytest does not collect {test or 'its test'}: restore the test")
             return
-        if choices:
-            self.require(choices)
-        if choices_of(stored) is None and bound_of(choices) is None:
-            choices = b""
         with Recorder(self.suite.item(test)) as recorder:
+            if choices and not recorder.is_rebuilding:
+                self.require(choices)
+            if choices_of(stored) is None and bound_of(choices) is None:
+                choices = b""
             self._run_test(test, label_of(stored), choices, emit, recorder)
 
     def _run_test(

@@ -22,6 +22,7 @@ from fuzzfarm.harness.engines.choices import guidance
 from fuzzfarm.harness.engines.choices.unguided import cases
 from fuzzfarm.harness.engines.choices.unguided.calls import GivenCall
 from fuzzfarm.harness.engines.choices.unguided.cases import Body, Database, Seeded, Stop
+from fuzzfarm.harness.failures.case_report import Cause
 from fuzzfarm.harness.protocol import last_input
 from fuzzfarm.harness.protocol.messages import Progress
 from fuzzfarm.harness.protocol.spec import NO_DATABASE
@@ -174,6 +175,14 @@ class Search:
         self.inputs[found.fingerprint] = found.data
         self.process.recorder.keep(found.error, found.data)
 
+    def keep_shrunk(self, found: Found) -> None:
+        """Report the result of shrinking, which may be simpler without having fewer bytes."""
+        recorder, first = self.process.recorder, self.inputs.get(found.fingerprint, found.data)
+        self.keep(found)
+        if first != found.data and recorder.latest and not self.takes_bytes:
+            # A cause marks a test case as shrunk. Without guidance, it has no suspected lines.
+            recorder.keep_example(found.error, found.data, Cause())
+
     def record(self, data: bytes) -> None:
         """Count an execution of this input."""
         self.executions += 1
@@ -256,7 +265,7 @@ class _Round:
                 self._search.record(self._search.name + cases.stored_of(self._saved))
                 self._adopt(error, self._saved)
         if self._best is not None and self._keeps:
-            self._search.keep(self._best)
+            self._search.keep_shrunk(self._best)
             self._save_for_pytest()
         return self._best
 
