@@ -7,7 +7,7 @@ import dataclasses
 import re
 from typing import Final
 
-from fuzzfarm.harness.failures.case_report import choices_digest
+from fuzzfarm.harness.failures.case_report import CaseReport, choices_digest
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.meaning import Meaning, Step, Value, attached
 from fuzzfarm.targets.support.secrets.masking import MASK
@@ -30,7 +30,7 @@ def input_of(data: bytes, failure: Failure | None) -> bytes:
     """Return a stored input with the meaning that its failure has recorded, if any."""
     if failure is None:
         return data
-    case = failure.case
+    case = failure.case or failure.call
     if case is None:
         return attached(data, _from_text(data, failure.text))
     is_own = case.meaning is not None and case.meaning.choices == choices_digest(case.test, data)
@@ -39,11 +39,28 @@ def input_of(data: bytes, failure: Failure | None) -> bytes:
 
 def without_code(failure: Failure) -> Failure:
     """Return a failure from elsewhere without the values whose rebuilding could run any code."""
-    case = failure.case
-    if case is None or case.meaning is None:
-        return failure
-    meaning = case.meaning.with_sources(is_data)
-    return dataclasses.replace(failure, case=dataclasses.replace(case, meaning=meaning))
+    return dataclasses.replace(failure, case=_screened(failure.case), call=_screened(failure.call))
+
+
+def _screened(report: CaseReport | None) -> CaseReport | None:
+    if report is None or report.meaning is None:
+        return report
+    return dataclasses.replace(report, meaning=report.meaning.with_sources(is_data))
+
+
+def is_rebuilt(failure: Failure) -> bool:
+    """Return whether an input has failed with its stored meaning, which derived inputs lack."""
+    report = failure.case or failure.call
+    return report is not None and report.is_rebuilt
+
+
+def completeness(failure: Failure) -> int:
+    """Return how much of its input's meaning a failure has. An import or an old record has less."""
+    report = failure.case or failure.call
+    if report is None or report.meaning is None:
+        return 0
+    sources = sum(bool(value.source) for value in report.meaning.values())
+    return 1 + bool(report.meaning.owner) + sources
 
 
 def is_data(value: Value) -> bool:

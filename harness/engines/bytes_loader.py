@@ -14,6 +14,8 @@ from fuzzfarm.targets.toolkit import awaiting
 from fuzzfarm.targets.toolkit.kinds import Fuzz, Schedules, Suite, Wire
 from fuzzfarm.targets.toolkit.references import load
 
+_FUNCTION_CHECK = "fuzzfarm.targets.frontends.pyfunction.calling:check"
+
 
 def load_function(loaded: Loaded, request: LoadRequest) -> Loaded:
     """Add the check's function and mutator. Raise FarmError if one cannot be loaded."""
@@ -24,6 +26,10 @@ def load_function(loaded: Loaded, request: LoadRequest) -> Loaded:
     run = awaiting.checking(run, where)
     if prepare := getattr(loaded.check, "prepare", None):
         load(prepare)(loaded.adapter)
+    if reference == _FUNCTION_CHECK and not request.instrumented:
+        from fuzzfarm.harness.engines import stored_arguments  # no other check needs its imports
+
+        loaded.adapter.adapt = stored_arguments.adapted
     mutate = load(loaded.inputs.mutate) if loaded.inputs.mutate else None
     if mutate is not None and mutate in vars(type(loaded.adapter)).values():
         mutate = functools.partial(mutate, loaded.adapter)  # a method of the subject

@@ -16,6 +16,7 @@ if TYPE_CHECKING:
 
     from fuzzfarm.harness.engines.hit_counts import Hits
     from fuzzfarm.harness.engines.reproducers import Failing, Reproducer
+    from fuzzfarm.harness.failures.case_report import CaseReport
     from fuzzfarm.harness.failures.failure import Failure
     from fuzzfarm.harness.protocol.messages import Message
     from fuzzfarm.harness.protocol.spec import Spec
@@ -116,6 +117,8 @@ class InputFormat(NamedTuple):
     """
     allows_empty: bool = True
     """Whether zero bytes are a valid input."""
+    adapt: Callable[[bytes, Selected], tuple[bytes, CaseReport | None]] | None = None
+    """A function that fits a stored input to an edited program, and also returns its meaning."""
 
     @property
     def is_choices(self) -> bool:

@@ -79,6 +79,9 @@ class CaseReport:
         cause, meaning = self.cause, self.meaning
         if meaning is not None:  # a changed expression would rebuild another value
             meaning = meaning.with_sources(lambda value: change(value.source) == value.source)
+            if meaning.owner is not None:
+                owner = dataclasses.replace(meaning.owner, test=change(meaning.owner.test))
+                meaning = dataclasses.replace(meaning, owner=owner)
         if cause is not None:
             lines = (
                 line._replace(file=change(line.file), code=change(line.code))

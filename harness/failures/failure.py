@@ -64,6 +64,7 @@ _OPTIONAL = (
     "is_split_off",
     "evidence",
     "case",
+    "call",
     "application",
     "suppressed",
 )
@@ -110,6 +111,7 @@ class Failure:
     - `is_split_off`: whether the IDs of older versions belong to another crash.
     - `evidence`: the facts of a cluster's failed trial, which `text` ends with.
     - `case`: the test and the test case, once a failure of a Hypothesis test has been replayed.
+    - `call`: the meaning of the input of a fuzzed function or a program, once it has been replayed.
     - `application`: the modules of the web application that has failed. They count as the
       subject's, even if they are installed.
     - `suppressed`: the exception that a violation has replaced with `from None`. Only groups use
@@ -136,6 +138,7 @@ class Failure:
     case: case_report.CaseReport | None = None
     application: tuple[str, ...] = ()
     suppressed: Failure | None = None
+    call: case_report.CaseReport | None = None
 
     @property
     def short_text(self) -> str:
@@ -158,6 +161,7 @@ def to_record(failure: Failure) -> dict[str, Any]:
     record["culprit"] = failure.culprit and plain(failure.culprit)
     record["evidence"] = failure.evidence and failure.evidence.to_record()
     record["case"] = failure.case and case_report.to_record(failure.case)
+    record["call"] = failure.call and case_report.to_record(failure.call)
     record["suppressed"] = failure.suppressed and to_record(failure.suppressed)
     return {name: value for name, value in record.items() if value or name not in _OPTIONAL}
 
@@ -194,6 +198,7 @@ def from_record(record: dict[str, Any]) -> Failure:
         is_split_off=bool(record.get("is_split_off", False)),
         evidence=trial_evidence.from_record(record["evidence"]) if "evidence" in record else None,
         case=case_report.from_record(record["case"]) if "case" in record else None,
+        call=case_report.from_record(record["call"]) if "call" in record else None,
         application=tuple(map(str, record.get("application", ()))),
         suppressed=from_record(record["suppressed"]) if "suppressed" in record else None,
     )

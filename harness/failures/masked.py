@@ -206,8 +206,8 @@ def _outputs(failure: Failure) -> Iterator[str]:
 
 
 def _code(failure: Failure) -> Iterator[str]:
-    if failure.case is not None:
-        yield from failure.case.texts()
+    for report in filter(None, (failure.case, failure.call)):
+        yield from report.texts()
     for link in _stored(failure):
         for frame in (*link.frames, *filter(None, [link.culprit])):
             yield from (frame.module, frame.function, frame.file, frame.statement, frame.source)
@@ -234,6 +234,7 @@ def _replaced(failure: Failure, masker: Masker) -> Failure:
         culprit=failure.culprit and _replaced_frame(failure.culprit, masker),
         evidence=failure.evidence and failure.evidence.with_texts(masker.text),
         case=failure.case and failure.case.with_texts(masker.text),
+        call=failure.call and failure.call.with_texts(masker.text),
         former=masker.text(failure.former),
         chain=tuple(_replaced(link, masker) for link in failure.chain),
         members=tuple(_replaced(link, masker) for link in failure.members),

@@ -1,4 +1,4 @@
-"""The values that the choices of a Hypothesis test case gave, which outlive edits of the test."""
+"""The values that an input gave to a test or a function, which outlive edits of that code."""
 
 from __future__ import annotations
 
@@ -24,9 +24,15 @@ class Value:
     """A digest of the strategy and its choices, for an object whose content a fix may change."""
     is_guess: bool = False
     """Whether `source` counts only if its result has the same `state`."""
+    form: str = ""
+    """The way in which a fuzzed function received the value, if its engine needs to know that."""
+    parts: tuple[str, ...] = ()
+    """The variables into which a test unpacks the value, or else each of its items."""
 
     def is_same(self, other: Value) -> bool:
         """Return whether two values are equal, or were made in the same way."""
+        if self.parts != other.parts and sorted(self.parts) == sorted(other.parts):
+            return False
         pairs = [(self.state, other.state), (self.recipe, other.recipe)]
         if not (self.is_guess or other.is_guess):
             pairs.append((self.source, other.source))
@@ -64,6 +70,23 @@ def _are_same(first: Sequence[Value], second: Sequence[Value]) -> bool:
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
+class Owner:
+    """The test of a test case, with the facts by which it is recognized under another ID."""
+
+    test: str
+    definition: str = ""
+    """The part of the test's name that its file defines."""
+    code: str = ""
+    """The digest of that definition."""
+    copies: tuple[str, ...] = ()
+    """The IDs of all definitions in the project that had this digest."""
+    parameters: str = ""
+    """A digest of the values from `parametrize` and from parametrized fixtures."""
+    contexts: tuple[str, ...] = ()
+    """Digests of the code that makes those values. If one is unchanged, the ID is still right."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
 class Meaning:
     """The calls of one test case."""
 
@@ -72,6 +95,7 @@ class Meaning:
     """A digest of the choices that had this meaning."""
     strategies: str = ""
     """A digest of the strategies, if one of them failed. There are no steps then."""
+    owner: Owner | None = None
 
     def is_repeated_by(self, other: Meaning, *, has_failed: bool) -> bool:
         """Return whether a replay has made these calls, up to its failure if it had one."""
@@ -127,6 +151,25 @@ def meaning_of(data: bytes) -> Meaning | None:
     return data.meaning if isinstance(data, CaseInput) else None
 
 
+def successors(old: Sequence[str], new: Sequence[str]) -> dict[str, str]:
+    """Return the current name of each parameter that still exists.
+
+    A parameter was renamed if a new one has its position, or if no other one has come or gone.
+
+    >>> successors(["text", "width", "fill"], ["width", "text", "pad", "strict"])
+    {'text': 'text', 'width': 'width', 'fill': 'pad'}
+    """
+    found = {name: name for name in old if name in new}
+    gone, added = (
+        [name for name in old if name not in new],
+        [name for name in new if name not in old],
+    )
+    if len(gone) == len(added) == 1:
+        return found | {gone[0]: added[0]}
+    pairs = zip(old, new, strict=False)
+    return found | {before: after for before, after in pairs if before in gone and after in added}
+
+
 def digest(content: str | bytes) -> str:
     """Return a short digest."""
     data = content.encode(errors="surrogatepass") if isinstance(content, str) else content
@@ -136,7 +179,19 @@ def digest(content: str | bytes) -> str:
 def from_record(record: Mapping[str, Any]) -> Meaning:
     """Convert the result of `dataclasses.asdict` back. Raise KeyError, TypeError or ValueError."""
     steps = tuple(map(step_from, record["steps"]))
-    return Meaning(steps, str(record["choices"]), str(record["strategies"]))
+    owner = _owner_from(record["owner"]) if record.get("owner") else None
+    return Meaning(steps, str(record["choices"]), str(record["strategies"]), owner)
+
+
+def _owner_from(record: Mapping[str, Any]) -> Owner:
+    return Owner(
+        test=str(record["test"]),
+        definition=str(record["definition"]),
+        code=str(record["code"]),
+        copies=tuple(map(str, record["copies"])),
+        parameters=str(record["parameters"]),
+        contexts=tuple(map(str, record["contexts"])),
+    )
 
 
 def step_from(record: Mapping[str, Any]) -> Step:
@@ -159,4 +214,6 @@ def _value_from(record: Mapping[str, Any]) -> Value:
         state=str(record["state"]),
         recipe=str(record["recipe"]),
         is_guess=bool(record["is_guess"]),
+        form=str(record.get("form", "")),
+        parts=tuple(map(str, record.get("parts", ()))),
     )

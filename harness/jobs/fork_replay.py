@@ -30,7 +30,7 @@ from fuzzfarm.harness.protocol.messages import (
     Message,
     Refused,
 )
-from fuzzfarm.harness.workers import doubts
+from fuzzfarm.harness.workers import doubts, stored_values
 from fuzzfarm.harness.workers.fork_watchdog import BEYOND_S
 from fuzzfarm.harness.workers.limits import SANITIZER_MIB, limit_signal
 from fuzzfarm.harness.workers.replay import NOTES, PROBE_LIMIT_S, PROGRAM, SMALLER, caveats_in
@@ -165,6 +165,10 @@ class ForkReplayer(Replayer):
         self._input.write_bytes(data)
         if any(request):
             case_log.ask(self._folder, request)
+        test_of = self._job.usual_engine.inputs.test_name
+        test = test_of(input_sequences.split(data)[-1]) if test_of else None
+        if offer := replay_meaning.offer(data, meaning_of(data) or request.meaning, test):
+            stored_values.offer(self._folder, offer)
         self._is_leak = input_sequences.expected(data) is not None
         self._extra_s = PROBE_LIMIT_S if self._is_leak else 0.0
         if data.startswith(large_growth.LARGE):
@@ -252,6 +256,7 @@ class ForkReplayer(Replayer):
 
     def _final_outcome(self, outcome: Outcome) -> Outcome:
         """Return the final outcome, with the test case or the notes before the failure's text."""
+        reply = stored_values.reply_in(self._folder)
         is_doubtful = (self._folder / doubts.MARK).exists()
         log = case_log.read(self._folder, self._data, is_rebuilt=self._of_choices is not None)
         outcome = self._combine_attempts(outcome)
@@ -259,6 +264,7 @@ class ForkReplayer(Replayer):
         if outcome.failure is None:
             return outcome
         failure = dataclasses.replace(outcome.failure, case=log.report if log else None)
+        failure = replay_meaning.with_reply(failure, reply, self._data)
         if preface := self._program() or self._notes():
             failure = dataclasses.replace(failure, text=f"{preface}\n\n{failure.text}")
         return dataclasses.replace(outcome, failure=failure)

@@ -9,6 +9,7 @@ import time
 from collections.abc import Sequence
 
 from fuzzfarm.harness.exit_status import InternalError as BrokeError
+from fuzzfarm.harness.failures.case_report import CaseReport
 from fuzzfarm.harness.failures.exit_cause import cause_of
 from fuzzfarm.harness.failures.failure import Failure, as_hang, from_death
 from fuzzfarm.harness.failures.fingerprint import fingerprint
@@ -34,6 +35,8 @@ class ProcessReplayer(Replayer):
         self._refusal: Outcome | None = None
         self._offered: Sequence[bytes] = ()
         """The inputs that a waiting program has been sent, until it begins to run them."""
+        self._calls: dict[int, CaseReport | None] = {}
+        """The meaning of each submitted input, by its index."""
 
     def turn_to(self, job: Job) -> None:
         """Run later inputs through the check of this job, which has the same subject."""
@@ -55,7 +58,10 @@ class ProcessReplayer(Replayer):
             shutil.rmtree(self._folder, ignore_errors=True)
             self._folder.mkdir(parents=True)
         paths = [self._folder / f"input{number or ''}" for number in range(len(inputs))]
-        for path, data in zip(paths, inputs, strict=True):
+        adapt = self._job.usual_engine.inputs.adapt
+        adapted = [adapt(data, self._job.selected) if adapt else (data, None) for data in inputs]
+        self._calls = dict(enumerate(call for _, call in adapted))
+        for path, (data, _) in zip(paths, adapted, strict=True):
             path.write_bytes(data)
         self._offered = () if self._worker is None else inputs
         if self._worker is None:
@@ -97,6 +103,9 @@ class ProcessReplayer(Replayer):
             self.close()
         passed = self._folder / PASSED
         count = int(passed.read_text(encoding="ascii")) if passed.is_file() else 0
+        if outcome.failure is not None:
+            failure = dataclasses.replace(outcome.failure, call=self._calls.get(count))
+            outcome = dataclasses.replace(outcome, failure=failure)
         is_unloadable = (self._folder / UNLOADABLE).exists()
         return dataclasses.replace(outcome, passed_before=count, is_unloadable=is_unloadable)
 

@@ -9,7 +9,7 @@ import pathlib
 import time
 from collections.abc import Iterator, Sequence
 
-from fuzzfarm.harness.crashes import provenance
+from fuzzfarm.harness.crashes import provenance, renamed_tests
 from fuzzfarm.harness.crashes.crash import Crash, Occurrence, exact_fingerprint
 from fuzzfarm.harness.crashes.examples import selection_for
 from fuzzfarm.harness.crashes.lifecycle import Trial, is_local
@@ -91,6 +91,7 @@ def of_crash(
         )
     further = {selection_for(crash, sample) for sample in crash.other_cases} - {example.selection}
     chosen = " ".join([example.selection, *sorted(text.partition("://")[2] for text in further)])
+    chosen = renamed_tests.current_selection(chosen, [example, *crash.other_cases])
     if selection:
         chosen = selection_of(selection, example.selection, arguments)
     here = is_local(example.source) or _is_installed(chosen, registry)

@@ -5,11 +5,44 @@ from __future__ import annotations
 import dataclasses
 from typing import Final
 
-from fuzzfarm.harness.failures.meaning import Meaning
+from fuzzfarm.harness.crashes import renamed_tests
+from fuzzfarm.harness.failures.case_report import CaseReport
+from fuzzfarm.harness.failures.failure import Failure
+from fuzzfarm.harness.failures.meaning import Meaning, Owner, digest
 from fuzzfarm.harness.jobs.replay import Outcome
+from fuzzfarm.targets.support.secrets.masking import MASK, mask
 from fuzzfarm.targets.toolkit.caveats import Caveat, Kind
 
 _REBUILT: Final = "# The test or Hypothesis has changed, so the test ran on the stored values:"
+
+
+def offer(data: bytes, stored: Meaning | None, test: str | None) -> Meaning | None:
+    """Return the meaning that a replay needs before it begins. `test` is named by the input."""
+    if stored is None:
+        return None
+    if not test:
+        return stored if stored.choices == digest(data) else None  # a user may edit a kept input
+    name = renamed_tests.current_name(test, stored)
+    owner = dataclasses.replace(stored.owner or Owner(test), test=test if MASK in name else name)
+    return Meaning(owner=owner)
+
+
+def with_reply(failure: Failure, reply: CaseReport | None, data: bytes) -> Failure:
+    """Return a failure with the meaning that its replay has recorded before it began."""
+    if reply is None or reply.meaning is None:
+        return failure
+    if reply.meaning.owner is None:
+        meaning = dataclasses.replace(reply.meaning, choices=digest(data))
+        call = dataclasses.replace(reply, meaning=meaning).with_texts(mask)
+        return dataclasses.replace(failure, call=call)
+    case = failure.case
+    if case is None or case.meaning is None:
+        return failure
+    owner = renamed_tests.described(dataclasses.replace(reply.meaning.owner, test=case.test))
+    meaning = dataclasses.replace(case.meaning, owner=owner)
+    is_rebuilt = case.is_rebuilt or reply.is_rebuilt
+    case = dataclasses.replace(case, meaning=meaning, is_rebuilt=is_rebuilt)
+    return dataclasses.replace(failure, case=case)
 
 
 def has_changed(stored: Meaning, outcome: Outcome) -> bool:
@@ -30,6 +63,8 @@ def combined(stored: Meaning, of_choices: Outcome, of_values: Outcome) -> Outcom
     if failure is not None and failure.case is not None:
         seen = failure.case.meaning
         meaning = stored if stored.choices else seen  # the text of an old crash has no digests
+        if meaning is not None and seen is not None:
+            meaning = dataclasses.replace(meaning, owner=seen.owner)
         case = dataclasses.replace(failure.case, meaning=meaning)
         text = "\n".join([_REBUILT, *case.arguments, failure.text])
         failure = dataclasses.replace(failure, case=case, text=text)

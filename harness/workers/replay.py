@@ -40,6 +40,7 @@ from fuzzfarm.harness.workers import (
     server_probes,
     servers,
     startup,
+    stored_values,
     uncaught_errors,
 )
 from fuzzfarm.harness.workers.doubts import Doubts
@@ -92,6 +93,8 @@ def execute_one(spec: Spec, loaded: Loaded, channel: Channel, request: dict[str,
             with contextlib.ExitStack() as stack:
                 if case is not None:
                     stack.enter_context(case_log.writing(folder, is_last=runs > len(earlier)))
+                if runs > len(earlier):
+                    stack.enter_context(stored_values.exchanging(folder))
                 run(data, loaded.adapter)
             uncaught_errors.settle(threads)
         except BaseException as error:  # any exception is the requested outcome

@@ -11,6 +11,7 @@ import click
 
 from fuzzfarm.harness import completion
 from fuzzfarm.harness.commands.sandbox_option import consent, no_sandbox
+from fuzzfarm.harness.crashes import stored_meanings
 from fuzzfarm.harness.crashes.store import load
 from fuzzfarm.harness.durations import SECONDS
 from fuzzfarm.harness.exit_status import INTERRUPTED
@@ -121,8 +122,9 @@ def _line(done: Minimized, home: pathlib.Path | None) -> str:
         done_before = "Hypothesis has already shrunk this test case"
         if result.has_slipped:
             done_before = "the smaller test case that was found may have another cause"
-        elif result.failure and result.failure.case and result.failure.case.is_rebuilt:
-            done_before = "the test changed, and still fails on the stored values"
+        elif result.failure and stored_meanings.is_rebuilt(result.failure):
+            changed = "test" if result.failure.case else "function"
+            done_before = f"the {changed} changed, and still fails on the stored values"
         elif crash.kind in ("death", "memory"):
             done_before = "a test case that kills its process cannot be shrunk without guidance"
         return f"{crash.id}  {done_before}; the input is unchanged  {replay_command(crash, home)}"

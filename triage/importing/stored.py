@@ -14,7 +14,7 @@ from fuzzfarm.harness.archive.local_corpus import keep, objection
 from fuzzfarm.harness.crashes import folder as crash_folder
 from fuzzfarm.harness.crashes.crash import Crash, merge
 from fuzzfarm.harness.crashes.files import MAX_JSON_BYTES, TRACE_BYTES
-from fuzzfarm.harness.crashes.stored_meanings import without_code
+from fuzzfarm.harness.crashes.stored_meanings import is_data, without_code
 from fuzzfarm.harness.events.event_log import NAME as JOURNAL
 from fuzzfarm.harness.events.masked_events import masked_log
 from fuzzfarm.harness.grouping import traces
@@ -80,7 +80,11 @@ def screened(found: Crash) -> Crash:
         dataclasses.replace(sample, failure=sample.failure and without_code(sample.failure))
         for sample in found.samples
     )
-    found = dataclasses.replace(found, example=example, samples=samples)
+    witnesses = tuple(
+        dataclasses.replace(each, meaning=each.meaning and each.meaning.with_sources(is_data))
+        for each in found.witnesses
+    )
+    found = dataclasses.replace(found, example=example, samples=samples, witnesses=witnesses)
     return merge(found, found)
 
 

@@ -14,6 +14,7 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
+from fuzzfarm.harness.crashes import stored_meanings
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Outcome
@@ -187,7 +188,7 @@ class _Work:
         if last.failure is None or identity != self._wanted:
             return self._result(data, data, outcomes, complete=False, interrupted=False)
         self._pool.until_s = self._began_s + self._options.seconds - self._reserve_s(last.failure)
-        is_rebuilt = last.failure.case is not None and last.failure.case.is_rebuilt
+        is_rebuilt = stored_meanings.is_rebuilt(last.failure)
         if is_rebuilt or _is_opaque(self._job, data):
             replays = self._clean.repeat(data, self._options.replays, 1, self._is_late)
             result = self._result(data, data, replays, complete=not is_rebuilt, interrupted=False)

@@ -77,7 +77,7 @@ def verdicts(farm):
             outcome, case = replayer.run(crash.data), crash.example.failure.case
             name = case.test.split("::")[1]
             if outcome.fingerprint == crash.fingerprint:
-                assert outcome.failure.case.meaning == case.meaning
+                assert outcome.failure.case.meaning.steps == case.meaning.steps
                 found[name] = "fails"
             elif gap := replay_evidence.gap_in(outcome, job, crash):
                 found[name] = gap.reason.removeprefix("the test changed, and ").split(": rest")[0]

@@ -6,6 +6,7 @@ from fuzzfarm.harness.engines.go import building, covering, programs
 from fuzzfarm.harness.engines.interface import Capabilities, Engine, InputFormat
 from fuzzfarm.harness.engines.python_program import python_program
 from fuzzfarm.harness.engines.reproducers import Failing, Line, Reproducer, Role
+from fuzzfarm.harness.failures.case_report import CaseReport
 from fuzzfarm.targets.discovery.selection import Selected
 from fuzzfarm.targets.frontends.gofuzz.settings import GoSettings
 from fuzzfarm.targets.toolkit import front_ends
@@ -23,6 +24,12 @@ def _review(data: bytes, selected: Selected, is_seed: bool) -> str:
     names = (settings.folder, settings.function) if settings.function else None
     types = edited_files.types_in(source.parameters_of(*names)) if names else []
     return edited_files.review(data, types, is_seed=is_seed)
+
+
+def _adapt(data: bytes, selected: Selected) -> tuple[bytes, CaseReport | None]:
+    from fuzzfarm.harness.engines.go import stored_order
+
+    return stored_order.adapted(data, GoSettings.of_subject(selected.subject))
 
 
 def _reproducer(failing: Failing) -> Reproducer | None:
@@ -43,7 +50,7 @@ ENGINE = Engine(
     digest=digest,
     cover=covering.cover,
     not_coverable=lambda _: "",
-    inputs=InputFormat("go", review=_review, allows_empty=False),
+    inputs=InputFormat("go", review=_review, allows_empty=False, adapt=_adapt),
     reproducer=_reproducer,
     capabilities=Capabilities(rereads_corpus=False, memory_limit="resident"),
     not_exportable="an input for a Go function, which `triage keep` turns into a test",

@@ -6,7 +6,8 @@ import dataclasses
 import functools
 from typing import Any, cast
 
-from fuzzfarm.harness.workers import confinement
+from fuzzfarm.harness.engines.programs import stored_signatures
+from fuzzfarm.harness.workers import confinement, stored_values
 from fuzzfarm.harness.workers.loading import Loaded, LoadRequest
 from fuzzfarm.targets.frontends.pyfunction.programs import texts
 from fuzzfarm.targets.toolkit.doubts import HEAD
@@ -34,6 +35,8 @@ def load_programs(loaded: Loaded, request: LoadRequest) -> Loaded:
     def run(data: bytes, subject: Any) -> None:
         isolate()
         if data.startswith(HEAD) or check.former is None:
+            if stored_values.is_exchanging():
+                data = stored_signatures.adapted(data, calls)
             calls.check(data)
         else:
             former().run(data, subject)

@@ -39,6 +39,11 @@ class Parameter:
     of_constructor: bool = False
 
     @property
+    def key(self) -> str:
+        """A name that distinguishes the parameters of a method from those of its constructor."""
+        return f"__init__{self.name}" if self.of_constructor else self.name
+
+    @property
     def is_required(self) -> bool:
         """Whether the parameter has no default."""
         return self.default is _EMPTY

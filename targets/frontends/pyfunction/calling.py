@@ -30,7 +30,7 @@ from fuzzfarm.targets.frontends.pyfunction.rejections import Rejections
 from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
 from fuzzfarm.targets.frontends.pyfunction.source_code import Code, Writer
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.toolkit import custom_coverage, remarks
+from fuzzfarm.targets.toolkit import caveats, custom_coverage, remarks
 from fuzzfarm.targets.toolkit.generation.fields import Field
 from fuzzfarm.targets.toolkit.growth import Growth
 from fuzzfarm.targets.toolkit.large_growth import Large, growth_of
@@ -64,6 +64,8 @@ class Prepared:
         """A function that receives the arguments instead of the function under test, and whether
         they are for a measurement of time.
         """
+        self.adapt: Callable[[Function, bytes, Arguments | None], Arguments | None] | None = None
+        """A function that replaces the arguments of a replayed input with the stored ones."""
 
     def mutate(self, data: bytes, max_size: int, rng: random.Random) -> bytes:
         """Return a mutation of `data` by the grammar of `--format`, of at most `max_size` bytes."""
@@ -179,9 +181,14 @@ def fields(data: bytes, subject: Prepared, _execute: object) -> list[Field]:
 def check(data: bytes, subject: Prepared) -> None:
     """Call the function with the arguments that the input encodes (see `layout`)."""
     main, marker, fields = data.partition(FIELD)
+    arguments = decoded = subject.function.plan.decode(data)
+    if subject.adapt is not None:
+        arguments = subject.adapt(subject.function, data, decoded)
     if (way := growth_of(main)) is not None:
+        if arguments is not decoded:
+            caveats.not_run("the function has other parameters now: restore them")
         subject.measure(way, marker + fields)
-    elif (arguments := subject.function.plan.decode(data)) is None:
+    elif arguments is None:
         remarks.untested(NO_ARGUMENTS)
     else:
         subject.run(arguments)

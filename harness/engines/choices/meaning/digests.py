@@ -13,8 +13,6 @@ import types
 from collections.abc import Iterator
 from typing import Any, Final
 
-from hypothesis.strategies import SearchStrategy
-
 from fuzzfarm.harness.failures import ownership
 from fuzzfarm.harness.failures.meaning import digest
 from fuzzfarm.targets.support.unpatched import unpatched
@@ -136,7 +134,7 @@ class Digester:
             yield from (package_of(value), getattr(value, "__qualname__", value.__name__))
         elif issubclass(kind, enum.Enum):
             yield str(value._name_ or value._value_)
-        elif issubclass(kind, SearchStrategy):
+        elif _is_strategy(kind):
             names = sorted(name for name in vars(value) if not _CACHE.search(name))
             yield from (self.of(vars(value)[name]) for name in names)
         elif package_of(kind) in STANDARD or kind.__name__ == "IntervalSet":
@@ -197,6 +195,11 @@ class Digester:
             package = package_of(owner) or owner.__name__.partition(".")[0]
             if package != "hypothesis" and package not in sys.stdlib_module_names:
                 yield from (vars(owner)[name] for name in used if name in vars(owner))
+
+
+def _is_strategy(kind: type) -> bool:
+    # The replay of a fuzzed function need not import Hypothesis, and may lack it.
+    return issubclass(kind, getattr(sys.modules.get("hypothesis.strategies"), "SearchStrategy", ()))
 
 
 def _file_of(kind: type) -> str:

@@ -163,9 +163,14 @@ class Origins:
         for name, parameter in signature.parameters.items():
             if is_positional or values[name] is not parameter.default:
                 bound.arguments[name] = values[name]
-        source = source_of_call(function, bound.args, bound.kwargs, self._known)
+        arguments, named = bound.args, bound.kwargs
+        has_own_new = inspect.isfunction(getattr(function, "__new__", None))
+        if len(arguments) > 1 and not (is_positional or has_own_new):
+            # Keywords still give the same object after the parameters have been reordered.
+            arguments, named = (), dict(zip(signature.parameters, arguments, strict=False)) | named
+        source = source_of_call(function, arguments, named, self._known)
         if self._forget_changed([*map(id, source.mutables)]):
-            source = source_of_call(function, bound.args, bound.kwargs, self._known)
+            source = source_of_call(function, arguments, named, self._known)
         if source.text:
             self._call = (frame, source, instance)
 

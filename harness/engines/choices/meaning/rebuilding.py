@@ -1,14 +1,9 @@
-"""Supplies the stored values of a test case to a test whose choices now mean something else.
-
-This is the only code that evaluates stored text, and it runs only in a replay process.
-"""
+"""Supplies the stored values of a test case to a test whose choices now mean something else."""
 
 from __future__ import annotations
 
 import collections
 import contextlib
-import importlib
-import sys
 from collections.abc import Callable, Mapping
 from typing import Any
 
@@ -17,6 +12,8 @@ from hypothesis import strategies as st
 
 from fuzzfarm.harness.engines.choices.meaning.digests import Digester
 from fuzzfarm.harness.engines.choices.meaning.origins import Origins
+from fuzzfarm.harness.engines.choices.meaning.sources import rebuilt
+from fuzzfarm.harness.engines.choices.meaning.unpacking import unpacking_of
 from fuzzfarm.harness.failures.meaning import Meaning, Step, Value
 from fuzzfarm.targets.toolkit import caveats
 
@@ -24,22 +21,6 @@ from fuzzfarm.targets.toolkit import caveats
 def report_change(reason: str) -> None:
     """Record that a pass of this replay shows nothing. A failure still counts."""
     caveats.add(caveats.Kind.TEST_CHANGED, reason)
-
-
-def rebuilt(value: Value, variables: Mapping[str, object]) -> Any:
-    """Return a stored value. Raise LookupError if it cannot be rebuilt."""
-    names = dict(variables)
-    try:
-        for module in value.modules:
-            importlib.import_module(module)
-            package = module.partition(".")[0]
-            names[package] = sys.modules[package]
-        result = eval(value.source, names)
-    except Exception as error:  # a class may be gone, or may reject its former arguments
-        raise LookupError(value.name) from error
-    if value.is_guess and Digester().of(result) != value.state:
-        raise LookupError(value.name)
-    return result
 
 
 class Supplier:
@@ -57,7 +38,9 @@ class Supplier:
         self.rule: Any = None
         """The rule that `choose_rule` has found."""
 
-    def begin(self, now: Step, parameters: Mapping[str, Callable[[], Any]]) -> dict[str, Any]:
+    def begin(
+        self, now: Step, function: object, parameters: Mapping[str, Callable[[], Any]]
+    ) -> dict[str, Any]:
         """Return the arguments of the next step. Each parameter has a function that draws one."""
         self._step = step = self._steps.popleft() if self._steps else Step()
         self._draws = [*step.draws]
@@ -67,7 +50,8 @@ class Supplier:
         arguments = {}
         for name, draw in parameters.items():
             if name in stored:
-                arguments[name] = self._value(stored[name], draw)
+                value = self._value(stored[name], draw)
+                arguments[name] = unpacking_of(function, name).reordered(value, stored[name].parts)
                 continue
             arguments[name] = drawn = draw()
             if isinstance(drawn, st.DataObject):

@@ -18,6 +18,7 @@ from fuzzfarm.harness.engines.choices.meaning import digests
 from fuzzfarm.harness.engines.choices.meaning.origins import Origins
 from fuzzfarm.harness.engines.choices.meaning.rebuilding import Supplier
 from fuzzfarm.harness.engines.choices.meaning.sources import Source
+from fuzzfarm.harness.engines.choices.meaning.unpacking import unpacking_of
 from fuzzfarm.harness.failures.meaning import Step, digest
 from fuzzfarm.harness.protocol import case_log
 from fuzzfarm.harness.protocol.case_log import Entry, Kind, RuleCall
@@ -68,8 +69,8 @@ class RunningCase:
             step = self._step_of("", (body_of(test), supplied), type(supplied.get("self")))
         if self._supplier is not None:
             draws = {name: functools.partial(generated.get, name) for name in generated}
-            generated = self._supplier.begin(step, draws)
-        for line in self._add_step(step, generated):
+            generated = self._supplier.begin(step, body_of(test), draws)
+        for line in self._add_step(step, body_of(test), generated):
             self._add(Kind.ARGUMENT, line)
         return generated
 
@@ -108,12 +109,13 @@ class RunningCase:
         self._entries.append((kind, content))
         case_log.add(self._entries[-1])
 
-    def _add_step(self, step: Step, arguments: Mapping[str, Any]) -> list[str]:
+    def _add_step(self, step: Step, function: object, arguments: Mapping[str, Any]) -> list[str]:
         """Record a step, and return its arguments as `name=value`."""
         values, lines = [], []
         for name, value in arguments.items():
             if not isinstance(value, st.DataObject):
-                values.append(self._origins.describe(name, value))
+                parts = unpacking_of(function, name).names
+                values.append(dataclasses.replace(self._origins.describe(name, value), parts=parts))
                 is_variable = id(value) in self._origins.variables
                 lines.append(f"{name}={values[-1].source if is_variable else _pretty(value)}")
         self._add(Kind.STEP, dataclasses.asdict(dataclasses.replace(step, arguments=tuple(values))))
@@ -169,12 +171,16 @@ class RunningCase:
                 name: functools.partial(self._data.draw, strategy)
                 for name, strategy in sorted(rule.arguments.items())
             }
-            begin = functools.partial(self._supplier.begin, self._step_of_rule(rule), draws)
+            begin = functools.partial(
+                self._supplier.begin, self._step_of_rule(rule), body_of(rule.function), draws
+            )
             arguments = self._origins.observe(begin, is_wanted=False)
         for value in arguments.values():
             if type(value).__name__ == "VarReference":
                 self._origins.variables[id(value)] = (value, Source(_variable(value.name)))
-        shown = ", ".join(self._add_step(self._step_of_rule(rule), arguments))
+        shown = ", ".join(
+            self._add_step(self._step_of_rule(rule), body_of(rule.function), arguments)
+        )
         call = RuleCall(
             data=[name for name, value in arguments.items() if isinstance(value, st.DataObject)],
             bundles=len(rule.targets),

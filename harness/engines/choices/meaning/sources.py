@@ -8,6 +8,7 @@ import contextlib
 import dataclasses
 import enum
 import functools
+import importlib
 import inspect
 import keyword
 import math
@@ -16,7 +17,8 @@ import types
 from collections.abc import Iterable, Mapping
 from typing import Any, Final, NamedTuple
 
-from fuzzfarm.harness.engines.choices.meaning.digests import SCALARS, STANDARD, package_of
+from fuzzfarm.harness.engines.choices.meaning.digests import SCALARS, STANDARD, Digester, package_of
+from fuzzfarm.harness.failures.meaning import Value, successors
 
 LONGEST: Final = 100_000
 """The maximum number of characters of an expression."""
@@ -60,6 +62,48 @@ def source_of_call(
     with contextlib.suppress(Exception):  # as in `source_of`
         return writer.finished(writer.call(function, *arguments, **named))
     return Source()
+
+
+def rebuilt(value: Value, variables: Mapping[str, object]) -> Any:
+    """Return a stored value. Raise LookupError if it cannot be rebuilt.
+
+    This is the only code that evaluates stored text, and it runs only in a replay process.
+    """
+    names = dict(variables)
+    try:
+        for module in value.modules:
+            importlib.import_module(module)
+            package = module.partition(".")[0]
+            names[package] = sys.modules[package]
+        result = _evaluated(value.source, names)
+    except Exception as error:  # a class may be gone, or may reject its former arguments
+        raise LookupError(value.name) from error
+    if value.is_guess and Digester().of(result) != value.state:
+        raise LookupError(value.name)
+    return result
+
+
+def _evaluated(source: str, names: dict[str, object]) -> Any:
+    """Evaluate an expression whose calls may have keywords that were renamed since."""
+    tree = ast.parse(source, mode="eval")
+    for node in ast.walk(tree):
+        if isinstance(node, ast.Call) and node.keywords and not node.args:
+            _rename_keywords(node, eval(ast.unparse(node.func), names))
+    return eval(compile(tree, "<string>", "eval"), names)
+
+
+def _rename_keywords(call: ast.Call, function: Any) -> None:
+    try:
+        parameters = inspect.signature(function).parameters.values()
+    except (TypeError, ValueError):  # compiled code may have no signature
+        return
+    if any(each.kind in (each.VAR_POSITIONAL, each.VAR_KEYWORD) for each in parameters):
+        return
+    old = [str(argument.arg) for argument in call.keywords]
+    new = [each.name for each in parameters if each.name in old or each.default is each.empty]
+    renamed = successors(old, new)
+    for argument in call.keywords:
+        argument.arg = argument.arg and renamed.get(argument.arg, argument.arg)
 
 
 def is_mutable(value: object) -> bool:

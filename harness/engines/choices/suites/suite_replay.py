@@ -7,7 +7,9 @@ import signal
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
+from fuzzfarm.harness.engines.choices.meaning.rebuilding import report_change
 from fuzzfarm.harness.engines.choices.meaning.recording import Recorder
+from fuzzfarm.harness.engines.choices.suites import variants
 from fuzzfarm.targets.frontends.pytest.calls import Call
 from fuzzfarm.targets.frontends.pytest.stored import choices_of, label_of, test_of
 from fuzzfarm.targets.frontends.pytest.suite import TestSuite
@@ -59,6 +61,9 @@ class Replays(abc.ABC):
 
     def _once(self, stored: bytes, emit: Callable[[object], None] | None) -> None:
         test, choices = test_of(stored), stored.partition(b"\0")[2]
+        has_parameters = True
+        if test is not None:
+            test, has_parameters = variants.choose(self.suite, test)
         if test is not None and self.suite.leaves_out(test):
             caveats.add(caveats.Kind.NOT_SELECTED, test)
             caveats.not_run(f"{test} is not among the selected tests: select it")
@@ -72,6 +77,8 @@ class Replays(abc.ABC):
             if choices_of(stored) is None and bound_of(choices) is None:
                 choices = b""
             self._run_test(test, label_of(stored), choices, emit, recorder)
+        if not has_parameters:
+            report_change("pytest no longer gives it the stored parameters")
 
     def _run_test(
         self,

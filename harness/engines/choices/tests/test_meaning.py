@@ -16,7 +16,7 @@ import pytest
 
 from fuzzfarm.harness.crashes import stored_meanings
 from fuzzfarm.harness.engines.choices.meaning.origins import Origins
-from fuzzfarm.harness.engines.choices.meaning.rebuilding import rebuilt
+from fuzzfarm.harness.engines.choices.meaning.sources import rebuilt
 from fuzzfarm.harness.failures.case_report import CaseReport
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.meaning import Meaning, Step, Value, meaning_of

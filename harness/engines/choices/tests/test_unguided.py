@@ -262,8 +262,7 @@ def test_stored_crashes_and_corpus_survive_another_database_format(
     corpus = set(farm.home.glob("corpus/pytest/tests/*"))
     crash = crash_with(guided, "too large")
     verified = farm.triage("verify", crash)
-    assert "cannot replay this test case" in verified.stdout + verified.stderr
-    assert verified.code == 3
+    assert "replays failed" in verified.stdout, verified
     assert farm.fuzz(*RUN_SUITE).code in (0, 1)
     assert {record["state"] for record in farm.crashes.values()} == {"confirmed"}
     assert corpus
@@ -273,7 +272,19 @@ def test_stored_crashes_and_corpus_survive_another_database_format(
     assert fresh.fuzz("run", "sums:value", "--executions", "100").code == 1
     crash = crash_with(fresh, "too large")
     assert "Hypothesis has already shrunk" in fresh.triage("minimize", crash).stdout
-    assert Farm(fresh.home, fresh.project).fuzz("replay", crash).code == 3
+    assert Farm(fresh.home, fresh.project).fuzz("replay", crash).code == 1
+
+
+def test_a_shrunk_example_is_kept_and_survives_an_upgrade(tmp_path: pathlib.Path) -> None:
+    upgraded = project_in(tmp_path / "project")
+    older = changed_copy(tmp_path / "packages", RENAMED | OTHER_FORMAT)
+    farm = with_packages(upgraded, older)
+    farm.fuzz("run", "sums:value", "--jobs", "1", "--executions", "100")
+    ((crash, record),) = farm.crashes.items()
+    assert record["example"]["failure"]["case"]["arguments"] == ["value=1001"]
+    assert upgraded.fuzz("replay", crash).code == 1
+    (farm.project / "library.py").write_text(LIBRARY.replace("> 1000", "> 99999"), "utf-8")
+    assert upgraded.fuzz("replay", crash).code == 0
 
 
 def test_checks_run_without_guidance(renamed: pathlib.Path, tmp_path: pathlib.Path) -> None:
@@ -287,7 +298,7 @@ def test_checks_run_without_guidance(renamed: pathlib.Path, tmp_path: pathlib.Pa
     assert "state.subtract(amount=" in done.stdout
 
 
-def test_a_process_crash_is_confirmed_and_never_called_fixed(
+def test_a_process_crash_is_confirmed_and_its_values_verify_the_fix(
     renamed: pathlib.Path, tmp_path: pathlib.Path
 ) -> None:
     farm = with_packages(project_in(tmp_path), renamed)
@@ -296,7 +307,8 @@ def test_a_process_crash_is_confirmed_and_never_called_fixed(
     assert record["state"] == "confirmed"
     assert re.search(r"number=\d{4}", farm.fuzz("replay", crash).stdout)
     (tmp_path / "library.py").write_text(LIBRARY.replace("os.abort()", "pass"), encoding="utf-8")
-    assert farm.triage("verify", crash).code == 3
+    assert farm.triage("verify", crash).code == 0
+    assert farm.crashes[crash]["state"] == "fixed"
 
 
 @pytest.mark.parametrize("selection", ["test_library.py::TestParser", "sums:value"])

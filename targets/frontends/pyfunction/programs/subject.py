@@ -113,6 +113,10 @@ class Calls:
         vars(stand_in)["__signature__"] = inspect.Signature(declared)
         return stand_in
 
+    def oracle_names(self) -> list[str]:
+        """Return the names of the parameters that `signature` stands for."""
+        return [parameter.key for parameter in self._prepared.function.plan.parameters]
+
     def _with_oracle(self, arguments: Sequence[Any]) -> None:
         parameters = self._prepared.function.plan.parameters
         if len(arguments) != len(parameters):
