@@ -80,7 +80,7 @@ def inputs_for(crash: Crash, job: Job) -> list[bytes]:
         return []
     inputs = [crash.data] if is_own(crash, job) else []
     for sample in crash.other_cases:
-        if selects(job, witnesses.of(sample.data, selection_for(crash, sample), 0.0)):
+        if selects(job, witnesses.of(sample.input, selection_for(crash, sample), 0.0)):
             inputs.append(sample.input)
     if inputs or not crash.is_open:
         return inputs

@@ -87,7 +87,7 @@ class WitnessCollection:
     def _take(self, job: Job, fingerprint: str, crash: Crash, chosen: Sequence[Witness]) -> None:
         failure = crash.example.failure
         # Only a replay shows the values of a test case, but that of a hang takes too long.
-        if failure.case is None or failure.kind not in ("exception", "oracle"):
+        if not (failure.case or failure.call) or failure.kind not in ("exception", "oracle"):
             self._add(crash.id, chosen)
             return
         for witness in chosen:

@@ -417,6 +417,7 @@ def _preference(crash: Crash) -> tuple[object, ...]:
         example.original_bytes is None,
         samples.maturity(example.failure),
         example.data,
+        -stored_meanings.completeness(example.failure),
         -example.tries,
         rest,
     )

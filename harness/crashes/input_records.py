@@ -51,7 +51,7 @@ def read(input_path: pathlib.Path) -> Record:
 def with_meaning(input_path: pathlib.Path, data: bytes) -> bytes:
     """Return the content of a file with the meaning in its record, if it is a regression input."""
     path = input_path.absolute()
-    if path.parent.parent.name != FOLDER:
+    if path.parent.parent.name != FOLDER and not path.match("testdata/fuzz/*/*"):
         return data
     return meanings.attached(data, read(path).meaning)
 

@@ -15,6 +15,7 @@ from collections.abc import Iterator
 
 from fuzzfarm.harness.crashes import input_records, rulings
 from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.crashes.renamed_tests import current_name
 from fuzzfarm.harness.crashes.samples import Sample
 from fuzzfarm.harness.engines.registry import engine_of
 from fuzzfarm.harness.home import write_atomic
@@ -74,7 +75,7 @@ def inputs_in(folder: pathlib.Path, selected: Selected) -> Iterator[tuple[str, b
     test_of = engine_of(selected.check).inputs.test_name
     for path in files_in(folder):
         data = path.read_bytes()
-        if test_of is None or has_test(test_of(data) or ""):
+        if test_of is None or _has_owner(path, test_of(data) or ""):
             yield path.name, input_records.with_meaning(path, data)
 
 
@@ -94,7 +95,15 @@ def without_test(selected: Selected) -> dict[pathlib.Path, str]:
     test_of = engine_of(selected.check).inputs.test_name
     paths = (path for folder in folders_of(selected) for path in files_in(folder))
     tests = {path: test_of(path.read_bytes()) or "" for path in paths} if test_of else {}
-    return {path: test for path, test in tests.items() if not has_test(test)}
+    return {path: test for path, test in tests.items() if not _has_owner(path, test)}
+
+
+def _has_owner(path: pathlib.Path, test: str) -> bool:
+    """Return whether the test of a regression input exists, perhaps under another name."""
+    if has_test(test):
+        return True
+    meaning = input_records.read(path).meaning
+    return meaning is not None and has_test(current_name(test, meaning))
 
 
 def has_test(test: str) -> bool:

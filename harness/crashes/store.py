@@ -362,9 +362,10 @@ def _succeed(home: Home, before: str, crash: Crash) -> Crash | None:
     known = read(home.crash(before))
     if not isinstance(known, Crash):
         return None
-    example = dataclasses.replace(
-        known.example, failure=crash.example.failure, title=crash.example.title
-    )
+    failure, old = crash.example.failure, known.example.failure
+    if known.example.data != crash.example.data:  # the stored input keeps its own values
+        failure = dataclasses.replace(failure, case=old.case, call=old.call)
+    example = dataclasses.replace(known.example, failure=failure, title=crash.example.title)
     if known.has_address:  # the server's name outlasts its port
         subject = crash.example.selection.partition("@")[2]
         selection = f"{example.selection.partition('@')[0]}@{subject}"

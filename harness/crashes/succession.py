@@ -11,6 +11,7 @@ from collections.abc import Iterable, Iterator
 
 from fuzzfarm.harness.crashes.crash import SPLIT, Crash, Occurrence
 from fuzzfarm.harness.crashes.folder import mentions, read
+from fuzzfarm.harness.crashes.renamed_tests import is_renamed
 from fuzzfarm.harness.failures import fingerprint
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.home import Home
@@ -38,6 +39,10 @@ def settle(
     `ids` are those of all stored crashes. The crash is None unless its record has to change.
     """
     shared = shared_ids(occurrence)
+    if occurrence.failure.case and not home.crash(occurrence.crash).exists():
+        ids = list(ids)
+        if renamed := _of_renamed_test(home, occurrence, ids):
+            return occurrence, renamed
     if not shared and not occurrence.failure.former:
         return occurrence, None
     stored = read(home.crash(occurrence.crash))
@@ -53,6 +58,17 @@ def settle(
         failure = dataclasses.replace(occurrence.failure, is_split_off=True)
         occurrence = dataclasses.replace(occurrence, failure=failure)
     return occurrence, before
+
+
+def _of_renamed_test(home: Home, occurrence: Occurrence, ids: Iterable[str]) -> Crash | None:
+    """Return the crash that has the same failure under an earlier name of the test."""
+    for folder in map(home.crash, ids):
+        crash = read(folder) if mentions(folder, ['"case"']) else None
+        if not isinstance(crash, Crash) or SPLIT in crash.fingerprint:
+            continue
+        if is_renamed(crash.example.failure, occurrence.failure):
+            return crash
+    return None
 
 
 def _related(home: Home, occurrence: Occurrence, ids: Iterable[str]) -> Iterator[Crash]:
@@ -92,6 +108,8 @@ def _has_failing_line(old: Failure, occurrence: Occurrence) -> bool:
 
 def is_edited(old: Failure, new: Failure) -> bool:
     """Return whether two failures of one input differ only in what the source code shows."""
+    if is_renamed(old, new):
+        return True
     if not old.former or old.former != new.former or old.type != new.type:
         return False
     if old.kind == "hang":  # the samples of a stack may end in the loop or in its callee

@@ -53,7 +53,12 @@ def kept(witnesses: Iterable[Witness]) -> tuple[Witness, ...]:
 
     The oldest ones of each route stay, so a later run cannot displace that of another cause.
     """
-    usable = {witness for witness in witnesses if len(witness.data) <= MAX_BYTES}
+    # An imported copy of a witness lacks some of its values, and gives way to the whole one.
+    whole = {
+        dataclasses.replace(witness, meaning=None): witness
+        for witness in sorted(witnesses, key=lambda each: (len(repr(each.meaning)), repr(each)))
+    }
+    usable = {witness for witness in whole.values() if len(witness.data) <= MAX_BYTES}
     former = [witness for witness in usable if not witness.route]
     former.sort(key=lambda witness: (-witness.time_s, len(witness.data), repr(witness)))
     oldest_first = sorted(

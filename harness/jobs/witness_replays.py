@@ -6,7 +6,7 @@ import dataclasses
 import time
 from typing import NamedTuple
 
-from fuzzfarm.harness.crashes import pending, rulings
+from fuzzfarm.harness.crashes import pending, renamed_tests, rulings
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.examples import has_test, with_example
@@ -45,6 +45,8 @@ class Failed(NamedTuple):
         found = self.as_crash(home)
         if self.data == crash.data and self._identified(home)[1] == crash.id:
             return True
+        if renamed_tests.is_renamed(crash.example.failure, self.failure):
+            return True
         return found.id == crash.id or crash.is_older_form_of(found)
 
     def may_hide(self, home: Home, crash: Crash) -> bool:
@@ -70,12 +72,14 @@ def _outline(crash: Crash) -> tuple[str, ...]:
 def selects(job: Job, witness: Witness) -> bool:
     """Return whether a job has the check and the subject of a witness, or its test."""
     name = job.selected.name.partition("==")[0]
-    if name in (witness.selection, replay_cases.as_configured(witness.selection)):
-        return True
+    is_same = name in (witness.selection, replay_cases.as_configured(witness.selection))
     test_of = job.usual_engine.inputs.test_name
     if test_of is None or name.partition("@")[0] != witness.selection.partition("@")[0]:
-        return False
-    return has_test(name, test_of(input_sequences.split(witness.data)[-1]) or "")
+        return is_same
+    test = test_of(input_sequences.split(witness.data)[-1]) or ""
+    current = renamed_tests.current_name(test, witness.meaning)
+    # A test that has moved to another file belongs to that file's job.
+    return has_test(name, current) or (is_same and not has_test(name, test))
 
 
 def runs_on(job: Job, crash: Crash, witness: Witness) -> bool:
@@ -98,7 +102,13 @@ def further_inputs(crash: Crash, job: Job) -> list[bytes]:
 
 def make_example(home: Home, crash: str, failed: Failed) -> Crash:
     """Store an input as the example of a crash whatever its size, and return the crash."""
-    latest = failed.as_crash(home)
+    latest, before = failed.as_crash(home), crashes.load(home, crash)
+    if renamed_tests.is_renamed(before.example.failure, failed.failure):
+        # The crash takes the ID from the test's new name while its example still has the old one.
+        run = f"verify-{time.strftime('%Y%m%d-%H%M%S', time.gmtime())}"
+        seen = replay_cases.occurrence(failed.job, failed.failure, failed.data, run, time.time())
+        crashes.record(home, dataclasses.replace(seen, failed=1, tries=1))
+        crash = crashes.load(home, crash).id
 
     def replaced(known: Crash) -> Crash:
         known = with_example(known, latest.example)

@@ -163,7 +163,7 @@ def _stored(home: Home, job: Job, found: FixCheck) -> Crash:
         passing = [sample.data for sample in found.crash.other_cases]
         crashes.add(home, name, lambda known: without_examples(known, passing))
     if found.failed is not None:
-        witness_replays.make_example(home, name, found.failed)
+        name = witness_replays.make_example(home, name, found.failed).id
         trial = replay_cases.trial(found.failed.job, 1, 1, "", found.failed.failure)
     else:
         if found.gap is None and signals.received():

@@ -16,8 +16,10 @@ from typing import Final
 
 from fuzzfarm.harness import signals
 from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.crashes.renamed_tests import current_name
 from fuzzfarm.harness.exit_status import InternalError
 from fuzzfarm.harness.failures.failure import from_record
+from fuzzfarm.harness.failures.meaning import meaning_of
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import permissions, replay_cases, witness_replays
 from fuzzfarm.harness.jobs.plan import Job
@@ -101,11 +103,16 @@ def search(home: Home, job: Job, crashes: Sequence[Crash], executions: int) -> R
 def _write_seeds(folder: pathlib.Path, job: Job, crashes: Sequence[Crash]) -> pathlib.Path:
     inputs = []
     for crash in crashes:
-        inputs += [crash.data, *(sample.data for sample in crash.other_cases)]
+        inputs += [crash.data, *(sample.input for sample in crash.other_cases)]
         inputs += witness_replays.further_inputs(crash, job)
     folder.mkdir()
     for number, data in enumerate(inputs):
-        (folder / f"{number:05d}").write_bytes(input_sequences.split(data)[-1])
+        seed, test_of = input_sequences.split(data)[-1], job.usual_engine.inputs.test_name
+        if test_of and (test := test_of(seed)):
+            names = (test, current_name(test, meaning_of(data)))
+            old, new = (name.encode(errors="surrogatepass") for name in names)
+            seed = new + seed.removeprefix(old)
+        (folder / f"{number:05d}").write_bytes(seed)
     return folder
 
 
