@@ -99,7 +99,7 @@ def from_record(record: dict[str, Any]) -> Witness:
     """Convert the result of `to_record` back. Raise KeyError, TypeError or ValueError."""
     return Witness(
         data=base64.b64decode(record["input_base64"], validate=True),
-        selection=str(record["selection"]),
+        selection=str(record["selection"]).partition("==")[0],
         time_s=float(record["time_s"]),
         route=str(record["route"]),
         meaning=meanings.from_record(record["meaning"]) if "meaning" in record else None,

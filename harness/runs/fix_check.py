@@ -26,6 +26,7 @@ from fuzzfarm.harness.jobs.witness_replays import Failed
 from fuzzfarm.harness.output.presentation import presenting
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.harness.runs import fix_search
+from fuzzfarm.targets.discovery.own_code import named_in
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError
 
@@ -109,13 +110,20 @@ def _of_other_jobs(home: Home, job: Job, crash: Crash) -> Iterator[tuple[Job, li
         return  # they would run on other code
     inputs = collections.defaultdict(list)
     for witness in crash.witnesses:
-        if not witness_replays.runs_on(job, crash, witness):
+        if not witness_replays.runs_on(job, crash, witness) and _is_plain(witness.selection, crash):
             inputs[replay_cases.as_configured(witness.selection)].append(witness.input)
     for selection, own in inputs.items():
         with contextlib.suppress(FarmError):
             other = replay_cases.job_of(replay_cases.Case(b"", selection), discover(), home)
             if other.package == crash.package:
                 yield other, sorted(own, key=len)
+
+
+def _is_plain(selection: str, crash: Crash) -> bool:
+    """Return whether a selection has no option with which an imported crash could run any code."""
+    options = named_in(selection)[1].keys() - replay_cases.ALLOWING
+    has_arguments = any(word.lstrip("'\"\\").startswith("-") for word in selection.split())
+    return selection.startswith(f"{crash.target}:") and not (options or has_arguments)
 
 
 def _replay(

@@ -89,8 +89,7 @@ class Base:
         """Return the smallest input that passes on the base and fails now, or None."""
         inputs = [repeats.inputs[number] for number in answer.passing]
         failing = widening.confirmed(self.home, repeats.job, inputs) if inputs else []
-        if failing and failing[0].failure.case is not None:
-            # The base's test may have made other values from the same choices.
+        if failing and widening.has_values(failing[0]):
             values = [stored_meanings.input_of(each.data, each.failure) for each in failing]
             (again,) = self._answers([repeats._replace(inputs=values)])
             failing = [failing[number] for number in sorted(again.passing)]

@@ -59,9 +59,14 @@ def confirmed(home: Home, job: Job, inputs: Sequence[bytes]) -> list[Failed]:
         for data in sorted(inputs, key=doubts.size):
             if failed := _failing_each_time(replayer, job, data):
                 found.append(failed)
-                if failed.failure.case is None:  # only a test case has to go to the base again
+                if not has_values(failed):
                     break
     return found
+
+
+def has_values(failed: Failed) -> bool:
+    """Return whether the base may have decoded an input to other values than those that failed."""
+    return bool(failed.failure.case or failed.failure.call)
 
 
 def _failing_each_time(replayer: Replayer, job: Job, data: bytes) -> Failed | None:

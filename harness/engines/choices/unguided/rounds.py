@@ -279,12 +279,20 @@ class _Round:
         if search.takes_bytes:
             (drawn,) = (*arguments, *named.values())
             self._argument = drawn[: process.loaded.check.max_size_bytes]
-        search.record(self._argument if search.takes_bytes else self._seeded())
+        data = self._argument if search.takes_bytes else self._seeded()
+        search.record(data)
         error = search.body.failure(self._call.test, arguments, named)
         search.has_tested = True
-        if error is None or process.recorder.is_blocked(error):
+        if error is None:
+            return
+        if process.recorder.is_expected(error):
+            process.recorder.offer(error, lambda: data, is_expected=True)
+            return
+        if process.recorder.is_blocked(error):
             return
         let_go(error)
+        if self._fingerprint is None:  # a seed cannot repeat the test cases of the shrinker
+            process.recorder.offer(error, lambda: data)
         fingerprint = process.recorder.fingerprint_of(error)
         if self._fingerprint is None and fingerprint not in search.inputs:
             self._fingerprint, self._end_s = fingerprint, process.clock_s() + SHRINK_S
