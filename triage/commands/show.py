@@ -116,7 +116,6 @@ def _lines(
     label = front_ends.named(crash.target).command_label
     runs = {run.partition(AS)[0] for run in crash.runs}
     finding = presenting.of_crash(crash, home_option(home))
-    further = {witness.data for witness in crash.witnesses} - {crash.data}
     is_own = not is_verbose and "://" in example.selection
     yield f"{crash.id}  {safe(crash.title)}"
     yield ""
@@ -126,7 +125,7 @@ def _lines(
         "kind": crash.kind,
         "state": f"{crash.state}{tried}",
         "last replay": crash.gap.reason if crash.gap else "",
-        "witnesses": counted(len(further), "further input") if further else "",
+        "witnesses": _witnesses(crash),
         "rules": ", ".join(crash.grounds.rules),
         "accepted": f"{accepted.reason} {accepted.upstream}".strip() if accepted else "",
         "aliases": ", ".join(crash.aliases),
@@ -171,6 +170,11 @@ def _explanations(entry: Entry, finding: Finding, folder: pathlib.Path) -> Itera
         yield "further example with this ID, which may be another bug"
         yield from (f"  {text}" for text in (*explanation, _replay(crash, sample, folder)))
         yield ""
+
+
+def _witnesses(crash: Crash) -> str:
+    further = {witness.data for witness in crash.witnesses} - {crash.data}
+    return counted(len(further), "further input") if further else ""
 
 
 def _input_lines(crash: Crash) -> Iterator[str]:

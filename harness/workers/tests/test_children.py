@@ -186,12 +186,16 @@ def keep(recorder: FailureRecorder, data: bytes) -> None:
         recorder.keep(error, data)
 
 
+def occurrences(recorded):
+    return [message for message in recorded.messages() if isinstance(message, Occurrence)]
+
+
 def test_a_failure_is_kept_once_and_then_counted(tmp_path: Path, recorded: RecordedChannel) -> None:
     """Each fingerprint is reported once, with its input in a file. Repeats are only counted."""
     recorder = FailureRecorder(recorded.channel, tmp_path, (__name__,))
     for data in (b"a12", b"a34", b"x12", b"a56", b"x34"):
         keep(recorder, data)
-    first, second = recorded.messages()
+    first, second = occurrences(recorded)
     assert isinstance(first, Occurrence)
     assert Path(first.input).read_bytes() == b"a12"
     assert Path(second.input).read_bytes() == b"x12"
@@ -208,7 +212,7 @@ def test_smaller_inputs_are_kept_a_few_times(tmp_path: Path, recorded: RecordedC
     for size in sizes:
         keep(recorder, b"a" * size)
         keep(recorder, b"a" * 61)
-    kept = [len(Path(message.input).read_bytes()) for message in recorded.messages()]
+    kept = [len(Path(message.input).read_bytes()) for message in occurrences(recorded)]
     assert kept == [*sizes[: 1 + IMPROVEMENTS], 41, 32, 25]
     assert sum(recorder.take_counts().values()) == 2 * len(sizes)
 
