@@ -16,6 +16,7 @@ from fuzzfarm.harness.confirmation import preceding_inputs, rechecks
 from fuzzfarm.harness.confirmation.earlier_inputs import EarlierInputs
 from fuzzfarm.harness.confirmation.known_failures import Known
 from fuzzfarm.harness.confirmation.reproduction import UNSEEN, Suspect, Trials, Verdict
+from fuzzfarm.harness.confirmation.stored_crashes import RETURNING
 from fuzzfarm.harness.confirmation.witness_collection import WITNESS, WitnessCollection
 from fuzzfarm.harness.corpora import corpus_secrets
 from fuzzfarm.harness.crashes import dismissal, rulings, withheld
@@ -285,6 +286,8 @@ class Findings:
             suspect = verdict.suspect
             if suspect.regression == WITNESS:
                 self.witnesses.judge(verdict)
+                continue
+            if suspect.regression == RETURNING and not verdict.same:
                 continue
             for report in self.earlier.judge(verdict):
                 yield suspect.job, report

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import dataclasses
 from collections.abc import Iterator
+from typing import Final
 
 from fuzzfarm.harness.confirmation import rechecks
 from fuzzfarm.harness.confirmation.reproduction import UNSEEN, Suspect, Trials, Verdict
 from fuzzfarm.harness.crashes import pending
 from fuzzfarm.harness.crashes import store as crashes
-from fuzzfarm.harness.crashes.crash import Crash, tried
+from fuzzfarm.harness.crashes.crash import Crash, exact_fingerprint, tried
 from fuzzfarm.harness.crashes.examples import without_examples
 from fuzzfarm.harness.events.events import Evidence
 from fuzzfarm.harness.home import Home
@@ -17,8 +18,12 @@ from fuzzfarm.harness.jobs import replay_evidence
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Outcome
 from fuzzfarm.harness.jobs.replay_evidence import Unshown
-from fuzzfarm.harness.jobs.witness_replays import Failed
+from fuzzfarm.harness.jobs.witness_replays import Failed, further_inputs
 from fuzzfarm.harness.protocol.evidence import Owed
+
+RETURNING: Final = "returning"
+"""The placeholder crash ID of a fixed crash's witness, which counts only if it shows that crash."""
+MOST_OF_FIXED: Final = 8
 
 
 @dataclasses.dataclass(slots=True)
@@ -43,6 +48,10 @@ class StoredCrashes:
         self._rechecks[job.name, crash.id] = _Recheck(crash, inputs)
         for data in inputs:
             self._trials.add(Suspect(job, "", UNSEEN, data, crash.id, stored=True))
+        if crash.state == "fixed":  # only a part of the bug may have returned
+            line = exact_fingerprint(crash)
+            for data in further_inputs(crash, job)[:MOST_OF_FIXED]:
+                self._trials.add(Suspect(job, line, UNSEEN, data, RETURNING, can_wait=True))
 
     def judge(self, verdict: Verdict) -> Iterator[Evidence]:
         """Note a verdict, and yield the evidence once all inputs of its crash have one."""

@@ -88,6 +88,11 @@ def _repeats(findings: Findings, names: Collection[str], options: Options) -> It
         if name in names and job not in options.resting:
             crash, is_possible = store.load(findings.home, name), findings.found[name].is_optional
             yield Repeats(crash, jobs[job], [*dict.fromkeys(own)], is_possible)
+            # The change may undo the fix of a witness that the search cannot find.
+            stored = witness_replays.further_inputs(crash, jobs[job])
+            yield Repeats(
+                crash, jobs[job], [data for data in stored if data not in own], is_possible
+            )
 
 
 def _expected(findings: Findings) -> Iterator[Repeats]:

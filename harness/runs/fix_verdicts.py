@@ -10,6 +10,7 @@ from fuzzfarm.harness.events.events import Event, Evidence, Noticed
 from fuzzfarm.harness.jobs import witness_replays
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay_evidence import Unshown
+from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.harness.protocol.evidence import Owed
 from fuzzfarm.harness.runs import fix_check
 from fuzzfarm.harness.runs.fix_check import Effort, FixCheck
@@ -44,6 +45,8 @@ def _of_job(
             yield from _still_failing(job, each, crash)
         else:
             undecided.append(each)
+    if effort.executions and (count := sum(each.looks_fixed(job) for each in undecided)):
+        yield Noticed(f"trying further inputs for {counted(count, 'crash', 'es')} that passed")
     for found in fix_check.check(home, job, undecided, effort):
         if found.failed is None:
             yield from _without_failure(findings, job, found)

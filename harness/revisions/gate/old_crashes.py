@@ -72,7 +72,9 @@ class Base:
         for each, answer in zip(repeats, answers[len(crashes) :], strict=True):
             name = each.crash.id
             if name in old and answer.outcome is OnBase.UNKNOWN:
-                doubts.append((each.job, f"{name} may have become wider: {answer.reason}"))
+                doubt = (each.job, f"{name} may have become wider: {answer.reason}")
+                if doubt not in doubts:
+                    doubts.append(doubt)
             elif name not in (*new, *widened) and (failed := self._regression(each, answer)):
                 widened[name] = failed
         return Comparison(old, new, [*_notices(crashes, reasons), *doubts], widened)

@@ -8,7 +8,14 @@ import pytest
 
 from fuzzfarm.harness.crashes import store
 from fuzzfarm.harness.home import Home
-from fuzzfarm.harness.revisions.gate.tests.test_old_crashes import HARNESS, TEST, committed
+from fuzzfarm.harness.revisions.gate.tests.test_old_crashes import (
+    HARNESS,
+    TEST,
+    assert_new,
+    commit,
+    committed,
+    gate,
+)
 
 pytestmark = pytest.mark.integration
 LIBRARY = 'def parse(text: str):\n    if {}:\n        return None\n    return text.split(",")[1]\n'
@@ -71,6 +78,14 @@ def test_a_run_owes_a_crash_that_no_search_finds_and_replays_each_witness(tmp_pa
     assert (done.code, "1 fixed" in done.stdout) == (1, False), done
     assert "incomplete fix; this input still fails: 'a longer voucher'" in done.stderr
 
+    commit(farm.project, "Fix a part")
+    guard(farm, f"{first} and {second}")
+    assert_new(gate(farm), "passes on the base: 'voucher'")
+
     guard(farm, "True")
     done = farm.triage("verify", crash, "--times", "1", "--executions", "0")
     assert "2 stored inputs passed; the verdict rests on replays" in done.stdout, done
+
+    guard(farm, first)
+    done = run(farm, "fuzz_rows.py")
+    assert (done.code, "1 of them regressed" in done.stdout) == (1, True), done
