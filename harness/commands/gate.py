@@ -122,7 +122,7 @@ def command(**given: Any) -> int:
     limit_s = _limit_s(arguments)
     change = changes(pathlib.Path.cwd(), arguments.base, os.environ)
     # These imports would delay the help, and the message about a wrong option.
-    from fuzzfarm.harness.revisions.gate import old_crashes
+    from fuzzfarm.harness.revisions.gate import old_crashes, old_gaps
     from fuzzfarm.harness.revisions.gate.planning import Gate
 
     warn = functools.partial(click.echo, err=True)
@@ -144,7 +144,10 @@ def command(**given: Any) -> int:
         plan, opening, code = gate.plan(home, options)
         strict = {job.name for job in plan.jobs if arguments.fail_on_old} - gate.added
         deadline_s = time.monotonic() + limit_s
-        base = old_crashes.Base(home, known, code, deadline_s, strict, arguments.fail_on_known)
+        own_runs = old_gaps.OldGaps(change, plan.jobs, options)
+        base = old_crashes.Base(
+            home, known, code, deadline_s, strict, own_runs, arguments.fail_on_known
+        )
         options = dataclasses.replace(plan.options, compare_with_base=base.compare)
         console = functools.partial(_console, is_verbose=arguments.is_verbose)
         listeners = sinks(arguments.as_json, arguments.junit, console)

@@ -21,6 +21,8 @@ class Failing(NamedTuple):
     """Whether the state directory had it as an open crash before the run."""
     is_possible: bool
     """Whether it is only a possible bug of a package."""
+    uses_values: bool = False
+    """Whether the base gets the values of a test case, instead of what it makes of the choices."""
 
 
 class Repeats(NamedTuple):

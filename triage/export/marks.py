@@ -16,6 +16,8 @@ from typing import Final, NamedTuple
 
 from fuzzfarm.harness.crashes import regressions
 from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.crashes.renamed_tests import current_name
+from fuzzfarm.harness.failures.meaning import meaning_of
 from fuzzfarm.targets.toolkit import front_ends, input_sequences
 from fuzzfarm.triage.export.diffs import difference
 from fuzzfarm.triage.export.examples import call
@@ -44,10 +46,11 @@ class Mark(NamedTuple):
 
 def marks_of(crash: Crash) -> list[Mark]:
     """Return a mark for each failing test of a crash; none unless it is from a pytest suite."""
-    inputs = (crash.data, *(sample.data for sample in crash.other_cases))
+    inputs = (crash.data, *(sample.input for sample in crash.other_cases))
     owning_test = front_ends.named(crash.target).owning_test
-    tests = dict.fromkeys(owning_test(input_sequences.split(data)[-1]) for data in inputs)
-    return [Mark(test, crash.id, crash.kind not in STOPS_PYTEST) for test in tests if test]
+    named = ((owning_test(input_sequences.split(data)[-1]), meaning_of(data)) for data in inputs)
+    tests = dict.fromkeys(current_name(test, meaning) for test, meaning in named if test)
+    return [Mark(test, crash.id, crash.kind not in STOPS_PYTEST) for test in tests]
 
 
 def obstacle(mark: Mark, root: pathlib.Path) -> str:

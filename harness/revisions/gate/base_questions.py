@@ -58,7 +58,8 @@ def question(home: Home, code: ChangedCode, tree: WorkingTree, failing: Failing)
     inputs = tuple(sorted({crash.data, *others}, key=lambda it: (len(it), it)))
     if front_ends.is_of_package(job.name) and not is_several:
         inputs += tuple(moved_calls.variants(crash.data, code))
-    return Question(crash, job.environment, _ways(home, code, tree, Repeats(crash, job, inputs)))
+    ways = _ways(home, code, tree, Repeats(crash, job, inputs))
+    return Question(crash, job.environment, ways, uses_values=failing.uses_values)
 
 
 def of_repeats(home: Home, code: ChangedCode, tree: WorkingTree, repeats: Repeats) -> Question:

@@ -79,6 +79,7 @@ class Question(NamedTuple):
     ways: tuple[Way, ...]
     is_of_repeats: bool = False
     """Whether it asks which inputs pass, instead of whether the base has the crash."""
+    uses_values: bool = False
 
 
 class Request(NamedTuple):
@@ -195,7 +196,7 @@ class _Base:
 
     def _verdict(self, question: Question) -> Answer:
         """Return whether the base has a crash."""
-        reasons = []
+        reasons, lacking = [], None
         for builder, inputs in question.ways:
             with builder.entered(self._project, self._scratch):
                 built = self._build(builder)
@@ -205,10 +206,12 @@ class _Base:
                         return Answer(OnBase.UNKNOWN, reasons[-1])
                     continue
                 found = self._replay(question, builder, built, inputs)
-            if found.outcome is not OnBase.UNKNOWN:
+            if found.outcome is OnBase.LACKS and question.crash.example.failure.case:
+                lacking = found  # the base may have the test under an earlier name
+            elif found.outcome is not OnBase.UNKNOWN:
                 return found
             reasons.append(found.reason)
-        return Answer(OnBase.UNKNOWN, reasons[0])
+        return lacking or Answer(OnBase.UNKNOWN, reasons[0])
 
     def _build(self, builder: Builder) -> Selected | FarmError:
         if builder not in self._built:
@@ -225,7 +228,7 @@ class _Base:
         if file := self._imported_from_change(selected):
             return self._leaked(file)
         failure = crash.example.failure
-        if failure.case is not None and not failure.case.is_rebuilt:
+        if failure.case is not None and not (failure.case.is_rebuilt or question.uses_values):
             # Values that only the changed test generates may be invalid for the base.
             failure = dataclasses.replace(
                 failure, case=dataclasses.replace(failure.case, meaning=None)

@@ -21,9 +21,11 @@ from fuzzfarm.harness.planning.comparison import Comparison, Failing, Repeats
 from fuzzfarm.harness.revisions.changed_code import ChangedCode
 from fuzzfarm.harness.revisions.gate import base_environment, base_questions, base_replay, widening
 from fuzzfarm.harness.revisions.gate.base_replay import Answer, OnBase
+from fuzzfarm.harness.revisions.gate.old_gaps import OldGaps
 from fuzzfarm.harness.revisions.gate.working_tree import frames_of
 from fuzzfarm.targets.support import git
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.inventory.package_files import is_test
 from fuzzfarm.targets.toolkit.doubts import grounds_of
 
 _OF_USE: Final = {
@@ -46,6 +48,7 @@ class Base:
     deadline_s: float
     strict: Collection[str]
     """The jobs whose new crashes fail the gate even if the base has them too."""
+    own_runs: OldGaps
     fails_on_known: bool = False
     """Whether every likely bug fails the gate, whatever the base does."""
 
@@ -59,6 +62,9 @@ class Base:
         crashes = [crash for crash in crashes if crash.crash not in decided]
         repeats = [each for each in repeats if self._may_widen(each, decided)]
         answers = self._answers([*crashes, *repeats])
+        if redrawn := self._redrawn(crashes, answers):
+            crashes = [crash._replace(uses_values=crash.crash in redrawn) for crash in crashes]
+            answers = self._answers([*crashes, *repeats])
         old, new, reasons, doubts = [], [], {}, []
         for crash, answer in zip(crashes, answers, strict=False):
             if answer.outcome is OnBase.SAME:
@@ -78,6 +84,27 @@ class Base:
             elif name not in (*new, *widened) and (failed := self._regression(each, answer)):
                 widened[name] = failed
         return Comparison(old, new, [*_notices(crashes, reasons), *doubts], widened)
+
+    def _redrawn(self, crashes: Sequence[Failing], answers: Sequence[Answer]) -> set[str]:
+        """Return the crashes that only look new because an edited test draws in another order.
+
+        Their values fail on the base, and so do the base's own tests.
+        """
+        if not any(is_test(file.stem, str(file)) for file in self.code.changes.files):
+            return set()
+        stored = {crash.crash: store.load(self.home, crash.crash) for crash in crashes}
+        asked = [
+            crash._replace(uses_values=True)
+            for crash, answer in zip(crashes, answers, strict=False)
+            if answer.outcome in (OnBase.PASSES, OnBase.LACKS)
+            and stored[crash.crash].example.failure.case
+        ]
+        return {
+            crash.crash
+            for crash, answer in zip(asked, self._answers(asked), strict=True)
+            if answer.outcome is OnBase.SAME
+            and self.own_runs.finds(crash.job.name, stored[crash.crash].title)
+        }
 
     def _may_widen(self, repeats: Repeats, decided: Collection[str]) -> bool:
         """Return whether an input that passes on the base could change what the gate reports."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 import json
 from collections.abc import Sequence
-from typing import Final
+from typing import Any, Final
 
 from fuzzfarm.harness.changes.changed_files import Changes
 from fuzzfarm.harness.events.records import Item
@@ -22,31 +22,38 @@ _LIST_BROKEN: Final = (
 
 
 class OldGaps:
-    """The accounts of the base. A job runs there only if one of its items would stop the gate."""
+    """The results of the base. A job runs there only if the gate would otherwise not pass."""
 
     def __init__(self, change: Changes, jobs: Sequence[Job], options: Options) -> None:
         self._jobs = {job.name: job for job in jobs}
         self._change, self._options = change, options
-        self._accounts: dict[str, list[Item]] = {}
+        self._events: dict[str, list[dict[str, Any]]] = {}
 
     def has(self, item: Item) -> bool:
         """Return whether the base has this item untested, for the same cause."""
-        job = item["job"]
-        if job not in self._accounts:
-            self._accounts[job] = self._account(job) if self._change.commit else []
-        return any(not old["tested"] and _key(old) == _key(item) for old in self._accounts[job])
+        items = (old for each in self._of(item["job"], "Accounted") for old in each["items"])
+        return any(not old["tested"] and _key(old) == _key(item) for old in items)
 
-    def _account(self, job: str) -> list[Item]:
+    def finds(self, job: str, title: str) -> bool:
+        """Return whether a job finds a crash with the error class of this title on the base."""
+        errors = {found["title"].partition(" ")[0] for found in self._of(job, "CrashFound")}
+        return title.partition(" ")[0] in errors
+
+    def _of(self, job: str, kind: str) -> list[dict[str, Any]]:
+        if job not in self._events:
+            self._events[job] = self._run(job) if self._change.commit else []
+        return [event for event in self._events[job] if event.get("event") == kind]
+
+    def _run(self, job: str) -> list[dict[str, Any]]:
         # The base gets more executions than the gate had, so that it rarely misses an old gap.
         cost = self._jobs[job].usual_engine.capabilities.execution_cost
         executions = max(2 * (self._options.executions or 0) // cost, MIN_EXECUTIONS)
         printed = base_commit.events_of(self._change, job, executions, self._options.seed)
-        for line in reversed(printed.splitlines()):
-            with contextlib.suppress(ValueError, KeyError, TypeError):  # a target may print, too
-                event = json.loads(line)
-                if event["event"] == "Accounted":
-                    return list(event["items"])
-        return []
+        events = []
+        for line in printed.splitlines():
+            with contextlib.suppress(ValueError, TypeError):  # a target may print, too
+                events.append(dict(json.loads(line)))
+        return events
 
 
 def _key(item: Item) -> tuple[str, str, str]:

@@ -42,6 +42,7 @@ CHANGING_INPUTS = {
         "fix the reported inputs",
         "reorder the strategy",
         "verify",
+        "rename the test",
         "mark {crash}",
         "commit",
         "break the count 3",

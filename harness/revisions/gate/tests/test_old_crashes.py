@@ -337,6 +337,20 @@ def test_a_rewritten_known_crash_passes_with_its_kept_input_in_the_change(tmp_pa
 
 
 @pytest.mark.integration
+def test_a_reordered_strategy_keeps_a_crash_old_unless_the_test_had_passed(tmp_path):
+    test = TEST.replace('st.text("ab,")', 'st.sampled_from(["a,b", "c,d"])')
+    farm = committed(tmp_path, {"pyproject.toml": "", "rows.py": LIBRARY, "test_rows.py": test})
+    edit(farm.project / "test_rows.py", '"c,d"', '"c"')
+    assert_new(gate(farm, "test_rows.py"))
+    commit(farm.project, "Test more")
+    edit(farm.project / "test_rows.py", '"a,b", "c"', '"c", "a,b"')
+    assert_old(gate(farm, "test_rows.py"))
+    commit(farm.project, "Reorder")
+    edit(farm.project / "test_rows.py", "test_parse", "test_read")
+    assert_old(gate(farm, "test_rows.py"))
+
+
+@pytest.mark.integration
 def test_a_mark_tolerates_only_the_values_that_fail_on_the_base(tmp_path):
     test = TEST.replace('st.text("ab,")', 'st.sampled_from(["a", "a,b", "c,d"])')
     test = "import pytest\n" + test.replace("@given", "@pytest.mark.xfail\n@given")
