@@ -131,7 +131,7 @@ def _replay(
 ) -> None:
     """Replay further inputs until one shows the crash.
 
-    One that can no longer run, or that now reaches another bug, says nothing about this one.
+    One that can no longer run, or that now reaches another bug, is no evidence about this one.
     """
     crash = found.crash
     for data in inputs:

@@ -46,8 +46,9 @@ def passing_on_base(
                 outcome = replayer.attempt(inputs[number])
                 if outcome.is_unloadable or len(passing) == MOST_PASSING:
                     break
-                again = (replayer.attempt(inputs[number]) for _ in range(SURE - 1))
-                if _passes(outcome, job, inputs[number]) and not any(it.failure for it in again):
+                if not _passes(outcome, job, inputs[number]):
+                    continue
+                if not any(replayer.attempt(inputs[number]).failure for _ in range(SURE - 1)):
                     passing.append(number)
             yield passing
 

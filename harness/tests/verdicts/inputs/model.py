@@ -51,7 +51,9 @@ class Model:
         """Predict `fuzz run`."""
         if not self.version.failing:
             return {0}
-        excuses = [*self.accepted.values(), *([] if fails_on_known else self.open.values())]
+        # A regressed crash fails each run until it is fixed again or accepted.
+        known = [crash for crash in self.stored.values() if crash.state is State.OPEN]
+        excuses = [*self.accepted.values(), *([] if fails_on_known else known)]
         codes = self._fails_unless_among([*excuses, *self.marked.values()])
         if self.stored or self.kept:
             # A mark hides what the search finds, but need not hide a replay.

@@ -124,7 +124,10 @@ class InputSession(Session):
         self._check_shown_inputs()
         phrase = '"incomplete": true' if options else "incomplete fix"
         incomplete = "\n".join(line for line in done.stdout.splitlines() if phrase in line)
-        if missed := [name for name in partly_fixed if name not in incomplete]:
+        # A crash gets a new ID if its test was renamed.
+        reported = [record for name, record in self.farm.crashes.items() if name in incomplete]
+        names = {name for record in reported for name in (record["id"], *record["aliases"])}
+        if missed := [name for name in partly_fixed if name not in names]:
             self._report(f"the fix of {missed} is not reported as incomplete")
         if incomplete and not model.version.failing:
             self._report("a complete fix is reported as incomplete")
