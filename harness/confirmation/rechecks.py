@@ -47,7 +47,7 @@ def due(stored: Sequence[Crash], job: Job) -> list[Crash]:
     """Return all open crashes of a job, and then some settled ones whose code has changed."""
     mine = sorted(
         (crash for crash in stored if inputs_for(crash, job)),
-        key=lambda crash: (len(crash.data), crash.id),
+        key=lambda crash: (crash.kind == "hang", len(crash.data), crash.id),
     )
     settled = [crash for crash in mine if not crash.is_open and _needs_replay(crash, job)]
     # Those that have waited longest come first, so that each has its turn.

@@ -11,6 +11,7 @@ import dataclasses
 import hashlib
 import pathlib
 import re
+import shutil
 import signal
 import subprocess
 import time
@@ -292,6 +293,7 @@ def test_inputs_that_fail_hold_nothing_up(backlog: Backlog) -> None:
     assert len(backlog.farm.said("WorkerDied")) == 1
     before, ran = backlog.runs(), len([*backlog.log()])
     assert {backlog.verdicts[name] for name in failing} <= {SPENT, IDLE}
+    shutil.rmtree(backlog.farm.home / "crashes")  # a run would replay them, whatever the corpus
     process = backlog.start()
     reach(process, lambda: backlog.mutates(ran))
     stop(process)
