@@ -16,7 +16,7 @@ from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.targets.toolkit import front_ends, input_sequences
+from fuzzfarm.targets.toolkit import doubts, front_ends, input_sequences
 
 
 class Failed(NamedTuple):
@@ -97,7 +97,7 @@ def further_inputs(crash: Crash, job: Job) -> list[bytes]:
     examples = {crash.data, *(sample.data for sample in crash.other_cases)}
     inputs = [sample.data for sample in crash.other_samples]
     inputs += (witness.input for witness in crash.witnesses if runs_on(job, crash, witness))
-    return sorted((data for data in dict.fromkeys(inputs) if data not in examples), key=len)
+    return sorted((data for data in dict.fromkeys(inputs) if data not in examples), key=doubts.size)
 
 
 def make_example(home: Home, crash: str, failed: Failed) -> Crash:

@@ -184,4 +184,7 @@ class InputSession(Session):
         else:
             _, _, arguments, keywords = json.loads(example.data)["steps"][-1][:4]
             values = dict(zip(("count", "size"), arguments, strict=False)) | keywords
+            for parameter, value in values.items():
+                if isinstance(value, list) and value[0] == "ref":
+                    values[parameter] = 1  # the result of each call that passes
         return int(values["count"]) % project.COUNTS, int(values["size"]) % project.SIZES
