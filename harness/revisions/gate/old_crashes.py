@@ -192,7 +192,8 @@ class Base:
                 if isinstance(item, Repeats):
                     questions[at] = base_questions.of_repeats(home, code, tree, item)
                 else:
-                    questions[at] = base_questions.question(home, code, tree, item)
+                    failing = item._replace(is_known=item.is_known or self._was_open(item.crash))
+                    questions[at] = base_questions.question(home, code, tree, failing)
             except base_questions.PartOfChangeError as error:
                 answers[at] = Answer(OnBase.LACKS, str(error))
             except FarmError as error:
@@ -205,6 +206,11 @@ class Base:
             variables = base_environment.variables(checkout)
             for number, answer in base_replay.ask(request, variables, self.deadline_s):
                 answers[positions[number]] = answer
+
+    def _was_open(self, name: str) -> bool:
+        """Return whether a crash was open before the gate, if only as a regressed one."""
+        crash = pending.known(self.known, (name,))
+        return isinstance(crash, Crash) and crash.is_open
 
     def _why_stopped(self) -> str:
         """Return why the base may not be examined any further, or ""."""

@@ -326,6 +326,10 @@ def test_a_rewritten_known_crash_passes_with_its_kept_input_in_the_change(tmp_pa
     farm = Farm(farm.project / "state", farm.project)
     (crash,) = named(farm.fuzz("run", "--executions", "50", "--jobs", "1"))
     assert farm.triage("keep", crash).code == 0
+    for change in ((BUG, FIX), (FIX, BUG)):  # a regressed crash is open, too
+        edit(farm.project / "rows.py", *change)
+        farm.triage("verify", crash, "--times", "1", "--executions", "0")
+    assert farm.crashes[crash]["state"] == "regressed"
     (farm.home / ".gitignore").unlink()  # as after a download of an artifact
     append(farm.project / "rows.py")
     done = gate(farm, "--json")
