@@ -106,7 +106,7 @@ def test_a_crash_of_an_earlier_release_keeps_its_id(tmp_path, crash, has_choices
     (folder / "crash.json").write_text(json.dumps(facts))
     done = farm.fuzz("replay", crash)
     assert "this failure matches the stored crash" in done.stdout, done.stdout + done.stderr
-    assert ("test has changed" not in done.stdout) == has_choices
+    assert ("on the stored values" not in done.stdout) == has_choices
     assert list(farm.crashes) == [crash]
     fixed = farm.fuzz("replay", crash, example["selection"].partition("+")[0])
     assert fixed.code == 0, fixed.stdout + fixed.stderr
