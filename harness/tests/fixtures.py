@@ -8,6 +8,7 @@ from collections.abc import Iterator
 
 import pytest
 
+from fuzzfarm.harness.jobs import confinement
 from fuzzfarm.harness.tests.examples import EXAMPLES
 from fuzzfarm.harness.tests.farm import PATIENCE_S, Farm, write_project
 
@@ -30,3 +31,9 @@ def farm(tmp_path: pathlib.Path, project: pathlib.Path) -> Iterator[Farm]:
 def _no_terminal_width():
     """Remove the width that readline exports to the processes of pytest-xdist."""
     os.environ.pop("COLUMNS", None)
+
+
+@pytest.fixture(autouse=True)
+def _no_earlier_attempts():
+    """Forget what the sandbox blocked in earlier tests, which a command in process would print."""
+    confinement.new_attempts()

@@ -114,12 +114,15 @@ GO_TEST = """\
 package app
 
 import (
+	"runtime/debug"
 	"testing"
 
 	"example.com/scale/words"
 )
 
 func FuzzWeigh(f *testing.F) {
+	// Filling the default of 1 GB may take longer than the time limit of an input.
+	debug.SetMaxStack(1 << 20)
 	f.Add("first")
 	f.Add("seed")
 	f.Add("later")
