@@ -6,9 +6,11 @@ import sys
 
 from fuzzfarm.harness import signals
 from fuzzfarm.harness.project_python import entry
+from fuzzfarm.targets.support import descriptors, status_line
 
 SUMMARIZED = ("run", "diff", "gate", "nightly")
 """Commands that print a summary no matter how early they are interrupted."""
+WITH_PROGRESS = ("run", "diff", "gate", "suggest", "coverage", "doctor", "list")
 
 
 def main() -> int:
@@ -17,6 +19,16 @@ def main() -> int:
 
 
 def _main() -> int:
+    if any(verb in WITH_PROGRESS for verb in sys.argv[1:2]):
+        descriptors.open_closed_streams()
+        status_line.start(is_eager="--json" not in sys.argv)
+    try:
+        return _run_command()
+    finally:
+        status_line.stop()
+
+
+def _run_command() -> int:
     if (code := entry.enter("fuzz", "fuzzfarm.harness")) is not None:
         return code
     from fuzzfarm.harness import early_start

@@ -13,8 +13,9 @@ import json
 import pathlib
 import re
 import tempfile
+import time
 from collections.abc import Iterator, Sequence
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from fuzzfarm.harness.blockers.source import FileCoverage
 from fuzzfarm.harness.confirmation.rechecks import names_of
@@ -74,6 +75,14 @@ class Report:
     details: tuple[FileCoverage, ...] = ()
 
 
+class Traced(NamedTuple):
+    """The inputs that ran, the batches that were lost, and the inputs that came too late."""
+
+    done: int
+    lost: int
+    late: int
+
+
 def inputs_of(job: Job, home: Home) -> list[pathlib.Path]:
     """Return the paths of the job's seeds and of the inputs in its stored corpus."""
     kept = home.corpus(job.selected.found.name, job.corpus)
@@ -117,13 +126,11 @@ def _failing_in_runs(job: Job, home: Home) -> Iterator[pathlib.Path]:
                 )
 
 
-def trace_crashes(
-    job: Job, home: Home, crashes: Sequence[Crash], folder: pathlib.Path
-) -> tuple[int, int]:
+def trace_crashes(job: Job, home: Home, crashes: Sequence[Crash], folder: pathlib.Path) -> Traced:
     """Run the inputs that have failed, like `trace`. The corpus lacks them, and so their paths."""
     paths = write_failing(job, home, crashes, folder)
-    results = [_trace_batches(job, _batches(paths[it]), folder, it) for it in paths]
-    return sum(done for done, _ in results), sum(lost for _, lost in results)
+    batches = [(batch, limit_s) for limit_s in paths for batch in _batches(paths[limit_s])]
+    return _trace_batches(job, batches, folder)
 
 
 def write_failing(
@@ -150,18 +157,17 @@ def write_failing(
 
 def trace(
     job: Job, inputs: Sequence[pathlib.Path], folder: pathlib.Path, *, always_loads: bool = False
-) -> tuple[int, int]:
+) -> Traced:
     """Run `inputs` under coverage.py, and write its data files to `folder`.
 
-    Return the number of inputs that ran and the number of batches that were lost. Raise FarmError
-    or MissingError if the job cannot run at all. With `always_loads`, the subject's files are
-    recorded even if there is no input.
+    Raise FarmError or MissingError if the job cannot run at all. With `always_loads`, the subject's
+    files are recorded even if there is no input.
     """
     folder.mkdir(parents=True, exist_ok=True)
     batches = _batches(inputs)
     if always_loads and not inputs:
         batches.append(())
-    return _trace_batches(job, batches, folder, 0.0)
+    return _trace_batches(job, [(batch, 0.0) for batch in batches], folder)
 
 
 def _batches(inputs: Sequence[pathlib.Path]) -> list[Sequence[pathlib.Path]]:
@@ -169,13 +175,16 @@ def _batches(inputs: Sequence[pathlib.Path]) -> list[Sequence[pathlib.Path]]:
 
 
 def _trace_batches(
-    job: Job, batches: Sequence[Sequence[pathlib.Path]], folder: pathlib.Path, limit_s: float
-) -> tuple[int, int]:
-    """Trace batches. If an input kills its process, repeat the batch and that input separately."""
-    done = lost = fatal = 0
+    job: Job, batches: Sequence[tuple[Sequence[pathlib.Path], float]], folder: pathlib.Path
+) -> Traced:
+    """Trace batches, each with the time limit of its inputs, until the job's deadline.
+
+    If an input kills its process, repeat the batch and that input separately.
+    """
+    done = lost = late = fatal = 0
     waiting = collections.deque(batches)
     while waiting:
-        batch = waiting.popleft()
+        batch, limit_s = waiting.popleft()
         count, position = _run_batch(job, batch, folder, limit_s)
         if count is not None:
             done += count
@@ -184,8 +193,13 @@ def _trace_batches(
         else:
             _run_batch(job, [batch[position]], folder, limit_s, is_fatal=True)
             done, fatal = done + 1, fatal + 1
-            waiting += filter(None, (batch[:position], batch[position + 1 :]))
-    return done, lost
+            waiting += (
+                (part, limit_s) for part in (batch[:position], batch[position + 1 :]) if part
+            )
+        if time.monotonic() >= job.deadline_s:
+            late = 0 if count is None else len(batch) - count
+            break
+    return Traced(done, lost, late + sum(len(batch) for batch, _ in waiting))
 
 
 def _run_batch(

@@ -78,7 +78,8 @@ def _lines(
 
 def _limits(started: RunStarted) -> Iterator[str]:
     if started.executions is not None:
-        yield f"{counted(started.executions, 'execution')} for each job"
+        receivers = "shared among the jobs" if started.shares_executions else "for each job"
+        yield f"{counted(started.executions, 'execution')} {receivers}"
     if started.budget_s != ENDLESS_S:
         yield f"time budget {started.budget_s:g} s"
     elif started.executions is None:

@@ -217,6 +217,8 @@ class Measurement:
     """The limits of the measurement, such as lines that were derived from basic blocks."""
     suite: SuiteGaps | None = None
     """The further lists for Hypothesis tests, if any were measured."""
+    unmeasured: tuple[str, ...] = ()
+    """The inputs, tests and jobs for which the time budget did not suffice."""
 
 
 _RECORDS: Final = {

@@ -47,6 +47,8 @@ class SuiteTrace:
     inputs: frozenset[pathlib.Path]
     """The stored inputs that ran."""
     notes: tuple[str, ...]
+    late: int = 0
+    """The number of tests that the deadline has cut short or left out."""
 
 
 def trace(
@@ -79,6 +81,7 @@ def trace(
         varied=frozenset(entries[Entry.VARIED]),
         inputs=frozenset(paths[index] for _, index in entries[Entry.INPUT]),
         notes=tuple(notes),
+        late=len(set(entries[Entry.LATE])),
     )
 
 
@@ -152,13 +155,16 @@ def _tests(entries: Entries, files: Mapping[str, str]) -> Iterator[SuiteTest]:
     for (test,) in dict.fromkeys(entries[Entry.COLLECTED]):
         discarded = outcomes[test, True]
         generated = discarded + outcomes[test, False]
+        weakness = weakness_of(generated, discarded, reaches_library=test in reaching)
+        if (test,) in entries[Entry.LATE]:  # a part of a sample proves nothing
+            weakness = Weakness.NONE
         yield SuiteTest(
             name=published(test),
             stored=stored[test],
             generated=generated,
             discarded=discarded,
             reaches_library=test in reaching,
-            weakness=weakness_of(generated, discarded, reaches_library=test in reaching),
+            weakness=weakness,
             reason=published(reasons.get(test, "")),
         )
 

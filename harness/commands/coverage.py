@@ -5,6 +5,7 @@ from __future__ import annotations
 import dataclasses
 import functools
 import json
+import math
 import pathlib
 import re
 import shlex
@@ -19,6 +20,7 @@ from fuzzfarm.harness.blockers.results import Measurement
 from fuzzfarm.harness.blockers.source import short_path
 from fuzzfarm.harness.commands import help_texts, libfuzzer_flags, selection_options
 from fuzzfarm.harness.commands.sandbox_option import consent, no_sandbox
+from fuzzfarm.harness.durations import MINUTES, SECONDS
 from fuzzfarm.harness.engines.registry import engine_of
 from fuzzfarm.harness.gaps import measurement
 from fuzzfarm.harness.home import Home, default_root, open_home
@@ -37,6 +39,8 @@ HTML = "Write the HTML report to DIR (default: under coverage/ in the state dire
 LCOV = "Also write the coverage to FILE in the LCOV format."
 TOP = "Show N entries of each list. Use 0 for all."
 NO_COMPARISON = "Do not run the ordinary tests to compare Hypothesis tests with them."
+BUDGET = "Stop running inputs after this many minutes, and report those that ran (default: 2)."
+DEFAULT_S = 120.0
 TRACER = "coverage>=7.4"
 _WORKER = re.compile(r"#\d+$")
 """The suffix of a job's name that numbers its worker."""
@@ -50,6 +54,8 @@ MAX_FOLDER_NAME = 120
 )
 @click.option("--pytest", "suites", multiple=True, metavar="PATH", help=help_texts.PYTEST)
 @selection_options.declared
+@click.option("--minutes", type=MINUTES, help=BUDGET)
+@click.option("--seconds", type=SECONDS, help="Stop after this many seconds instead.")
 @click.option("--html", type=pathlib.Path, metavar="DIR", help=HTML)
 @click.option("--lcov", type=pathlib.Path, metavar="FILE", help=LCOV)
 @click.option("--top", type=click.IntRange(0), default=10, show_default=True, metavar="N", help=TOP)
@@ -82,6 +88,7 @@ def command(
     library is measured. Their report adds weak tests, unused modules and parameters, untriggered
     rejections, and the branches that only the ordinary tests or a package run take.
     """
+    budget_s = _budget_s(output["minutes"], output["seconds"])
     options = selection_options.given(output)
     named = tuple(map(_as_selection, selections))
     selections = tuple(dict.fromkeys(selected(named, suites, options)))
@@ -94,7 +101,9 @@ def command(
     lcov = output["lcov"] and output["lcov"].absolute()
     _require_writable(pages, lcov)
     warn = functools.partial(click.echo, err=True)
-    wanted = measurement.Wanted(pages, lcov, comparison=not output["no_comparison"])
+    wanted = measurement.Wanted(
+        pages, lcov, comparison=not output["no_comparison"], budget_s=budget_s
+    )
     report, result = measurement.measure(selections, jobs, store, warn, wanted)
     try:
         results.save(store, result)
@@ -105,10 +114,22 @@ def command(
         return 0
     for line in _lines(report, result, output["top"] or None):
         click.echo(line)
+    if result.unmeasured:
+        click.echo(f"\n{measurement.shortfall(result.unmeasured)}")
     click.echo(f"\nHTML report: {pages / 'index.html'}")
     if lcov is not None:
         click.echo(f"LCOV file: {lcov}")
     return 0
+
+
+def _budget_s(minutes: float | None, seconds: float | None) -> float:
+    """Return the time for the inputs. Raise FarmError if the options give no usable one."""
+    if minutes is not None and seconds is not None:
+        raise FarmError("give either --minutes or --seconds, not both")
+    budget_s = seconds if minutes is None else 60 * minutes
+    if budget_s is not None and not 0 < budget_s < math.inf:
+        raise FarmError("the time budget must be a duration above 0, e.g. --minutes 5")
+    return budget_s or DEFAULT_S
 
 
 def _require_writable(pages: pathlib.Path, lcov: pathlib.Path | None) -> None:
@@ -185,6 +206,7 @@ def _record(
         "blockers": [dataclasses.asdict(it) for it in result.blockers],
         "uncalled": [dataclasses.asdict(it) for it in result.uncalled],
         "notes": list(result.notes),
+        "unmeasured": list(result.unmeasured),
         "suite": result.suite and dataclasses.asdict(result.suite),
     }
 

@@ -52,7 +52,7 @@ HOME = (
 )
 COUNT = (
     "Run N executions of each check, in addition to its seeds and corpus. A Hypothesis test case "
-    "counts as ten executions."
+    f"counts as ten executions. By default, the tests that execute the change share {EXECUTIONS:,}."
 )
 
 
@@ -66,7 +66,7 @@ class _Arguments:
     fail_on_old: bool
     fail_on_known: bool
     is_verbose: bool
-    executions: int
+    executions: int | None
     minutes: float | None
     parallel: int | None
     home: pathlib.Path | None
@@ -86,9 +86,7 @@ def _sinks(as_json: bool, junit: pathlib.Path | None) -> list[Callable[[], Sink]
 @click.option("--base", metavar="REV", help=BASE)
 @click.option("--fail-on-old", is_flag=True, help=OLD)
 @click.option("--fail-on-known", is_flag=True, help=KNOWN)
-@click.option(
-    "--executions", type=int, metavar="N", default=EXECUTIONS, show_default=True, help=COUNT
-)
+@click.option("--executions", type=int, metavar="N", help=COUNT)
 @click.option("--minutes", type=MINUTES, help=LIMIT)
 @click.option("--jobs", "parallel", type=int, metavar="N", help=help_texts.JOBS)
 @click.option("--home", type=pathlib.Path, metavar="DIR", help=HOME)
@@ -137,18 +135,20 @@ def command(**given: Any) -> int:
             parallel=arguments.parallel or len(host.cores()),
             command=shlex.join(["fuzz", *sys.argv[1:]]),
             elsewhere=True,
-            executions=arguments.executions,
+            executions=arguments.executions or EXECUTIONS,
             deterministic=True,
             fail_on=CRASH_KINDS if arguments.fail_on_known else USUAL_KINDS,
         )
-        plan, opening, code = gate.plan(home, options)
+        plan, opening, code = gate.plan(home, options, shares=arguments.executions is None)
         strict = {job.name for job in plan.jobs if arguments.fail_on_old} - gate.added
         deadline_s = time.monotonic() + limit_s
         own_runs = old_gaps.OldGaps(change, plan.jobs, options)
         base = old_crashes.Base(
             home, known, code, deadline_s, strict, own_runs, arguments.fail_on_known
         )
-        options = dataclasses.replace(plan.options, compare_with_base=base.compare)
+        options = dataclasses.replace(
+            plan.options, compare_with_base=base.compare, is_old_gap=own_runs.has
+        )
         console = functools.partial(_console, is_verbose=arguments.is_verbose)
         listeners = sinks(arguments.as_json, arguments.junit, console)
         return execute(plan._replace(options=options), listeners, opening)

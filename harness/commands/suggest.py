@@ -14,6 +14,7 @@ import click
 
 from fuzzfarm.harness.commands import help_texts
 from fuzzfarm.harness.subcommands import python_option
+from fuzzfarm.targets.support import progress
 from fuzzfarm.targets.support.errors import FarmError
 
 if TYPE_CHECKING:
@@ -111,6 +112,7 @@ def _print_brief(brief: Brief, *, as_json: bool) -> None:
         click.echo("\n".join(brief_text.lines(brief)))
 
 
+@progress.phase("reading the source code")
 def _print_functions(package: str | None, limit: int, *, write: bool, as_json: bool) -> None:
     from fuzzfarm.targets.frontends.pyfunction.suggesting import packages, ranking
 

@@ -41,6 +41,8 @@ class Hits:
     """The number of those inputs that crashed or hung."""
     notes: tuple[str, ...] = ()
     """One line for each limit of this measurement that the user should know."""
+    late: int = 0
+    """The number of inputs that did not run, because the deadline had passed."""
 
 
 def merged(files: Iterable[FileHits]) -> tuple[FileHits, ...]:

@@ -47,6 +47,10 @@ class RunStarted(NamedTuple):
     """The fuzzing time without anything new after which a job stops, or None."""
     fail_on: tuple[str, ...] | None = None
     """The kinds of crashes that fail the run, or None in an older event log."""
+    shares_executions: bool = False
+    """Whether the jobs divide `executions` among themselves, as in a gate without that option."""
+    prepared_s: float | None = None
+    """The time from the start of the command to that of the budget, if it is known."""
 
 
 class NodeJoined(NamedTuple):

@@ -25,6 +25,7 @@ from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.frontends.pyfunction.programs import properties
 from fuzzfarm.targets.frontends.pyfunction.programs.recording.stored import Call
 from fuzzfarm.targets.frontends.pyfunction.suggesting.packages import Source
+from fuzzfarm.targets.support import progress
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.inventory.package_files import Package
 from fuzzfarm.targets.support.secrets.publishing import published
@@ -50,6 +51,7 @@ class Request:
     limit: int
 
 
+@progress.phase("reading the source code")
 def build(request: Request, home: Home) -> Brief:
     """Run a package's tests, and return its brief. Raise FarmError if it has nothing to call."""
     source = request.source

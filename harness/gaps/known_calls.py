@@ -16,6 +16,7 @@ from fuzzfarm.harness.engines.programs.recordings import of_ordinary_tests
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import recordings, single_task
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
+from fuzzfarm.harness.protocol.spec import NO_DEADLINE
 from fuzzfarm.harness.workers.analysis import suite_log
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.frontends.pyfunction import package_names
@@ -28,6 +29,7 @@ from fuzzfarm.targets.frontends.pyfunction.programs.program import (
 )
 from fuzzfarm.targets.frontends.pyfunction.programs.recording import stored
 from fuzzfarm.targets.frontends.pyfunction.suggesting.packages import Source
+from fuzzfarm.targets.support import progress
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.secrets.publishing import published
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
@@ -54,9 +56,12 @@ class KnownCalls:
     notes: Sequence[str]
 
 
-def observe(package: Source, home: Home, *, with_laws: bool = False) -> KnownCalls:
+@progress.phase("replaying the calls of the ordinary tests")
+def observe(
+    package: Source, home: Home, *, with_laws: bool = False, deadline_s: float = NO_DEADLINE
+) -> KnownCalls:
     """Run the known calls of a package in isolation. Raise FarmError if it cannot be loaded."""
-    job = _package_job(package, home)
+    job = dataclasses.replace(_package_job(package, home), deadline_s=deadline_s)
     with temporary_folder("fuzzfarm-calls-") as scratch:
         test_log, call_log, file = scratch / "tests", scratch / "calls", scratch / "recording"
         test_log.touch()

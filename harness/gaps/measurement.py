@@ -18,18 +18,23 @@ from fuzzfarm.harness.crashes import store as crash_store
 from fuzzfarm.harness.engines import hit_counts
 from fuzzfarm.harness.engines.hit_counts import FileHits
 from fuzzfarm.harness.gaps import known_calls
+from fuzzfarm.harness.gaps.time_budget import TimeBudget
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.line_coverage import Part, Report
 from fuzzfarm.harness.native_coverage import measuring
 from fuzzfarm.harness.native_coverage import pages as native_pages
+from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.harness.workers.analysis.time_limit import HANG_S
 from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.frontends.pyfunction.suggesting.packages import sources_of
+from fuzzfarm.targets.support import progress
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.secrets.publishing import published
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 from fuzzfarm.targets.toolkit import front_ends
+
+MOST_NAMED = 3
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -40,6 +45,7 @@ class Wanted:
     lcov: pathlib.Path | None = None
     comparison: bool = False
     """Whether Hypothesis tests are compared with the ordinary tests and with package runs."""
+    budget_s: float | None = None
 
 
 @dataclasses.dataclass(slots=True)
@@ -54,55 +60,90 @@ class _Collected:
     crash_ids: set[str] = dataclasses.field(default_factory=set)
     inputs: int = 0
     lost: int = 0
+    jobs: int = 0
+    unmeasured: list[str] = dataclasses.field(default_factory=list)
+    """The parts for which the budget had no time."""
 
 
 def _collect(
-    jobs: list[Job], store: Home, scratch: pathlib.Path, warn: Callable[[str], None]
+    job: Job,
+    store: Home,
+    stored: Sequence[crash_store.Crash],
+    scratch: pathlib.Path,
+    found: _Collected,
+) -> list[str]:
+    """Run a job's inputs with its engine's tool or coverage.py, and return the lines about that."""
+    paths, crashes = line_coverage.inputs_of(job, store), line_coverage.crashes_of(job, stored)
+    folder, name, unit = scratch / str(found.jobs), short_form(job.name), "input"
+    if job.engine.capabilities.tests_project:
+        found.traces.append(folder)
+        failed = line_coverage.write_failing(job, store, crashes, folder)
+        suite = suite_trace.trace(job, [*paths, *failed[0]], failed[HANG_S], folder)
+        found.suites.append(suite)
+        inputs, failing = len(suite.inputs), len(suite.inputs.difference(paths))
+        notes, late, unit = suite.notes, suite.late, "test"
+    elif job.usual_engine.cover is None:
+        found.traces.append(folder)
+        of_corpus = line_coverage.trace(job, paths, folder, always_loads=True)
+        of_crashes = line_coverage.trace_crashes(job, store, crashes, folder)
+        inputs, failing, notes = of_corpus.done + of_crashes.done, of_crashes.done, ()
+        late = of_corpus.late + of_crashes.late
+        found.lost += of_corpus.lost + of_crashes.lost
+    else:
+        kept = (data for _, data in regressions.of(job.selected))
+        data = (*measuring.contents(paths), *kept, *(it.data for it in crashes))
+        hits = measuring.measure(job, data, store.root, scratch)
+        inputs, failing, notes, late = hits.inputs, hits.failing, hits.notes, hits.late
+        found.native += hits.files
+    # A failing input of this job may belong to a crash whose example another job found.
+    subject = job.selected.found.name, job.package
+    related = (it for it in stored if (it.target, it.package) == subject)
+    found.crash_ids.update(crash.id for crash in (*crashes, *related))
+    found.inputs += inputs
+    if late:
+        found.unmeasured.append(f"{counted(late, unit)} of {name}")
+    remarks = [f"{name}: {note}" for note in notes]
+    found.notes += remarks
+    failures = f", {failing:,} of them failing" if failing else ""
+    return [f"{name}: {counted(inputs, 'input')}{failures}", *remarks]
+
+
+def _collect_all(
+    jobs: list[Job],
+    store: Home,
+    scratch: pathlib.Path,
+    budget: TimeBudget,
+    warn: Callable[[str], None],
 ) -> _Collected:
-    """Run the inputs of all jobs, each with its engine's tool or else with coverage.py."""
     stored = [it for it in crash_store.crashes(store) if isinstance(it, crash_store.Crash)]
     found = _Collected()
-    for number, job in enumerate(jobs):
-        paths, crashes = line_coverage.inputs_of(job, store), line_coverage.crashes_of(job, stored)
-        if job.engine.capabilities.tests_project:
-            found.traces.append(folder := scratch / str(number))
-            failed = line_coverage.write_failing(job, store, crashes, folder)
-            suite = suite_trace.trace(job, [*paths, *failed[0]], failed[HANG_S], folder)
-            found.suites.append(suite)
-            inputs, failing = len(suite.inputs), len(suite.inputs.difference(paths))
-            notes = suite.notes
-        elif job.usual_engine.cover is None:
-            found.traces.append(folder := scratch / str(number))
-            done, died = line_coverage.trace(job, paths, folder, always_loads=True)
-            failing, more_died = line_coverage.trace_crashes(job, store, crashes, folder)
-            inputs, notes = done + failing, ()
-            found.lost += died + more_died
-        else:
-            kept = (data for _, data in regressions.of(job.selected))
-            data = (*measuring.contents(paths), *kept, *(it.data for it in crashes))
-            hits = measuring.measure(job, data, store.root, scratch)
-            inputs, failing, notes = hits.inputs, hits.failing, hits.notes
-            found.native += hits.files
-        # A failing input of this job may belong to a crash whose example another job found.
-        subject = job.selected.found.name, job.package
-        related = (it for it in stored if (it.target, it.package) == subject)
-        found.crash_ids.update(crash.id for crash in (*crashes, *related))
-        found.inputs += inputs
-        name, of_crashes = short_form(job.name), f", {failing:,} of them failing" if failing else ""
-        warn(f"{name}: {inputs:,} input{'s' * (inputs != 1)}{of_crashes}")
-        for note in notes:
-            found.notes.append(f"{name}: {note}")
-            warn(found.notes[-1])
+    with progress.phase(
+        "measuring coverage", budget.seconds, "jobs", lambda: (found.jobs, len(jobs))
+    ):
+        for job in jobs:
+            if found.jobs and budget.is_spent:
+                found.unmeasured.append(short_form(job.name))
+                continue
+            deadline_s = budget.deadline_before(len(jobs) - found.jobs - 1)
+            limited = dataclasses.replace(job, deadline_s=deadline_s)
+            for line in _collect(limited, store, stored, scratch, found):
+                warn(line)
+            found.jobs += 1
     return found
 
 
-def _other_inputs(found: _Collected, store: Home, warn: Callable[[str], None]) -> list[Reach]:
+def _other_inputs(
+    found: _Collected, store: Home, budget: TimeBudget, warn: Callable[[str], None]
+) -> list[Reach]:
     """Run the ordinary tests and the corpora of the packages that the suites reach."""
     reaches: list[Reach] = []
     packages = sorted({package for suite in found.suites for package in suite.reached})
     for package in packages:
+        if budget.is_spent:
+            found.unmeasured.append(f"the ordinary tests of {package}")
+            continue
         try:
-            known = known_calls.observe(sources_of(package)[0], store)
+            known = known_calls.observe(sources_of(package)[0], store, deadline_s=budget.deadline_s)
         except FarmError as error:
             notes: Sequence[str] = [f"it was not compared with its ordinary tests: {error}"]
         else:
@@ -114,6 +155,16 @@ def _other_inputs(found: _Collected, store: Home, warn: Callable[[str], None]) -
     return reaches
 
 
+def shortfall(unmeasured: Sequence[str]) -> str:
+    """Return the line about the parts for which the budget had no time."""
+    more = f" and {len(unmeasured) - MOST_NAMED} more" if len(unmeasured) > MOST_NAMED else ""
+    return (
+        f"the time budget did not suffice for {', '.join(unmeasured[:MOST_NAMED])}{more}, so code "
+        "that is listed as missed may be covered; raise --minutes"
+    )
+
+
+@progress.phase("writing the reports")
 def _report(
     found: _Collected, scratch: pathlib.Path, pages: pathlib.Path | None, lcov: pathlib.Path | None
 ) -> Report:
@@ -138,6 +189,7 @@ def _part(name: str, files: Sequence[FileHits]) -> Part:
     return Part(name, sum(lines), len(lines), sum(branches), len(branches))
 
 
+@progress.phase("looking for blockers")
 def measure(
     selections: tuple[str, ...],
     jobs: list[Job],
@@ -149,29 +201,16 @@ def measure(
 
     `warn` receives lines on the progress and the limits. Raise FarmError if no code is measured.
     """
+    budget = TimeBudget(wanted.budget_s, len(jobs))
     with temporary_folder("fuzzfarm-coverage-") as scratch:
-        found = _collect(jobs, store, scratch, warn)
+        found = _collect_all(jobs, store, scratch, budget, warn)
         report = _report(found, scratch, wanted.pages, wanted.lcov)
-    if found.suites and not report.files:
-        raise FarmError(
-            f"{', '.join(map(short_form, selections))}: no test reaches Python code of a library, "
-            "and test files are not measured; move the code under test to a module of its own"
-        )
-    if not found.inputs:
-        warn("no stored inputs were run: `fuzz run` collects them")
-    if found.lost:
-        warn(
-            f"{found.lost} batches of inputs crashed or timed out, so their coverage is missing "
-            "and their paths may be listed as blocked"
-        )
-    if not report.files:
-        raise FarmError(
-            f"{found.inputs} inputs covered no line of {', '.join(selections)}: the code under "
-            "test must run in the process of the check"
-        )
+    _require_code(selections, found, report, warn)
     packages = [name for job in jobs for name in job.selected.subject.instrument]
     packages += sorted({name for suite in found.suites for name in suite.files.values()})
-    reaches = _other_inputs(found, store, warn) if wanted.comparison else []
+    reaches = _other_inputs(found, store, budget, warn) if wanted.comparison else []
+    if found.unmeasured:
+        found.notes.append(shortfall(found.unmeasured))
     blockers, uncalled, gaps = analyze(
         report.details, packages, set(_harnesses(jobs)), found.suites, reaches
     )
@@ -192,7 +231,33 @@ def measure(
         has_python=bool(report.details),
         notes=tuple(map(published, found.notes)),
         suite=gaps,
+        unmeasured=tuple(map(published, found.unmeasured)),
     )
+
+
+def _require_code(
+    selections: tuple[str, ...], found: _Collected, report: Report, warn: Callable[[str], None]
+) -> None:
+    """Raise FarmError if no code was measured, and warn of missing inputs."""
+    if found.unmeasured and not report.files:
+        raise FarmError("no code was measured within the time budget: raise --minutes")
+    if found.suites and not report.files:
+        raise FarmError(
+            f"{', '.join(map(short_form, selections))}: no test reaches Python code of a library, "
+            "and test files are not measured; move the code under test to a module of its own"
+        )
+    if not (found.inputs or found.unmeasured):
+        warn("no stored inputs were run: `fuzz run` collects them")
+    if found.lost:
+        warn(
+            f"{found.lost} batches of inputs crashed or timed out, so their coverage is missing "
+            "and their paths may be listed as blocked"
+        )
+    if not report.files:
+        raise FarmError(
+            f"{found.inputs} inputs covered no line of {', '.join(selections)}: the code under "
+            "test must run in the process of the check"
+        )
 
 
 def _harnesses(jobs: list[Job]) -> Iterator[str]:

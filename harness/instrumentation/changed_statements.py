@@ -31,6 +31,9 @@ class _Watch:
         """The indexes of the points on each line, by the file and the name of their function."""
         self.report: Callable[[Sequence[int]], object] = len
         self.reports = 0
+        self.functions: frozenset[Function] = frozenset()
+        """The functions with changed statements, whether those have run or not."""
+        self.on_entry: Callable[[], object] | None = None
         self.first_inputs: list[bytes] = []
         """The inputs that have caused a report, and have not failed."""
         self._real = RealPaths()
@@ -40,7 +43,19 @@ class _Watch:
     def expect(self, points: Sequence[Point]) -> None:
         """Wait for these statements."""
         self.waiting = lines_by_function(points)
+        self.functions = frozenset(self.waiting)
+        self.await_entry(None)
+
+    def await_entry(self, report: Callable[[], object] | None) -> None:
+        """Replace the receiver of the next entry into a changed function."""
+        self.on_entry = report
         self._is_relevant.clear()
+
+    def enter(self, function: Function) -> None:
+        """Report the entry into a function, if it is the awaited one."""
+        if (report := self.on_entry) is not None and function in self.functions:
+            report()
+            self.await_entry(None)
 
     def function_of(self, code: CodeType) -> Function:
         """Return the key of a code object in `waiting`."""
@@ -65,13 +80,14 @@ class _Watch:
         file = frame.f_globals.get("__file__")
         is_relevant = self._is_relevant.get(file)
         if is_relevant is None:
-            files = {path for path, _ in [*self.waiting]}
+            files = {path for path, _ in (self.functions if self.on_entry else [*self.waiting])}
             is_relevant = isinstance(file, str | os.PathLike) and self._real[str(file)] in files
             self._is_relevant[file] = is_relevant
         return self._line_tracer(frame.f_code) if is_relevant else None
 
     def _line_tracer(self, code: CodeType) -> TraceFunction | None:
         function = self.function_of(code)
+        self.enter(function)
         if (lines := self.waiting.get(function)) is None:
             return None
 
@@ -93,22 +109,36 @@ def follow_threads() -> None:
         threading.settrace(ON_CALL)
 
 
-def begin(points: Sequence[Point], report: Callable[[Sequence[int]], object]) -> None:
-    """Call `report` with the indexes of the points when they first run, in their own thread."""
+def begin(
+    points: Sequence[Point], report: Callable[[Sequence[int]], object], *, by_test: bool = False
+) -> None:
+    """Call `report` with the indexes of the points when they first run, in their own thread.
+
+    With `by_test`, `await_entry` also sees the functions that were entered before.
+    """
     _watch.report = report
     _watch.expect(points)
     follow_threads()
     if MONITORING is not None:
-        _monitor()
+        _monitor(keeps_watching=by_test)
 
 
-def _monitor() -> None:
+def await_entry(report: Callable[[], object]) -> None:
+    """Call `report` once, when a changed function is next entered."""
+    _watch.await_entry(report)
+
+
+def _monitor(*, keeps_watching: bool) -> None:
     tool, events = sys_monitoring.reserve_tool("fuzzfarm.statements"), MONITORING.events
 
     def on_start(code: CodeType, _offset: int) -> Any:
-        if _watch.function_of(code) in _watch.waiting:
+        function = _watch.function_of(code)
+        if function not in _watch.functions:
+            return MONITORING.DISABLE
+        if function in _watch.waiting:
             MONITORING.set_local_events(tool, code, events.LINE)
-        return MONITORING.DISABLE
+        _watch.enter(function)
+        return None if keeps_watching else MONITORING.DISABLE
 
     def on_line(code: CodeType, line: int) -> Any:
         _watch.reach(_watch.function_of(code), line)
@@ -126,7 +156,8 @@ class Watching:
     _is_tracing = False
 
     def __enter__(self) -> None:
-        if _watch.waiting and MONITORING is None and sys.gettrace() is not ON_CALL:
+        is_needed = _watch.waiting or _watch.on_entry
+        if is_needed and MONITORING is None and sys.gettrace() is not ON_CALL:
             self._is_tracing, self._other = True, sys.gettrace()
             sys.settrace(_joined(self._other, ON_CALL))
 

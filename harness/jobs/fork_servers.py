@@ -177,22 +177,23 @@ class ForkServers:
         self._of: dict[Hashable, Prepared] = {}
         self._all: list[Prepared] = []
         self._groups = suite_groups.groups_of(jobs)
-        self._offered: set[str] = set()
-        """The jobs that have had their one attempt in the server of their group."""
+        self._collected: dict[str, tuple[str, ...]] = {}
+        """The files that were collected together for the latest worker of each job."""
 
     def group_of(self, job: Job) -> tuple[str, ...]:
         """Return the test files of the jobs that share a server with this one, if there are any."""
         return self._groups.get(job.selected.name, ())
 
-    def test_files(self, job: Job) -> tuple[str, ...]:
+    def test_files(self, job: Job, *, continues: bool = False) -> tuple[str, ...]:
         """Return the files that are collected together for the job's next worker, if there are any.
 
         A job that has to start again gets its own server, because another file may be the cause.
+        One that `continues` after a regular end returns to its server.
         """
-        if job.name in self._offered or job.uninstrumented:
-            return ()
-        self._offered.add(job.name)
-        return self.group_of(job)
+        if not continues:
+            is_alone = job.name in self._collected or job.uninstrumented
+            self._collected[job.name] = () if is_alone else self.group_of(job)
+        return self._collected[job.name]
 
     def begin(self, job: Job, test_files: tuple[str, ...] = ()) -> Begin | None:
         """Return the function that forks a worker for the job, or None if its engine cannot

@@ -15,12 +15,13 @@ from fuzzfarm.harness.jobs import confinement, extensions
 from fuzzfarm.harness.jobs.interpreter import Environment
 from fuzzfarm.harness.jobs.other_versions import with_other_release
 from fuzzfarm.harness.protocol import subjects
-from fuzzfarm.harness.protocol.spec import Spec
+from fuzzfarm.harness.protocol.spec import NO_DEADLINE, Spec
 from fuzzfarm.targets.discovery import server_subjects
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.discovery.requirements import installed, is_third_party, require
 from fuzzfarm.targets.discovery.selection import Selected, select
 from fuzzfarm.targets.frontends.cluster import describing as clusters
+from fuzzfarm.targets.support import progress
 from fuzzfarm.targets.support.platform import IS_LINUX
 from fuzzfarm.targets.toolkit import dictionaries, formats, front_ends
 from fuzzfarm.targets.toolkit.front_ends import CommonSettings
@@ -48,6 +49,7 @@ class Job:
     """On a node, the job's `package` on the user's machine, where other packages are installed."""
     recording: str = ""
     """The file with the recorded calls of the project's tests, if the job learns from them."""
+    deadline_s: float = NO_DEADLINE
     focus: str = ""
     comparison: str = ""
     """See `Spec`."""
@@ -209,6 +211,7 @@ class Job:
             uninstrumented=self.uninstrumented,
             loader=forking.loader,
             recording=self.recording,
+            deadline_s=self.deadline_s,
             focus=self.focus,
             comparison=self.comparison,
             waits_for_server=forking.waits_for_server,
@@ -362,7 +365,10 @@ def with_instrumented_builds(
 
 def _prepared(item: Selected, home: Home) -> Selected:
     prepare = engine_of(item.check).prepare
-    return item if prepare is None else prepare(item, home.root)
+    if prepare is None:
+        return item
+    with progress.phase("building the fuzz targets"):
+        return prepare(item, home.root)
 
 
 def _environment(item: Selected, home: Home, with_: tuple[str, ...]) -> Environment:
@@ -372,4 +378,5 @@ def _environment(item: Selected, home: Home, with_: tuple[str, ...]) -> Environm
         prepare,
     )  # requirement parsing is slow to import
 
-    return prepare(home.envs, item.subject, item.version, with_, item.found.brings)
+    with progress.phase("installing the pinned packages"):
+        return prepare(home.envs, item.subject, item.version, with_, item.found.brings)

@@ -19,6 +19,7 @@ from fuzzfarm.harness.engines.programs.recordings import Output, Request, curren
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import confinement, strays
 from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.targets.support import progress
 from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 
@@ -26,6 +27,7 @@ GRACE_S: Final = 10.0
 """The time beyond the limit of the tests, for starting and for importing them."""
 
 
+@progress.phase("reading the tests and examples")
 def applied(
     jobs: Sequence[Job], warn: Callable[[str], object], edited: Sequence[str] = ()
 ) -> list[Job]:
@@ -53,8 +55,11 @@ def request_of(job: Job) -> Request:
 
 
 def _record(job: Job, task: dict[str, Any]) -> Output:
+    left_s = max(round(job.deadline_s - time.monotonic()), 1)
+    task = {**task, "seconds": min(task["seconds"], left_s)}
     limit_s = task["seconds"] + GRACE_S
-    with temporary_folder("fuzzfarm-recording-") as scratch:
+    title = f"recording the calls in the tests of {job.selected.subject.instrument[0]}"
+    with progress.phase(title, limit_s), temporary_folder("fuzzfarm-recording-") as scratch:
         spec = job.spec(scratch)
         spec = dataclasses.replace(spec, sandbox=confinement.isolated(spec.sandbox))
         spec.write(scratch / "spec.json")

@@ -31,7 +31,7 @@ from fuzzfarm.harness.output.node_counts import NodeCounts
 from fuzzfarm.harness.output.outlook import duration
 from fuzzfarm.harness.output.run_record import RunRecord
 from fuzzfarm.harness.output.suite_counts import together
-from fuzzfarm.harness.output.summary import summary
+from fuzzfarm.harness.output.summary import preparation, summary
 from fuzzfarm.harness.output.wording import counted, slowest
 from fuzzfarm.harness.planning.options import ENDLESS_S
 from fuzzfarm.targets.discovery.own_code import with_short_names
@@ -96,7 +96,7 @@ class Console:
                     self._line(f"{job.partition('#')[0]}: cannot run: {message}")
             case RunFinished() as finished_run:
                 self._close()
-                self._summary(finished_run) if self._summarizes else None
+                self._summary(finished_run)
             case _:
                 pass
 
@@ -187,6 +187,10 @@ class Console:
 
     def _summary(self, run: RunFinished) -> None:
         record = self._record
+        if not self._summarizes:
+            for line in preparation(record):
+                self._line(line)
+            return
         record.tests = together(record.tests)
         remarks = [*filter(None, (self._idle(run), self._nodes.summary() if self._nodes else ""))]
         layout = self._layout._replace(terminal=fitting.columns())

@@ -16,6 +16,7 @@ from fuzzfarm.harness.events.events import CrashFound, Progress
 from fuzzfarm.harness.output.job_rows import row_of, total
 from fuzzfarm.harness.output.run_record import RunRecord
 from fuzzfarm.harness.output.wording import counted, slowest
+from fuzzfarm.targets.support import status_line
 from fuzzfarm.targets.support.output_streams import printable, unguarded
 
 LATEST: Final = 5
@@ -46,6 +47,7 @@ class Screen:
         self._progress = progress
         self._state = state
         self._rows = rows
+        self._outer_phases = len(status_line.phases)
         self._live = Live(
             get_renderable=self._view,
             console=terminal,
@@ -56,6 +58,7 @@ class Screen:
             redirect_stdout=False,
             redirect_stderr=False,
         )
+        status_line.set_hidden(True)
         self._live.start()
 
     def print(self, text: str) -> None:
@@ -65,12 +68,14 @@ class Screen:
     def close(self) -> None:
         """Remove the table and restore the terminal."""
         self._live.stop()
+        status_line.set_hidden(False)
 
     def _view(self) -> Group:
         """Return the whole view, limited to the width and height of the terminal."""
         crashes = list(self._record.found.values())[::-1]
         latest = sorted(crashes, key=_is_minor)[:LATEST]
-        head = f"{self._passed()}, {counted(len(crashes), 'crash', 'es')}"
+        *_, activity = (self._passed(), *status_line.phases[self._outer_phases :])
+        head = f"{activity}, {counted(len(crashes), 'crash', 'es')}"
         rows = max(self._terminal.height - len(latest) - 6, 3)
         lines = [Text(printable(f"{found.crash} {found.title}")) for found in latest]
         for line in lines:

@@ -35,6 +35,7 @@ class RunRecord:
     selections: tuple[str, ...] = ()
     command: str = ""
     fail_on: tuple[str, ...] = USUAL_KINDS
+    prepared_s: float | None = None
     finished: dict[str, JobFinished] = dataclasses.field(default_factory=dict)
     found: dict[str, CrashFound] = dataclasses.field(default_factory=dict)
     crashes: Counter[str] = dataclasses.field(default_factory=Counter)
@@ -99,6 +100,7 @@ class RunRecord:
 
     def _begin(self, started: RunStarted) -> None:
         self.selections, self.command = started.selections, started.command
+        self.prepared_s = started.prepared_s
         if started.fail_on is not None:
             self.fail_on = started.fail_on
         self.short_names = shortened(started.jobs)

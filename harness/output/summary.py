@@ -47,7 +47,7 @@ def summary(
     lines += job_lines.verbose(record) if layout.is_verbose else job_lines.brief(record)
     lines += job_lines.shortcomings(record, is_verbose=layout.is_verbose)
     lines += account_lines.never_planned(record.items, record.omissions.reasons)
-    lines += [*remarks, *_tested_code(record)]
+    lines += [*remarks, *_tested_code(record), *preparation(record)]
     shown = record.omissions.reasons | {test.note for test in record.tests}
     ending = [*account_lines.lines(record.items, shown)]
     ending += [*open_crashes.of_run(record, run), _last(run)]
@@ -61,6 +61,12 @@ def summary(
         yield from (*found, *lines, *ending)
     else:
         yield from job_rows.arranged(found, lines, ending)
+
+
+def preparation(record: RunRecord) -> Iterator[str]:
+    """Yield the line about the time before the jobs started, if that is known."""
+    if record.prepared_s is not None:
+        yield f"the preparation took {record.prepared_s:.1f} s, which the budget does not count"
 
 
 def _tested_code(record: RunRecord) -> list[str]:

@@ -37,6 +37,16 @@ class Stop:
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
+class Sharing:
+    """The facts about a change by which its jobs share one budget."""
+
+    statements: int
+    """The number of changed statements that workers can report."""
+    untraced: frozenset[str]
+    """The jobs that use a changed file whose effect no such statement shows."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
 class Options:
     """The settings of a run, other than its jobs."""
 
@@ -57,6 +67,10 @@ class Options:
 
     With 0, the run only replays the existing inputs.
     """
+    sharing: Sharing | None = None
+    """The basis on which all jobs share `executions`, or None if each job gets that many."""
+    prepared_s: float | None = None
+    """The time from the start of the command to that of the budget, if it is known."""
     plateau_s: float | None = None
     """The fuzzing time without a new branch or crash after which a job stops, or None."""
     deterministic: bool = False

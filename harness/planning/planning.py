@@ -33,6 +33,7 @@ from fuzzfarm.targets.discovery.project_code import (
 from fuzzfarm.targets.discovery.project_targets import broken_targets
 from fuzzfarm.targets.discovery.registry import Broken, Registry, discover
 from fuzzfarm.targets.frontends.project_parts import Parts
+from fuzzfarm.targets.support import progress
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.support.project_folders import MIRROR
@@ -216,6 +217,8 @@ def with_project(
     inherited.notices += unmatched_settings.notices()
     unused = unused_parts.of_selection(chosen, inherited.paths)
     unused += unused_parts.of_project(chosen, registry, inherited.paths) if is_whole else []
+    if is_whole and not is_strict:  # the gate has jobs for the packages
+        unused += unused_parts.packages(chosen, registry)
     options = dataclasses.replace(plan.options, inherited=inherited.inputs)
     notes: Sequence[Event] = (*map(Noticed, inherited.notices), *unused)
     omitted = (*plan.omitted, *unused_parts.items_of(unused, is_strict=is_strict))
@@ -259,7 +262,8 @@ def selected(
     Paths and names of functions become the selections that run them, with `options`.
     """
     if not selections and not suites:
-        parts = Parts(warn=warn, options=options).default()
+        with progress.phase("looking for the project's targets and tests"):
+            parts = Parts(warn=warn, options=options).default()
         selections = tuple(text for part in parts for text in part.selections)
         skipped: list[str] = []
         # If nothing else can run, the build reports the missing compiler.

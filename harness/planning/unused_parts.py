@@ -29,7 +29,7 @@ from fuzzfarm.targets.support.inventory.roles import is_foreign
 from fuzzfarm.targets.support.project import find_project
 from fuzzfarm.targets.support.user_code import project_root
 from fuzzfarm.targets.toolkit.binaries.companions import SEED_PARENTS
-from fuzzfarm.targets.toolkit.front_ends import CommonSettings
+from fuzzfarm.targets.toolkit.front_ends import CommonSettings, is_of_package
 from fuzzfarm.targets.toolkit.servers.settings import TABLE
 
 REGRESSIONS: Final = "regression input"
@@ -61,6 +61,13 @@ def of_project(
         *_unbuilt_sources(selected),
         *_regressions(selected, registry, taken),
     ]
+
+
+def packages(selected: Sequence[Selected], registry: Registry) -> Iterator[LeftOut]:
+    """Yield the packages that a run without a selection leaves out in favour of other jobs."""
+    if not any(is_of_package(item.name) for item in selected):
+        names = (part.name for part in Parts(registry).of(PartKind.PACKAGE))
+        yield from _event("target", names, "a whole package runs only if you select it by name")
 
 
 def items_of(unused: Sequence[LeftOut], *, is_strict: bool) -> Iterator[Item]:

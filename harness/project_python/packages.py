@@ -21,6 +21,7 @@ from packaging.specifiers import SpecifierSet
 from packaging.utils import canonicalize_name
 
 from fuzzfarm.harness.project_python.interpreter import Interpreter
+from fuzzfarm.targets.support import status_line
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 
@@ -41,6 +42,7 @@ def provide(python: Interpreter, folders: Sequence[str], cache: pathlib.Path) ->
     if folder.is_dir():
         os.utime(folder.parent)
         return folder
+    status_line.give_way()
     print(f"preparing fuzzfarm's packages for Python {python.version}, once", file=sys.stderr)
     cache.mkdir(parents=True, exist_ok=True)
     with temporary_folder(".making-", cache) as scratch:

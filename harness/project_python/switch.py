@@ -20,7 +20,7 @@ from fuzzfarm.harness import early_start, signals
 from fuzzfarm.harness.instrumentation import code_cache
 from fuzzfarm.harness.project_python import conflicts, finding
 from fuzzfarm.harness.project_python.interpreter import Interpreter, probe
-from fuzzfarm.targets.support import farm_packages
+from fuzzfarm.targets.support import farm_packages, status_line
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.escaping import for_terminal
 
@@ -42,9 +42,11 @@ def continue_in(given: str, program: str, package: str, *, is_named: bool) -> in
             return None
         variables = variables_for(python)
     except FarmError as error:
+        status_line.stop()
         if not signals.received():
             print(for_terminal(f"{program}: {error}"), file=sys.stderr)
         return signals.INTERRUPTED if signals.received() else error.exit_code
+    status_line.stop()
     # The new process unblocks these signals once it has its handlers.
     signal.pthread_sigmask(signal.SIG_BLOCK, signals.ENDING)
     if signals.received():

@@ -272,6 +272,12 @@ class Test(NamedTuple):
     objection: str = ""
 
 
+class EnteredChange(NamedTuple):
+    """An execution has entered a changed function. `test` is empty outside a suite."""
+
+    test: str = ""
+
+
 class Outcome(NamedTuple):
     """The result of replaying an input. Both fields are None if the input passed."""
 
@@ -325,6 +331,7 @@ Message = (
     | Suspicious
     | Measured
     | Test
+    | EnteredChange
     | Outcome
     | Tried
     | Other

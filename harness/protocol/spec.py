@@ -5,10 +5,13 @@ from __future__ import annotations
 import dataclasses
 import json
 import pathlib
+import sys
 from typing import Any
 
 NO_DATABASE = "FUZZ_NO_HYPOTHESIS_DATABASE"
 """The environment variable that keeps failing test cases out of a test's Hypothesis database."""
+NO_DEADLINE = sys.float_info.max
+"""A time that never comes, and that JSON can hold."""
 PASSED = "passed"
 """The file in which a replay program writes how many of `Spec.inputs` it skipped as passing.
 
@@ -82,6 +85,8 @@ class Spec:
     """The target and the package on which the IDs of the job's crashes depend."""
     budget_s: float = 0.0
     """The time budget of the whole run."""
+    deadline_s: float = NO_DEADLINE
+    """The monotonic time after which a measurement of coverage begins no further input."""
     inputs: tuple[str, ...] = ()
     """Files to run once each, in order. A replay runs only these, and a worker starts with them."""
     measure: bool = False
@@ -103,6 +108,10 @@ class Spec:
 
     With -1, the supervisor decides when to stop.
     """
+    shared_cases: int = 0
+    """A suite's part of a shared budget, which then replaces `executions`."""
+    cases_by_test: dict[str, int] = dataclasses.field(default_factory=dict, hash=False)
+    """The tests that get `shared_cases`, with their parts. If it is empty, all get the same."""
     sandbox: str = ""
     """The sandbox's `Policy` as JSON, or empty if the child runs without a sandbox."""
     writable: tuple[str, ...] = ()

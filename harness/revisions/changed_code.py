@@ -61,6 +61,11 @@ class ChangedCode:
         """Return whether any of these files has changed in more than its comments and layout."""
         return any(hunk.file in files for hunk in self.change.hunks)
 
+    def is_traced(self, file: pathlib.Path) -> bool:
+        """Return whether workers can see it when an input executes any change of a file."""
+        hunks = [hunk for hunk in self.change.hunks if hunk.file == file]
+        return (bool(hunks) or file in self._sources) and all(hunk.points for hunk in hunks)
+
     def items(self, results: Results, imported: Collection[pathlib.Path]) -> Iterator[Item]:
         """Yield the account of the changed files and statements.
 

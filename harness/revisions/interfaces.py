@@ -20,6 +20,7 @@ from fuzzfarm.harness.revisions.versions import Pair, start
 from fuzzfarm.harness.runs.run_status import FAILED
 from fuzzfarm.targets.frontends.pyfunction.oracles.other_version import Ended
 from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
+from fuzzfarm.targets.support import progress
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.support.inventory.package_files import MOST_MODULES, Package
 from fuzzfarm.targets.support.inventory.roles import Role
@@ -40,6 +41,7 @@ class Imports:
     broken: dict[str, str] = dataclasses.field(default_factory=dict)
     """The error of each module that the change has broken."""
 
+    @progress.phase("importing the changed modules")
     def check(
         self, pair: Pair, code: ChangedCode, scratch: pathlib.Path, base: Side | None = None
     ) -> None:

@@ -6,6 +6,7 @@ shared servers last until the process exits. Other programs use `api.run`, which
 
 from __future__ import annotations
 
+import dataclasses
 import shutil
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -18,8 +19,10 @@ from fuzzfarm.harness.output.listeners import Listeners, Sink
 from fuzzfarm.harness.planning.libfuzzer_arguments import write_back
 from fuzzfarm.harness.planning.options import Stop, new_name
 from fuzzfarm.harness.planning.planning import Plan
+from fuzzfarm.harness.runs import run_phase
 from fuzzfarm.harness.runs.run_lock import in_use
 from fuzzfarm.harness.runs.slots import Slots
+from fuzzfarm.targets.support import progress, status_line
 from fuzzfarm.targets.support.errors import FarmError
 
 if TYPE_CHECKING:
@@ -37,6 +40,8 @@ def execute(
 
     The events in `opening` directly follow `RunStarted`.
     """
+    if prepared_s := status_line.elapsed_s():
+        plan = plan._replace(options=dataclasses.replace(plan.options, prepared_s=prepared_s))
     if plan.options.executions == 0:
         from fuzzfarm.harness.runs.corpus_replay import CorpusReplay
 
@@ -53,7 +58,8 @@ def execute(
         events = supervisor.events()
         if steering is None:  # the coordinator groups the crashes of all nodes
             events = _with_groups(plan, events)
-        return _publish(plan, events, stop, sinks, opening, is_node=steering is not None)
+        with run_phase.fuzzing(slots, plan.options):
+            return _publish(plan, events, stop, sinks, opening, is_node=steering is not None)
 
     return _as_run(plan, supervise)
 
@@ -68,7 +74,8 @@ def execute_elsewhere(
 
     def relay(stop: Stop) -> int:
         _require_known(plan, lambda: None)
-        return _publish(plan, _with_groups(plan, events(stop)), stop, sinks, opening)
+        with progress.phase("running the jobs"):
+            return _publish(plan, _with_groups(plan, events(stop)), stop, sinks, opening)
 
     return _as_run(plan, relay)
 

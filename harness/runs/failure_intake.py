@@ -19,6 +19,7 @@ from fuzzfarm.harness.runs.running_job import Death, RunningJob
 from fuzzfarm.harness.runs.unjudged_inputs import UnjudgedInputs
 from fuzzfarm.harness.workers.failure_recorder import RECENT
 from fuzzfarm.harness.workers.further_inputs import FurtherInputs
+from fuzzfarm.targets.support import progress
 from fuzzfarm.targets.support.errors import MissingError
 
 Occurrence = tuple[Job, str, Failure, bytes, pathlib.Path | None]
@@ -121,7 +122,7 @@ class FailureIntake:
             return order[job.name], first[job.name, fingerprint], len(data)
 
         postponed, self._postponed = sorted(self._postponed, key=position), []
-        for occurrence in postponed:
+        for occurrence in progress.tracked("confirming crashes", postponed, "failures"):
             job, fingerprint, _, data, _ = occurrence
             self._findings.allow(job, fingerprint, len(data))
             self._findings.suspect(*occurrence)

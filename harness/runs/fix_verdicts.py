@@ -14,6 +14,7 @@ from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.harness.protocol.evidence import Owed
 from fuzzfarm.harness.runs import fix_check
 from fuzzfarm.harness.runs.fix_check import Effort, FixCheck
+from fuzzfarm.targets.support import progress
 from fuzzfarm.targets.support.errors import FarmError
 
 ON_NODE = Effort(0, "a node does not search for one crash, as `triage verify` does")
@@ -47,7 +48,9 @@ def _of_job(
             undecided.append(each)
     if effort.executions and (count := sum(each.looks_fixed(job) for each in undecided)):
         yield Noticed(f"trying further inputs for {counted(count, 'crash', 'es')} that passed")
-    for found in fix_check.check(home, job, undecided, effort):
+    with progress.phase("checking whether crashes are fixed"):
+        checks = [*fix_check.check(home, job, undecided, effort)]
+    for found in checks:
         if found.failed is None:
             yield from _without_failure(findings, job, found)
         else:

@@ -38,6 +38,8 @@ def run_started(options: Options, jobs: Sequence[Job]) -> RunStarted:
         python=entry.description(),
         plateau_s=options.plateau_s,
         fail_on=options.fail_on,
+        shares_executions=options.sharing is not None,
+        prepared_s=options.prepared_s and round(options.prepared_s, 3),
     )
 
 
@@ -163,6 +165,15 @@ def not_tested(
         if (problem := health.check(facts)) is not None:
             found.append((job, problem))
     return found
+
+
+def extend_budget(slots: Slots, findings: Findings, fallback: InstrumentationFallback) -> None:
+    """Give out the rest of a shared budget, once all jobs have ended."""
+    if slots.shared is None or slots.alive():
+        return
+    problems = not_tested(slots, findings, fallback, "executions")
+    curable = (health.UNREACHED, health.UNCALLED, "blind", "undecided")
+    slots.shared.extend({job.name for job, problem in problems if problem.reason in curable})
 
 
 def _unreached(running: RunningJob) -> str:

@@ -29,6 +29,7 @@ from fuzzfarm.harness.protocol.messages import (
     Blocked,
     Coverage,
     Died,
+    EnteredChange,
     Evidence,
     Loading,
     Message,
@@ -39,6 +40,7 @@ from fuzzfarm.harness.protocol.messages import (
     Suspicious,
     Test,
 )
+from fuzzfarm.harness.runs.allotment import Allotment, Limit
 from fuzzfarm.harness.runs.totals import Gain, Totals
 from fuzzfarm.harness.workers.limits import SANITIZER_MIB
 from fuzzfarm.harness.workers.timing.import_time import SILENCE_S
@@ -90,8 +92,8 @@ class RunningJob:
         self.started = False
         self.refused: tuple[str, int] | None = None
         self.over = self.rests = job.name in options.resting
-        self.is_optional = job.name in options.optional
         """Whether the job has nothing left to run."""
+        self.is_optional = job.name in options.optional
         self.is_reported = False
         """Whether the job's final events have been emitted."""
         self.is_retiring = False
@@ -102,11 +104,11 @@ class RunningJob:
         """The counts for each test, if the job is a test suite."""
         self.large_seeds: tuple[str, ...] = ()
         """Seeds to run once, but not to mutate."""
-        self.stored = 0
-        """The number of stored inputs that each worker runs first, if they are not budgeted."""
-        self._folder = folder
-        self._seed = seed
-        self._options = options
+        self.limit = Limit(job, options)
+        self._continues = False
+        """Whether the next worker follows one that has used up its allotment."""
+        self._found = folder
+        self._folder, self._seed, self._options = folder, seed, options
         self._requested_s = 0.0
         self.start_s: float | None = None
         """The wall-clock seconds from requesting the first worker to its first execution."""
@@ -160,7 +162,7 @@ class RunningJob:
     def start(self, fork_servers: ForkServers) -> None:
         """Start a new worker from a fork server. The worker's first message is `Begun`."""
         job, dictionary = self.job, self.job.dictionary
-        deterministic = self._options.deterministic
+        deterministic, tests = self._options.deterministic, self.limit.of_tests
         spec = dataclasses.replace(
             job.spec(self._folder / str(self.restarts + 1)),
             seed=self._next_seed(),
@@ -179,14 +181,16 @@ class RunningJob:
             budget_s=self._options.budget_s,
             measure=job.lane == 1,
             executions=self._left(),
+            shared_cases=tests.executions if tests else 0,
+            cases_by_test=dict(tests.by_test) if tests else {},
             scale=self._options.scale,
             deterministic=deterministic,
             checks_fix=self._options.checks_fix,
-            test_files=fork_servers.test_files(job),
+            test_files=fork_servers.test_files(job, continues=self._continues),
             writable=tuple(map(str, (self._folder.parent, *worker_folders(self.corpus)))),
         )
         self.ready, self._died, self.started = False, None, True
-        self._requested_s = time.monotonic()
+        self._requested_s, self._continues = time.monotonic(), False
         begin = fork_servers.begin(job, spec.test_files)
         self.worker = Worker(job.engine.fuzz(job.setting), spec, begin=begin)
 
@@ -219,9 +223,10 @@ class RunningJob:
         """
         if not self._options.deterministic:
             return str(self.corpus.inbox.box(self._folder.name, self.reader))
-        found = self._folder / f"found-{self.restarts + 1}"
-        found.mkdir(parents=True, exist_ok=True)
-        return str(found)
+        if not self._continues:
+            self._found = self._folder / f"found-{self.restarts + 1}"
+        self._found.mkdir(parents=True, exist_ok=True)
+        return str(self._found)
 
     def go_on(self) -> None:
         """Have the worker fork again after its fork crashed, with the updated inputs to skip."""
@@ -240,24 +245,24 @@ class RunningJob:
             }
         )
 
+    def allot(self, allotment: Allotment) -> None:
+        """Give a part of a shared budget to a job that has not started, or that has ended."""
+        self.finish()
+        self.limit.renew(allotment, self.totals.executions, self.restarts + 1)
+        self.over, self._continues = False, self.started
+
     def _left(self) -> int:
         """Return the number of executions that remain, or -1 if there is no limit."""
-        limit = self._limit(self.restarts + 2)
+        limit = self.limit.total(self.restarts + 2, self.totals.repeated)
         return -1 if limit is None else max(limit - self._before, 1)
 
     @property
     def is_done(self) -> bool:
         """Whether the job has completed its requested number of executions, if it has one."""
-        limit = self._limit(self.restarts + 1)
+        if self.limit.of_tests is not None and self.over:
+            return True
+        limit = self.limit.total(self.restarts + 1, self.totals.repeated)
         return limit is not None and self.totals.executions >= limit
-
-    def _limit(self, processes: int) -> int | None:
-        """Return the job's total execution limit if it uses this many processes, or None."""
-        executions = self._options.executions
-        if executions is None or not self._options.deterministic:
-            return None if executions is None else executions + self.totals.repeated
-        cost = self.job.usual_engine.capabilities.execution_cost
-        return -(-executions // cost) + self.stored * processes + self.totals.repeated
 
     def _next_seed(self) -> int:
         return (self._seed + 1000003 * (self.restarts + 1)) % 0xFFFFFFFF
@@ -271,6 +276,8 @@ class RunningJob:
         for message in worker.messages():
             if isinstance(message, Evidence):
                 self.totals.add_evidence(message)
+            elif isinstance(message, EnteredChange):
+                self.totals.entering_tests.add(message.test)
             if isinstance(message, Coverage):
                 self._cover(message, worker)
             else:

@@ -21,6 +21,7 @@ from fuzzfarm.harness.jobs.fork_servers import ForkServers, subject_of
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.planning.options import Options
 from fuzzfarm.harness.runs.running_job import RunningJob
+from fuzzfarm.harness.runs.shared_budget import SharedBudget
 from fuzzfarm.harness.runs.time_slices import Turns
 from fuzzfarm.harness.workers.scheduler import SLICE_S
 
@@ -71,6 +72,9 @@ class Slots:
                 self._corpus_of(job)
             else:
                 self.add(job, index)
+        self.shared: SharedBudget | None = None
+        if options.sharing is not None and options.executions:
+            self.shared = SharedBudget(self.jobs, options.executions, options.sharing)
         self.give(options.parallel, self.left_s())
 
     def add(self, job: Job, seed_offset: int) -> int:
@@ -214,7 +218,7 @@ class Slots:
         )
         if deterministic:
             small = sum(1 for _ in running.seeds_folder.iterdir())
-            running.stored = small + len(running.large_seeds)
+            running.limit.stored = small + len(running.large_seeds)
             self.problems += [(problem, running.job) for problem in problems]
             return
         adopted = screened(running.corpus, running.corpus.prepare(self.sharing(running.corpus)))

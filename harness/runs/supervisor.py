@@ -45,25 +45,18 @@ from fuzzfarm.harness.planning.options import Options, Stop
 from fuzzfarm.harness.protocol import messages
 from fuzzfarm.harness.protocol.corpus_index import SPENT
 from fuzzfarm.harness.protocol.messages import Begun, Measured, Message, Ready
-from fuzzfarm.harness.runs import fix_verdicts
+from fuzzfarm.harness.runs import fix_verdicts, results
 from fuzzfarm.harness.runs.diagnosis_queue import DiagnosingTrials
 from fuzzfarm.harness.runs.failure_intake import FailureIntake
 from fuzzfarm.harness.runs.group_evidence import Collector
 from fuzzfarm.harness.runs.instrumentation_fallback import InstrumentationFallback
 from fuzzfarm.harness.runs.plateau import Plateaus
-from fuzzfarm.harness.runs.results import (
-    final_events,
-    newly_ended,
-    not_tested,
-    progress,
-    run_finished,
-    run_started,
-)
 from fuzzfarm.harness.runs.run_status import cause_of
 from fuzzfarm.harness.runs.running_job import Death, RunningJob
 from fuzzfarm.harness.runs.searches import Searches
 from fuzzfarm.harness.runs.slots import Slots
 from fuzzfarm.harness.runs.steering import Steering
+from fuzzfarm.targets.support import progress
 
 LAST_S = 1.0
 """The grace period after the deadline in which a starting job may reach its first execution."""
@@ -124,10 +117,11 @@ class Supervisor:
         options = self._options
         broke: Exception | None = None
         reason = "broke"
-        yield self._envelope(run_started(options, [running.job for running in self._jobs]))
+        yield self._envelope(results.run_started(options, [running.job for running in self._jobs]))
         try:
             reason = yield from self._work()
-            yield from self._wind_down()
+            with progress.phase("confirming the last crashes"):
+                yield from self._wind_down()
         except Exception as error:  # any error must leave a summary; it is raised below
             reason, broke = cause_of(error, self._scratch.parent)
         finally:
@@ -148,13 +142,13 @@ class Supervisor:
         yield from map(self._envelope, blocked.copies(confinement.copied_files()))
         for job, text in self._intake.growth.unexplained():
             yield self._envelope(Noticed(text), job)
-        unhealthy = not_tested(self._slots, self._findings, self._fallback, reason)
+        unhealthy = results.not_tested(self._slots, self._findings, self._fallback, reason)
         yield from self._final_events(self._jobs, unhealthy)
         for job, description in self._findings.descriptions():
             yield self._envelope(description, job)
         shutil.rmtree(self._scratch, ignore_errors=True)
-        for owner, event in run_finished(self._slots, self._findings, options, reason, unhealthy):
-            yield self._envelope(event, owner)
+        last = results.run_finished(self._slots, self._findings, options, reason, unhealthy)
+        yield from (self._envelope(event, owner) for owner, event in last)
         if broke is not None:
             raise broke
 
@@ -183,6 +177,7 @@ class Supervisor:
             elif not self._slots.has_work() and not self._trials.pending:
                 self._slots.stop()
                 yield from self._try_held()  # a diagnosis may restart a job
+                results.extend_budget(self._slots, self._findings, self._fallback)
                 if not self._slots.alive():
                     return self._why_nothing_is_left()
             if left_s > 0:
@@ -205,15 +200,17 @@ class Supervisor:
             yield Envelope(self._options.run, time.time(), name, event)
         if added := [running.job for running in self._jobs[known:] if running.job.lane == 1]:
             yield from map(self._envelope, self._findings.look_again(added, self._options))
-        if ended := newly_ended(self._jobs, self._trials.is_busy_with):
-            unhealthy = not_tested(self._slots, self._findings, self._fallback, "executions")
+        if ended := results.newly_ended(self._jobs, self._trials.is_busy_with):
+            unhealthy = results.not_tested(
+                self._slots, self._findings, self._fallback, "executions"
+            )
             yield from self._final_events(ended, unhealthy)
             steering.report_ended([it.job.name for it in ended if it.job.lane == 1])
 
     def _final_events(
         self, jobs: list[RunningJob], unhealthy: list[tuple[Job, JobNotTested]]
     ) -> Iterator[Envelope]:
-        events = final_events(self._slots, self._findings, self._searches, jobs, unhealthy)
+        events = results.final_events(self._slots, self._findings, self._searches, jobs, unhealthy)
         return (self._envelope(event, job) for job, event in events)
 
     def _notices(self) -> Iterator[Envelope]:
@@ -375,7 +372,7 @@ class Supervisor:
             self._reported_s[index] = now_s
             running.trim_log()
             running.measure_starvation()
-            event = progress(self._slots, index, self._findings, self._searches)
+            event = results.progress(self._slots, index, self._findings, self._searches)
             yield self._envelope(event, running.job)
 
     # Shutdown

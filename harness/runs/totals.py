@@ -56,6 +56,10 @@ class Totals:
     _has_called_before: bool = False
     operations: dict[str, str] = dataclasses.field(default_factory=dict)
     """For each operation of an API, the reason why it was not tested, or "" if it was."""
+    statements: set[str] = dataclasses.field(default_factory=set)
+    """The changed statements that have run."""
+    entering_tests: set[str] = dataclasses.field(default_factory=set)
+    """The tests that have entered a changed function. A job without tests is named ""."""
     is_blind: bool = False
     has_reached: bool | None = None
     """Whether any worker's harness has called the code that it tests, if that is known."""
@@ -111,7 +115,9 @@ class Totals:
         self._has_called_before = self.uncalled == ""
 
     def add_evidence(self, evidence: Evidence) -> None:
-        """Record a report on operations. One that was tested stays so."""
+        """Record a report on statements or operations. One that was tested stays so."""
+        if evidence.what == Owed.STATEMENT:
+            self.statements.update(evidence.names)
         for name in evidence.names if evidence.what == Owed.OPERATION else ():
             if self.operations.get(name) != "":
                 self.operations[name] = "" if evidence.is_tested else evidence.detail

@@ -15,8 +15,12 @@ from fuzzfarm.harness.instrumentation import code_cache
 FEW_PLUGINS = {
     "PYTEST_ADDOPTS": "-p no:faker -p no:valkey -p no:detangle -p no:schemathesis",
     "HYPOTHESIS_NO_PLUGINS": "1",
+    "FUZZ_NO_PROGRESS": "1",
 }
-"""Environment variables with which pytest and Hypothesis leave those plugins out."""
+"""Environment variables with which pytest and Hypothesis leave those plugins out.
+
+The last one removes the lines whose number depends on the speed of the machine.
+"""
 
 
 def _keep_code() -> None:

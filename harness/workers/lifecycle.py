@@ -36,6 +36,7 @@ from fuzzfarm.harness.protocol.evidence import Owed
 from fuzzfarm.harness.protocol.messages import (
     Apart,
     Begun,
+    EnteredChange,
     Evidence,
     InternalError,
     Refused,
@@ -112,7 +113,10 @@ def work(drive: Drive, spec: Spec, channel: Channel, loaded: Loaded) -> int:
         confinement.begin_executing(spec, pathlib.Path(spec.folder))
         server = server_guidance.start(spec, loaded)
         if spec.focus:
-            changed_statements.begin(focus.read(spec.focus).points, _report_statements)
+            points = focus.read(spec.focus).points
+            changed_statements.begin(points, _report_statements, by_test=spec.shared_cases > 0)
+            if points:
+                changed_statements.await_entry(lambda: send_soon(EnteredChange()))
             loaded = dataclasses.replace(loaded, run=changed_statements.watched(loaded.run))
         leak_watch = leaks.LeakWatch(channel, pathlib.Path(spec.folder))
         watched = None if loaded.check.keeps_data else leak_watch

@@ -8,7 +8,7 @@ import sys
 from collections.abc import Iterator
 from typing import Any, Final, TextIO, cast
 
-from fuzzfarm.targets.support import escaping
+from fuzzfarm.targets.support import escaping, status_line
 from fuzzfarm.targets.support.secrets.masking import mask
 
 _CONTEXT: Final = 80
@@ -68,7 +68,9 @@ class Guard:
             self.stream.write(self.continued(printable(waiting)))
 
     def continued(self, text: str) -> str:
-        """Escape a workflow command that `text` would complete on the line already written."""
+        """Prepare to write `text`, and escape a workflow command that it would complete."""
+        if text:
+            status_line.give_way(text)
         line = self._line
         if line:
             line = escaping.without_commands(line)

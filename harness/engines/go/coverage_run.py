@@ -17,6 +17,7 @@ from fuzzfarm.harness.protocol import answers
 from fuzzfarm.harness.protocol.spec import read
 from fuzzfarm.harness.protocol.subjects import check_and_subject
 from fuzzfarm.harness.workers import confinement, limits
+from fuzzfarm.harness.workers.timing.clock import now_s
 from fuzzfarm.targets.frontends.gofuzz import edited_files
 from fuzzfarm.targets.frontends.gofuzz.settings import GoSettings
 from fuzzfarm.targets.support.errors import FarmError
@@ -66,7 +67,7 @@ class _Run:
         self._profiles = (folder / f"{number}.profile" for number in itertools.count())
         self._ran, self._failed, self._lost = set[str](), set[str](), 0
 
-    def result(self, inputs: Sequence[bytes]) -> dict[str, int]:
+    def result(self, inputs: Sequence[bytes], deadline_s: float) -> dict[str, int]:
         """Run the seeds of `f.Add` and the inputs, and return the answer for the command."""
         os.chdir(self._package)
         test, done = f"^{self._settings.function}$", list[str]()
@@ -74,7 +75,11 @@ class _Run:
             f"-test.run={test}", *([f"-test.skip={test}/^({'|'.join(done)})$"] if done else [])
         ):
             done += names
+        late = 0
         for start in range(0, len(inputs), BATCH):
+            if start and now_s() >= deadline_s:
+                late = len(inputs) - start
+                break
             for number, data in enumerate(inputs[start : start + BATCH], start):
                 (self._testdata / f"input{number}").write_bytes(data)
             while names := self._attempt(f"-test.run={test}/^input"):
@@ -82,7 +87,12 @@ class _Run:
                     (self._testdata / name).unlink()
             for path in self._testdata.iterdir():
                 path.unlink()
-        return {"inputs": len(self._ran), "failing": len(self._failed), "lost": self._lost}
+        return {
+            "inputs": len(self._ran),
+            "failing": len(self._failed),
+            "lost": self._lost,
+            "late": late,
+        }
 
     def _attempt(self, *flags: str) -> Collection[str]:
         """Run one process. Return the inputs that the next one must leave out, if one is needed.
@@ -138,7 +148,7 @@ def main(arguments: list[str]) -> int:
     confinement.begin_loading(spec)
     confinement.begin_executing(spec, folder)
     try:
-        answers.write(folder, run.result([*dict.fromkeys(inputs)]))
+        answers.write(folder, run.result([*dict.fromkeys(inputs)], spec.deadline_s))
     except FarmError as error:
         answers.write(folder, error)
     return 0

@@ -38,7 +38,9 @@ def cover(task: CoverageTask) -> Hits:
     lost = answer["lost"]
     notes = [f"Go wrote no profile for {lost} of the failing inputs, so their paths are missing"]
     files = tuple(_files(profiles, described.project, root))
-    return Hits(files, answer["inputs"], answer["failing"], tuple(notes if lost else ()))
+    return Hits(
+        files, answer["inputs"], answer["failing"], tuple(notes if lost else ()), answer["late"]
+    )
 
 
 @functools.cache

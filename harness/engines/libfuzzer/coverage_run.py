@@ -19,6 +19,7 @@ from fuzzfarm.harness.protocol import answers
 from fuzzfarm.harness.protocol.spec import read
 from fuzzfarm.harness.protocol.subjects import check_and_subject
 from fuzzfarm.harness.workers import confinement, limits
+from fuzzfarm.harness.workers.timing.clock import now_s
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.binaries import elf
 
@@ -26,6 +27,8 @@ BLOCKS: Final = "__sancov_cntrs"
 """The section with one byte for each basic block, which libFuzzer clears before each input."""
 REGIONS: Final = "__llvm_prf_cnts"
 """The section with the counters of source-based coverage."""
+BATCH: Final = 500
+"""The number of inputs between two looks at the deadline."""
 _TABLE: Final = re.compile(r"(\d+) \[0x([0-9a-f]+),")
 
 
@@ -63,12 +66,17 @@ class _Run:
                 if (found := module.elf.addresses(section))
             )
 
-    def result(self, files: list[pathlib.Path]) -> dict[str, Any]:
+    def result(self, files: list[pathlib.Path], deadline_s: float) -> dict[str, Any]:
         """Run the inputs, and return the answer for the command."""
         merge = self._merge
         merge.max_size_bytes = max(it.stat().st_size for it in files)
-        rows = merge.run(files, self._note_last_blocks)
-        passed = [files[int(words[1])] for words in rows if words[:1] == [b"FT"]]
+        rows, passed, done = list[list[bytes]](), list[pathlib.Path](), 0
+        while done < len(files) and (not done or now_s() < deadline_s):
+            batch = files[done : done + BATCH]
+            recorded = merge.run(batch, self._note_last_blocks)
+            passed += [batch[int(words[1])] for words in recorded if words[:1] == [b"FT"]]
+            rows += recorded
+            done += len(batch)
         has_counters = any(self._folder.glob("*.counters"))
         merge.variables["LLVM_PROFILE_FILE"] = f"{self._folder}/%m.profraw"
         if passed and not has_counters and any(it.elf.addresses(REGIONS) for it in self._modules):
@@ -81,7 +89,8 @@ class _Run:
         for blocks, table in zip(self._blocks, self._tables(output), strict=True):
             blocks.update(index - table.start for index in indices if index in table)
         return {
-            "failing": len(files) - len(passed),
+            "failing": done - len(passed),
+            "late": len(files) - done,
             "has_failing_paths": has_counters,
             "blocks": [*map(sorted, self._blocks)],
         }
@@ -127,7 +136,7 @@ def main(arguments: list[str]) -> int:
         if not files:  # libFuzzer needs an input, and every run begins with the empty one
             files.append(folder / "empty")
             files[0].touch()
-        answers.write(folder, _Run(binary, folder, arguments[1]).result(files))
+        answers.write(folder, _Run(binary, folder, arguments[1]).result(files, spec.deadline_s))
     except FarmError as error:
         answers.write(folder, error)
     return 0

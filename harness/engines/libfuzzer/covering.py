@@ -72,7 +72,9 @@ def cover(task: CoverageTask) -> Hits:
             f"{portable(pathlib.Path(settings.binary))} names no source file that exists here: "
             "compile the sources on this machine with -g -fsanitize=fuzzer"
         )
-    return Hits(own, len(task.inputs), answer["failing"], tuple(notes))
+    return Hits(
+        own, len(task.inputs) - answer["late"], answer["failing"], tuple(notes), answer["late"]
+    )
 
 
 def _plan(task: CoverageTask) -> _Plan:

@@ -89,7 +89,10 @@ class GateConsole:
         lines, jobs, ending = ([*fitting.fitted(part, width)] for part in parts)
         for line in job_rows.arranged(lines, jobs, [*ending, _verdict(run, record.items)]):
             print(line, flush=True)
-        _print_stderr(f"{run.wall_s:.1f} s")
+        preparation = (
+            f", after {record.prepared_s:.1f} s of preparation" if record.prepared_s else ""
+        )
+        _print_stderr(f"{run.wall_s:.1f} s{preparation}")
 
 
 def _without_possible_bugs(run: RunFinished) -> RunFinished:

@@ -23,7 +23,7 @@ from fuzzfarm.harness.revisions.gate import base_environment, base_questions, ba
 from fuzzfarm.harness.revisions.gate.base_replay import Answer, OnBase
 from fuzzfarm.harness.revisions.gate.old_gaps import OldGaps
 from fuzzfarm.harness.revisions.gate.working_tree import frames_of
-from fuzzfarm.targets.support import git
+from fuzzfarm.targets.support import git, progress
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.inventory.package_files import is_test
 from fuzzfarm.targets.toolkit.doubts import grounds_of
@@ -52,6 +52,7 @@ class Base:
     fails_on_known: bool = False
     """Whether every likely bug fails the gate, whatever the base does."""
 
+    @progress.phase("trying the failing inputs on the base")
     def compare(self, crashes: Sequence[Failing], repeats: Sequence[Repeats]) -> Comparison:
         """Return the old crashes, and the known or possible ones that the change has brought."""
         changes = self.code.changes

@@ -12,6 +12,7 @@ from fuzzfarm.harness.events.records import Item
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.planning.options import Options
 from fuzzfarm.harness.revisions.gate import base_commit
+from fuzzfarm.targets.support import progress
 
 MIN_EXECUTIONS: Final = 100
 _LIST_BROKEN: Final = (
@@ -44,6 +45,7 @@ class OldGaps:
             self._events[job] = self._run(job) if self._change.commit else []
         return [event for event in self._events[job] if event.get("event") == kind]
 
+    @progress.phase("running a job on the base")
     def _run(self, job: str) -> list[dict[str, Any]]:
         # The base gets more executions than the gate had, so that it rarely misses an old gap.
         cost = self._jobs[job].usual_engine.capabilities.execution_cost

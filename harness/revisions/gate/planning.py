@@ -12,7 +12,7 @@ from fuzzfarm.harness.events.records import Item
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
 from fuzzfarm.harness.planning import obligations, planning
-from fuzzfarm.harness.planning.options import Options
+from fuzzfarm.harness.planning.options import Options, Sharing
 from fuzzfarm.harness.planning.planning import Plan
 from fuzzfarm.harness.protocol.evidence import Owed
 from fuzzfarm.harness.revisions.affected import Choice, choose
@@ -28,6 +28,7 @@ from fuzzfarm.targets.discovery.project_targets import broken_targets
 from fuzzfarm.targets.discovery.registry import Registry, discover
 from fuzzfarm.targets.frontends import tested_code
 from fuzzfarm.targets.frontends.project_parts import DISCOVERED, Parts
+from fuzzfarm.targets.support import progress
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.source import locating
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
@@ -64,8 +65,14 @@ class Gate:
         self.added: frozenset[str] = frozenset()
         """After `plan`, the jobs that only the gate has."""
 
-    def plan(self, home: Home, options: Options) -> tuple[Plan, list[Event], ChangedCode]:
-        """Return the plan, the events that explain it, and the code that it tests."""
+    @progress.phase("finding the code that the change affects")
+    def plan(
+        self, home: Home, options: Options, *, shares: bool = False
+    ) -> tuple[Plan, list[Event], ChangedCode]:
+        """Return the plan, the events that explain it, and the code that it tests.
+
+        With `shares`, the jobs divide the executions among themselves.
+        """
         usual = self._usual_jobs(home)
         added = self._added_jobs(home)
         jobs = [*usual, *added]
@@ -82,7 +89,7 @@ class Gate:
             options,
             resting=resting,
             is_required=self._is_required,
-            is_old_gap=old_gaps.OldGaps(self._changes, jobs, options).has,
+            sharing=_sharing(choices, code) if shares else None,
         )
         if self._is_default:
             has_others = len(packages) < len(jobs) or bool(self._failed)
@@ -205,6 +212,12 @@ class Gate:
         items += (obligations.not_tested(Owed.JOB, name, reason, NOT_TESTED) for name in dropped)
         notes = (*plan.notes, LeftOut("target", tuple(dropped), reason)) if dropped else plan.notes
         return plan._replace(notes=notes, omitted=(*plan.omitted, *items))
+
+
+def _sharing(choices: Sequence[Choice], code: ChangedCode) -> Sharing:
+    untraced = (choice for choice in choices if not all(map(code.is_traced, choice.files)))
+    jobs = frozenset(name for choice in untraced for name in choice.jobs)
+    return Sharing(len(code.change.focus.points), jobs)
 
 
 def _built_in_targets(registry: Registry, changes: Changes) -> tuple[str, ...]:

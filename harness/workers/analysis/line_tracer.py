@@ -22,6 +22,7 @@ from fuzzfarm.harness.protocol.subjects import check_and_subject
 from fuzzfarm.harness.workers import confinement, limits, server_probes
 from fuzzfarm.harness.workers.analysis import arc_log, time_limit
 from fuzzfarm.harness.workers.loading import Loaded, load_job
+from fuzzfarm.harness.workers.timing.clock import now_s
 from fuzzfarm.targets.discovery.registry import open_target
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import input_sequences
@@ -96,7 +97,7 @@ def _finish(tracer: Coverage) -> set[str]:
 
 
 def _run(spec: Spec, loaded: Loaded, limit_s: float) -> int:
-    """Run the inputs, and return their number."""
+    """Run the inputs until the deadline, but at least one, and return their number."""
     folder = pathlib.Path(spec.folder)
     confinement.begin_executing(spec, folder)
     stored_inputs = [pathlib.Path(path).read_bytes() for path in spec.inputs]
@@ -108,14 +109,18 @@ def _run(spec: Spec, loaded: Loaded, limit_s: float) -> int:
     memory = last_input.create(folder, max((len(data) for _, data in inputs), default=0))
     time_limit.install()
     limits.limit_unwatched_memory(loaded.check.memory_mib)
+    begun = set[int]()
     with (folder / POSITION).open("wb") as position:
         for number, data in inputs:
+            if begun and number not in begun and now_s() >= spec.deadline_s:
+                break
+            begun.add(number)
             last_input.write(memory, data)
             os.pwrite(position.fileno(), b"%12d" % number, 0)
             _execute(loaded, data, limit_s or 3 * loaded.check.timeout_s)
     limits.lift_memory_limit()
     (folder / POSITION).unlink()
-    return len({number for number, _ in inputs})
+    return len(begun)
 
 
 def _execute(loaded: Loaded, data: bytes, limit_s: float) -> None:

@@ -41,6 +41,8 @@ class Entry(enum.StrEnum):
     """A test, and whether it has discarded the test case that was generated."""
     HUNG = "hung"
     """A test whose sample was ended by a hang."""
+    LATE = "late"
+    """A test that the deadline has cut short or left out."""
     REACHED = "reached"
     """A test, and a file whose code one of its test cases has called."""
     FINISHED = "finished"

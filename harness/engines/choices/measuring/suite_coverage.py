@@ -27,6 +27,7 @@ from fuzzfarm.harness.workers.analysis import suite_log, time_limit
 from fuzzfarm.harness.workers.analysis.library_tracer import LibraryTracer
 from fuzzfarm.harness.workers.analysis.suite_log import Entry
 from fuzzfarm.harness.workers.loading import Loaded, load_job
+from fuzzfarm.harness.workers.timing.clock import now_s
 from fuzzfarm.targets.frontends.pytest.calls import Call
 from fuzzfarm.targets.frontends.pytest.distribution import TOOLS, is_local_source, local_modules
 from fuzzfarm.targets.frontends.pytest.stored import label_of, test_of
@@ -61,7 +62,7 @@ def main(arguments: list[str]) -> int:
         _log_library(loaded.adapter, tracer, log)
         confinement.begin_executing(spec, folder)
         last_input.create(folder, 0)
-        tests = _Tests(loaded, tracer, log, earlier)
+        tests = _Tests(loaded, tracer, log, earlier, spec.deadline_s)
         tests.add_inputs(spec, int(arguments[2]))
         limits.limit_unwatched_memory(loaded.check.memory_mib)
         tests.run()
@@ -118,7 +119,9 @@ class _Tests:
         tracer: LibraryTracer,
         log: suite_log.Writer,
         earlier: suite_log.Entries,
+        deadline_s: float,
     ) -> None:
+        self._deadline_s = deadline_s
         self._suite: TestSuite = loaded.adapter
         self._replays = cast("Replays", loaded.case)
         self._limit_s = 3 * loaded.check.timeout_s
@@ -149,6 +152,9 @@ class _Tests:
             test for test in self._suite.tests if test not in finished and deaths[test] < MAX_DEATHS
         ]
         for test, after in zip(tests, [*tests[1:], None], strict=False):
+            if test != tests[0] and self._is_late(test):
+                self._log.add(Entry.FINISHED, test, "did not run within the time budget")
+                continue
             self._log.add(Entry.STARTED, test)
             ended = self._turn(test, after)
             if ended.error is not None:  # a failing explicit example prevents all other test cases
@@ -191,14 +197,24 @@ class _Tests:
                 self._suite.patches,
                 functools.partial(self._before_case, self._limit_s),
                 functools.partial(self._log.add, Entry.GENERATED, test),
+                functools.partial(self._is_late, test),
             )
             seed = zlib.crc32(ascii((test, call.label)).encode())
             self._attempt(functools.partial(sampler.run, call, seed), self._limit_s)
             if sampler.has_hung:
                 self._log.add(Entry.HUNG, test)
         for index, choices, limit_s in self._inputs.pop((test, call.label), ()):
+            if self._is_late(test):
+                break
             self._log.add(Entry.INPUT, test, index)
             self._attempt(functools.partial(self._replays.replay, call, choices, None), limit_s)
+
+    def _is_late(self, test: str) -> bool:
+        """Return whether the deadline has passed, and if so, log that the test has work left."""
+        if now_s() < self._deadline_s:
+            return False
+        self._log.add(Entry.LATE, test)
+        return True
 
     def _begin(self, test: str, step: str) -> bool:
         """Return whether a part of a test is still to run, and log that it has begun."""

@@ -36,6 +36,7 @@ class Sampler:
     before_case: Callable[[], None]
     after_case: Callable[[bool], None]
     """A function that receives whether the test case was discarded."""
+    is_late: Callable[[], bool]
     has_hung: bool = False
     _generated: int = 0
     _valid: int = 0
@@ -61,7 +62,7 @@ class Sampler:
             raise Stop
         if self._generated >= FEWEST and time.process_time() - self._began_cpu_s > LIMIT_S:
             raise Stop
-        if time.monotonic() - self._began_s > LONGEST_S:
+        if time.monotonic() - self._began_s > LONGEST_S or self.is_late():
             raise Stop
 
     def _run_guided(self, state: Any, seed: int) -> None:

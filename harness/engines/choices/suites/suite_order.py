@@ -18,6 +18,8 @@ DEATHS: Final = 5
 
 def wanted(tests: tuple[str, ...], spec: Spec) -> tuple[str, ...]:
     """Return the tests to run. The check of a fix keeps to those of the crash, if they exist."""
+    if spec.cases_by_test:
+        return tuple(test for test in tests if test in spec.cases_by_test) or tests
     if not spec.checks_fix:
         return tests
     files = (file for folder in spec.seeds for file in pathlib.Path(folder).iterdir())

@@ -14,6 +14,7 @@ from collections.abc import Callable, Sequence
 from typing import Final, NamedTuple
 
 from fuzzfarm.harness.engines.choices.search import COUNTED_PER_S
+from fuzzfarm.harness.engines.choices.suites.quotas import Quotas
 from fuzzfarm.harness.engines.choices.suites.suite_entry import Tested
 from fuzzfarm.harness.workers.scheduler import charge, pick, pulls
 
@@ -54,6 +55,7 @@ class Schedule:
     """The schedule of one worker. `budget` is its number of executions, or negative.
 
     `share_s` is the time that the worker can expect, if it shares the run with other test files.
+    `quotas` replace the budget with one for each test.
     """
 
     def __init__(
@@ -62,7 +64,9 @@ class Schedule:
         budget: int,
         executions: Callable[[], int],
         share_s: float = math.inf,
+        quotas: Quotas | None = None,
     ) -> None:
+        self._quotas = quotas
         self._first_round_s = min(FIRST_ROUND_S, FIRST_ROUND_SHARE * share_s)
         self._tests, self._budget, self._executions = tests, budget, executions
         self._spent_s = dict.fromkeys(Purpose, 0.0)
@@ -89,6 +93,8 @@ class Schedule:
         else:
             limit_s = 2 * SHORTEST_S * test.weight + test.account.ran_s / 2
         limit_s = min(max(limit_s, SHORTEST_S), LONGEST_S)
+        if self._quotas is not None:
+            return min(limit_s, self._quotas.left[test.name] / COUNTED_PER_S)
         if self._budget < 0:
             return limit_s
         executions = self._budget / count
@@ -100,6 +106,8 @@ class Schedule:
         """Record the cost and the yield of a slice. `was_idle` means that its work was not done."""
         test = ran.test
         self._spent_s[ran.purpose] += ran_s
+        if self._quotas is not None and ran.purpose not in SHARES:
+            self._quotas.charge(test.name, round(ran_s * COUNTED_PER_S))
         self._idle[test.name] = self._idle[test.name] + 1 if was_idle else 0
         test.account = dataclasses.replace(test.account, weight=test.weight)
         if ran.purpose is Purpose.SEARCH:
@@ -107,10 +115,14 @@ class Schedule:
             test.account = charge(test.account, ran_s, discoveries, pull)
 
     def _is_spent(self) -> bool:
+        if self._quotas is not None:
+            return not any(self._may_run(test) for test in self._tests if not test.over)
         return 0 <= self._budget <= self._executions()
 
     def _may_run(self, test: Tested) -> bool:
         """Return whether executions are left. Every test gets its first slice regardless."""
+        if self._quotas is not None:
+            return self._quotas.left[test.name] > 0
         return not test.turns or not self._is_spent()
 
     def _shrinking(self, tests: Sequence[Tested]) -> Slice | None:

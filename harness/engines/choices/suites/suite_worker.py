@@ -22,6 +22,7 @@ from fuzzfarm.harness.engines.choices.suites import objections, suite_order
 from fuzzfarm.harness.engines.choices.suites.expected_failures import ExpectedFailures
 from fuzzfarm.harness.engines.choices.suites.inner_given import InnerCalls, SuiteCase
 from fuzzfarm.harness.engines.choices.suites.lending import Lender
+from fuzzfarm.harness.engines.choices.suites.quotas import Quotas
 from fuzzfarm.harness.engines.choices.suites.strategies import ExampleDatabase, Strategies
 from fuzzfarm.harness.engines.choices.suites.suite_entry import Tested
 from fuzzfarm.harness.engines.choices.suites.suite_schedule import SHARES, Purpose, Schedule, Slice
@@ -93,12 +94,8 @@ class SuiteEngine:
             if count >= suite_order.DEATHS and name in self._by_name:
                 self._by_name[name].note = f"stopped after killing {count} worker processes"
                 self._by_name[name].over = True
-        share_s = math.inf
-        if spec.test_files and not self._is_counted:
-            share_s = spec.budget_s / len(spec.test_files)
-        self._schedule = Schedule(
-            self._tests, spec.executions, lambda: self._around.executions, share_s
-        )
+        self._quotas = Quotas(spec, wanted) if spec.shared_cases else None
+        self._schedule = self._new_schedule()
         if context.leaks is not None:
             context.leaks.noise_bytes += min(len(self._tests), MAX_WARM_UP_MIB) << 20
         self._lender = Lender()
@@ -113,6 +110,14 @@ class SuiteEngine:
             self._on_tick,
             spec.known_hangs,
             outside=protect_unicode_tables(),
+        )
+
+    def _new_schedule(self) -> Schedule:
+        spec, share_s = self._spec, math.inf
+        if spec.test_files and not self._is_counted:
+            share_s = spec.budget_s / len(spec.test_files)
+        return Schedule(
+            self._tests, spec.executions, lambda: self._around.executions, share_s, self._quotas
         )
 
     def _on_tick(self) -> None:
@@ -170,10 +175,10 @@ class SuiteEngine:
             self._report_test(self._keep(last, ended))
         if last is not None and not any(test.has_tested for test in self._tests):
             self._channel.send(self._message(last)._replace(idle=True))  # the run must not pass
-        if all(test.over for test in self._tests):
-            self._channel.send(Over())
         self._shelf.send()
         self.report()
+        if (self._quotas and not self._around.stopping) or all(test.over for test in self._tests):
+            self._channel.send(Over())
         os._exit(0)
 
     @unpatched
@@ -211,6 +216,8 @@ class SuiteEngine:
 
         if self._around.memory is not None:  # the test's fixtures may kill the process
             Recorder(self._around.memory, self._around.executions, stored(test.name, b""))
+        if self._quotas is not None:
+            self._quotas.begin_slice(test.name)
         if test.inner is None:
             ended = self._suite.turn(test.name, body, test.name, lambda _: test.turns == 0)
         else:
@@ -318,6 +325,8 @@ class SuiteEngine:
         test = self._by_name.get(test_of(item.data) or "")
         if test is not None:
             test.waiting.setdefault(label_of(item.data), []).append(item)
+            if self._quotas is not None:
+                self._quotas.add_stored(test.name)
 
     def _report_test(self, test: Tested) -> None:
         self._channel.send(self._message(test))

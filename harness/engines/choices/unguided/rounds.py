@@ -73,6 +73,7 @@ class Process:
         self.recorder = context.recorder()
         self.rng = random.Random(spec.seed)
         self.executions = 0
+        self.limit = spec.executions
         self.is_stopping = False
         self.untested: dict[str, int] = {}
         self._memory = last_input.create(folder, loaded.check.max_size_bytes)
@@ -89,7 +90,7 @@ class Process:
     @property
     def is_over(self) -> bool:
         """Whether the worker was asked to stop, or has done all its executions."""
-        return self.is_stopping or 0 <= self.spec.executions <= self.executions
+        return self.is_stopping or 0 <= self.limit <= self.executions
 
     def begin(self) -> None:
         """Start the watchdog, apply the memory limit, and report that the worker is ready."""

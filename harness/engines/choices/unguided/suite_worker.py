@@ -14,6 +14,7 @@ from hypothesis.errors import FailedHealthCheck, HypothesisException, Unsatisfia
 from fuzzfarm.harness.engines.choices.stored_cases import Shelf
 from fuzzfarm.harness.engines.choices.suites import objections, suite_order
 from fuzzfarm.harness.engines.choices.suites.expected_failures import ExpectedFailures
+from fuzzfarm.harness.engines.choices.suites.quotas import Quotas
 from fuzzfarm.harness.engines.choices.suites.suite_replay import run_unwatched
 from fuzzfarm.harness.engines.choices.unguided import rounds
 from fuzzfarm.harness.engines.choices.unguided.calls import given_call
@@ -122,6 +123,7 @@ class SuiteWorker:
         self._expected = ExpectedFailures(context, suite, self._process.recorder)
         names = suite_order.ordered(suite_order.wanted(suite.tests, spec), spec.job, deaths)
         self._tests = {name: _Tested(name, has_died=name in deaths) for name in names}
+        self._quotas = Quotas(spec, names) if spec.shared_cases else None
         for name, test in self._tests.items():
             if deaths.get(name, 0) >= suite_order.DEATHS:
                 test.end(f"stopped after killing {deaths[name]} worker processes", meant=True)
@@ -138,10 +140,13 @@ class SuiteWorker:
             self._report(test)
         last, chosen = None, self._next(None)
         while chosen is not None and not process.is_stopping:
-            if process.is_over and chosen.turns:  # every test gets its first round regardless
-                break
             after = self._next(chosen)
-            self._run_slice(chosen, after.name if after else None)
+            if self._quotas is not None:
+                self._run_quota(chosen, after.name if after else None, self._quotas)
+            elif process.is_over and chosen.turns:  # every test gets its first round regardless
+                break
+            else:
+                self._run_slice(chosen, after.name if after else None)
             self._sort(item.data for item in self._shelf.portion())
             last, chosen = chosen, self._next(None) if after is None or after.over else after
         ended = self._suite.close()
@@ -150,9 +155,9 @@ class SuiteWorker:
             tested = any(test.has_tested for test in self._tests.values())
             if not tested and not any(map(self._expected.has_failed, self._tests)):
                 self._channel.send(self._message(last)._replace(idle=True))  # the run must not pass
+        process.report()
         if chosen is None:
             self._channel.send(Over())
-        process.report()
         os._exit(0)
 
     @unpatched
@@ -178,12 +183,22 @@ class SuiteWorker:
         for data in inputs:
             if test := self._tests.get(test_of(data) or ""):
                 test.waiting.setdefault(label_of(data), []).append(data.partition(b"\0")[2])
+                if self._quotas is not None:
+                    self._quotas.add_stored(test.name)
 
     def _next(self, now: _Tested | None) -> _Tested | None:
         """Return the test that has had the least time, other than `now` if there is one."""
         waiting = (test for test in self._tests.values() if not test.over and test is not now)
         is_counted = self._process.spec.executions >= 0
         return min(waiting, key=lambda it: it.turns if is_counted else it.active_s, default=now)
+
+    def _run_quota(self, test: _Tested, after: str | None, quotas: Quotas) -> None:
+        process, before = self._process, self._process.executions
+        process.limit = before + quotas.left[test.name]
+        quotas.begin_slice(test.name)
+        self._run_slice(test, after)
+        quotas.charge(test.name, process.executions - before)
+        test.over = test.over or quotas.left[test.name] <= 0
 
     def _run_slice(self, test: _Tested, after: str | None) -> None:
         began_s, is_plain = now_s(), self._suite.is_plain(test.name)

@@ -1,0 +1,65 @@
+"""A command reports what it is doing, how long it prepared, and what it had no time for."""
+
+import json
+import re
+import sys
+import time
+
+import pytest
+
+from fuzzfarm.harness.tests.farm import Example, Farm, finish, write_project
+from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import repository
+
+pytestmark = pytest.mark.integration
+SHOP = {
+    "pyproject.toml": '[project]\nname = "shop"\nversion = "1"\n',
+    "shop/__init__.py": "def price(count: int):\n    return 2 if count else 0\n",
+}
+PROPERTIES = "from hypothesis import given, strategies as st\nimport shop\n" + "".join(
+    f"@given(st.integers())\ndef test_{name}(count):\n    shop.price(count)\n" for name in "abc"
+)
+
+
+def test_a_slow_preparation_is_shown_while_it_lasts(tmp_path):
+    signal = tmp_path / "seen"
+    waiting = (
+        "import os, time, shop\ndef test_price():\n    shop.price(1)\n"
+        f"    while not os.path.exists({str(signal)!r}):\n        time.sleep(0.1)\n"
+    )
+    project = repository(tmp_path / "project", {**SHOP, "tests/test_shop.py": waiting})
+    terminal = "import pty, sys; pty.spawn(sys.argv[1:])"
+    farm = Farm(
+        tmp_path / "home",
+        project,
+        variables={"FUZZ_NO_PROGRESS": "", "TERM": "xterm"},
+        prefix=(sys.executable, "-c", terminal),
+    )
+    process = farm.start("run", "shop", "--executions", "20", "--jobs", "1")
+    phase = re.compile(r"recording the calls in the tests of shop: up to \d+ s left")
+    was_shown = any(map(phase.search, process.stdout))
+    signal.touch()
+    assert "the preparation took" in finish(process, time.monotonic()).stdout
+    assert was_shown
+    assert farm.said("RunStarted")[0]["prepared_s"] > 0
+
+
+def test_what_a_command_leaves_out_is_named(tmp_path):
+    files = {**SHOP, "tests/test_a.py": PROPERTIES, "tests/test_b.py": PROPERTIES}
+    farm = Farm(tmp_path / "home", repository(tmp_path / "project", files))
+    done = farm.fuzz("run", "--executions", "3")
+    assert done.code == 0
+    assert "left out (shop): a whole package runs only if you select it by name" in done.stdout
+
+    record = json.loads(farm.fuzz("coverage", "--seconds", "0.001", "--json").stdout)
+    expected = ["3 tests of tests/test_a.py", "tests/test_b.py", "the ordinary tests of shop"]
+    assert record["unmeasured"] == expected
+    assert record["total"]["lines"] == 2
+
+
+def test_coverage_reports_the_inputs_that_ran_within_its_budget(tmp_path):
+    example = Example("def make():\n    return lambda data: data", seeds=(b"a", b"b", b"c"))
+    farm = Farm(tmp_path / "home", write_project(tmp_path / "project", {"rows": example}))
+    done = farm.fuzz("coverage", "rows", "--seconds", "0.001")
+    assert (done.code, done.line) == (0, "rows:read@own: 1 input")
+    assert "the time budget did not suffice for 2 inputs of rows:read@own" in done.stdout
+    assert "above 0" in farm.fuzz("coverage", "rows", "--seconds", "0").line
