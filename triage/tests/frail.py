@@ -217,6 +217,7 @@ def pytest_output(
         cwd=version,
         env={
             "PATH": os.environ["PATH"],
+            "FUZZ_NO_PROGRESS": "1",
             "PYTHONPATH": os.pathsep.join(map(str, folders)),
             "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1",
             **bytecode_settings(),

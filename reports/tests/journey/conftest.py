@@ -13,7 +13,7 @@ ENGINE_COLUMNS = {"minimize", "keep", "export_pytest", "coverage", "corpus", "ga
 """The commands that run different code for each kind of target."""
 VARIANT_ROWS = {"class", "application"}
 """The rows that have the engine of `package` and of `api`, and are only selected in another way."""
-SLOW_CELLS = {("gate", "wire")} | {
+SLOW_CELLS = {("gate", "wire"), ("gate_with_an_old_bug", "portable-package")} | {
     (column, "portable-package")
     for column in ("listed_commands", "bisect", "export", "file", "reports")
 }
