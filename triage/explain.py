@@ -8,7 +8,7 @@ from typing import Any
 
 from fuzzfarm.harness.failures.failure import Failure, Frame
 from fuzzfarm.harness.failures.fingerprint import parts
-from fuzzfarm.harness.failures.frames import Sieve, Step, qualified_place
+from fuzzfarm.harness.failures.frames import Sieve, Step, compiled_call, qualified_place
 from fuzzfarm.harness.failures.masked import exact_line, line_of
 from fuzzfarm.harness.failures.origin import links, origin, resolved
 from fuzzfarm.triage.text import safe
@@ -162,7 +162,9 @@ def _errors(side: Side) -> Iterator[tuple[Failure, str]]:
 
 def _steps(side: Side) -> list[Step]:
     failure = resolved(side.failure)
-    if culprit := failure.culprit:
+    if called := compiled_call(failure, side.own):
+        return [*(Step(frame, "the farm") for frame in failure.frames), Step(called)]
+    if failure.tool and (culprit := failure.culprit):
         lines = [(frame.module, frame.line) for frame in failure.frames]
         end = max(
             (at for at, it in enumerate(lines) if it == (culprit.module, culprit.line)),

@@ -13,6 +13,7 @@ from fuzzfarm.harness.crashes.crash import SPLIT, Crash, Occurrence
 from fuzzfarm.harness.crashes.folder import mentions, read
 from fuzzfarm.harness.crashes.renamed_tests import is_renamed
 from fuzzfarm.harness.failures import fingerprint
+from fuzzfarm.harness.failures.compiled_calls import lacks_culprit
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.home import Home
 
@@ -28,6 +29,9 @@ def shared_ids(occurrence: Occurrence) -> tuple[str, ...]:
 def is_outdated(crash: Crash) -> bool:
     """Return whether only a replay can show the crash's current ID."""
     failure = crash.example.failure
+    if lacks_culprit(failure):
+        named = fingerprint.where(failure, crash.example.own)
+        return named is None or not named.module.startswith(crash.example.own)
     return bool(failure.tool or failure.server) and not failure.former and failure.kind != "oracle"
 
 
@@ -93,7 +97,7 @@ def _continues(occurrence: Occurrence, crash: Crash) -> bool:
         return crash.data == occurrence.data
     if new.application and not old.application and crash.id in shared_ids(occurrence):
         return crash.data == occurrence.data or _has_failing_line(old, occurrence)
-    if not is_outdated(crash):
+    if lacks_culprit(old) or not is_outdated(crash):
         return crash.data == occurrence.data and is_edited(old, new)
     if crash.id not in shared_ids(occurrence):
         return False
@@ -107,9 +111,11 @@ def _has_failing_line(old: Failure, occurrence: Occurrence) -> bool:
 
 
 def is_edited(old: Failure, new: Failure) -> bool:
-    """Return whether two failures of one input differ only in what the source code shows."""
+    """Return whether two failures of one input differ only by an edit, or by newer rules."""
     if is_renamed(old, new):
         return True
+    if lacks_culprit(old):
+        return new.culprit is not None and (old.kind, old.type) == (new.kind, new.type)
     if not old.former or old.former != new.former or old.type != new.type:
         return False
     if old.kind == "hang":  # the samples of a stack may end in the loop or in its callee

@@ -10,6 +10,7 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
+from fuzzfarm.harness.failures.compiled_calls import with_culprit
 from fuzzfarm.harness.failures.exit_cause import cause_of
 from fuzzfarm.harness.failures.failure import MAX_TEXT, Failure, from_death
 from fuzzfarm.harness.failures.native.frame_lines import Location, Symbol
@@ -46,12 +47,12 @@ def failure_in(
     except FileNotFoundError:
         text = ""
     if "Sanitizer" not in text:
-        return from_death(cause_of(code), text, roots)
+        return with_culprit(from_death(cause_of(code), text, roots))
     from fuzzfarm.harness.failures.native_reports import failure_from_output
 
     report, _, rest = text.partition(_STACK)
     stack, first, last_calls = rest.partition("    #0 ")
-    in_python = from_death(cause_of(code), _STACK + stack, roots)
+    in_python = with_culprit(from_death(cause_of(code), _STACK + stack, roots))
     if _ALLOCATION.search(report):
         report = _with_callers(report, first + last_calls)
     with contextlib.closing(Symbolizer(_known)) as symbolizer:

@@ -107,6 +107,7 @@ class Failure:
     - `tool`: the sanitizer, fuzzer or language that reported a native failure (see `native`).
     - `server`: for the failure of a server, the key that it would have without the server's report.
     - `culprit`: the user's frame of a native failure, with its statement (see `native.blame`).
+      Without a `tool`, it is the compiled function that the farm called (see `compiled_calls`).
     - `former`: the fingerprint of version 9, if it cannot be derived from the other fields.
     - `is_split_off`: whether the IDs of older versions belong to another crash.
     - `evidence`: the facts of a cluster's failed trial, which `text` ends with.

@@ -29,6 +29,7 @@ from fuzzfarm.harness.failures.frames import (
     RAISER,
     Sieve,
     bare,
+    compiled_call,
     is_event_loop,
     is_test_code,
     place,
@@ -54,7 +55,7 @@ from fuzzfarm.harness.failures.statement import (
 from fuzzfarm.harness.failures.unnamed import is_unnamed
 from fuzzfarm.targets.support.moved import original_name
 
-VERSION = 11
+VERSION = 12
 """The version of the fingerprint rules.
 
 It increases whenever some failure would get a different fingerprint.
@@ -71,6 +72,7 @@ Older crash IDs stay valid as aliases, so the differences between the versions m
 - Version 10 adds their failing statement (see `native.blame`), reads the stacks of Node.js, Java
   and PHP, and names an error in a database driver by the code that sent the query.
 - Version 11 names a failure in a helper of tests by the test that called it.
+- Version 12 names the end of a process by the compiled function that the farm called.
 """
 TITLE_MESSAGE = 80
 """The maximum number of characters of a message in a title."""
@@ -109,7 +111,8 @@ def former(failure: Failure, own: tuple[str, ...]) -> tuple[str, ...]:
     """Return the different fingerprints that older versions gave this failure, newest first (see
     `VERSION`).
     """
-    if failure.is_split_off:
+    # All compiled calls once shared a fingerprint. Only its stored input passes that ID on.
+    if failure.is_split_off or compiled_call(failure, own):
         return ()
     return tuple(dict.fromkeys((*ninth(failure, own), *_before_ninth(failure, own))))
 
@@ -166,6 +169,9 @@ def parts(failure: Failure, own: tuple[str, ...], version: int = VERSION) -> Par
     if failure.tool:
         native: Parts = _native_naming().parts(failure)
         return native
+    if version > 11 and (called := compiled_call(failure, own)):
+        module = called.module.rpartition(".")[2]
+        return Parts(failure.kind, failure.type, f"{module}.{called.function}")
     found, test = _parts(failure, own, version)
     last = found.type.rpartition(".")[2]
     if version > 6 and last.lower() != "error":  # rich, IPython and Django omit the module
@@ -401,6 +407,8 @@ def where(failure: Failure, own: tuple[str, ...]) -> Frame | None:
     if failure.tool:
         culprit: Frame | None = _native_naming().culprit(failure)
         return culprit
+    if called := compiled_call(failure, own):
+        return called
     sieve = Sieve(failure, own)
     failure = _shown(failure, sieve)
     names = sieve.names(failure.frames)

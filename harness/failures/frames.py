@@ -213,6 +213,16 @@ def knows_subject(failure: Failure) -> bool:
     return Sieve(failure, ()).is_strict
 
 
+def compiled_call(failure: Failure, own: tuple[str, ...]) -> Frame | None:
+    """Return the compiled function that names a failure, because the subject has no frame in it."""
+    called = failure.culprit
+    if called is None or failure.tool or any(_is_below(f.module, own) for f in failure.frames):
+        return None
+    packages = (prefix.partition(".")[0] for prefix in own if not prefix.startswith(OURS))
+    module = called.module or next(packages, "extension")
+    return Frame(module, called.function or "<unknown>", 0)
+
+
 def is_event_loop(frame: Frame) -> bool:
     """Return whether a call is in the module that runs asynchronous checks."""
     return original_name(frame.module) == _EVENT_LOOP

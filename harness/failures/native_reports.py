@@ -11,6 +11,7 @@ import itertools
 import re
 from collections.abc import Sequence
 
+from fuzzfarm.harness.failures.compiled_calls import with_culprit
 from fuzzfarm.harness.failures.failure import NATIVE, Failure, from_death
 from fuzzfarm.harness.failures.frames import DRIVER, LIBRARY, RUNNER, Sieve, is_library
 from fuzzfarm.harness.failures.log_prefixes import MAX_LINE, plain_lines, shape, stripped
@@ -108,7 +109,7 @@ def last_dump(lines: Sequence[str]) -> tuple[int, Failure] | None:
     else:
         error = start["error"]
         cause = start["signal"] or (_SIGNALS.get(error, "SIGABRT") if error else "unknown")
-    return at, from_death(cause, text)
+    return at, with_culprit(from_death(cause, text))
 
 
 def hung(failure: Failure) -> Failure:

@@ -326,7 +326,10 @@ class Warden:
 
     def _memory_fingerprint(self, failure: Failure) -> str:
         """Return the name of a process crash that happens only under the memory limit."""
-        return self._fingerprint(Failure("memory", failure.type, frames=failure.frames))
+        called = None if failure.tool else failure.culprit
+        return self._fingerprint(
+            Failure("memory", failure.type, frames=failure.frames, culprit=called)
+        )
 
     def _fingerprint(self, failure: Failure) -> str:
         return self._want.name_of(failure, self._own)

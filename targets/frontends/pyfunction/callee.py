@@ -16,6 +16,7 @@ from typing import Any, Final
 from fuzzfarm.targets.frontends.pyfunction import hints, names
 from fuzzfarm.targets.frontends.pyfunction.contents import Content
 from fuzzfarm.targets.frontends.pyfunction.names import Name
+from fuzzfarm.targets.support.call_labels import labelled, of_callable
 
 MAX_ITEMS: Final = 10_000
 """The number of items that are taken from an iterator, which may be endless."""
@@ -64,6 +65,9 @@ class Callee:
         is_method = makes_instance and needs_instance(owner, self.attribute)
         self.owner: Any = owner if is_method else None
         """The class whose instance the method needs, or None."""
+        self._label = of_callable(self.function)
+        self._apply = labelled(_apply, self._label)
+        self._construct = labelled(_apply, of_callable(owner) if is_method else "")
         self.is_property = False
         self.parameters = _parameters(self.function, skip=int(is_method))
         if is_method:
@@ -78,20 +82,20 @@ class Callee:
         """Call the function. Await its result, and return the items of an iterator as a list."""
         function = self.function
         if self.owner is not None:
-            instance = _apply(self.owner, arguments, of_constructor=True)
+            instance = self._construct(self.owner, arguments, of_constructor=True)
             function = getattr(instance, self.attribute)
-        result = _apply(function, arguments, of_constructor=False)
+        result = self._apply(function, arguments, of_constructor=False)
         return result if type(result) in _PLAIN else self._completed(result)
 
     def make(self, arguments: Arguments) -> Any:
         """Call a class, and return the instance even if it is an iterator."""
-        return _apply(self.function, arguments, of_constructor=False)
+        return self._apply(self.function, arguments, of_constructor=False)
 
     def call_on(self, instance: object, arguments: Arguments) -> Any:
         """Call the method or read the property of an instance, and complete the result."""
         result = getattr(instance, self.attribute)
         if not self.is_property:
-            result = _apply(result, arguments, of_constructor=False)
+            result = self._apply(result, arguments, of_constructor=False)
         return result if result is instance else self._completed(result, FEW_ITEMS)
 
     def of_property(self, name: str, getter: object) -> Callee:
@@ -102,7 +106,7 @@ class Callee:
         return found
 
     def _completed(self, result: Any, most: int = MAX_ITEMS) -> Any:
-        laziness, result = completed(result, most)
+        laziness, result = labelled(completed, self._label)(result, most)
         self.laziness = laziness or self.laziness
         return result
 

@@ -17,6 +17,7 @@ from typing import Any, Final, TypeVar
 from fuzzfarm.targets.frontends.pyfunction import callee, preparation, rejections
 from fuzzfarm.targets.frontends.pyfunction.names import Name
 from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
+from fuzzfarm.targets.support.call_labels import labelled, of_callable
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import awaiting, caveats, features
 from fuzzfarm.targets.toolkit.oracles import shown
@@ -85,7 +86,7 @@ class Code:
         Raise RejectionError if it rejects the input. Any other exception is a crash, and passes.
         """
         try:
-            result = callee.applied(function, arguments)
+            result = labelled(callee.applied, of_callable(function))(function, arguments)
             return awaiting.made(result) if inspect.isawaitable(result) else result
         except Exception as error:  # all but rejections are raised again
             rejection = self._rules.verdict(error)

@@ -30,6 +30,7 @@ from fuzzfarm.targets.frontends.pyfunction.programs.values import Builder, Subcl
 from fuzzfarm.targets.frontends.pyfunction.rejections import Rejections
 from fuzzfarm.targets.frontends.pyfunction.settings import TABLE, FunctionSettings
 from fuzzfarm.targets.frontends.pyfunction.source_code import raised
+from fuzzfarm.targets.support import call_labels
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.remarks import Rejection
@@ -112,7 +113,8 @@ class Runner:
                 # An arbitrary callback or override neither supports nor breaks a property.
                 self._perform(program.steps)
             else:
-                self.has_finished = self._check(program.steps, prop)
+                check = call_labels.labelled(Runner._check, self._property_label(prop))
+                self.has_finished = check(self, program.steps, prop)
         finally:
             self._close()
 
@@ -127,6 +129,7 @@ class Runner:
                 keywords = {key: build(value, results) for key, value in step.keywords.items()}
                 self.given = [*enumerate(arguments), *keywords.items()]
                 function = self._function(step, arguments)
+                label = self._label(step, function)
             except SubclassError as error:
                 self.error = error.__cause__ or error
                 self.rejection = rejections.rejection_of(self.error, rejections.RAISED)
@@ -138,10 +141,27 @@ class Runner:
                 self._oracles[step.name](arguments)
                 results.append(None)
             else:
-                self._call(step, function, arguments, keywords)
+                call_labels.labelled(Runner._call, label)(self, step, function, arguments, keywords)
             if self.rejection is not None:
                 return False
         return True
+
+    def _label(self, step: Step, function: Any) -> str:
+        """Return the name of the compiled code that a step calls, or "" if it calls Python code."""
+        if step.kind in (CALL, APPLY, INHERITED):
+            return call_labels.of_callable(function)
+        owner = type(self.given[0][1])
+        if step.kind == COPY and (name := call_labels.of_callable(owner)):
+            return f"{name}.{step.attribute}"
+        return call_labels.of_member(owner, step.attribute)
+
+    def _property_label(self, prop: Property) -> str:
+        """Return the name for what a property does outside its steps, such as a comparison."""
+        try:
+            name = call_labels.of_callable(self.builder.resolve(prop.subject))
+        except Exception:  # an import may raise anything, and the steps report that
+            return ""
+        return name and f"{name}({prop.kind})"
 
     def _function(self, step: Step, arguments: list[Any]) -> Any:
         """Return the function of a step, and adapt its arguments to that function."""
