@@ -8,6 +8,7 @@ from typing import Final
 
 from fuzzfarm.harness.failures.failure import NATIVE, Failure, Frame
 from fuzzfarm.harness.failures.fingerprint import blamed
+from fuzzfarm.harness.failures.frames import compiled_call
 from fuzzfarm.targets.support.moved import current_name
 
 _MACHINERY: Final = (
@@ -21,6 +22,8 @@ _MACHINERY: Final = (
 
 def failing_frame(failure: Failure, own: tuple[str, ...]) -> Frame | None:
     """Return the frame of the code under test that has failed, if there is one."""
+    if compiled_call(failure, own):  # it has no source line, and the title names it
+        return None
     frame = blamed(failure, own)
     return frame if frame and not _is_machinery(frame) else None
 
