@@ -33,7 +33,8 @@ def _passing(api: Api, files: list[str], root: str, edited: list[str], limit_s: 
         os.environ["PYTEST_ADDOPTS"] = f"-k '{' or '.join(filter(str.isidentifier, names))}'"
     suite = suites.Suite(recorder, lambda: None, own_time.now_s() + limit_s, edited)
     suite.run([*map(pathlib.Path, files)], pathlib.Path(root))
-    return [call.check.test for call in stored.parse(lines).calls if call.check]
+    recording = stored.parse(lines)
+    return [call.check.test for call in (*recording.calls, *recording.spare) if call.check]
 
 
 def main(arguments: list[str]) -> int:

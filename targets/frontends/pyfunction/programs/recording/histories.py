@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import collections
+import contextlib
 import dataclasses
 import enum
 import inspect
 import itertools
-from collections.abc import Iterator
+import types
+from collections.abc import Callable, Iterator
 from typing import Any, Final
 
 from fuzzfarm.targets.frontends.pyfunction.programs.api import Api
@@ -35,6 +37,11 @@ from fuzzfarm.targets.frontends.pyfunction.programs.recording.encoding import (
 MOST_STEPS: Final = 24
 """The length of a history from which on further changes of an object are not recorded."""
 MOST_OBJECTS, MOST_SEARCHED = 20_000, 400
+MOST_PARTS, MOST_RECENT = 30, 12
+"""The numbers of a container's items, and of the latest results, in which an object is sought."""
+THOROUGH_FACTOR: Final = 10
+"""The multiple of the limits of that search for an edited test, whose calls matter most."""
+_SEQUENCES: Final = (list, tuple, collections.deque)
 _SCALARS: Final = (type(None), bool, int, float, str, bytes)
 
 
@@ -50,12 +57,14 @@ class _Origin:
 class Histories:
     """All recorded steps. Their references are indexes into this one list."""
 
-    def __init__(self, api: Api) -> None:
-        self._api = api
+    def __init__(self, api: Api, is_thorough: Callable[[], bool]) -> None:
+        self._api, self._is_thorough = api, is_thorough
         self._steps: list[Step] = []
         self._needs: list[set[int]] = []
         self._origins: dict[int, _Origin] = {}
-        self._recent: collections.deque[tuple[Any, int]] = collections.deque(maxlen=12)
+        self._recent: collections.deque[tuple[Any, int]] = collections.deque(
+            maxlen=MOST_RECENT * THOROUGH_FACTOR
+        )
         self._used: set[int] = set()
         self._subclasses: dict[type, Value | None] = {}
         self.class_bodies: dict[type, dict[str, Any]] = {}
@@ -104,6 +113,12 @@ class Histories:
         if type(result) not in _SCALARS and (id(result) not in self._origins or step.kind == CALL):
             self._recent.append((result, index))
             self._remember(result, index)
+
+    def items_of(self, index: int) -> list[Any]:
+        """Return a list for the items of a step's generator, which a program turns into a list."""
+        items: list[Any] = []
+        self._recent.append((items, index))
+        return items
 
     def _append(self, step: Step, used: set[int]) -> int:
         index = len(self._steps)
@@ -173,11 +188,19 @@ class Histories:
     def _derived(self, thing: Any, name: str) -> int:
         """Add the steps that lead to an object which no recorded call has returned."""
         trails: list[tuple[Any, int, tuple[tuple[str, Any], ...]]]
-        trails = [(result, index, ()) for result, index in reversed(self._recent)]
-        for found, index, trail in itertools.islice(trails, MOST_SEARCHED):
+        factor = THOROUGH_FACTOR if self._is_thorough() else 1
+        recent = itertools.islice(reversed(self._recent), factor * MOST_RECENT)
+        trails = [(result, index, ()) for result, index in recent]
+        seen = {id(result) for result, _, _ in trails}
+        for found, index, trail in itertools.islice(trails, factor * MOST_SEARCHED):
             if found is thing:
                 return self._followed(index, trail)
-            trails += [(part, index, (*trail, link)) for link, part in self._parts(found)]
+            for link, part in self._parts(found, factor * MOST_PARTS):
+                if part is thing:
+                    return self._followed(index, (*trail, link))
+                if id(part) not in seen:  # the nodes of a tree often refer to their parents
+                    seen.add(id(part))
+                    trails.append((part, index, (*trail, link)))
         kind = type(thing)
         bases = itertools.dropwhile(lambda base: not self._api.name_of(base), kind.__mro__)
         maker: Any = next(base for base in bases if {"__init__", "__new__"} & vars(base).keys())
@@ -190,15 +213,17 @@ class Histories:
             return self.add(CALL, name, arguments, {})
         return self.add(INHERITED, name, [kind, *arguments], {})
 
-    def _parts(self, thing: Any) -> Iterator[tuple[tuple[str, Any], Any]]:
+    def _parts(self, thing: Any, most: int) -> Iterator[tuple[tuple[str, Any], Any]]:
         parts: list[tuple[tuple[str, Any], Any]] = []
-        if isinstance(thing, list | tuple):
-            base: Any = list if isinstance(thing, list) else tuple
-            items = itertools.islice(base.__iter__(thing), 30)
+        if isinstance(thing, _SEQUENCES):
+            base: Any = next(kind for kind in _SEQUENCES if isinstance(thing, kind))
+            items = itertools.islice(base.__iter__(thing), most)
             parts += [(("builtins:list.__getitem__", at), item) for at, item in enumerate(items)]
-        elif type(thing) is dict:
+        elif isinstance(thing, dict):
             pairs = (
-                pair for pair in itertools.islice(thing.items(), 30) if type(pair[0]) in (str, int)
+                pair
+                for pair in itertools.islice(dict.items(thing), most)
+                if type(pair[0]) in (str, int)
             )
             parts += [(("builtins:dict.__getitem__", key), value) for key, value in pairs]
         if owner := self._api.name_of(type(thing)):
@@ -218,8 +243,21 @@ class Histories:
 
 
 def _attributes(thing: Any) -> dict[str, Any]:
+    """Return the public attributes that an object stores, without running any of its code."""
     try:
-        found = object.__getattribute__(thing, "__dict__")
+        found = dict(object.__getattribute__(thing, "__dict__"))
     except AttributeError:
-        return {}
+        found = {}
+    for slot in _slots(type(thing)):
+        with contextlib.suppress(AttributeError):  # it has no value yet
+            found[slot.__name__] = slot.__get__(thing)
     return {key: value for key, value in found.items() if type(key) is str and key[:1] != "_"}
+
+
+def _slots(kind: type) -> Iterator[types.MemberDescriptorType]:
+    for base in kind.__mro__:
+        members = vars(base)
+        names = members.get("__slots__", ())
+        for name in [names] if isinstance(names, str) else names:
+            if type(members.get(name)) is types.MemberDescriptorType:
+                yield members[name]

@@ -53,7 +53,8 @@ class Call(NamedTuple):
 
     def spare_line(self) -> bytes:
         """Return the line for one of `Recording.spare`."""
-        return line(spare=self.program.steps, error=self.error, origin=self.origin)
+        check = {} if self.check is None else {"check": self.check}
+        return line(spare=self.program.steps, error=self.error, **check, origin=self.origin)
 
 
 @dataclasses.dataclass(slots=True)
@@ -62,7 +63,7 @@ class Recording:
 
     calls: list[Call] = dataclasses.field(default_factory=list)
     spare: list[Call] = dataclasses.field(default_factory=list)
-    """Calls that only the gate runs: those beyond the samples, and those that failed a test."""
+    """Calls that nothing learns from: those beyond the samples, and those that failed a test."""
     effects: set[str] = dataclasses.field(default_factory=set)
     """The callables that attempted something which the sandbox blocked."""
     texts: list[str] = dataclasses.field(default_factory=list)
@@ -96,13 +97,11 @@ def parse(lines: Iterable[bytes]) -> Recording:
                 found.problems.append(record["problem"])
             elif "read" in record:
                 found.reads[record["read"]] = record["is_local"]
-            elif "spare" in record:
-                steps = [Step(*fields) for fields in record["spare"]]
-                found.spare.append(Call(Program(steps), record["error"], record["origin"]))
             else:
-                steps = [Step(*fields) for fields in record["steps"]]
+                key, calls = ("spare", found.spare) if "spare" in record else ("steps", found.calls)
+                steps = [Step(*fields) for fields in record[key]]
                 call = Call(Program(steps), record["error"], record["origin"])
                 if "check" in record:
                     call = call._replace(check=Check(*record["check"]))
-                found.calls.append(call)
+                calls.append(call)
     return found

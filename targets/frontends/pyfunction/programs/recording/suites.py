@@ -75,6 +75,11 @@ class Suite:
                 self._with_unittest(files, root)
         self._recorder.is_paused = True
         self._report_failures(len(files))
+        if names := sorted(self._recorder.unrecorded):
+            self._report(
+                f"some calls of the edited tests, such as one of {names[0]}, are not compared, "
+                "because their objects cannot be made again"
+            )
         if self._late:
             self._report(f"{self._late:,} tests were left out for lack of time; see record-seconds")
 
@@ -265,6 +270,7 @@ class Suite:
             edited = [list(filter(self._is_edited, tests)) for tests in groups]
             others = [list(itertools.filterfalse(self._is_edited, tests)) for tests in groups]
             groups = edited + others
+        has_edits = bool(self._edited) and "*" not in self._edited
         waiting = collections.deque(collections.deque(tests) for tests in groups if tests)
         while waiting and (now_s := own_time.now_s()) < self._until_s:
             until_s = now_s + (self._until_s - now_s) / len(waiting)
@@ -273,6 +279,7 @@ class Suite:
                 test = group.popleft()
                 is_last = not group or own_time.now_s() > until_s
                 self._ran += 1
+                self._recorder.is_in_edited_test = has_edits and self._is_edited(test)
                 yield test, None if is_last else group[0]
             if group:
                 waiting.append(group)

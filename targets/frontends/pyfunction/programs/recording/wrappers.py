@@ -9,8 +9,8 @@ import functools
 import inspect
 import sys
 import threading
-from collections.abc import Callable
-from types import FunctionType
+from collections.abc import Callable, Generator
+from types import FunctionType, GeneratorType
 from typing import Any, Final
 
 from fuzzfarm.targets.frontends.pyfunction.programs.api import Api
@@ -25,11 +25,16 @@ from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     tag_of,
     uses_stand_in,
 )
-from fuzzfarm.targets.frontends.pyfunction.programs.recording import assertions, stored, substitutes
+from fuzzfarm.targets.frontends.pyfunction.programs.recording import (
+    assertions,
+    compiled_classes,
+    stored,
+    substitutes,
+)
 from fuzzfarm.targets.frontends.pyfunction.programs.recording.encoding import (
     without_secrets,
 )
-from fuzzfarm.targets.frontends.pyfunction.programs.recording.histories import Histories
+from fuzzfarm.targets.frontends.pyfunction.programs.recording.histories import MOST_PARTS, Histories
 
 USUAL_CALLS, MOST_CALLS = 120, 400
 """The number of calls of one callable from which on only samples are kept, and none at all."""
@@ -37,6 +42,8 @@ MOST_BYTES, MOST_PROGRAM_BYTES = 12 << 20, 1 << 18
 MOST_SPARE_BYTES: Final = 4 << 20
 LOOP: Final = 40
 """The number of calls of one callable in a test from which on they are sampled, as a loop."""
+EDITED_LOOP: Final = 1000
+"""The same for an edited test, whose change may be one more row at the end of a table."""
 _CONSTRUCTORS: Final = ("__init__", "__new__")
 _INTROSPECTION: Final = frozenset(("_getframe", "currentframe", "f_back"))
 _CLASS, _FUNCTION = "class", "function"
@@ -49,6 +56,9 @@ class Recorder:
         self.write, self._blocks = write, blocks
         self.is_paused = True
         """Whether no test is running, or the package or the recorder itself is."""
+        self.is_in_edited_test = False
+        self.unrecorded: set[str] = set()
+        """The callables of which an edited test has made a call that no program can repeat."""
         self._pending: list[tuple[int, str, assertions.Caller]] = []
         """The calls of the current test: the index of each step, its error and its caller."""
         self._in_test: collections.Counter[str] = collections.Counter()
@@ -61,7 +71,7 @@ class Recorder:
 
     def install(self, api: Api) -> None:
         """Replace the public functions, and the methods of all classes, with wrappers."""
-        self.api, self._histories = api, Histories(api)
+        self.api, self._histories = api, Histories(api, lambda: self.is_in_edited_test)
         modules = [module for name, module in list(sys.modules.items()) if api.is_own_module(name)]
         wrappers: dict[int, Any] = {}
         for module in modules:
@@ -132,7 +142,8 @@ class Recorder:
             # A class with a metaclass of its own may reject the assignment.
             with contextlib.suppress(Exception):
                 if (wrapper := self._of_member(name, found)) is not None:
-                    setattr(owner, name, wrapper)
+                    with compiled_classes.mutable(owner):
+                        setattr(owner, name, wrapper)
 
     def _wrap_metaclass(self, metaclass: Any) -> None:
         """Note the body of each class, from which a metaclass may remove the declared fields."""
@@ -159,7 +170,7 @@ class Recorder:
         if type(found) is property and found.fget:
             setter = found.fset and self._wrapped(found.fset, SET, name)
             return property(self._wrapped(found.fget, GET, name), setter, found.fdel, found.__doc__)
-        if inspect.isfunction(found):
+        if inspect.isfunction(found) or compiled_classes.is_method(found):
             return self._wrapped(found, METHOD, name)
         return None
 
@@ -191,6 +202,8 @@ class Recorder:
                         self._histories.returned(index, arguments[0], result)
                     else:
                         self._histories.returned(index, None, result)
+                    if self.is_in_edited_test and _is_new_generator(result):
+                        result = _watched(result, self._histories.items_of(index))
                 return result
             finally:
                 if self._blocks() != blocks:
@@ -242,11 +255,36 @@ class Recorder:
                         kind, arguments = INHERITED, (owner, *arguments[1:])
                 name = class_name if name in _CONSTRUCTORS else f"{class_name}.{name}"
             count = self._in_test[name] = self._in_test[name] + 1
-            if count > LOOP and count % (count // LOOP) ** 2:
+            loop = EDITED_LOOP if self.is_in_edited_test else LOOP
+            if count > loop and count % (count // loop) ** 2:
                 return name, -1
             return name, self._histories.add(kind, name, arguments, without_secrets(keywords))
         except Exception:  # recording must never change what a test sees
+            if self.is_in_edited_test:
+                self.unrecorded.add(name.rpartition(":")[2])
             return name, -1
+
+
+def _is_new_generator(result: Any) -> bool:
+    if type(result) is not GeneratorType or result.gi_code.co_flags & inspect.CO_ITERABLE_COROUTINE:
+        return False
+    return inspect.getgeneratorstate(result) == inspect.GEN_CREATED
+
+
+def _watched(generator: Generator[Any, Any, Any], items: list[Any]) -> Generator[Any, Any, Any]:
+    """Act like `yield from`, and add the first items to a list."""
+    resume: Callable[[], Any] = generator.__next__
+    while True:
+        try:
+            item = resume()
+        except StopIteration as end:
+            return end.value
+        if len(items) < MOST_PARTS:
+            items.append(item)
+        try:
+            resume = functools.partial(generator.send, (yield item))
+        except BaseException as error:  # the generator decides what becomes of it
+            resume = functools.partial(generator.throw, error)
 
 
 def _inspects_caller(function: Any) -> bool:
