@@ -15,7 +15,9 @@ from fuzzfarm.harness.engines.programs.differences import comparisons
 from fuzzfarm.harness.engines.programs.differences.comparisons import Log, Side
 from fuzzfarm.harness.engines.programs.differences.investigation import Investigation
 from fuzzfarm.harness.engines.programs.differences.observing import ComparingSession
+from fuzzfarm.harness.engines.programs.model.knowledge import EFFECTS
 from fuzzfarm.harness.engines.programs.processes import observer
+from fuzzfarm.harness.engines.programs.search.recorded_calls import CALL_S
 from fuzzfarm.harness.engines.programs.searching import ProgramsWorker
 from fuzzfarm.harness.search.scheduler import Strategy
 from fuzzfarm.harness.workers.context import WorkerContext
@@ -25,7 +27,7 @@ from fuzzfarm.targets.support.effort import clock
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 
 EXPECTED_S: Final = 1.0
-"""The effort for the calls of edited tests that learning has had no time for."""
+"""The effort, before the search, for the calls of edited tests and again for their differences."""
 TRACED_EVERY: Final = 4
 """The number of batches for each program that is traced although it has no new coverage."""
 TALLY_S: Final = 1.0
@@ -81,25 +83,38 @@ class ComparingWorker(ProgramsWorker):
         looking = self._investigation
         return [
             *super()._strategies(seeds),
+            Strategy("edited tests", self._run_edited_calls, 2, 0.3, lambda: looking.expected),
             Strategy("differences", looking.step, 2, 0.3, looking.suspects.has_novel, 0.5),
             Strategy("more examples", looking.step, 0.5, 0.05, lambda: looking.suspects),
         ]
 
     def _learn(self, recording: stored.Recording) -> None:
-        investigation = self._investigation
-        for call in recording.calls:
+        investigation, knowledge = self._investigation, self._session.knowledge
+        for name in recording.effects:
+            knowledge.leave_out(name, EFFECTS)
+        for call in (*recording.calls, *recording.spare):
             if call.origin == stored.EDITED:
                 with contextlib.suppress(LookupError):  # the package has changed since
-                    data = dumps(self._session.knowledge.canonical(call.program))
-                    investigation.edited_calls.setdefault(data, []).append(call)
-        investigation.expected.update(investigation.edited_calls)
+                    program = knowledge.canonical(call.program)
+                    for step in program.steps:
+                        knowledge.of(step)  # this leaves out a callable that may do damage
+                    investigation.edited_calls.setdefault(dumps(program), []).append(call)
+        investigation.expected.update(dict.fromkeys(investigation.edited_calls))
+        self._run_edited_calls(EXPECTED_S)
+        investigation.batches.flush()
+        investigation.record_suspects()
         super()._learn(recording)
-        until_s = clock.now_s() + EXPECTED_S
-        for data in investigation.edited_calls:
-            if data in investigation.expected and clock.now_s() < until_s:
-                with self._session.interruptions.hurried():
-                    self._search.measure(data)
+        # A difference is judged by what the tests pass, which is known only now.
+        investigation.step(EXPECTED_S)
         investigation.batches.exchange()
+
+    def _run_edited_calls(self, budget_s: float) -> None:
+        expected, until_s = self._investigation.expected, clock.now_s() + budget_s
+        while expected and clock.now_s() < until_s:
+            data = next(iter(expected))
+            with self._session.interruptions.hurried(CALL_S):
+                self._search.measure(data)
+            expected.pop(data, None)  # it is still there if it could not run
 
     def _reach_limit(self) -> None:
         """Continue until the end of the batch, because the base has yet to run its programs."""

@@ -156,12 +156,15 @@ def verdict(found: Sequence[DifferenceFound], extent: DiffFinished, items: Seque
             if extent.hunks or not all(item["tested"] for item in items):
                 return "nothing was compared, because no change was found in what the packages use"
             return f"no difference: the code and the data files are those of {extent.base}"
-        parts.append("no difference left" if found else "no difference")
+        if extent.unconfirmed:
+            parts.append("inconclusive")
+        else:
+            parts.append("no difference left" if found else "no difference")
     for status in _MARKS:
         if count := sum(group.status == status for group in found):
             parts.append(f"{count} {status}")
     if extent.unconfirmed and not new:
-        parts.append(f"{extent.unconfirmed:,} not examined")
+        parts.append(f"{counted(extent.unconfirmed, 'possible difference')} not examined")
     text = ", ".join(parts)
     if extent.statements:
         text += f"; reached {extent.reached:,} of {counted(extent.statements, 'changed statement')}"

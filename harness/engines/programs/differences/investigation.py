@@ -82,8 +82,8 @@ class Investigation:
         self._written: set[tuple[object, ...]] = set()
         self.edited_calls: dict[bytes, list[Call]] = {}
         """The calls of the edited tests that pass, by their programs."""
-        self.expected: set[bytes] = set()
-        """The calls of edited tests that have not been compared yet."""
+        self.expected: dict[bytes, None] = {}
+        """The calls of edited tests that have not run yet, in the order of the tests."""
         self._is_looking = False
         self._in_hand = 0
         """The number of unexamined suspects that the current look will settle."""
@@ -96,7 +96,7 @@ class Investigation:
         if self._is_looking:
             return
         if executed.data in self.expected:
-            self.expected.remove(executed.data)
+            del self.expected[executed.data]
             executed = executed._replace(is_expected=True)
         self.batches.add(executed)
 
@@ -152,14 +152,17 @@ class Investigation:
 
     def record(self) -> None:
         """Write the totals, with the work that is lost if the worker ends now."""
-        self.tally.counts["unconfirmed"] = self.suspects.unexamined() + self._in_hand
+        self.tally.counts["unconfirmed"] = self._unexamined()
         self.tally.counts["uncompared"] = self.batches.uncompared()
         self._log.write(self.tally)
 
     def record_suspects(self) -> None:
         """Write the totals if the unexamined suspects have changed, because the worker may die."""
-        if self.tally.counts["unconfirmed"] != self.suspects.unexamined() + self._in_hand:
+        if self.tally.counts["unconfirmed"] != self._unexamined():
             self.record()
+
+    def _unexamined(self) -> int:
+        return self.suspects.unexamined() + self._in_hand + len(self.expected)
 
     def _examine(self, take: Callable[[], Executed]) -> None:
         before, suspect = self.suspects.unexamined(), take()
@@ -325,7 +328,8 @@ class Investigation:
         return self._nearness.trace(dumps(seen.program)).points
 
     def _write(self, seen: _Seen, expected_by: Sequence[str] = ()) -> None:
-        if seen.verdict.rank is Rank.REJECTED or self._is_artefact(seen):
+        # A passing test shows that its arguments are valid, whatever the hints state.
+        if (seen.verdict.rank is Rank.REJECTED and not expected_by) or self._is_artefact(seen):
             self.tally.counts["invalid"] += 1
             self.suspects.distrust(seen.program.steps[-1].name)
             return
@@ -343,9 +347,8 @@ class Investigation:
         if seen.difference.direction == CRASH and error and not (is_excused or expected_by):
             crash = self._report(error, data)
         text = data.decode(errors="surrogatepass")
-        self._log.write(
-            Finding(text, *seen.kind, sorted(points), shape, seen.verdict.doubt, expected_by, crash)
-        )
+        doubt = "" if expected_by else seen.verdict.doubt
+        self._log.write(Finding(text, *seen.kind, sorted(points), shape, doubt, expected_by, crash))
 
 
 def _ignores_member(with_member: Outcome, without: Outcome) -> bool:
