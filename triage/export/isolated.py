@@ -8,6 +8,8 @@ import textwrap
 from typing import Final
 
 from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.failures.compiled_calls import is_fatal
+from fuzzfarm.harness.failures.frames import compiled_call
 from fuzzfarm.targets.toolkit.kinds import Check
 
 _ENDING: Final = frozenset({"SystemExit", "KeyboardInterrupt", "GeneratorExit"})
@@ -60,6 +62,12 @@ def is_wanted(crash: Crash) -> bool:
     return crash.kind in ("death", "hang", "memory") or crash.example.failure.type in _ENDING
 
 
+def tries_debug_allocator(crash: Crash) -> bool:
+    """Return whether the test runs a second time, because the crash is a fault in an extension."""
+    failure = crash.example.failure
+    return is_fatal(failure) and compiled_call(failure, crash.example.own) is not None
+
+
 def promise(crash: Crash) -> str:
     """Return the sentence for the test's docstring that states when the test fails."""
     return _PROMISE.get(crash.kind, "The test fails as long as the check fails on this input.")
@@ -71,15 +79,20 @@ def modules(kind: str) -> list[str]:
     return [*MODULES, *more.get(kind, ["traceback"] if kind == "death" else [])]
 
 
-def source(kind: str, check: Check, calls: Calls) -> list[str]:
+def source(crash: Crash, check: Check, calls: Calls) -> list[str]:
     """Return the body of the test, followed by the top-level statements that it needs."""
+    kind = crash.kind
     other = kind in _CAUGHT
     limit_s = math.ceil(5 * check.timeout_s) + GRACE_S
     expected = "in (PASSED, OTHER)" if other else "== PASSED"
     codes = "PASSED, OTHER = 42, 43" if other else "PASSED = 42"
     hang = [_HANG.format(timeout_s=check.timeout_s)] if kind == "hang" else []
+    body = _BODY.format(limit_s=limit_s, expected=expected, inherited="os.environ")
+    if tries_debug_allocator(crash):
+        body = _BODY.format(limit_s=limit_s, expected=expected, inherited="variables")
+        body = _WITH_EACH_ALLOCATOR + textwrap.indent(body, "    ")
     return [
-        _BODY.format(limit_s=limit_s, expected=expected),
+        body,
         f"{codes}  # exit codes; the subject itself may exit with 0",
         *hang,
         _main(kind, check, calls),
@@ -121,6 +134,10 @@ _BEFORE: Final = """\
 for data in BEFORE:
     with contextlib.suppress(Exception):
         {call}"""
+_WITH_EACH_ALLOCATOR: Final = """\
+# A use of freed memory may go unnoticed, unless the debug allocator overwrites it.
+for variables in (os.environ, {**os.environ, "PYTHONMALLOC": "debug"}):
+"""
 _BODY: Final = """\
 done = subprocess.run(
     [sys.executable, __file__],
@@ -129,7 +146,7 @@ done = subprocess.run(
     text=True,
     errors="backslashreplace",
     timeout={limit_s},
-    env={{**os.environ, "PYTHONPATH": os.pathsep.join(path for path in sys.path if path)}},
+    env={{**{inherited}, "PYTHONPATH": os.pathsep.join(path for path in sys.path if path)}},
     check=False,
 )
 output = f"exited with code {{done.returncode}}\\n{{done.stdout}}\\n{{done.stderr}}"

@@ -75,6 +75,11 @@ def _problem(crash: Crash, result: Result) -> str:
             return f"does not reproduce the crash, because it cannot start: {result.reason}"
         case Ending.SKIPPED:
             return f"does not reproduce the crash, because it is skipped: {result.reason}"
+        case Ending.PASSED if isolated.tries_debug_allocator(crash):
+            return (
+                "passes with the usual allocator: the bug is fixed, or depends on the state of the "
+                "heap; run the test with pytest, where it also tries Python's debug allocator"
+            )
         case Ending.FAILED if _is_another_error(crash, result):
             return f"does not reproduce the crash, but fails with {result.reason}"
     return unreliability(crash, has_failed=result.ending is not Ending.PASSED)

@@ -253,7 +253,7 @@ def _test(case: Case, calls: isolated.Calls, others: Iterable[str]) -> list[str]
     """Return the test function and its helpers. The test skips if one of `others` is missing."""
     first = [f'pytest.importorskip("{name}")' for name in others]
     if case.is_isolated:
-        test, *rest = isolated.source(case.crash.kind, case.check, calls)
+        test, *rest = isolated.source(case.crash, case.check, calls)
     else:
         subject = calls.call(calls.subject)
         made = f"subject = {subject}\n" if calls.behind else ""
