@@ -300,10 +300,7 @@ class Findings:
             if event is not None:
                 yield suspect.job, event
             if verdict.is_cut_short and known.crash:
-                self._notice(
-                    f"{known.crash} may need fewer of the inputs that ran before it; "
-                    f"`triage minimize {known.crash}{self.suffix}` removes the others"
-                )
+                self._notice(_advice_to_minimize(known, self.suffix))
             for text in [text for text, is_reported in self._notices.items() if not is_reported]:
                 self._notices[text] = True
                 yield suspect.job, Noticed(text)
@@ -433,6 +430,14 @@ class Findings:
         if found.name not in self._rulings:
             self._rulings[found.name] = rulings.read(rulings.place(found))
         return self._rulings[found.name]
+
+
+def _advice_to_minimize(known: Known, suffix: str) -> str:
+    command = f"`triage minimize {known.crash}{suffix}`"
+    if not known.is_sequence:
+        return f"the run ended while it was shrinking {known.crash}; {command} continues that"
+    problem = "may need fewer of the inputs that ran before it"
+    return f"{known.crash} {problem}; {command} removes the others"
 
 
 def _with_cause(verdict: Verdict) -> Failure:

@@ -88,7 +88,7 @@ def sufficient(
     windows = [writes[-size:] for size in WINDOWS if 2 * size < len(writes)]
     for before in filter(None, (*windows, writes, earlier)):
         sequence = input_sequences.joined([*before, data])
-        if (yield sequence) and (yield from _fails_again(sequence, repeats)):
+        if (yield sequence) and (yield from fails_again(sequence, repeats)):
             # If the input now fails on its own, something else than the sequence has changed.
             return None if (yield data) else sequence
     return None
@@ -107,7 +107,7 @@ def shortened(sequence: bytes, *, of_server: bool = False) -> Search:
                 kept[:] = fewer
         size //= 2
     shortest = input_sequences.joined([*reversed(kept), data])
-    if not kept or not (shortest == sequence or (yield from _fails_again(shortest, SURE))):
+    if not kept or not (shortest == sequence or (yield from fails_again(shortest, SURE))):
         return None
     without_last = input_sequences.joined(kept[::-1])
     if of_server and (yield without_last):
@@ -115,7 +115,8 @@ def shortened(sequence: bytes, *, of_server: bool = False) -> Search:
     return shortest
 
 
-def _fails_again(sequence: bytes, repeats: int) -> Generator[bytes, bool, bool]:
+def fails_again(sequence: bytes, repeats: int) -> Generator[bytes, bool, bool]:
+    """Return whether an input fails in each of `repeats` further replays."""
     for _ in range(repeats):
         if not (yield sequence):
             return False

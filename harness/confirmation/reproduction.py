@@ -14,13 +14,14 @@ import pathlib
 import time
 from collections.abc import Callable, Hashable, Iterator, Sequence
 
-from fuzzfarm.harness.confirmation import preceding_inputs
+from fuzzfarm.harness.confirmation import fatal_inputs, preceding_inputs
 from fuzzfarm.harness.engines.interface import PASSES_FOR_A_FIX
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.jobs.fork_servers import subject_of
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Outcome, Replayer
 from fuzzfarm.harness.jobs.replayers import replayer_for
+from fuzzfarm.targets.toolkit import doubts
 
 UNSEEN = Failure("regression", "")
 """The placeholder failure of an input that has not been seen to fail yet."""
@@ -99,9 +100,9 @@ class Verdict:
     outcome: Outcome | None = None
     """The outcome of the last replay if none failed, or None if the replays did not finish."""
     is_shortened: bool = False
-    """Whether this follows a verdict on the same occurrence, and only has fewer earlier inputs."""
+    """Whether this follows a verdict on the same occurrence, and only has a smaller input."""
     is_cut_short: bool = False
-    """Whether the run ended before it had removed all needless earlier inputs."""
+    """Whether the run ended before it had finished making the input smaller."""
 
     @property
     def same(self) -> bool:
@@ -123,7 +124,7 @@ class _Stage(enum.IntEnum):
     FURTHER = enum.auto()
     """Another attempt, or the search for earlier inputs that make the input fail."""
     SHORTENING = enum.auto()
-    """The removal of earlier inputs from a crash that has been confirmed."""
+    """The removal of earlier inputs from a confirmed crash, or the shrinking of a fatal input."""
     OPTIONAL = enum.auto()
 
 
@@ -171,6 +172,8 @@ class Trials:
         self._replayers: dict[Hashable, Replayer] = {}
         self._import_s: dict[Replayer, float] = {}
         """The seconds for which the first input of each replayer has waited for the subject."""
+        self._shrunk: set[tuple[str, str, bool]] = set()
+        """The job and fingerprint of each fatal input that was shrunk, and if it had a doubt."""
 
     def add(self, suspect: Suspect) -> None:
         """Append an unconfirmed crash to the queue."""
@@ -203,7 +206,7 @@ class Trials:
 
     @property
     def is_shortening(self) -> bool:
-        """Whether a confirmed crash may still have many needless earlier inputs."""
+        """Whether a confirmed crash may still have a needlessly large input."""
         return any(trial.stage is _Stage.SHORTENING for trial in self._open_trials)
 
     @property
@@ -245,7 +248,16 @@ class Trials:
                 self._start(trial)
             else:
                 verdicts.append(_as_it_is(trial.suspect))
-        return verdicts
+        return [*map(self._ranked, verdicts)]
+
+    def _ranked(self, verdict: Verdict) -> Verdict:
+        """Rank a fatal input again, because it may have shrunk or only have run out of memory."""
+        suspect, job = verdict.suspect, verdict.suspect.job
+        has_base = self._deterministic or job.comparison
+        if not job.engine.rank_fatal or has_base or suspect.failure.kind != "death":
+            return verdict
+        data = job.engine.rank_fatal(job.selected, verdict.failure, suspect.data)
+        return dataclasses.replace(verdict, suspect=dataclasses.replace(suspect, data=data))
 
     def _position(self, trial: _Trial) -> tuple[int, ...]:
         """Return a sort key that puts the trial to run next first."""
@@ -291,6 +303,7 @@ class Trials:
                 self._queue_again(trial, suspect.data)
             else:
                 yield trial.last
+                yield from self._begin_shrinking(trial, trial.last)
         elif trial.last is not None:
             yield dataclasses.replace(trial.last, tries=trial.tries)
         elif outcome.is_blocked and not suspect.regression:
@@ -311,6 +324,19 @@ class Trials:
             if suspect.stored and outcome.refused is not None:
                 tries = 0  # too few replays have passed to count as a fix
             yield dataclasses.replace(_not_again(suspect, tries), outcome=outcome)
+
+    def _begin_shrinking(self, trial: _Trial, verdict: Verdict) -> Iterator[Verdict]:
+        """Queue the first smaller form of a new, confirmed input that ends its process."""
+        suspect = verdict.suspect
+        key = (suspect.job.selected.name, verdict.fingerprint, bool(doubts.of(suspect.data)))
+        if suspect.regression or verdict.failed < verdict.tries or key in self._shrunk:
+            return
+        if shrink := fatal_inputs.shrinker_for(suspect.job, verdict.failure):
+            self._shrunk.add(key)
+            trial.suspect = dataclasses.replace(suspect, fingerprint=verdict.fingerprint)
+            trial.stage = _Stage.SHORTENING
+            trial.search = fatal_inputs.shrunk(suspect.data, shrink, verdict.failure.kind)
+            yield from self._continue_search(trial, None)
 
     def _dismiss(self, suspect: Suspect) -> None:
         """Handle a failure that the sandbox caused. It gets no verdict, because it is no crash."""
@@ -359,7 +385,7 @@ class Trials:
                 verdict = dataclasses.replace(trial.last, is_shortened=True, is_cut_short=True)
             else:
                 verdict = _not_again(trial.suspect, trial.tries if trial.search else 0)
-            verdicts.append(verdict)
+            verdicts.append(self._ranked(verdict))
         for replayer in self._replayers.values():
             replayer.close()
         self._replayers.clear()

@@ -127,6 +127,8 @@ class InputFormat(NamedTuple):
         return self.name == "choices"
 
 
+Shrink = Callable[[bytes, Callable[[bytes], bool]], None]
+"""A deterministic function that takes an input, and asks whether ever smaller ones still fail."""
 PASSES_FOR_A_FIX: Final = 5
 """The number of replays that must pass to count as a fix, if the engine repeats trials."""
 
@@ -249,3 +251,5 @@ class Engine:
     """
     rank_fatal: Callable[[Selected, Failure, bytes], bytes] | None = None
     """A function that adds a rank to an input which has ended its worker before it got one."""
+    shrink_fatal: Shrink | None = None
+    """The shrinker for such an input, if removing bytes would only damage it."""

@@ -16,6 +16,8 @@ UNSTEADY: Final = "it depends on earlier calls, or on chance"
 STOPPED: Final = "it had to be stopped inside compiled code, which may only be slow"
 UNRANKED: Final = 8
 """The weakness of a possible bug that no rules have weighed, which puts it behind most others."""
+_NATIVE_CRASH: Final = "native-crash"
+"""The rule for a memory fault, which no earlier call excuses."""
 _WEAKEST: Final = 64
 _PENALTY: Final = 1 << 24
 """A size that exceeds that of any program."""
@@ -48,7 +50,8 @@ def of(data: bytes) -> str:
     record = _record(data)
     if record.get("doubt"):
         return str(record["doubt"])
-    if record and len(input_sequences.split(data)) > 1:
+    is_sequence = bool(record) and len(input_sequences.split(data)) > 1
+    if is_sequence and _NATIVE_CRASH not in grounds_of(data, "").rules:
         return UNSTEADY
     return ""
 

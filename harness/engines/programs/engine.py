@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from fuzzfarm.harness.engines.atheris.engine import ENGINE as ATHERIS
@@ -19,11 +20,21 @@ WORKER = "fuzzfarm.harness.engines.programs.worker"
 
 
 def _rank_fatal(selected: Selected, failure: Failure, data: bytes) -> bytes:
-    if failure.kind not in ("death", "memory") or not front_ends.is_of_package(selected.name):
+    if failure.kind not in ("death", "memory"):
         return data
-    from fuzzfarm.harness.engines.programs.ranking import program_doubts  # few runs need it
+    from fuzzfarm.harness.engines.programs import fatal_programs  # few runs need it
+    from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
 
-    return program_doubts.ranked(data, failure)
+    package = ""
+    if front_ends.is_of_package(selected.name):
+        package = FunctionSettings.of_subject(selected.subject).module
+    return fatal_programs.ranked(data, failure, package)
+
+
+def _shrink_fatal(data: bytes, fails: Callable[[bytes], bool]) -> None:
+    from fuzzfarm.harness.engines.programs import fatal_programs
+
+    fatal_programs.shrink(data, fails)
 
 
 ENGINE = dataclasses.replace(
@@ -34,5 +45,6 @@ ENGINE = dataclasses.replace(
     reproducer=reproducer,
     capabilities=Capabilities(learns_from_tests=True),
     rank_fatal=_rank_fatal,
+    shrink_fatal=_shrink_fatal,
     forking=Forking(WORKER, "fuzzfarm.harness.engines.programs.loader:load_programs"),
 )

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.harness.engines.programs.ranking.value_doubts import HUGE, extreme
+from fuzzfarm.harness.engines.programs.model.sites import is_large_number
+from fuzzfarm.harness.engines.programs.ranking.value_doubts import extreme
 from fuzzfarm.harness.engines.programs.rules import (
     Reason,
     Rule,
@@ -16,9 +17,9 @@ from fuzzfarm.targets.frontends.pyfunction.programs import properties
 from fuzzfarm.targets.frontends.pyfunction.programs.operators import BINARY
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     CALL,
+    INHERITED,
     Program,
-    dumps,
-    loads,
+    Step,
     references,
     uses_stand_in,
 )
@@ -46,17 +47,25 @@ def with_verdict(program: Program, verdict: Verdict) -> Program:
     return program._replace(doubt=verdict.doubt, grounds=verdict.grounds()._asdict())
 
 
-def ranked(data: bytes, failure: Failure) -> bytes:
-    """Return the input of a package run's failure with a verdict, if its worker could give none."""
-    program = loads(data)
-    if program is None or program.grounds:
-        return data
-    reasons = [*of_program(program)]
-    for _, value in program.values():
-        if type(value) in (int, float) and not abs(value) < HUGE:
-            reasons.append(extreme(value))
-    if failure.kind == "death" and (failure.tool or failure.type in _FAULTS):
-        reasons.append(Rule.NATIVE_CRASH.reason())
-    else:
-        reasons.append(Rule.NO_EVIDENCE.reason())
-    return dumps(with_verdict(program, Verdict.of(*reasons)))
+def of_fatal(programs: Sequence[Program], failure: Failure, package: str) -> Verdict:
+    """Return the verdict on programs that together have ended a process in a package's run."""
+    values = (value for program in programs for _, value in program.values())
+    extremes = [*map(extreme, filter(is_large_number, values))]
+    if not (failure.type in _FAULTS or (failure.tool and failure.kind == "death")):
+        return Verdict.of(*of_program(programs[-1]), *extremes, Rule.NO_EVIDENCE.reason())
+    # However odd a public call is, it must raise an error instead of corrupting memory.
+    steps = (step for program in programs for step in program.steps)
+    private = (step.name.replace(":", ".") for step in steps if _is_private(step, package))
+    doubts = [Rule.NOT_OFFERED.reason(name=name) for name in private]
+    # A large size explains a failed allocation, after which Rust and C++ abort.
+    if failure.kind == "memory" or failure.type == "SIGABRT":
+        doubts += extremes
+    return Verdict.of(*doubts, Rule.NATIVE_CRASH.reason())
+
+
+def _is_private(step: Step, package: str) -> bool:
+    """Return whether a step needs a private name. A public call may return any class of object."""
+    names = [step.attribute]
+    if step.kind in (CALL, INHERITED):
+        names = step.name.replace(":", ".").removeprefix(f"{package}.").split(".")
+    return any(name.startswith("_") and not name.rstrip("()").endswith("__") for name in names)

@@ -25,6 +25,8 @@ def of_property(program: Program, learned: Learned) -> Reason | None:
         return learned.doubt.reason()
     new = [feature for feature in features_of(program) if feature not in learned.features]
     if _is_model(learned.candidate.prop):  # only an option may change the rules of a container
+        if _has_two_spellings(program):  # many containers ignore the case of their keys
+            return Rule.NEW_USE.reason(name=properties.short(program.steps[-1].name))
         new = [feature for feature in new if feature.keyword]
     elif learned.candidate.is_protocol:  # it holds in any state of a properly made object
         makers = {step.key for step in program.steps if step.kind == CALL}
@@ -42,6 +44,11 @@ def of_restriction(prop: Property, step: Step, runner: Runner) -> Reason | None:
     if _is_model(prop) and is_meant and not is_lookup:
         return Rule.RESTRICTED.reason(name=step.attribute)
     return None
+
+
+def _has_two_spellings(program: Program) -> bool:
+    texts = {value for _, value in program.values() if type(value) is str}
+    return len({text.casefold() for text in texts}) < len(texts)
 
 
 def _is_model(prop: Property) -> bool:

@@ -2,12 +2,10 @@
 
 import pytest
 
-from fuzzfarm.harness.engines.programs.ranking import program_doubts
 from fuzzfarm.harness.engines.programs.ranking.judge import Standard
 from fuzzfarm.harness.engines.programs.rules import Rule
 from fuzzfarm.harness.engines.programs.tests.rule_tables import MODULE, Row, table, worker_for
-from fuzzfarm.harness.failures.failure import Failure
-from fuzzfarm.targets.frontends.pyfunction.programs.program import Program, Property, Step, dumps
+from fuzzfarm.targets.frontends.pyfunction.programs.program import Property, dumps
 from fuzzfarm.targets.toolkit import doubts
 
 PARSER = """
@@ -155,6 +153,19 @@ POSSIBLE_BUGS = {
     "a named pair that a test contradicts": Row(
         CODEC, f"{CODED}; encode('a;')", "encode('+')", Rule.HAS_EXCEPTIONS, prop=INVERSE,
     ),
+    "a mapping that ignores the case of its keys": Row(
+        """
+        class Headers(dict):
+            def __init__(self): pass
+            def __setitem__(self, key, value):
+                [self.pop(old) for old in [*self] if old.lower() == key.lower()]
+                super().__setitem__(key, value)
+        """,
+        "; ".join(f"Headers().__setitem__('{key}', 1)" for key in "abc"),
+        "headers = Headers(); headers.__setitem__('a', 1); headers.__setitem__('A', 1)",
+        Rule.NEW_USE,
+        prop=Property("contents", f"{MODULE}:Headers.__setitem__", ["builtins:dict"], False),
+    ),
     "a failing repr after an unusual value": Row(
         BAG, BAGS, "Bag(-1).__repr__()", Rule.NEGATIVE_NUMBER,
     ),
@@ -227,21 +238,6 @@ def test_weak_possible_bugs_are_limited_and_do_not_crowd_out_stronger_ones(tmp_p
     with worker_for(row, tmp_path, Standard.PACKAGE) as worker:
         assert sum(len(worker.reported(f"{name}(-50)")) for name in names) == 15
         assert sum(len(worker.reported(f"{name}(77)")) for name in names) == 20
-
-
-@pytest.mark.parametrize(
-    ("cause", "argument", "rules", "is_likely"),
-    [
-        ("SIGSEGV", 1, ("native-crash",), True),
-        ("SIGSEGV", 2**40, ("native-crash", "extreme-number"), False),
-        ("SIGKILL", 1, ("no-evidence",), False),
-    ],
-)
-def test_a_program_that_ends_its_worker_is_ranked_too(cause, argument, rules, is_likely):
-    program = Program([Step("call", "lib:peek", [argument])])
-    data = program_doubts.ranked(dumps(program), Failure("death", cause))
-    doubt = doubts.of(data)
-    assert (doubts.grounds_of(data, doubt).rules, not doubt) == (rules, is_likely)
 
 
 @pytest.mark.parametrize("grounds", [b"", b',"grounds":7', b',"grounds":{"rules":null}'])

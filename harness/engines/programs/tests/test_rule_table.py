@@ -27,7 +27,7 @@ REPORTED = (
     test_evidence_rules.POSSIBLE_BUGS,
 )
 WITH_OWN_TEST = (Rule.NATIVE_CRASH, Rule.OTHER_CAUSE, Rule.UNPREPARED)
-"""The rules that need more than one row can express; see `test_evidence_rules`."""
+"""The rules that need more than one row can express."""
 
 
 def rows_for(rule, tables):
