@@ -15,7 +15,7 @@ from fuzzfarm.harness.instrumentation import sys_monitoring
 from fuzzfarm.harness.jobs import permissions
 from fuzzfarm.harness.sandbox import landlock
 from fuzzfarm.targets.discovery import requirements
-from fuzzfarm.targets.support import install_advice
+from fuzzfarm.targets.support import farm_packages, install_advice
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.platform import host
 
@@ -107,9 +107,16 @@ def _engine() -> Finding:
     """
     version = requirements.installed("atheris")
     fallback = f"coverage comes from {sys_monitoring.MECHANISM}, which is slower"
+    if sys_monitoring.is_atheris_old():
+        remedy = install_advice.for_project(["atheris>=3"])
+        return Finding("atheris", "broken", f"{version} is too old; {fallback}", remedy)
     if version is None or not sys_monitoring.finds_atheris():
         state = "not installed" if version is None else f"{sys_monitoring.VARIABLE} is off"
         return Finding("atheris", "ok", f"{state}; {fallback}")
+    origin = ""
+    if "atheris" in farm_packages.conflicts():
+        origin = f" from fuzzfarm, because it cannot use the project's {version}"
+        version = farm_packages.own_version("atheris") or version
     try:
         done = subprocess.run(
             [sys.executable, "-P", "-c", "import fuzzfarm, atheris"],
@@ -124,7 +131,7 @@ def _engine() -> Finding:
         reason = f"the import took more than {IMPORT_TIMEOUT_S:.0f} s"
     else:
         if done.returncode == 0:
-            return Finding("atheris", "ok", version)
+            return Finding("atheris", "ok", version + origin)
         reason = (done.stderr.strip().splitlines() or [f"exit {done.returncode}"])[-1]
     remedy = install_advice.for_repair("atheris", version)
     return Finding("atheris", "broken", f"{version}: {reason}; {fallback}", remedy)

@@ -10,6 +10,7 @@ import functools
 import importlib.util
 import inspect
 import os
+import pathlib
 import sys
 import types
 from collections.abc import Callable
@@ -53,16 +54,33 @@ def _is_off() -> bool:
 
 
 def finds_atheris() -> bool:
-    """Return whether atheris is installed and not switched off, without importing it."""
-    if _is_off():
-        return False
-    return sys.modules.get("atheris") is not None or importlib.util.find_spec("atheris") is not None
+    """Return whether a usable atheris is installed and not switched off, without importing it."""
+    return not _is_off() and _atheris_file() is not None and not is_atheris_old()
+
+
+def is_atheris_old() -> bool:
+    """Return whether atheris is older than 3.0, and thus lacks what `patcher` needs."""
+    file = _atheris_file()
+    return bool(file and _has_old_metadata(file))
+
+
+def _atheris_file() -> str | None:
+    if module := sys.modules.get("atheris"):
+        return getattr(module, "__file__", None)
+    spec = importlib.util.find_spec("atheris")
+    return None if spec is None else spec.origin
+
+
+@functools.cache
+def _has_old_metadata(file: str) -> bool:
+    # atheris has no `__version__`, and `importlib.metadata` would delay every worker.
+    return any(pathlib.Path(file).parent.parent.glob("atheris-[012].*-info"))
 
 
 @functools.cache
 def has_atheris() -> bool:
-    """Return whether atheris can be imported."""
-    if _is_off():
+    """Return whether a usable atheris can be imported."""
+    if not finds_atheris():
         return False
     try:
         import atheris  # noqa: F401 - only tests the import

@@ -87,7 +87,9 @@ def _requirements(name: str, distribution: _Distribution) -> list[tuple[str, str
     if name != FARM:
         return [(needed, text) for needed, text in pairs if "extra" not in text.partition(";")[2]]
     used = {*WORKER_LIBRARIES, *_REFERENCE_LIBRARIES, "hypothesis"}
-    return [(needed, text.partition(";")[0]) for needed, text in pairs if needed in used]
+    libraries = [(needed, text.partition(";")[0]) for needed, text in pairs if needed in used]
+    # The markers of atheris stay, because its range depends on the version of Python.
+    return libraries + [(needed, text) for needed, text in pairs if needed == "atheris"]
 
 
 def _unsuitable(

@@ -70,6 +70,8 @@ def lend() -> None:
     if found := folders():
         sys.meta_path.append(_Fallback(found))
         _prefer(os.environ.get(_PREFERRED, "").split())
+        if "atheris" in conflicts():  # the instrumentation depends on its internals
+            _prefer(["atheris"])
         if any(conflicts().values()):
             from fuzzfarm.targets.support.private_copies import Redirection
 
@@ -104,6 +106,13 @@ def is_in_project(package: str) -> bool:
     from importlib.metadata import distributions
 
     return bool(folders()) and any(distributions(name=package, path=sys.path.copy()))
+
+
+def own_version(package: str) -> str | None:
+    """Return the version of a distribution that the farm lends, or None if it has none."""
+    from importlib.metadata import distributions
+
+    return next((found.version for found in distributions(name=package, path=folders())), None)
 
 
 def _prefer(names: Collection[str]) -> None:

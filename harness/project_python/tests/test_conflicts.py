@@ -46,6 +46,10 @@ def printed(folder, requirement, program):
     install(own, "boofuzz", 1, LIBRARY, [requirement])
     install(own, "base", 2, BASE)
     install(project, "base", 1, BASE)
+    return run_in(project, own, program)
+
+
+def run_in(project, own, program):
     found = conflicts.find(probe(sys.executable)._replace(folders=(str(project),)), [str(own)])
     variables = farm_packages.variables(sys.base_prefix, [str(own)], found)
     return subprocess.check_output(
@@ -69,6 +73,23 @@ def test_a_library_gets_a_copy_only_if_it_needs_one(tmp_path, order, requirement
 def test_a_failed_import_has_no_frame_of_the_farm(tmp_path):
     program = "try: import base.absent\nexcept ImportError as e: print(e.__traceback__.tb_next)"
     assert printed(tmp_path, "base>=2", program) == "None"
+
+
+@pytest.mark.parametrize(
+    ("lent", "installed", "expected"),
+    [("3.0", "2.3", "3.0 True"), ("3.0", "3.1", "3.1 True"), (None, "2.3", "2.3 False")],
+)
+def test_an_unusable_atheris_gives_way(tmp_path, lent, installed, expected):
+    own, project = tmp_path / "own", tmp_path / "project"
+    install(own, "fuzzfarm", 1, requires=["atheris>=3", "atheris<3; python_version < '3'"])
+    install(project, "atheris", installed)
+    if lent:
+        install(own, "atheris", lent)
+    program = (
+        "from fuzzfarm.harness.instrumentation.sys_monitoring import has_atheris\n"
+        "import atheris.part; print(atheris.part.VERSION, has_atheris())"
+    )
+    assert run_in(project, own, program) == expected
 
 
 def test_the_requirements_of_a_copy_count_too(tmp_path):
