@@ -25,7 +25,7 @@ from collections.abc import Callable, Iterator
 from typing import Any, Final
 
 from fuzzfarm.harness.instrumentation import stale_bytecode
-from fuzzfarm.targets.support.user_cache import SEEDS
+from fuzzfarm.targets.support.user_cache import LISTINGS, SEEDS
 from fuzzfarm.targets.support.user_cache import folder as folder  # noqa: PLC0414 - a re-export
 from fuzzfarm.targets.support.user_cache import (
     portable_folder as portable_folder,  # noqa: PLC0414 - a re-export
@@ -187,7 +187,7 @@ def used(path: pathlib.Path) -> None:
 def expiring_folders() -> Iterator[pathlib.Path]:
     """Yield the folders whose files are deleted once they have been unused for `UNUSED_S`."""
     for root in dict.fromkeys(filter(None, (folder(), portable_folder()))):
-        yield from (root / part for part in (INSTRUMENTED, COMPILED, METHODS, SEEDS))
+        yield from (root / part for part in (INSTRUMENTED, COMPILED, METHODS, SEEDS, LISTINGS))
         # If PYTHONPYCACHEPREFIX is set, the bytecode belongs to the user.
         if not os.environ.get("PYTHONPYCACHEPREFIX"):
             yield root / "bytecode"

@@ -101,11 +101,13 @@ def relaxed(*, is_off: bool = False, has_consent: bool = False) -> Iterator[None
         os.environ.update(before)
 
 
-def sandbox_of(selected: Selected, home: pathlib.Path | None) -> str:
+def sandbox_of(
+    selected: Selected, home: pathlib.Path | None, *, confines_tests: bool = False
+) -> str:
     """Return the value of `Spec.sandbox` for a check; raise FarmError for malformed settings."""
     if permissions.mode() == permissions.OFF:
         return ""
-    rules = permissions.policy_of(selected, home, _command().root)
+    rules = permissions.policy_of(selected, home, _command().root, confines_tests=confines_tests)
     if rules.is_monitored:
         _command().monitor_connections()
     return rules.to_json()

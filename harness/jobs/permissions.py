@@ -107,10 +107,20 @@ def _builds(server: ServerSettings | None, project: Project) -> list[str]:
     return paths
 
 
-def policy_of(selected: Selected, home: pathlib.Path | None, root: pathlib.Path) -> Policy:
-    """Return the sandbox of a check. `home` is the state directory, `root` the command's folder."""
+def policy_of(
+    selected: Selected,
+    home: pathlib.Path | None,
+    root: pathlib.Path,
+    *,
+    confines_tests: bool = False,
+) -> Policy:
+    """Return the sandbox of a check. `home` is the state directory, `root` the command's folder.
+
+    With `confines_tests`, Hypothesis tests are confined whatever the setting `tests` is.
+    """
     here, start = project(), pathlib.Path.cwd()
-    permissions = access_of(selected, here.settings, has_consent=has_consent())
+    settings = dataclasses.replace(here.settings, tests=here.settings.tests or confines_tests)
+    permissions = access_of(selected, settings, has_consent=has_consent())
     writable = [*permissions.write, *_builds(entry_of(selected.subject), here)]
     is_suite = engine_of(selected.check).capabilities.tests_project
     if is_suite and here.settings.tests:

@@ -10,24 +10,13 @@ import collections
 import pathlib
 import shlex
 from collections.abc import Hashable, Iterable
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
+from fuzzfarm.targets.discovery.pytest_settings import ROOT_FILES
 from fuzzfarm.targets.toolkit.kinds import spelled
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.jobs.plan import Job
-
-_ROOT_FILES: Final = (
-    "pytest.toml",
-    ".pytest.toml",
-    "pytest.ini",
-    ".pytest.ini",
-    "pyproject.toml",
-    "tox.ini",
-    "setup.cfg",
-    "setup.py",
-)
-"""The files from which pytest derives its root folder and its settings."""
 
 
 def groups_of(jobs: Iterable[Job]) -> dict[str, tuple[str, ...]]:
@@ -61,6 +50,6 @@ def _root_of(file: str) -> pathlib.Path | None:
     if ".." in path.parts:
         path = path.resolve()
     for folder in path.parents:
-        if any((folder / name).is_file() for name in _ROOT_FILES):
+        if any((folder / name).is_file() for name in ROOT_FILES):
             return folder
     return start if path.is_relative_to(start) else None

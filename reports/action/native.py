@@ -56,7 +56,7 @@ def contents(inputs: ActionInputs) -> Contents:
             texts = [text for word in words for text in _selections(word, table)]
         else:
             texts = _harnesses(table)
-            has_other = bool(table.keys() & _PYTHON_TABLES or own_tests())
+            has_other = bool(table.keys() & _PYTHON_TABLES or own_tests(asks_pytest=False))
     except (FarmError, click.ClickException):
         return Contents()
     native, has_commands = tuple(filter(is_native, texts)), bool(table.keys() & _COMMAND_TABLES)

@@ -109,7 +109,7 @@ def project(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> pathlib.
     code = "def make():\n    return lambda data: None\n"
     folder = write_project(tmp_path, {"quiet": Example(code)})
     (folder / "tests").mkdir()
-    text = "from hypothesis import given\n"
+    text = "from hypothesis import *\n@given(strategies.none())\ndef test_it(value): pass\n"
     (folder / "tests" / "test_x.py").write_text(text, encoding="utf-8")
     monkeypatch.chdir(folder)
     return folder

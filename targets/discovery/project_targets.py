@@ -6,18 +6,24 @@ import difflib
 import fnmatch
 import os
 import pathlib
-from collections.abc import Sequence
+from collections.abc import Callable, Iterable, Sequence
+from typing import Final
 
-from fuzzfarm.targets.discovery import default_subjects
-from fuzzfarm.targets.discovery.hypothesis_files import tests_in
+from fuzzfarm.targets.discovery import default_subjects, pytest_settings
+from fuzzfarm.targets.discovery.hypothesis_files import Survey
 from fuzzfarm.targets.discovery.ignored import is_ignored
 from fuzzfarm.targets.discovery.patterns import is_glob
 from fuzzfarm.targets.discovery.registry import Broken, Registry
 from fuzzfarm.targets.discovery.server_subjects import takes_servers
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.inventory.roles import is_collected
 from fuzzfarm.targets.support.project import find_project
 from fuzzfarm.targets.support.settings_tables import as_strings
 from fuzzfarm.targets.support.user_code import ROOT_MARKERS
+from fuzzfarm.targets.toolkit.references import load
+
+_ASK_PYTEST: Final = "fuzzfarm.harness.jobs.suite_discovery:selected_files"
+"""A collection runs the project's code, so it needs the sandbox, which is in a higher layer."""
 
 
 def own_targets(registry: Registry) -> tuple[str, ...]:
@@ -60,26 +66,43 @@ def targets_of_own_code(registry: Registry) -> tuple[str, ...]:
     return tuple(name for name in entries if any(entry.is_code for entry in entries[name]))
 
 
-def own_tests(start: pathlib.Path | None = None) -> tuple[str, ...]:
-    """Return the Hypothesis tests of the project around `start`, as pytest arguments.
+def own_tests(
+    warn: Callable[[str], object] = lambda _: None, *, asks_pytest: bool = True
+) -> tuple[str, ...]:
+    """Return the Hypothesis tests of the project, as paths from the working directory.
 
-    `start` defaults to the working directory, and paths are relative to it. The result is the
-    project's `tests` setting, or else all test files that import Hypothesis. Raise FarmError if
-    that setting is not a list of strings.
+    The result is the project's `tests` setting, or else the files in which its pytest selects such
+    tests. `warn` receives a line for each file whose tests pytest leaves out. Without
+    `asks_pytest`, the files are guessed from their text. Raise FarmError if the setting is not a
+    list of strings.
     """
-    here = (start or pathlib.Path.cwd()).resolve()
+    here = pathlib.Path.cwd().resolve()
     project = find_project(here)
-    if project is None:
-        is_one = any((here / name).exists() for name in ROOT_MARKERS)
-        return tuple(sorted(_named(here, file) for file in tests_in(here))) if is_one else ()
-    file, table = project
-    named = table.get("tests")
-    if named is None:
-        found = (path for path in tests_in(file.parent) if not is_ignored(path))
-        return tuple(sorted(_named(here, path) for path in found))
+    if project is None and not any((here / name).exists() for name in ROOT_MARKERS):
+        return ()
+    file, table = project or (here / "pyproject.toml", {})
+    if "tests" not in table:
+        return tuple(sorted(map(os.path.relpath, _found_tests(file.parent, warn, asks_pytest))))
     mistake = 'tool.fuzzfarm.tests must be a list of test paths, such as ["tests/test_x.py"]'
-    return tuple(_named(here, file.parent / it) for it in as_strings(named, f"{file}: {mistake}"))
+    named = as_strings(table["tests"], f"{file}: {mistake}")
+    return tuple(os.path.relpath(file.parent / path) for path in named)
 
 
-def _named(here: pathlib.Path, path: pathlib.Path) -> str:
-    return os.path.relpath(path, here)
+def _found_tests(
+    root: pathlib.Path, warn: Callable[[str], object], asks_pytest: bool
+) -> Iterable[pathlib.Path]:
+    survey = Survey(root)
+    candidates = {path for path in survey.candidates if not is_ignored(path)}
+    if not asks_pytest:
+        return candidates & survey.likely
+    # Starting pytest takes a second or more, which is wasted if its answer is known.
+    is_default = not any(map(pytest_settings.may_select, {path.parent for path in candidates}))
+    if is_default:
+        candidates = set(filter(is_collected, candidates))
+        if all(map(survey.has_evident_test, candidates)):
+            return candidates
+
+    def leave_out(path: pathlib.Path, reason: str) -> None:
+        warn(f"left out: {os.path.relpath(path)}: {reason}")
+
+    return list(load(_ASK_PYTEST)(root, survey, candidates, leave_out))

@@ -12,6 +12,8 @@ from typing import Final
 
 SEEDS: Final = "seeds"
 """The name of the subfolder with the seeds that were collected for functions."""
+LISTINGS: Final = "listings"
+"""The name of the subfolder with the test files that pytest has selected in a project."""
 PORTABLE: Final = "FUZZ_CODE_CACHE"
 """The environment variable that moves `portable_folder` out of `folder`."""
 

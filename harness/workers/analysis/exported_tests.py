@@ -145,16 +145,19 @@ def _run_pytest(file: str, options: Options) -> Result:
     """Run a file with the project's configuration, as if pytest had found it there."""
     import pytest
 
-    from fuzzfarm.targets.frontends.pytest import plugins
+    from fuzzfarm.targets.frontends.pytest import plugin_options, plugins
     from fuzzfarm.targets.frontends.pytest.watcher import keep_quiet
 
     results: list[Result] = []
 
     class Observer:
         @pytest.hookimpl(hookwrapper=True)
-        def pytest_load_initial_conftests(self, early_config: Any) -> Iterator[None]:
+        def pytest_load_initial_conftests(
+            self, early_config: Any, args: list[str], parser: Any
+        ) -> Iterator[None]:
             keep_quiet(early_config.known_args_namespace)
             yield
+            plugin_options.drop_dispensable(args, parser)
 
         @pytest.hookimpl(hookwrapper=True)
         def pytest_cmdline_main(self, config: Any) -> Iterator[None]:
@@ -179,9 +182,9 @@ def _run_pytest(file: str, options: Options) -> Result:
                 results.append(Result(Ending.PASSED))
 
     arguments = [
+        "--tb=no",
         options.original,
         *plugins.unwanted(),
-        "--tb=no",
         f"--override-ini=cache_dir={pathlib.Path(file).with_name('cache')}",
         "-Wignore:Module already imported:pytest.PytestAssertRewriteWarning",
     ]

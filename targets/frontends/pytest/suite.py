@@ -16,7 +16,7 @@ import traceback
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Final
 
-from fuzzfarm.targets.frontends.pytest import plugins, xfail
+from fuzzfarm.targets.frontends.pytest import plugin_options, plugins, xfail
 from fuzzfarm.targets.frontends.pytest.calls import Body, Calls, Interceptor
 from fuzzfarm.targets.frontends.pytest.detect import Detector, imports_hypothesis, is_decorated
 from fuzzfarm.targets.frontends.pytest.distribution import (
@@ -43,7 +43,7 @@ They are unregistered late, so that a project can still use their options and se
 """
 _OUTSIDE: Final = frozenset(("site-packages", "dist-packages", ".tox", ".nox", ".eggs"))
 """The folders inside a project that hold third-party code."""
-_DESELECTED: Final = "deselected by -k, -m, --deselect or a plugin; see also pytest's addopts"
+DESELECTED: Final = "deselected by -k, -m, --deselect or a plugin; see also pytest's addopts"
 _PLAIN: Final = "no call of a @given function or a state machine was found; run them with pytest"
 
 
@@ -55,13 +55,17 @@ class TestSuite:
 
     __test__ = False
 
-    def __init__(self, arguments: Sequence[str]) -> None:
+    def __init__(self, arguments: Sequence[str], observers: Sequence[object] = ()) -> None:
+        """`observers` are further plugins for pytest."""
+        self._observers = observers
         self._arguments = tuple(arguments)
         self._session: Any = None
         self.patches = unpatched.Patches()
         """The tests' patches of the standard library. They apply only while their code runs."""
         self._interceptor = Interceptor(self.patches)
         self._watcher = Watcher(self._interceptor)
+        self.broken, self.skipped = self._watcher.broken, self._watcher.skipped
+        """See `Watcher`."""
         self.left_out: dict[str, list[str]] = {}
         """The tests and files that pytest saw but that are not in `tests`, grouped by reason."""
         self._items: dict[str, Any] = {}
@@ -115,18 +119,20 @@ class TestSuite:
         unpatched.remember()
         try:
             with self.patches.applied():
-                arguments = [*plugins.unwanted(), *self._arguments, *_ALWAYS]
-                self._config = _prepareconfig(arguments, [self._watcher])
+                # An option comes first, or a `--cov` at the end of addopts would take the path.
+                arguments = ["-s", *plugins.unwanted(), *self._arguments, *_ALWAYS]
+                self._config = _prepareconfig(arguments, [self._watcher, *self._observers])
         # Conftest.py may raise anything.
         except (pytest.UsageError, SystemExit, Exception) as error:
             given = shlex.join(self._arguments)
-            raise FarmError(f"pytest {given}: {first_line(error)}") from error
+            cause = plugin_options.with_advice(first_line(error))
+            raise FarmError(f"pytest {given}: {cause}") from error
         keep_quiet(self._config.option)
         self._ignores_xfail = self._config.option.runxfail
         self._leave_out(_TAKES_FAULTS)  # the farm installs its own handler to locate crashes
 
-    def collect(self) -> None:
-        """Collect the tests. Raise FarmError if pytest fails or finds no Hypothesis test."""
+    def gather(self) -> None:
+        """Collect the tests, of which there may be none. Raise FarmError if pytest fails."""
         import pytest
 
         session = self._session = pytest.Session.from_config(self._config)
@@ -138,7 +144,8 @@ class TestSuite:
                 self._config.hook.pytest_sessionstart(session=session)
                 self._config.hook.pytest_collection(session=session)
         except (pytest.UsageError, pytest.exit.Exception, session.Failed) as error:
-            raise FarmError(f"pytest {given}: {self._first_broken() or error}") from error
+            cause = self._first_broken() or plugin_options.with_advice(str(error).strip())
+            raise FarmError(f"pytest {given}: {cause}") from error
         except Exception as error:  # the hooks of plugins and of conftest.py may raise anything
             cause = f"{type(error).__name__}: {first_line(error)}"
             raise FarmError(f"pytest {given}: a plugin or conftest.py raised {cause}") from error
@@ -148,8 +155,13 @@ class TestSuite:
                 f"pytest {given}: {self._first_broken()}; to fuzz the other files, add pytest's "
                 "--continue-on-collection-errors"
             )
-        self._interceptor.install()
         self._select(session.items)
+
+    def collect(self) -> None:
+        """Collect the tests to run them. Raise FarmError if pytest fails or finds none."""
+        self.gather()
+        self._interceptor.install()
+        session, given = self._session, shlex.join(self._arguments)
         if not self._items:
             hint = "name a file with @given tests or a RuleBasedStateMachine"
             if self._watcher.deselected:
@@ -228,7 +240,7 @@ class TestSuite:
         selected = {item.nodeid for item in items}
         for item in self._watcher.collected:
             if item.nodeid not in selected and uses_hypothesis(item):
-                leave_out(item.nodeid, _DESELECTED)
+                leave_out(item.nodeid, DESELECTED)
         self._watcher.collected.clear()
         for file, why in self._watcher.skipped.items():
             leave_out(file, f"the whole file is skipped: {why.removeprefix('Skipped: ')}")
@@ -243,7 +255,7 @@ class TestSuite:
         """Return whether this suite's arguments exclude a test, and not the project's settings."""
         if test in self._items:
             return False
-        if test in self.left_out.get(_DESELECTED, ()):
+        if test in self.left_out.get(DESELECTED, ()):
             return any(word.startswith(("-k", "-m", "--deselect")) for word in self._arguments)
         file, _, name = test.partition("::")
         for argument in self._config.args:

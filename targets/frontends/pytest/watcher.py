@@ -8,11 +8,19 @@ import os
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Final
 
+from fuzzfarm.targets.frontends.pytest import plugin_options
 from fuzzfarm.targets.frontends.pytest.calls import Calls, Interceptor
 from fuzzfarm.targets.support.unpatched import unpatched
 
-_QUIET: Final = {"numprocesses": 0, "dist": "no", "no_cov": True, "timeout": 0, "reruns": 0}
-"""The option values that keep xdist, cov, timeout and rerunfailures from changing how tests run."""
+_QUIET: Final = {
+    "numprocesses": 0,
+    "dist": "no",
+    "no_cov": True,
+    "timeout": 0,
+    "reruns": 0,
+    "forked": False,
+}
+"""The option values that keep plugins such as xdist and cov from changing how tests run."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -62,11 +70,14 @@ class Watcher:
                     os.chdir(before)
         return self._ended
 
-    def pytest_load_initial_conftests(self, early_config: Any) -> Iterator[None]:
+    def pytest_load_initial_conftests(
+        self, early_config: Any, args: list[str], parser: Any
+    ) -> Iterator[None]:
         """Disable the plugins that start before all options are read."""
         keep_quiet(early_config.known_args_namespace)
         self.begins(early_config)
         yield
+        plugin_options.drop_dispensable(args, parser)  # a conftest.py may have defined them
 
     def pytest_itemcollected(self, item: Any) -> None:
         """Record an item before options and plugins can remove it."""

@@ -124,7 +124,8 @@ def test_an_application_is_known_by_the_way_it_is_called(tmp_path, monkeypatch, 
 
 
 def test_list_shows_all_parts_and_the_role_of_each_file(tmp_path):
-    files = {"lab/web.py": WSGI, "tests/test_laws.py": "import hypothesis\n"}
+    test = "from hypothesis import *\n@given(strategies.none())\ndef test_it(value): pass\n"
+    files = {"lab/web.py": WSGI, "tests/test_laws.py": test}
     farm = Farm(tmp_path / "home", write(tmp_path / "project", LAB | files))
     parts = json.loads(farm.fuzz("list", "--json").stdout)["project"]
     assert [part["kind"] for part in parts] == ["tests", "package", "application"]
