@@ -83,7 +83,13 @@ def command(selections: tuple[str, ...], as_json: bool, files: bool, is_verbose:
         if all(str(error) != item["error"] for item in broken):
             broken.append({"name": "pyproject.toml", "error": str(error)})
 
-    project = Parts(known, lambda line: click.echo(line, err=True), on_error=mistaken)
+    unselected: list[str] = []
+    project = Parts(
+        known,
+        lambda line: click.echo(line, err=True),
+        on_error=mistaken,
+        on_unselected=None if selections or as_json or is_verbose else unselected.append,
+    )
     if selections or as_json or is_verbose:
         targets, parts = _selected(selections, project)
         if as_json:
@@ -95,6 +101,8 @@ def command(selections: tuple[str, ...], as_json: bool, files: bool, is_verbose:
         click.echo("\n\n".join(blocks))
     else:
         click.echo("\n".join(_overview(project)))
+    if unselected:
+        click.echo("pytest leaves out some Hypothesis tests; --verbose gives the reasons", err=True)
     for item in broken:
         click.echo(f"broken: {item['name']}: {item['error']}", err=True)
 

@@ -41,6 +41,8 @@ class Parts:
     """The options that override those in the settings."""
     on_error: Callable[[PartKind, FarmError], object] | None = None
     """The receiver of a mistake in the settings, which is otherwise raised."""
+    on_unselected: Warn | None = None
+    """The receiver of a line for each test file that pytest leaves out. The default is `warn`."""
 
     def of(self, *kinds: PartKind) -> list[Part]:
         """Return the parts of these kinds."""
@@ -80,7 +82,8 @@ class Parts:
             case PartKind.FUNCTION:
                 return project_code.own_functions(self.options)
             case PartKind.TESTS:
-                return [Part(text, kind, (suite_of(text),), (text,)) for text in own_tests()]
+                files = own_tests(self.on_unselected or self.warn)
+                return [Part(text, kind, (suite_of(text),), (text,)) for text in files]
             case PartKind.PACKAGE | PartKind.APPLICATION:
                 return self._discovered(kind)
 

@@ -18,7 +18,8 @@ from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.planning.planning import selected
 from fuzzfarm.harness.revisions.affected import name_of
 from fuzzfarm.harness.revisions.gate import base_environment
-from fuzzfarm.targets.discovery import former_names
+from fuzzfarm.targets.discovery import former_names, pytest_settings
+from fuzzfarm.targets.discovery.hypothesis_files import CONFTEST
 from fuzzfarm.targets.discovery.ignored import is_ignored
 from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.discovery.registry import discover
@@ -26,6 +27,7 @@ from fuzzfarm.targets.discovery.selection import Selected, select
 from fuzzfarm.targets.support import git, renames
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.inventory.file_kinds import Kind, kind_of
+from fuzzfarm.targets.support.inventory.roles import is_collected
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 from fuzzfarm.targets.support.user_code import portable, project_root
 from fuzzfarm.targets.toolkit import front_ends
@@ -115,10 +117,25 @@ def _may_remove_targets(change: Changes) -> bool:
     names = [str(file.relative_to(change.root)) for file in change.files]
     if any("fuzz" in name.lower() or name.endswith("Cargo.toml") for name in names):
         return True
+    # A test file may inherit its properties, and pytest's settings may hide them.
+    if any(map(_may_hide_tests, change.files)) and _base_mentions_hypothesis(change):
+        return True
     kinds = ("*.py", "*.toml", "*.go", "*.mod")
     search = ("grep", "-lzE", _DEFINES_TARGETS, change.commit, "--", *kinds)
     found = git.output_or_empty(change.root, *search).split("\0") if names else ()
     return not {it.removeprefix(f"{change.commit}:") for it in found}.isdisjoint(names)
+
+
+def _may_hide_tests(file: pathlib.Path) -> bool:
+    return (
+        is_collected(file) or file.name == CONFTEST or file == pytest_settings.file_in(file.parent)
+    )
+
+
+def _base_mentions_hypothesis(change: Changes) -> bool:
+    return bool(
+        git.output_or_empty(change.root, "grep", "-l", "hypothesis", change.commit, "--", "*.py")
+    )
 
 
 def has_broken(change: Changes, job: Job, refusal: str) -> bool:
