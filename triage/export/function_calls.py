@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 import json
 import pathlib
 import textwrap
@@ -12,6 +13,7 @@ from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import replay_cases, single_task
 from fuzzfarm.targets.discovery.registry import Registry
+from fuzzfarm.targets.frontends.pyfunction import django_settings
 from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
@@ -37,6 +39,20 @@ import os
 import django
 
 os.environ.setdefault("DJANGO_SETTINGS_MODULE", {!r})
+django.setup()"""
+
+_DJANGO_SCRIPT: Final = """\
+import contextlib
+import runpy
+from unittest import mock
+
+import django.conf
+
+if not django.conf.settings.configured:
+    # The project's script chooses the settings, and is stopped before it runs any test.
+    with mock.patch("django.setup", side_effect=SystemExit), mock.patch("sys.argv", {command!r}):
+        with contextlib.suppress(SystemExit):
+            runpy.run_path(str(root / sys.argv[0]), run_name="__main__")
 django.setup()"""
 
 
@@ -75,14 +91,26 @@ def call_of(crash: Crash, registry: Registry, home: Home) -> Call:
     if script is None:
         raise FarmError(f"{problem}, because loading its function hangs or crashes: fix that first")
     subject = job.selected.subject
-    django = FunctionSettings.of_subject(subject).django
     top = (
-        search_path(subject.described),
-        django and _DJANGO.format(django),
+        *set_up_code(subject.described, FunctionSettings.of_subject(subject)),
         "\n".join(script["imports"]),
         script["helpers"],
     )
     return Call(tuple(filter(None, top)), "\n".join(script["body"]))
+
+
+def set_up_code(described: Described | None, settings: FunctionSettings) -> list[str]:
+    """Return the blocks of statements that precede the import of the code under test."""
+    django = settings.django
+    if described is None or not django:
+        return [search_path(described)]
+    # Test settings are rarely installed with the package.
+    folder = django_settings.import_folder(pathlib.Path(settings.project), django)
+    folders = tuple(dict.fromkeys([*described.folders, str(folder)]))
+    search = search_path(dataclasses.replace(described, folders=folders))
+    if django_settings.is_script(django):
+        return [search, _DJANGO_SCRIPT.format(command=django_settings.command_of(django))]
+    return [search, _DJANGO.format(django)]
 
 
 def search_path(described: Described | None) -> str:
