@@ -62,7 +62,13 @@ def command(
             click.echo(for_terminal(line.rstrip()))
     if not everything:
         names = ", ".join(dict.fromkeys(item.what for item in lacking))
-        verdict = f"Fix before a run: {names}." if names else "This project has all that it needs."
+        limited = ", ".join(dict.fromkeys(item.what for item in findings if item.state == "broken"))
+        if names:
+            verdict = f"Fix before a run: {names}."
+        elif limited:
+            verdict = f"A run works, but finds more once you fix: {limited}."
+        else:
+            verdict = "This project has all that it needs."
         click.echo(f"\n{for_terminal(verdict)} `fuzz doctor --all` lists the rest.")
     if lacking:
         context.exit(3)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import concurrent.futures
 import contextlib
+import dataclasses
 import pathlib
 import sys
 from collections.abc import Iterator, Sequence
@@ -51,6 +52,15 @@ _HEADINGS: Final = {
 }
 
 
+@dataclasses.dataclass(frozen=True, slots=True)
+class _Outcome:
+    """The result of loading one job. `Loaded` describes the texts."""
+
+    error: FarmError | None = None
+    failed_imports: str = ""
+    unguided: str = ""
+
+
 def of_project(registry: Registry) -> list[Finding]:
     """Check all that the project around the working directory needs."""
     found = [Finding(it.name, "broken", str(it.error), required=True) for it in registry.broken]
@@ -61,6 +71,8 @@ def of_project(registry: Registry) -> list[Finding]:
         jobs = _selected(texts, registry, found)
         found += _of_jobs(kind, jobs)
         native += [job for job in jobs if front_ends.named(job.found.name).is_compiled]
+    if _HEADINGS[PartKind.PACKAGE] not in groups:
+        found += _of_other_packages(registry)
     found += toolchains.needed_by(native)
     found += _of_servers(registry)
     with _reporting("clusters", found):
@@ -110,8 +122,11 @@ def _own_selections(registry: Registry, found: list[Finding]) -> dict[str, list[
         if kind in _HEADINGS:  # servers and clusters have checks of their own
             found.append(of_error(_HEADINGS[kind], error))
 
+    def unselected(line: str) -> None:
+        found.append(Finding("left out", "ok", line.removeprefix("left out: ")))
+
     groups: dict[str, list[str]] = {}
-    project = Parts(registry, left_out, on_error=mistaken)
+    project = Parts(registry, left_out, on_error=mistaken, on_unselected=unselected)
     parts = project.default()
     if applications := [part.name for part in project.of(PartKind.APPLICATION)]:
         detail = f"{_listed(applications)}; without an entry, only the gate tests them"
@@ -129,6 +144,17 @@ def _own_selections(registry: Registry, found: list[Finding]) -> dict[str, list[
     return groups
 
 
+def _of_other_packages(registry: Registry) -> list[Finding]:
+    """Report the packages that a bare run leaves out, and that mostly fail to import."""
+    parts = Parts(registry, on_error=lambda _kind, _error: None).of(PartKind.PACKAGE)
+    jobs = _selected([text for part in parts for text in part.selections], registry, [])
+    return [
+        Finding(_name(job), "broken", outcome.failed_imports)
+        for job, outcome in zip(jobs, _outcomes(jobs), strict=True)
+        if outcome.failed_imports
+    ]
+
+
 def _selected(texts: Sequence[str], registry: Registry, found: list[Finding]) -> list[Selected]:
     jobs: list[Selected] = []
     for text in texts:
@@ -139,42 +165,54 @@ def _selected(texts: Sequence[str], registry: Registry, found: list[Finding]) ->
 
 def _of_jobs(kind: str, jobs: Sequence[Selected]) -> list[Finding]:
     """Return one finding for all targets of a kind that are ready, and one for each other."""
-    with concurrent.futures.ThreadPoolExecutor(len(host.cores())) as pool:
-        errors = list(pool.map(_obstacle, map(_job, jobs)))
-    failed = {_name(job): error for job, error in zip(jobs, errors, strict=True) if error}
+    outcomes = _outcomes(jobs)
+    failed = {
+        _name(job): outcome.error or FarmError(outcome.failed_imports)
+        for job, outcome in zip(jobs, outcomes, strict=True)
+        if outcome.error or outcome.failed_imports
+    }
     ready = [name for name in dict.fromkeys(map(_name, jobs)) if name not in failed]
     summary = [Finding(kind, "ok", _listed(ready), required=True)] if ready else []
+    unguided = sorted({outcome.unguided for outcome in outcomes} - {""})
+    summary += (Finding("hypothesis", "broken", detail) for detail in unguided)
     return [*summary, *(of_error(name, error) for name, error in failed.items())]
+
+
+def _outcomes(jobs: Sequence[Selected]) -> list[_Outcome]:
+    with concurrent.futures.ThreadPoolExecutor(len(host.cores())) as pool:
+        return list(pool.map(_load, map(_job, jobs)))
 
 
 def _job(item: Selected) -> Job:
     job = Job(item, Environment(pathlib.Path(sys.executable), None))
-    with contextlib.suppress(FarmError):  # `_obstacle` reports it
+    with contextlib.suppress(FarmError):  # `_load` reports it
         job.sandbox()  # the first call sets up what all sandboxes share, which is not thread-safe
     return job
 
 
-def _obstacle(job: Job) -> FarmError | None:
-    """Import a job's Python code in a sandboxed process, and return the error if that fails."""
+def _load(job: Job) -> _Outcome:
+    """Import a job's Python code in a sandboxed process."""
     item = job.selected
     if line := requirements.complaint(item):
-        return MissingError(line)
+        return _Outcome(MissingError(line))
     # Building a native target or installing a pinned release would take minutes.
     if item.version or not job.usual_engine.is_python or item.check.needs_full_name:
-        return None
+        return _Outcome()
     try:
         with temporary_folder("fuzzfarm-doctor-") as scratch:
             answer = single_task.run(job, [_LOAD_CHECK], [], scratch, LOAD_LIMIT_S)
     except FarmError as error:
         arguments = item.subject_name.partition("://")[2]
         is_long = len(arguments.split()) > SEPARATE_TESTS
-        return type(error)(str(error).replace(f" {arguments}:", ":")) if is_long else error
+        return _Outcome(
+            type(error)(str(error).replace(f" {arguments}:", ":")) if is_long else error
+        )
     except RuntimeError:  # the code under test can also end its process as a bug of ours would
         answer = None
     if answer is None:
         problem = f"its import crashes, or takes more than {LOAD_LIMIT_S:.0f} s"
-        return FarmError(f"{problem}: a run of it shows the details")
-    return None
+        return _Outcome(FarmError(f"{problem}: a run of it shows the details"))
+    return _Outcome(**answer)
 
 
 def _name(item: Selected) -> str:

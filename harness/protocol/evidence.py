@@ -29,6 +29,8 @@ class Owed(enum.StrEnum):
     STATEMENT = "changed statement"
     """Evidence names it by its index in `Focus.points`."""
     MODULE = "public module"
+    PACKAGE = "package"
+    """A package in which most modules cannot be imported. Other packages have no item."""
     OPERATION = "operation"
     """An operation of an HTTP API, such as `GET /notes/{id}`."""
     SUCCESS = "success"

@@ -150,6 +150,9 @@ class Account:
         for (kind, job, name), item in sorted(self._reports.items()):
             if kind == Owed.FINDING and not item["tested"]:
                 yield not_tested(kind, name, item["detail"], code, job)
+            elif kind == Owed.PACKAGE:
+                is_owed = job not in self._options.supplementary | self._options.resting
+                yield not_tested(kind, name, item["detail"], code if is_owed else 0, job)
             elif kind in (Owed.MODULE, Owed.OPERATION) and (kind, name) not in replaced:
                 success = self._reports.get((Owed.SUCCESS, job, name))
                 if success is not None and not success["tested"]:

@@ -110,6 +110,8 @@ def work(drive: Drive, spec: Spec, channel: Channel, loaded: Loaded) -> int:
     expect_imports(spec)
     write_faults(spec)
     try:
+        for package, problem in loaded.failed_imports().items():
+            channel.send(Evidence(Owed.PACKAGE, (package,), False, problem))
         confinement.begin_executing(spec, pathlib.Path(spec.folder))
         server = server_guidance.start(spec, loaded)
         if spec.focus:

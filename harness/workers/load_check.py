@@ -17,15 +17,17 @@ from fuzzfarm.targets.support.errors import FarmError
 
 
 def main(arguments: list[str]) -> int:
-    """Answer with an empty result, or with the reason why the job cannot be loaded."""
+    """Answer with what limits the job, or with the reason why it cannot be loaded."""
     limits.die_with_parent()
     limits.no_core_file()
     spec = read(pathlib.Path(arguments[0]))
     os.environ.setdefault("HYPOTHESIS_STORAGE_DIRECTORY", spec.folder)  # and not in the project
     confinement.begin_loading(spec)
-    result: dict[str, object] | FarmError = {}
+    result: dict[str, object] | FarmError
     try:
-        load_job(spec, instrumented=False)
+        loaded = load_job(spec, instrumented=False)
+        problem = "; ".join(loaded.failed_imports().values())
+        result = {"failed_imports": problem, "unguided": loaded.unguided}
     except FarmError as error:
         result = error
     answers.write(pathlib.Path(spec.folder), result)

@@ -6,7 +6,7 @@ import dataclasses
 import os
 import random
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any, NamedTuple, Protocol, cast
 
 from fuzzfarm.harness.instrumentation import code_cache, import_hook
@@ -78,6 +78,10 @@ class Loaded:
     """A function that returns whether an input's words are its content, and not its encoding."""
     keep_only: Callable[[str], None] = lambda _: None
     """A function that reduces a suite to one of `Spec.test_files`."""
+    failed_imports: Callable[[], Mapping[str, str]] = dict
+    """A function that returns the cause and the fix for a package that mostly fails to import."""
+    unguided: str = ""
+    """Hypothesis's version with the cause and the fix, if the engine cannot guide it."""
 
     @property
     def own(self) -> tuple[str, ...]:

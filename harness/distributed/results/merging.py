@@ -206,6 +206,7 @@ class Merger:
                 | Owed.HELD_BACK
                 | Owed.CHECK
                 | Owed.MODULE
+                | Owed.PACKAGE
                 | Owed.OPERATION
                 | Owed.SUCCESS
             ) if job:

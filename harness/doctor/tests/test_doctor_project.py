@@ -9,6 +9,12 @@ from click.testing import CliRunner
 
 from fuzzfarm.harness.commands import doctor
 from fuzzfarm.harness.commands import list as listing
+from fuzzfarm.harness.engines.choices.tests.test_unguided import (
+    RENAMED,
+    changed_copy,
+    with_packages,
+)
+from fuzzfarm.harness.tests.farm import Farm
 from fuzzfarm.targets.discovery import requirements
 from fuzzfarm.targets.support import install_advice
 
@@ -108,6 +114,35 @@ def test_each_kind_of_python_code_reports_its_missing_import(project):
     names = ["rows_q", "fuzz/fuzz_a.py", "fields_q:split", "test_a.py"]
     assert [line.split()[1] for line in lines] == names
     assert all("absent_q" in line and not line.startswith("ok") for line in lines)
+
+
+@pytest.mark.integration
+def test_the_doctor_and_the_run_reject_a_package_that_mostly_fails_to_import(project, tmp_path):
+    function = "def size(text: str):\n    return len(text)\n"
+    files = {
+        "shop_q/__init__.py": "",
+        "shop_q/about.py": function,
+        "shop_q/prices/__init__.py": "raise KeyError('CURRENCY')",
+        "shop_q/prices/tax.py": function,
+    }
+    project("", files)
+    problem = "2 of its 3 modules cannot be imported, such as shop_q.prices (KeyError: 'CURRENCY')"
+    code, (line,) = examined()
+    assert (code, problem in line) == (3, True), line
+    farm = Farm(tmp_path / ".fuzz", tmp_path)
+    done = farm.fuzz("run", "--jobs", "1", "--executions", "20")
+    assert (done.code, problem in done.stdout) == (3, True), done
+    project('[tool.fuzzfarm.package]\nskip = ["shop_q.prices"]\n')
+    assert farm.fuzz("doctor").code == 0
+
+
+@pytest.mark.integration
+def test_a_hypothesis_without_guidance_is_reported(project, tmp_path):
+    project("", {"test_a.py": TEST.format("json")})
+    changed = changed_copy(tmp_path / ".packages", RENAMED)
+    done = with_packages(Farm(tmp_path / ".fuzz", tmp_path), changed).fuzz("doctor")
+    assert (done.code, "gets no coverage guidance" in done.stdout) == (0, True), done
+    assert "all that it needs" not in done.stdout
 
 
 @pytest.mark.nightly

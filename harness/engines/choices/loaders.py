@@ -30,7 +30,7 @@ def load_test(loaded: Loaded, request: LoadRequest) -> Loaded:
         if request.instrumented:
             compatibility.import_worker("worker")
         case = case_of(check, loaded.adapter, request.where, loaded.detectors)
-    return dataclasses.replace(loaded, run=case.run, case=case)
+    return dataclasses.replace(loaded, run=case.run, case=case, unguided=_unguided(of_suite=False))
 
 
 def load_suite(loaded: Loaded, request: LoadRequest) -> Loaded:
@@ -78,4 +78,16 @@ def load_suite(loaded: Loaded, request: LoadRequest) -> Loaded:
         from fuzzfarm.harness.engines.choices.suites import suite_cases
 
         case = suite_cases.OfSuite(suite, loaded.detectors)
-    return dataclasses.replace(loaded, run=case.run, case=case, suite=suite, keep_only=keep_only)
+    return dataclasses.replace(
+        loaded,
+        run=case.run,
+        case=case,
+        suite=suite,
+        keep_only=keep_only,
+        unguided=_unguided(of_suite=True),
+    )
+
+
+def _unguided(*, of_suite: bool) -> str:
+    problem = compatibility.problem(of_suite=of_suite)
+    return problem and f"{guidance.version()} gets no coverage guidance: {problem}"

@@ -6,7 +6,7 @@ import dataclasses
 import functools
 from typing import Any, cast
 
-from fuzzfarm.harness.engines.programs import stored_signatures
+from fuzzfarm.harness.engines.programs import failed_imports, stored_signatures
 from fuzzfarm.harness.workers import confinement, stored_values
 from fuzzfarm.harness.workers.loading import Loaded, LoadRequest
 from fuzzfarm.targets.frontends.pyfunction.programs import texts
@@ -41,7 +41,13 @@ def load_programs(loaded: Loaded, request: LoadRequest) -> Loaded:
         else:
             former().run(data, subject)
 
-    return dataclasses.replace(loaded, run=run, values_of=texts.values_of, has_words=_has_words)
+    return dataclasses.replace(
+        loaded,
+        run=run,
+        values_of=texts.values_of,
+        has_words=_has_words,
+        failed_imports=functools.partial(failed_imports.problems_of, calls),
+    )
 
 
 def _has_words(data: bytes) -> bool:
