@@ -35,7 +35,9 @@ def possible_edits(project: Project, base: Project) -> Iterator[Edit]:
             repaired = _with_module(project, number, is_broken=False)
             yield Edit(f"repair the import in {module.name}", 200, repaired)
             continue
-        if number in base.modules and base.modules[number].name == module.name:
+        is_on_base = number in base.modules and base.modules[number].name == module.name
+        # Two broken modules may be most of the package, for which there is no verdict.
+        if is_on_base and not project.broken_modules:
             broken = _with_module(project, number, is_broken=True)
             yield Edit(f"break an import in {module.name}", 2 if module.is_exported else 6, broken)
         yield from _module_edits(project, number)
