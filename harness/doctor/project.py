@@ -22,7 +22,7 @@ from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.discovery.selection import Selected, select
 from fuzzfarm.targets.frontends.cluster import describing as clusters
 from fuzzfarm.targets.frontends.project_parts import Parts
-from fuzzfarm.targets.support import install_advice
+from fuzzfarm.targets.support import install_advice, progress
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.support.project import find_project
@@ -178,6 +178,7 @@ def _of_jobs(kind: str, jobs: Sequence[Selected]) -> list[Finding]:
     return [*summary, *(of_error(name, error) for name, error in failed.items())]
 
 
+@progress.phase("loading the project's code")
 def _outcomes(jobs: Sequence[Selected]) -> list[_Outcome]:
     with concurrent.futures.ThreadPoolExecutor(len(host.cores())) as pool:
         return list(pool.map(_load, map(_job, jobs)))

@@ -25,7 +25,7 @@ from fuzzfarm.targets.discovery.selection import Selected, select
 from fuzzfarm.targets.frontends.pytest.listing import Listing
 from fuzzfarm.targets.frontends.pytest.stored import test_of
 from fuzzfarm.targets.frontends.pytest.suite import DESELECTED
-from fuzzfarm.targets.support import user_cache
+from fuzzfarm.targets.support import progress, user_cache
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.inventory.roles import is_collected
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
@@ -153,6 +153,7 @@ def _listing(start: pathlib.Path, irrelevant: tuple[str, ...], digest: str) -> L
     return listing
 
 
+@progress.phase("asking pytest for the Hypothesis tests", LIMIT_S)
 def _collect(start: pathlib.Path, irrelevant: tuple[str, ...]) -> Listing:
     """Run pytest's collection in the sandbox. Raise FarmError if it gives no usable answer."""
     job = _Collection(_suite(), Environment(pathlib.Path(sys.executable), None))

@@ -39,6 +39,7 @@ from fuzzfarm.harness.runs.run_status import FAILED
 from fuzzfarm.targets.frontends.pyfunction.programs import outcomes
 from fuzzfarm.targets.frontends.pyfunction.programs.operators import COPIERS
 from fuzzfarm.targets.frontends.pyfunction.programs.program import COPY, Step
+from fuzzfarm.targets.support import progress
 from fuzzfarm.targets.support.errors import FarmError
 
 EXAMPLES, CANDIDATES = 3, 5
@@ -99,7 +100,9 @@ class Review:
             if isinstance(event, Evidence) and event.kind == Owed.STATEMENT:
                 continue  # only the statements of compared programs count
             if isinstance(event, RunFinished):
-                for job, last in self._ending(event, deaths):
+                with progress.phase("confirming the differences"):
+                    ending = [*self._ending(event, deaths)]
+                for job, last in ending:
                     yield envelope._replace(job=job, event=last)
             else:
                 yield envelope

@@ -34,6 +34,7 @@ from fuzzfarm.harness.runs.execution import execute, execute_elsewhere, interrup
 from fuzzfarm.harness.runs.run_status import FAILED, NOT_TESTED
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.frontends.pyfunction import package_names
+from fuzzfarm.targets.support import progress
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.inventory.project_files import Inventory
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
@@ -53,6 +54,7 @@ class Diff:
     warn: Callable[[str], None]
     began_s: float = dataclasses.field(default_factory=time.time)
 
+    @progress.phase("preparing both versions")
     def run(self, sinks: Sequence[Callable[[], Sink]]) -> int:
         """Compare the versions, send the events to the sinks, and return the exit code."""
         accepted, pairs = intentions.accepted(), self._pairs()

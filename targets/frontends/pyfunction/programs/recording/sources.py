@@ -9,7 +9,7 @@ import sys
 from typing import Any
 
 from fuzzfarm.targets.frontends.pyfunction import seeds
-from fuzzfarm.targets.frontends.pyfunction.programs.recording import stored
+from fuzzfarm.targets.frontends.pyfunction.programs.recording import selection, stored
 from fuzzfarm.targets.frontends.pyfunction.seeds import files
 from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
 from fuzzfarm.targets.support.inventory.roles import suggests_tests
@@ -35,7 +35,8 @@ def of(subject: Subject, version: str | None) -> tuple[str, dict[str, Any]] | No
     with_examples = [file for file in found.code if ">>>" in files.text_in(file)]
     paths = [*map(str, (*found.tests, *found.data, *found.documents, *with_examples))]
     paths += map(str, sorted(pathlib.Path(__file__).parent.glob("*.py")))
-    key = (stored.FORMAT, settings.own, version, settings.record_seconds, seeds.state_of(paths))
+    state = seeds.state_of(paths), [*selection.options(pathlib.Path(root))]
+    key = (stored.FORMAT, settings.own, version, settings.record_seconds, state)
     task = {
         "seconds": settings.record_seconds,
         "tests": [*map(str, found.tests)],

@@ -15,7 +15,7 @@ import unittest
 from collections.abc import Callable, Generator, Iterator, Sequence
 from typing import Any, Final
 
-from fuzzfarm.targets.frontends.pyfunction.programs.recording import load_errors, stored
+from fuzzfarm.targets.frontends.pyfunction.programs.recording import load_errors, selection, stored
 from fuzzfarm.targets.frontends.pyfunction.programs.recording.time_limit import Overdue, limited
 from fuzzfarm.targets.frontends.pyfunction.programs.recording.wrappers import Recorder
 from fuzzfarm.targets.frontends.pyfunction.seeds.files import text_in
@@ -142,11 +142,7 @@ class Suite:
         self, pytest: Any, files: Sequence[pathlib.Path], root: pathlib.Path
     ) -> BaseException | None:
         """Run the tests, and return the error that ends pytest before the first one, if any."""
-        options = [*_OPTIONS, f"--rootdir={root}"]
-        names = ("pyproject.toml", "pytest.ini", "tox.ini", "setup.cfg")
-        configuration = "".join(text_in(root / name) for name in names)
-        if mode := re.search(r"--import-mode\W+(importlib|append)", configuration):
-            options.append(f"--import-mode={mode[1]}")
+        options = [*_OPTIONS, f"--rootdir={root}", *selection.options(root)]
         fatal: list[BaseException] = []
         plugins = [self._plugin(pytest), self._error_plugin(pytest, root, fatal)]
         try:
@@ -196,7 +192,9 @@ class Suite:
             has_passed = True
 
             @pytest.hookimpl(tryfirst=True)  # type: ignore[untyped-decorator]
-            def pytest_collection(self) -> None:
+            def pytest_collection(self, session: Any) -> None:
+                with contextlib.suppress(Exception):  # before pytest 7, the hook has other names
+                    selection.remove_ignored(session)
                 suite._install()
                 recorder.is_paused = False  # tables of test cases often hold objects
 

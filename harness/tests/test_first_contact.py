@@ -1,4 +1,4 @@
-"""A command reports what it is doing, how long it prepared, and what it had no time for."""
+"""A first command follows the project, and reports what it is doing and what it leaves out."""
 
 import json
 import re
@@ -41,6 +41,22 @@ def test_a_slow_preparation_is_shown_while_it_lasts(tmp_path):
     assert "the preparation took" in finish(process, time.monotonic()).stdout
     assert was_shown
     assert farm.said("RunStarted")[0]["prepared_s"] > 0
+
+
+def test_a_recording_keeps_to_the_tests_that_the_project_selects(tmp_path):
+    test = "import pytest, shop\n@pytest.mark.{0}\ndef test_{0}():\n    shop.price({1})\n".format
+    files = {
+        **SHOP,
+        "pytest.ini": "[pytest]\naddopts = --unknown -m 'not live' --ignore tests/old\n",
+        "tests/conftest.py": "collect_ignore = ['test_future.py']",
+        "tests/test_shop.py": test("usual", 7001) + test("live", 7002),
+        "tests/old/test_old.py": test("old", 7003),
+        "tests/test_future.py": test("future", 7004),
+    }
+    farm = Farm(tmp_path / "home", repository(tmp_path / "project", files))
+    assert farm.fuzz("run", "shop", "--executions", "5", "--jobs", "1").code == 0
+    (recording,) = farm.home.glob("recordings/*.jsonl")
+    assert re.findall(r"\[(700\d)\]", recording.read_text()) == ["7001"]
 
 
 def test_what_a_command_leaves_out_is_named(tmp_path):
