@@ -63,15 +63,29 @@ def count_branches(code: types.CodeType) -> int:
 
     atheris counts the start, each target of a jump, and the instruction after a conditional jump.
     """
+    instructions, jumps, starts = code.co_code, _jumps(), {0}
+    operations, arguments = instructions[::2], instructions[1::2]
+    for index in itertools.compress(itertools.count(), map(jumps.__contains__, operations)):
+        size, direction, is_conditional = jumps[operations[index]]
+        first = index
+        while operations[first - 1] == dis.EXTENDED_ARG:
+            first -= 1
+        starts.add(index + size + direction * int.from_bytes(arguments[first : index + 1]))
+        if is_conditional:
+            starts.add(index + size)
+    return len(starts)
+
+
+@functools.cache
+def _jumps() -> dict[int, tuple[int, int, bool]]:
+    """Return each jump's size in code units, its direction, and whether it is conditional."""
     from atheris.version_dependent import CONDITIONAL_JUMPS, cache_count
 
-    instructions: Any = code.co_code  # `findlabels` takes bytes, unlike its type stub
-    starts = {0, *dis.findlabels(instructions)}
-    for offset in range(0, len(instructions), 2):
-        name = dis.opname[instructions[offset]]
-        if name in CONDITIONAL_JUMPS:
-            starts.add(offset + 2 + 2 * cache_count(name))
-    return len(starts)
+    return {
+        number: (1 + cache_count(name), -1 if "BACKWARD" in name else 1, name in CONDITIONAL_JUMPS)
+        for name, number in dis.opmap.items()
+        if number in dis.hasjrel and number < 256  # higher opcodes exist only inside the compiler
+    }
 
 
 @functools.cache

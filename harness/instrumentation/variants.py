@@ -39,6 +39,8 @@ from fuzzfarm.targets.support.unpatched import unpatched
 UNPATCHABLE: Final = "the farm cannot rewrite such code, so it runs without coverage"
 SLOW_CALLS: Final = 20
 """The number of calls of a stub that take about as long as a search for its function objects."""
+SMALL_MODULES: Final = 5
+"""The number of modules for which that holds. A search reads all objects of a larger subject."""
 MAX_ATTEMPTS: Final = 3
 """The number of times that instrumenting a function may run out of memory."""
 Rewrite = Callable[[bytes, str], ast.Module]
@@ -144,7 +146,7 @@ class Function:
         self.holders: list[types.FunctionType] = []
         """The function objects that are known to have been created from the stub."""
         self._index = index
-        self._stub_calls = self._attempts = self._branches = 0
+        self._stub_calls = self._searches = self._attempts = self._branches = 0
         self._edited: dict[Hashable, Function] = {}
         """The function for each edited copy of the stub, by its edits."""
 
@@ -189,7 +191,9 @@ class Function:
                 return self.plain
         self._stub_calls += 1
         # The search is repeated seldom, because the subject may keep making new copies.
-        if self._stub_calls in (SLOW_CALLS, SLOW_CALLS**3):
+        due = SLOW_CALLS ** (1 + 2 * self._searches) * (1 + len(sources) // SMALL_MODULES)
+        if self._stub_calls >= due:
+            self._searches += 1
             self.find_holders()
         self._replace_stubs()
         return self.code or self.plain

@@ -142,8 +142,11 @@ class Package:
         }
         importers: dict[pathlib.Path, str] = {}
         library = [name for name in self.modules if name not in others]
+        last_names = {name.rpartition(".")[2] for name in others}
         for importer in library:
             signs = self.signs(self.modules[importer])
+            if not signs.may_import(last_names):
+                continue
             for imported in sorted({*signs.imports, *signs.lazy_imports}):
                 for name in with_parents(imported):
                     if name in others:

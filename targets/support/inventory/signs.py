@@ -8,6 +8,7 @@ import pathlib
 import re
 import warnings
 from collections.abc import Iterator, Sequence
+from collections.abc import Set as AbstractSet
 from typing import Final
 
 from fuzzfarm.targets.support.source.imports import origin_of
@@ -27,6 +28,7 @@ _IMPORT: Final = re.compile(
     r"(?m)(?:^|[:;])[ \t]*((?:from [\w. ]+ )?import[ (]"
     r"(?:(?<=\()[^)]*\)| *\([^)]*\)|(?:.*\\\n)*.*))"
 )
+_IMPORTED: Final = re.compile(r"import\b(?: *\([^)]*\)|(?:.*\\\n)*.*)")
 _DOTTED_TEXT: Final = re.compile(r"""["'](\w*(?:\.\w+)+)(?::[\w.]+)?["']""")
 _TEST_FUNCTION: Final = re.compile(r"(?m)^\s*(?:async )?def (?:test|assert)\w*\(((?:self)?\))?")
 _MAIN_GUARD: Final = re.compile(r"""(?m)^if .*__name__.*__main__""")
@@ -67,6 +69,17 @@ class Signs:
                 origin = origin_of(node, self._module, is_package=self._file.stem == "__init__")
                 names.update((origin, *(f"{origin}.{alias.name}" for alias in node.names)))
         return frozenset(names)
+
+    def may_import(self, words: AbstractSet[str]) -> bool:
+        """Return whether an import may have one of these words. This is faster than `imports`."""
+        text = self.text
+        statements = (
+            text[text.rfind("\n", 0, found.start()) + 1 : found.end()]
+            for found in _IMPORTED.finditer(text)
+        )
+        # A relative import also loads the packages around this module.
+        names = " ".join((self._module, *statements, *self.lazy_imports))
+        return not words.isdisjoint(re.findall(r"\w+", names))
 
     @property
     def lazy_imports(self) -> Iterator[str]:
