@@ -19,6 +19,7 @@ MOST_MODULES: Final = 400
 """The number of a package's public modules that one job imports."""
 AMONG_TESTS: Final = Entry(Role.TEST, "it is in a folder of tests")
 PRIVATE: Final = Entry(Role.INTERNAL, "its name is private")
+MIGRATION: Final = Entry(Role.SCRIPT, "it migrates a database")
 BY_FORMAT: Final = {
     Kind.ALL: Entry(Role.BUILD, "it holds settings or compiled code"),
     Kind.NOTHING: Entry(Role.DOCUMENT, "only people and tools read it"),
@@ -99,6 +100,8 @@ class Package:
             return AMONG_TESTS
         if names and roles.names_tests(file.name) and signs.has_tests:
             return Entry(Role.TEST, "it defines tests")
+        if signs.is_migration:
+            return MIGRATION
         if "__main__" in names or not all(name.isidentifier() for name in names):
             return Entry(Role.SCRIPT, "it is not meant to be imported")
         if any(name.startswith("_") for name in names):
@@ -119,6 +122,13 @@ class Package:
         folders = file.relative_to(self.location).parents[:-1]
         named = (self.location / folder for folder in folders if roles.names_tests(folder.name))
         return any(map(self.holds_tests, named))
+
+    @property
+    def has_only_migrations(self) -> bool:
+        """Whether it is a folder of migrations, without any other code."""
+        signs = (self.signs(file) for file in _sources(self.location))
+        answers = (module.is_migration for module in signs if module.text.strip())
+        return next(answers, False) and all(answers)
 
     def holds_tests(self, folder: pathlib.Path) -> bool:
         """Return whether a folder that is named like tests, or a single file, has any."""

@@ -13,6 +13,7 @@ from fuzzfarm.targets.support.inventory import declarations, roles
 from fuzzfarm.targets.support.inventory.file_kinds import kind_of
 from fuzzfarm.targets.support.inventory.package_files import (
     BY_FORMAT,
+    MIGRATION,
     PRIVATE,
     Package,
 )
@@ -191,7 +192,7 @@ def _top_level_entry(
         return _UNUSED
     if top.is_file() and package.signs(top).starts_on_import:
         return Entry(Role.SCRIPT, "importing it runs a program")
-    return _OWN
+    return MIGRATION if package.has_only_migrations else _OWN
 
 
 def _is_code(path: pathlib.Path) -> bool:

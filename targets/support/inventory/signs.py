@@ -31,6 +31,8 @@ _IMPORT: Final = re.compile(
 _IMPORTED: Final = re.compile(r"import\b(?: *\([^)]*\)|(?:.*\\\n)*.*)")
 _DOTTED_TEXT: Final = re.compile(r"""["'](\w*(?:\.\w+)+)(?::[\w.]+)?["']""")
 _TEST_FUNCTION: Final = re.compile(r"(?m)^\s*(?:async )?def (?:test|assert)\w*\(((?:self)?\))?")
+_ALEMBIC_REVISION: Final = re.compile(r"(?m)^down_revision\b.*=")
+_DJANGO_MIGRATION: Final = re.compile(r"(?m)^class Migration\(\s*[\w.]*Migration\b")
 _MAIN_GUARD: Final = re.compile(r"""(?m)^if .*__name__.*__main__""")
 
 
@@ -108,6 +110,17 @@ class Signs:
         # A statistical test is a function of its samples, and asserts nothing.
         without_parameters = _TEST_FUNCTION.findall(self.text)
         return any(without_parameters) or (bool(without_parameters) and "assert" in self.text)
+
+    @property
+    def is_migration(self) -> bool:
+        """Whether it is a file that Alembic or Django loads to migrate a database."""
+        text = self.text
+        if "down_revision" in text and _ALEMBIC_REVISION.search(text):
+            return "\ndef upgrade" in text
+        if "class Migration(" in text and _DJANGO_MIGRATION.search(text):
+            return self.uses(frozenset(("django",)))
+        is_environment = ".run_migrations(" in text and "alembic.context" in self.imports
+        return is_environment and self.acts_on_import
 
     @property
     def parses_arguments(self) -> bool:
