@@ -23,6 +23,7 @@ from fuzzfarm.harness.instrumentation.patch_cache import Hooks
 from fuzzfarm.harness.instrumentation.variants import Rewrite, Source, sources
 from fuzzfarm.targets.support.effort import clock
 from fuzzfarm.targets.support.inventory.package_files import is_test
+from fuzzfarm.targets.support.processes.handlers import is_nested
 
 CHANGED: Final = (
     "a plugin or an import hook loaded such code before the farm did, and changed it; "
@@ -144,10 +145,13 @@ def _instrument(source: Source, hooks: Hooks, functions: list[Any]) -> list[str]
 def unobserved(handler: Handler) -> Handler:
     """Return a signal handler whose use of the standard library leaves no coverage.
 
-    Handlers run in the middle of an execution, at moments that depend on a clock.
+    Handlers run in the middle of an execution, at moments that depend on a clock. A signal is
+    dropped while its own handler runs.
     """
 
     def handle(number: int, frame: types.FrameType | None) -> None:
+        if is_nested(HANDLER, number, frame):
+            return
         current = [function.__code__ for function, _ in _shared]
         for function, plain in _shared:
             function.__code__ = plain

@@ -14,6 +14,7 @@ from types import FrameType
 from typing import Final
 
 from fuzzfarm.targets.support.moved import original_name
+from fuzzfarm.targets.support.processes.handlers import is_nested
 from fuzzfarm.targets.toolkit import resource
 
 Run = Callable[[bytes], object]
@@ -145,7 +146,8 @@ def _ringing(handler: Callable[[int, FrameType | None], None], every_s: float) -
     armed = True
 
     def ring(number: int, frame: FrameType | None) -> None:
-        if armed:  # a late signal must not interrupt the code after the context
+        # A late signal must not interrupt the code after the context.
+        if armed and not is_nested(ring.__code__, number, frame):
             handler(number, frame)
 
     before = signal.signal(signal.SIGPROF, ring)

@@ -110,12 +110,6 @@ class AtherisWorker:
     def _strategies(self, seeds: list[bytes]) -> list[Strategy]:
         return strategies_of(self._search, self._settings.setup(self._search, seeds))
 
-    def _api(self) -> dict[str, Any] | None:
-        return None
-
-    def _uncalled(self) -> str | None:
-        return None
-
     def _backlog(self) -> Backlog:
         return Backlog(self._spec, self._channel, self._loaded.check.max_size_bytes)
 
@@ -239,7 +233,11 @@ class AtherisWorker:
         self._has_ticked, now_s = True, time.monotonic()
         if now_s - self._reported_s >= REPORT_S and not self._channel.busy:
             self._reported_s = now_s
-            self.report()
+            self._report_on_tick()
+
+    def _report_on_tick(self) -> None:
+        """Report from a timer's handler, whose work must not grow with the subject."""
+        self.report()
 
     def _stop(self, number: int, frame: object) -> None:
         """Handle the supervisor's request to stop."""
@@ -247,6 +245,9 @@ class AtherisWorker:
 
     def _leave(self, _number: int, _frame: object) -> None:
         """Send the statistics and the pending verdicts, and exit immediately."""
+        # Another handler could raise an exception here, after which the search would continue.
+        for number in (signal.SIGTERM, signal.SIGALRM, signal.SIGVTALRM, signal.SIGUSR1):
+            signal.signal(number, lambda *_: None)
         if not self._channel.busy:
             self._send_coverage(SEARCH if self._scheduler else IMPORTED)
             self.report()
@@ -256,6 +257,11 @@ class AtherisWorker:
 
     def report(self) -> None:
         """Send the statistics of this process to the supervisor."""
+        self._send_progress()
+
+    def _send_progress(
+        self, api: dict[str, Any] | None = None, uncalled: str | None = None
+    ) -> None:
         notes = (remarks.describe(), self._intake.note if self._intake else "")
         turns = self._scheduler.turns if self._scheduler else ()
         accounts = [*(turn.account for turn in turns), *effort.measurements.values()]
@@ -274,8 +280,8 @@ class AtherisWorker:
             untested=remarks.untested_counts(),
             rejections=remarks.rejection_counts(),
             strategies={it.name: it.totals() for it in accounts if it.executions},
-            api=self._api(),
-            uncalled=self._uncalled(),
+            api=api,
+            uncalled=uncalled,
         )
         self._channel.send(progress)
 

@@ -7,9 +7,10 @@ import os
 import pathlib
 import random
 import signal
+import time
 import traceback
 from collections.abc import Callable
-from typing import Any
+from typing import Any, Final
 
 from fuzzfarm.harness.engines.atheris.corpus_intake import files_in
 from fuzzfarm.harness.engines.atheris.worker import AtherisWorker
@@ -19,7 +20,7 @@ from fuzzfarm.harness.engines.programs.search.rests import Rests
 from fuzzfarm.harness.engines.programs.search.session import Session
 from fuzzfarm.harness.engines.programs.search.strategies import CallSearch
 from fuzzfarm.harness.failures.failure import Hang
-from fuzzfarm.harness.instrumentation import variants
+from fuzzfarm.harness.instrumentation import late_imports, variants
 from fuzzfarm.harness.protocol.messages import InternalError, Over
 from fuzzfarm.harness.search.loop import Outcome, Subject
 from fuzzfarm.harness.search.scheduler import Strategy
@@ -30,6 +31,9 @@ from fuzzfarm.targets.frontends.pyfunction.programs.recording import stored
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.doubts import HEAD
 from fuzzfarm.targets.toolkit.generation.fields import Field
+
+REPORT_SHARE: Final = 0.02
+"""The largest share of the CPU time for the reports that list the callables."""
 
 
 class ProgramsWorker(AtherisWorker):
@@ -55,6 +59,9 @@ class ProgramsWorker(AtherisWorker):
         if self._rests:
             self._search.guard(self._rests.guarded)
         confinement.also_on_block(session.blocked)
+        self._uncalled: str | None = None
+        self._is_report_due, self._next_report_s = False, 0.0
+        self._branches()  # the first count is too slow for the handler of SIGTERM
 
     def _narrow_to(self, witnesses: list[bytes]) -> None:
         """Make the callables that these programs use the only targets."""
@@ -90,6 +97,8 @@ class ProgramsWorker(AtherisWorker):
         subject = super()._subject()
 
         def execute(data: bytes) -> Outcome | None:
+            if self._is_report_due:
+                self._report_between_programs()
             if len(data) > subject.max_size:
                 return Outcome.IGNORED
             return subject.execute(data)
@@ -140,10 +149,22 @@ class ProgramsWorker(AtherisWorker):
     def report(self) -> None:
         """Send the statistics of this process, and the new evidence on modules."""
         self._evidence.update()
-        super().report()
+        self._uncalled = self._evidence.uncalled()
+        self._send_progress(self._api(), self._uncalled)
 
-    def _uncalled(self) -> str | None:
-        return self._evidence.uncalled()
+    def _report_on_tick(self) -> None:
+        self._is_report_due = time.process_time() >= self._next_report_s
+        self._send_progress(uncalled=self._uncalled)
+
+    def _report_between_programs(self) -> None:
+        began_s = time.process_time()
+        with late_imports.uncounted():  # the subject may be a module that a report uses
+            self.report()
+        self._next_report_s = began_s + (time.process_time() - began_s) / REPORT_SHARE
+        self._is_report_due = False
+
+    def _branches(self) -> int:
+        return variants.total_branches() if self._calls.settings.is_package else 0
 
     def _api(self) -> dict[str, Any] | None:
         if self._calls.is_single:
@@ -158,7 +179,7 @@ class ProgramsWorker(AtherisWorker):
             "unreached": sorted(self._public - reached - left_out.keys()),
             "left_out": [{"name": name, "reason": left_out[name]} for name in sorted(left_out)],
             "reached": len(reached - left_out.keys()),
-            "branches": variants.total_branches() if self._calls.settings.is_package else 0,
+            "branches": self._branches(),
             "recorded": knowledge.recorded,
             "properties": sorted(self._session.properties.learned),
         }
