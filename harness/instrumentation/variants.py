@@ -10,7 +10,9 @@ from __future__ import annotations
 
 import ast
 import contextlib
+import functools
 import gc
+import inspect
 import itertools
 import os
 import pathlib
@@ -41,6 +43,17 @@ SLOW_CALLS: Final = 20
 """The number of calls of a stub that take about as long as a search for its function objects."""
 SMALL_MODULES: Final = 5
 """The number of modules for which that holds. A search reads all objects of a larger subject."""
+LARGE_MODULES: Final = 30
+"""The number of modules from which on it takes seconds to patch what their import calls."""
+MOST_DECORATORS: Final = 5
+_WRAPPED_IN: Final[dict[type, str]] = {
+    types.FunctionType: "__wrapped__",
+    classmethod: "__func__",
+    staticmethod: "__func__",
+    property: "fget",
+}
+_RESUMABLE: Final = inspect.CO_GENERATOR | inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR
+_COMPREHENSIONS: Final = ("<listcomp>", "<setcomp>", "<dictcomp>", "<genexpr>")
 MAX_ATTEMPTS: Final = 3
 """The number of times that instrumenting a function may run out of memory."""
 Rewrite = Callable[[bytes, str], ast.Module]
@@ -183,20 +196,53 @@ class Function:
         """Return the code for a call of the stub, and spare later calls that detour."""
         if first_calls.is_suspended():
             return self.plain
+        self._stub_calls += 1
+        # The search is repeated seldom, because the subject may keep making new copies.
+        due = SLOW_CALLS ** (1 + 2 * self._searches) * (1 + len(sources) // SMALL_MODULES)
+        if self._stub_calls == SLOW_CALLS:
+            self.add_holders([*self._holders_by_name()])
         if self.code is None:
+            is_large_import = _imports and len(sources) > LARGE_MODULES
+            if is_large_import and self._stub_calls < due and not self._outlives_call:
+                self._lend_plain_code()
+                return self.plain
             try:
                 first_calls.run(self.instrument, may_run_subject=uses_standard_library())
             except MemoryError:  # the subject has used up the memory limit
                 self._give_up_if_repeated()
                 return self.plain
-        self._stub_calls += 1
-        # The search is repeated seldom, because the subject may keep making new copies.
-        due = SLOW_CALLS ** (1 + 2 * self._searches) * (1 + len(sources) // SMALL_MODULES)
         if self._stub_calls >= due:
             self._searches += 1
             self.find_holders()
         self._replace_stubs()
         return self.code or self.plain
+
+    def _holders_by_name(self) -> Iterator[types.FunctionType]:
+        """Yield the function object with the stub, if its module has it under its own name."""
+        found: Any = sys.modules.get(self.source.name)
+        for name in self.plain.co_qualname.split("."):
+            # `getattr` could run the code under test.
+            is_namespace = type(found) is types.ModuleType or issubclass(type(found), type)
+            found = vars(found).get(name) if is_namespace else None
+        for _ in range(MOST_DECORATORS):
+            if type(found) is types.FunctionType and found.__code__ is self.stub:
+                yield found
+            if type(found) in _WRAPPED_IN:
+                found = getattr(found, _WRAPPED_IN[type(found)], None)
+
+    def _lend_plain_code(self) -> None:
+        """Spare the rest of an `importing` block the detour through the stub."""
+        for function in self.holders:
+            if function.__code__ is self.stub:
+                function.__code__ = self.plain
+                _imports[-1].append((function, self))
+
+    @functools.cached_property
+    def _outlives_call(self) -> bool:
+        """Whether some of the code may run after the call, as a closure or a generator does."""
+        _, *inner = self.plain_codes()
+        has_closure = any(code.co_name not in _COMPREHENSIONS for code in inner)
+        return has_closure or bool(self.plain.co_flags & _RESUMABLE)
 
     def _give_up_if_repeated(self) -> None:
         self._attempts += 1
@@ -299,6 +345,20 @@ sources: Final[dict[str, Source]] = {}
 """The subject's modules that this process has loaded, by name."""
 instrumented: Final[list[Function]] = []
 """The functions that have been instrumented, in that order."""
+_imports: Final[list[list[tuple[types.FunctionType, Function]]]] = []
+"""For each active `importing` block, the function objects that have their plain code meanwhile."""
+
+
+@contextlib.contextmanager
+def importing() -> Iterator[None]:
+    """Leave the functions that a large subject calls in this block to their next call."""
+    _imports.append([])
+    try:
+        yield
+    finally:
+        for holder, function in _imports.pop():
+            if holder.__code__ is function.plain:
+                holder.__code__ = function.code or function.stub or function.plain
 
 
 def find_holders() -> None:

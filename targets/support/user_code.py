@@ -73,6 +73,17 @@ def corpus_name(readable: str, identity: str) -> str:
     return f"{shown}-{hashlib.sha256(os.fsencode(identity)).hexdigest()[:6]}"
 
 
+def top_level_names(distribution: str) -> set[str]:
+    """Return the names for which `distribution_of` may return an installed distribution."""
+    import importlib.metadata
+
+    names = {re.sub(r"\W", "_", spelling) for spelling in (distribution, distribution.lower())}
+    for found in importlib.metadata.distributions(name=distribution):
+        listed = "\n".join(found.read_text(file) or "" for file in ("top_level.txt", "RECORD"))
+        names.update(re.findall(r"(?m)^\w+", listed))
+    return names
+
+
 @functools.cache
 def distribution_of(module: str) -> str | None:
     """Return the name of the installed distribution that provides a top-level module, if any.

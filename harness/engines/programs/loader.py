@@ -7,6 +7,7 @@ import functools
 from typing import Any, cast
 
 from fuzzfarm.harness.engines.programs import failed_imports, stored_signatures
+from fuzzfarm.harness.instrumentation import variants
 from fuzzfarm.harness.workers import confinement, stored_values
 from fuzzfarm.harness.workers.loading import Loaded, LoadRequest
 from fuzzfarm.targets.frontends.pyfunction.programs import texts
@@ -18,7 +19,8 @@ from fuzzfarm.targets.toolkit.references import load
 def load_programs(loaded: Loaded, request: LoadRequest) -> Loaded:
     """Add the check. Raise FarmError if the code under test cannot be imported."""
     check = cast("Programs", loaded.check)
-    calls = load(check.check, request.where)(loaded.adapter)
+    with variants.importing():
+        calls = load(check.check, request.where)(loaded.adapter)
 
     @functools.cache
     def former() -> Loaded:

@@ -299,3 +299,22 @@ def test_the_string_tests_of_a_method_are_reported_from_its_first_call(tmp_path)
     finally:
         string_hooks.answer()
     assert asked == [("--", "text")]
+
+
+def test_a_large_import_neither_searches_the_heap_nor_patches_what_only_it_calls(monkeypatch):
+    text = """
+        def twice(number): return 2 * number
+        def adder(step): return lambda number: number + step
+        TABLE = [adder(twice(number)) for number in range(1000)]
+    """
+    module, path = types.ModuleType("subject"), f"/nowhere/first{next(numbers)}.py"
+    source = variants.Source("subject", path, compile(textwrap.dedent(text), path, "exec"))
+    monkeypatch.setitem(sys.modules, "subject", module)
+    monkeypatch.setattr("gc.get_referrers", lambda _: pytest.fail("the heap was searched"))
+    variants.sources.update({f"part{number}": source for number in range(50)})
+    with variants.importing():
+        exec(source.instrument(HOOKS), vars(module))
+    twice, adder = source.functions
+    assert (twice.code, module.adder.__code__) == (None, adder.code)
+    assert module.twice(2) == 4
+    assert module.twice.__code__ is twice.code

@@ -26,6 +26,7 @@ from fuzzfarm.targets.frontends.pyfunction.settings import (
 )
 from fuzzfarm.targets.support import user_code
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.inventory.package_files import Package
 from fuzzfarm.targets.support.inventory.project_files import Inventory
 from fuzzfarm.targets.support.source import locating
 from fuzzfarm.targets.toolkit import formats, injection
@@ -144,15 +145,24 @@ def _own_modules(
                 (*own, *([locating.package_of(found.module.name, search)] if found else []))
             )
         )
+    distribution = user_code.distribution_of(name.module.partition(".")[0])
+    if not distribution or _imports_no_sibling(module, distribution):
+        return tuple(own)  # following each export would parse most of a large package
     exported = filter(
         None, (sources.lookup(module, it) for it in sorted(sources.names(module) or ()))
     )
     homes = {locating.package_of(it.module.name, search) for it in exported}
-    distribution = user_code.distribution_of(name.module.partition(".")[0])
-    own += sorted(
-        it for it in homes if distribution and user_code.distribution_of(it) == distribution
-    )
+    own += sorted(it for it in homes if user_code.distribution_of(it) == distribution)
     return tuple(dict.fromkeys(own))
+
+
+def _imports_no_sibling(module: locating.Module, distribution: str) -> bool:
+    """Return whether a top-level package evidently imports nothing else of its distribution."""
+    if "." in module.name or module.file is None or module.file.stem != "__init__":
+        return False
+    siblings = user_code.top_level_names(distribution) - {module.name}
+    package = Package(module.name, module.file.parent)
+    return not any(package.signs(file).may_import(siblings) for file in package.modules.values())
 
 
 def _wrapped(

@@ -152,7 +152,9 @@ class Package:
         }
         importers: dict[pathlib.Path, str] = {}
         library = [name for name in self.modules if name not in others]
-        last_names = {name.rpartition(".")[2] for name in others}
+        # Importing a module also imports its packages, so the outermost names are enough.
+        outermost = (name for name in others if name.rpartition(".")[0] not in others)
+        last_names = {name.rpartition(".")[2] for name in outermost}
         for importer in library:
             signs = self.signs(self.modules[importer])
             if not signs.may_import(last_names):

@@ -148,6 +148,8 @@ class LocalValues:
         return found
 
     def _origin(self, text: str) -> str:
+        if not self._values:  # without a local file, the whole project would be searched in vain
+            return ""
         if len(set(text)) <= 3 or is_common(text) or self.public.has(text):
             return ""
         if any(text in allowed for allowed in self._allowed):

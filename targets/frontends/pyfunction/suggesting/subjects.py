@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import ast
 import dataclasses
+import functools
 import pathlib
 import re
 from collections.abc import Callable, Iterator, Sequence
@@ -156,10 +157,11 @@ def _definitions(tree: ast.Module) -> Iterator[_Clues]:
         elif isinstance(node, ast.Assign | ast.AnnAssign):
             names = (it for it in ast.walk(node) if isinstance(it, ast.Name))
             statements |= {it.id: node for it in names if isinstance(it.ctx, ast.Store)}
+    walk = functools.cache(lambda statement: [*ast.walk(statement)])
     for name, node in statements.items():
         if not isinstance(node, _Definition) or name.startswith("_") or _WRITES_FRAMES.search(name):
             continue
-        nodes = list(_reached(node, statements))
+        nodes = list(_reached(node, statements, walk))
         methods = {it.name: it for it in node.body if isinstance(it, _Function)}
         function = methods.get("feed") if isinstance(node, ast.ClassDef) else node
         arguments, required = [], 0
@@ -179,11 +181,13 @@ def _definitions(tree: ast.Module) -> Iterator[_Clues]:
         )
 
 
-def _reached(start: ast.stmt, statements: dict[str, ast.stmt]) -> Iterator[ast.AST]:
+def _reached(
+    start: ast.stmt, statements: dict[str, ast.stmt], walk: Callable[[ast.stmt], list[ast.AST]]
+) -> Iterator[ast.AST]:
     """Yield the nodes of a statement, and of the module's statements that it refers to."""
     pending = [start]
     for statement in pending:
-        for node in ast.walk(statement):
+        for node in walk(statement):
             yield node
             used = statements.get(node.id) if isinstance(node, ast.Name) else None
             if used is not None and used not in pending:
