@@ -206,3 +206,16 @@ def test_a_known_hang_is_recognized_on_another_call_path(watch_in: WatchIn) -> N
     with pytest.raises(Hang, match="burn"):
         watched.execute(lambda: nested(3))
     assert watched.watch.slowest_s < 1
+
+
+def test_a_tick_during_the_previous_one_is_dropped(watch_in: WatchIn, monkeypatch) -> None:
+    def tick(watched: Watched) -> None:
+        watched.ticks += 1
+        signal.raise_signal(signal.SIGVTALRM)
+
+    monkeypatch.setattr(Watched, "tick", tick)
+    watched = watch_in(PATIENCE_S)
+    signal.setitimer(signal.ITIMER_VIRTUAL, 0)
+    watched.ticks = 0
+    signal.raise_signal(signal.SIGVTALRM)
+    assert watched.ticks == 1

@@ -130,3 +130,20 @@ def test_list_shows_all_parts_and_the_role_of_each_file(tmp_path):
     parts = json.loads(farm.fuzz("list", "--json").stdout)["project"]
     assert [part["kind"] for part in parts] == ["tests", "package", "application"]
     assert "public    lab/web.py: users of lab can import it" in farm.fuzz("list", "--files").stdout
+
+
+def test_a_migration_is_recognized_by_its_content(tmp_path):
+    revision = "revision = 'a1'\ndown_revision: str | None = None\ndef upgrade(): ...\n"
+    migrations = {
+        "shop/db/steps/add_users.py": revision,
+        "shop/db/env.py": "from alembic import context\ncontext.run_migrations()\n",
+        "shop/schema/first.py": "from django.db import migrations\n"
+        "class Migration(migrations.Migration): ...\n",
+        "history/first.py": revision,
+    }
+    others = {"shop/migrations.py": "def upgrade(settings): ...\nclass Migration(dict): ...\n"}
+    packages = {"shop/__init__.py": PLAIN, "history/__init__.py": ""}
+    inventory = Inventory(write(tmp_path, migrations | others | packages))
+    assert {inventory.entry(tmp_path / name).role for name in migrations} == {"script"}
+    assert inventory.entry(tmp_path / "shop/migrations.py").role == "public"
+    assert [package.name for package in inventory.public_packages] == ["shop"]
