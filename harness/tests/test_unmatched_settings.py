@@ -43,7 +43,7 @@ def skipped(**settings: Any) -> str:
     given = FunctionSettings(module="stall", own=["stall"], settings_folder=".", **settings)
     calls = Prepared(given).calls
     calls.skipped.check_settings()
-    names = filter(calls.skipped.covers, calls.api.members)
+    names = filter(calls.skipped.covers, {*calls.api.members, *calls.api.method_names()})
     return " ".join(sorted(name.partition(":")[2] for name in names))
 
 

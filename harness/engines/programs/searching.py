@@ -15,6 +15,8 @@ from typing import Any, Final
 from fuzzfarm.harness.engines.atheris.corpus_intake import files_in
 from fuzzfarm.harness.engines.atheris.worker import AtherisWorker
 from fuzzfarm.harness.engines.programs.evidence import CallEvidence
+from fuzzfarm.harness.engines.programs.model import mixins
+from fuzzfarm.harness.engines.programs.model.extension_points import functions_in
 from fuzzfarm.harness.engines.programs.search.interruptions import Interrupted
 from fuzzfarm.harness.engines.programs.search.rests import Rests
 from fuzzfarm.harness.engines.programs.search.session import Session
@@ -67,7 +69,11 @@ class ProgramsWorker(AtherisWorker):
         """Make the callables that these programs use the only targets."""
         programs = filter(None, map(loads, witnesses))
         names = {step.name for program in programs for step in program.steps}
-        if used := [member for member in self._calls.targets if member.name in names]:
+        members = self._calls.targets
+        if self._calls.settings.is_package:  # a step may name a class that inherits its method
+            keys = (key for name in sorted(names) for key in (name, f"{name}="))
+            members = filter(None, map(self._calls.api.member, keys))
+        if used := [member for member in members if member.name in names]:
             self._calls.targets = used
 
     def _new_session(self, context: WorkerContext, rng: random.Random) -> Session:
@@ -111,6 +117,12 @@ class ProgramsWorker(AtherisWorker):
     def _strategies(self, seeds: list[bytes]) -> list[Strategy]:
         strategies = self._programs.strategies(self._settings.setup(self._search, seeds))
         if self._nearness:
+            # An inherited method may reach the change only through the override in one subclass.
+            self._session.knowledge.near_classes = [
+                kind
+                for kind in (member.function for member in self._calls.targets)
+                if isinstance(kind, type) and any(map(self._nearness.is_near, functions_in(kind)))
+            ]
             return strategies + self._programs.near(self._nearness)
         return strategies
 
@@ -124,6 +136,8 @@ class ProgramsWorker(AtherisWorker):
         recording = stored.Recording()
         if file.is_file():
             recording = stored.parse(file.read_bytes().split(b"\n"))
+        if self._calls.settings.is_package:
+            mixins.leave_out(self._session.knowledge, (call.program for call in recording.calls))
         self._learn(recording)
         free = self._executor.count()
         free += super()._run_first(seeds)
@@ -166,12 +180,23 @@ class ProgramsWorker(AtherisWorker):
     def _branches(self) -> int:
         return variants.total_branches() if self._calls.settings.is_package else 0
 
+    def _is_repeated(self, name: str) -> bool:
+        """Return whether a method is also left out in the class for which it is listed."""
+        knowledge = self._session.knowledge
+        listed = knowledge.target_key(name)
+        return listed != name and listed in knowledge.left_out
+
     def _api(self) -> dict[str, Any] | None:
         if self._calls.is_single:
             return None
         knowledge = self._session.knowledge
-        reached = {target.member.name for target in knowledge.targets if target.is_reached}
-        left_out = dict(knowledge.left_out)
+        keys = (known.member.key for known in knowledge.callables() if known.is_reached)
+        reached = {knowledge.target_key(key).removesuffix("=") for key in keys} & self._public
+        left_out = {
+            name: reason
+            for name, reason in [*knowledge.left_out.items()]
+            if not self._is_repeated(name)
+        }
         for module, error in self._calls.api.unimportable.items():
             left_out[module] = f"cannot be imported ({error})"
         return {

@@ -69,14 +69,14 @@ class Candidate(NamedTuple):
 def candidates(knowledge: Knowledge) -> Iterator[Candidate]:
     """Yield the properties to try."""
     returning = [known for known in knowledge.callables() if known.returns]
+    functions = _unary_functions(returning)
     for kind in [*knowledge.makers]:
         name = knowledge.api.name_of(kind)
         if name and not hasattr(kind, "__next__") and _has_code(kind):
             members = knowledge.of_class(kind)
             yield from _of_objects(kind, name, knowledge)
-            yield from _round_trips(kind, name, _unary_functions(returning), members)
+            yield from _round_trips(kind, name, functions, members)
             yield from _of_methods(kind, members)
-    functions = _unary_functions(returning)
     for first in functions:
         yield from _inverses(first, functions)
     for known in returning:
@@ -150,6 +150,8 @@ def _of_objects(kind: type, name: str, knowledge: Knowledge) -> Iterator[Candida
     for prop in found:
         yield Candidate(Property(prop, name), kind, is_protocol=True)
     for member in knowledge.of_class(kind):
+        if member.member.owner is not kind:  # the calls in a shared record are of any class
+            continue
         if _attribute(member) == "__eq__":
             yield Candidate(Property(properties.EQUALITY, name), member, is_protocol=True)
             if has("__hash__"):
@@ -163,6 +165,8 @@ def _round_trips(
 ) -> Iterator[Candidate]:
     """Yield the properties of each pair that may write an object of a class and read it back."""
     readers = [function for function in functions if kind in function.returns]
+    if not readers:
+        return
     writers = [*members, *(function for function in functions if _takes(function, kind))]
     has_equality = any("__eq__" in vars(base) for base in kind.__mro__[:-1])
     for writer in writers:
@@ -185,7 +189,7 @@ def _round_trips(
                 found.append(properties.ROUND_TRIP)
             if is_meant and _is_reader_for(reader, writer):
                 found += [properties.REWRITE, properties.READABLE]
-            pair = (_partner_name(writer), reader.member.name)
+            pair = (_partner_name(writer, name), reader.member.name)
             for prop in found:
                 yield Candidate(Property(prop, name, pair), about, is_meant)
             if shared := _shared(writer, reader):
@@ -200,14 +204,14 @@ def _is_reader_for(reader: KnownCallable, writer: KnownCallable) -> bool:
     return bool(_READER.search(_attribute(reader)))
 
 
-def _partner_name(known: KnownCallable) -> str:
+def _partner_name(known: KnownCallable, class_name: str) -> str:
     """Return a callable's name with the marks for its kind that `Property.partners` uses."""
     member = known.member
     if member.kind == CALL:
         return member.name
     if member.kind == GET:
-        return f".{member.name}?"
-    return f".{member.name}"
+        return f".{class_name}.{member.attribute}?"
+    return f".{class_name}.{member.attribute}"
 
 
 def _shared(first: KnownCallable, second: KnownCallable) -> tuple[str, ...]:
@@ -230,7 +234,7 @@ def _of_methods(kind: type, members: Sequence[KnownCallable]) -> Iterator[Candid
         hasattr(kind, method) for method in ("__getitem__", "__len__", "__iter__")
     )
     for known in members:
-        if known.member.kind != METHOD:
+        if known.member.kind != METHOD or known.member.owner is not kind:
             continue
         attribute, name = _attribute(known), known.member.name
         if attribute in (*_SYMMETRIC, "__add__", "__mul__"):
@@ -255,7 +259,7 @@ def _inverses(first: KnownCallable, functions: Sequence[KnownCallable]) -> Itera
     if conversion:
         source, separator, result = conversion.groups()
         opposites.add(f"{result}{separator}{source}")
-    for second in functions:
+    for second in functions if opposites else ():
         second_scope, _, opposite = second.member.name.replace(":", ".").rpartition(".")
         if second_scope == scope and opposite in opposites and second is not first:
             for kind, one, other in (

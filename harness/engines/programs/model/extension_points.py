@@ -10,7 +10,7 @@ import linecache
 import re
 import types
 import typing
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from typing import Any, Final
 
 from fuzzfarm.harness.engines.programs.model.sites import Site
@@ -54,6 +54,9 @@ def _source_of(function: Any) -> tuple[str, list[str]]:
 
 
 def _is_called(name: str, body: str, file_lines: list[str]) -> bool:
+    # Most parameters are spared the compiling of patterns with their names.
+    if not any(f"{before}{name}" in body for before in ("(", "=", "= ")) and f"{name}(" not in body:
+        return False
     if re.search(rf"(?<![\w.]){name}\(", body):
         return True
     if re.search(rf"\b(wraps|callable|map|filter|reduce|partial)\({name}[,)]", body):
@@ -105,6 +108,21 @@ def required_members(kind: type) -> list[str]:
         if is_protocol or is_stub or name in getattr(kind, "__abstractmethods__", ()):
             names.append(name)
     return names
+
+
+def functions_in(kind: type) -> Iterator[types.FunctionType]:
+    """Yield the functions in a class's own body that take an object or a class, undecorated."""
+    for member in [*vars(kind).values()]:
+        parts = [member]
+        if isinstance(member, property):
+            parts = [member.fget, member.fset]
+        elif isinstance(member, functools.cached_property):
+            parts = [member.func]
+        for part in parts:
+            if isinstance(part, types.FunctionType | classmethod):
+                function = inspect.unwrap(getattr(part, "__func__", part))
+                if isinstance(function, types.FunctionType):
+                    yield function
 
 
 def function_of(member: Any) -> types.FunctionType | None:

@@ -9,13 +9,13 @@ import ipaddress
 import random
 import re
 import types
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterator, Sequence
 from typing import Any, Final, NamedTuple
 
-from fuzzfarm.harness.engines.programs.model import extension_points, screening
+from fuzzfarm.harness.engines.programs.model import extension_points, screening, signatures
 from fuzzfarm.harness.engines.programs.model.signatures import Signature
 from fuzzfarm.harness.engines.programs.model.sites import File, Site, is_container, is_wrapper
-from fuzzfarm.targets.frontends.pyfunction.programs.api import Member
+from fuzzfarm.targets.frontends.pyfunction.programs.api import MOST_HEIRS, Member
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     APPLY,
     BYTES,
@@ -40,10 +40,10 @@ from fuzzfarm.targets.frontends.pyfunction.programs.subject import Calls
 EFFECTS: Final = "attempted to reach a server, a process or a file outside the sandbox"
 WAITS, GLOBAL, SKIPPED = "waits or sleeps", "changes global state", "skipped by the settings"
 COMMAND: Final = "belongs to a command-line interface"
+MIXIN: Final = "works only in combination with another class"
 MOST_SAMPLES, MOST_MAKERS, LONGEST_MAKER = 60, 120, 14
 MOST_STAND_IN_MAKERS, MOST_RECORDED_ITEMS = 12, 40
 _NOT_CALLABLE: Final = re.compile(r"'(\w+)' object is not callable")
-_WAITING: Final = re.compile(r"(^|_)(wait|sleep|serve|listen|acquire|forever|mainloop)(_|$)")
 _TYPE_OF_TAG: Final[dict[str, type]] = {
     BYTES: bytes,
     FILE: File,
@@ -80,12 +80,12 @@ class Place(NamedTuple):
     site: Site
 
 
-@dataclasses.dataclass(slots=True, eq=False)
+@dataclasses.dataclass(eq=False)
 class KnownCallable:
     """A function, constructor, method or property."""
 
     member: Member
-    signature: Signature
+    read_signature: Callable[[], Signature]
     recorded: list[Sample] = dataclasses.field(default_factory=list)
     """Some of the calls that have returned in the tests."""
     generated: list[Sample] = dataclasses.field(default_factory=list)
@@ -101,6 +101,11 @@ class KnownCallable:
     """The number of calls that were too slow."""
     is_reached: bool = False
     """Whether a call has returned, has rejected its input, or has shown a bug."""
+
+    @functools.cached_property
+    def signature(self) -> Signature:
+        """The parameters. Reading those of a whole large package would take seconds."""
+        return self.read_signature()
 
     @property
     def offset(self) -> int:
@@ -119,6 +124,12 @@ class Knowledge:
         self.api, self._calls, self._rng = calls.api, calls, rng
         self._resolve = calls.runner.builder.resolve
         self._callables: dict[str, KnownCallable] = {}
+        self._records: dict[Hashable, list[KnownCallable]] = collections.defaultdict(list)
+        """For each `Member.definition`, the records of the classes that have one of their own."""
+        self._unsafe: dict[Hashable, str] = {}
+        """The reason for each definition that is left out in all classes."""
+        self.near_classes: list[type] = []
+        """The classes whose own methods may run changed code."""
         self._indirect: dict[str, KnownCallable] = {}
         """The records for the steps that call no member itself, such as those that copy."""
         self.decorators: set[str] = set()
@@ -147,45 +158,102 @@ class Knowledge:
         if not calls.is_single:
             calls.skipped.check_settings()
         self.targets = [self.of_member(member) for member in calls.targets]
+        self._target_keys = {member.definition: member.key for member in calls.targets}
+        for member in calls.targets:
+            if self.left_out.get(member.name) in (COMMAND, GLOBAL):
+                for spelling in self.api.spellings(member):  # a stored program may use any
+                    self._screen(spelling)
         if calls.signature is not None:
             self.targets[0].signature = Signature(calls.signature, 0)
 
     def _screen(self, member: Member) -> None:
-        attribute = member.name.rpartition(":")[2]
         if self._calls.is_single or member.function is None:
             return
         if self._calls.skipped.covers(member.name):
             self.leave_out(member.name, SKIPPED)
         elif self._calls.settings.is_package and screening.is_command(member):
             self.leave_out(member.name, COMMAND)
-        elif _WAITING.search(attribute.rpartition(".")[2]):
-            self.leave_out(member.name, WAITS)
+        elif member.definition in self._unsafe:
+            self._forbid(member.name, self._unsafe[member.definition])
         elif member.kind == CALL and screening.changes_globals(member):
             self.leave_out(member.name, GLOBAL)
 
     def leave_out(self, name: str, reason: str) -> None:
         """Never call a callable again."""
-        names = [name]
-        if reason in (EFFECTS, WAITS):  # the classes that inherit a method would do the same
-            function = getattr(self.api.members.get(name), "function", None)
-            names += [heir.name for heir in self.api.members.values() if heir.function is function]
-        for each in names:
-            self.left_out.setdefault(each, reason)
-            self._calls.runner.forbidden.add(each)
+        self._forbid(name, reason)
+        member = self.api.member(name)
+        if member is None or reason not in (EFFECTS, WAITS) or member.definition in self._unsafe:
+            return
+        # Its aliases, and the classes that inherit a method, would do the same.
+        aliases = [
+            other for other in self.api.members.values() if other.function is member.function
+        ]
+        for alias in (member, *aliases):
+            self._unsafe[alias.definition] = reason
+            for spelling in self.api.spellings(alias):
+                self._forbid(spelling.name, reason)
+
+    def _forbid(self, name: str, reason: str) -> None:
+        self.left_out.setdefault(name, reason)
+        self._calls.runner.forbidden.add(name)
 
     def of_member(self, member: Member) -> KnownCallable:
         """Return the record of a callable."""
         if member.key not in self._callables:
-            self._callables[member.key] = KnownCallable(member, self._signature(member))
+            known = KnownCallable(member, lambda: self._signature(member))
+            self._callables[member.key] = known
             self._screen(member)
+            if member.name not in self.left_out:
+                self._records[member.definition].append(known)
         return self._callables[member.key]
+
+    def of_heir(self, member: Member) -> KnownCallable:
+        """Return the record with which to call a method on an object of its owner.
+
+        Each class may take other arguments, so the first few get a record and a name of their own.
+        The others share the first record, because a syntax tree has a thousand classes.
+        """
+        records = self._records[member.definition]
+        is_shared = len(records) >= MOST_HEIRS and member.key not in self._callables
+        is_skipped = self._calls.settings.skip and self._calls.skipped.covers(member.name)
+        if is_shared and member.kind != CALL and not is_skipped:
+            return records[0]
+        return self.of_member(member)
+
+    def in_any_class(self, member: Member) -> Member:
+        """Return a package's method as a member of a random class that has it."""
+        heirs = self.api.heirs(member)
+        if len(heirs) < 2 or not self._calls.settings.is_package:
+            return member
+        near = [kind for kind in self.near_classes if member.definer in kind.__mro__]
+        if near and self._rng.random() < 0.5:
+            heirs = near
+        for heir in self._rng.sample(heirs, min(len(heirs), MOST_HEIRS)):
+            found = self.api.inherited_by(heir, member)
+            if found and not self.is_mixin(heir) and not self._calls.skipped.covers(found.name):
+                return found
+        return member
+
+    def is_mixin(self, kind: object) -> bool:
+        """Return whether a class is left out because it does not work alone."""
+        return self.left_out.get(self.api.names.get(id(kind), "")) == MIXIN
+
+    def target_key(self, key: str) -> str:
+        """Return the key under which a callable counts, whichever class has inherited it."""
+        member = self._callables[key].member if key in self._callables else self.api.member(key)
+        if member is None or not self._calls.settings.is_package:
+            return key
+        return self._target_keys.get(member.definition, key)
 
     def _signature(self, member: Member) -> Signature:
         function = member.function
         shared = getattr(function, "__func__", function)
         if id(shared) not in self._signatures or function is None:
-            declared = _without_parameters if member.kind == GET else function
-            self._signatures[id(shared)] = shared, _signature_of(declared, int(member.kind != CALL))
+            declared = signatures.without_parameters if member.kind == GET else function
+            self._signatures[id(shared)] = (
+                shared,
+                signatures.signature_of(declared, int(member.kind != CALL)),
+            )
         return self._signatures[id(shared)][1]
 
     def of(self, step: Step) -> KnownCallable:
@@ -197,18 +265,20 @@ class Knowledge:
             return self._indirect[key]
         if key in self._callables:
             return self._callables[key]
-        return self.of_member(self.api.members.get(key) or Member(step.kind, step.name, None))
+        return self.of_member(self.api.member(key) or Member(step.kind, step.name, None))
 
     def _of_indirect(self, step: Step) -> KnownCallable:
         if step.kind != INHERITED:
-            declared = _like_a_callback if step.kind == APPLY else _without_parameters
-            return KnownCallable(Member(step.kind, step.name, None), Signature(declared, 0))
-        member = self.api.members.get(step.name)
+            declared = (
+                signatures.like_a_callback if step.kind == APPLY else signatures.without_parameters
+            )
+            return KnownCallable(Member(step.kind, step.name, None), lambda: Signature(declared, 0))
+        member = self.api.member(step.name)
         if member is None:  # the constructor of an abstract class is no member
             member = Member(CALL, step.name, self.resolve(step.name))
         self._screen(member)
         inherited = dataclasses.replace(member, kind=INHERITED, owner=None)
-        return KnownCallable(inherited, self._signature(member))
+        return KnownCallable(inherited, lambda: self._signature(member))
 
     def resolve(self, name: str) -> Any:
         """Return the function or class with a name, or None if a program cannot use it."""
@@ -222,9 +292,9 @@ class Knowledge:
         if kind not in self._of_class:
             if (name := self.api.name_of(kind)) and self._calls.settings.is_package:
                 self.api.add(name, kind)
-            members = (member for member in self.api.members.values() if member.owner is kind)
+            members = self.api.of_class(kind)
             self._of_class[kind] = [
-                self.of_member(member) for member in members if member.kind != CALL
+                self.of_heir(member) for member in members if member.kind != CALL
             ]
         return self._of_class[kind]
 
@@ -360,11 +430,11 @@ class Knowledge:
         name = f"{maker}()"
         if runner.program is not program or maker in self.decorators or uses_stand_in(program):
             return
-        signature = _signature_of(runner.results[len(program.steps) - 1], 0)
+        signature = signatures.signature_of(runner.results[len(program.steps) - 1], 0)
         if signature.positional and extension_points.takes_callback(signature.positional[0]):
             self.decorators.add(maker)
         elif name not in self._indirect:
-            self._indirect[name] = KnownCallable(Member(APPLY, name, None), signature)
+            self._indirect[name] = KnownCallable(Member(APPLY, name, None), lambda: signature)
 
     def _keep(self, kept: list[Any], item: object, most: int) -> None:
         if len(kept) < most:
@@ -375,31 +445,6 @@ class Knowledge:
     def callables(self) -> list[KnownCallable]:
         """Return the callables of the package that have been looked at."""
         return [known for known in self._callables.values() if known.member.function is not None]
-
-
-def _without_parameters() -> None: ...
-
-
-_Small = int | float | bool | str | list[int] | None
-
-
-def _like_a_callback(
-    *arguments: _Small | Callable[..., Any],
-    a: _Small = 0,
-    b: _Small = 0,
-    value: _Small = 0,
-    flag: _Small = 0,
-) -> None:
-    """Declare the parameters for a returned function that may pass its arguments to a callback."""
-
-
-def _signature_of(function: Any, skip: int) -> Signature:
-    signature = Signature(function, skip)
-    parameters = {*signature.positional, *signature.named.values()}
-    if signature.rest is not None:
-        parameters.add(signature.rest)
-    extension_points.mark_callbacks(function, parameters)
-    return signature
 
 
 def _with_class(program: Program, old: str, new: str) -> Program:

@@ -64,11 +64,17 @@ class Properties:
         self._supported: set[str] = set()
         """The properties that have held for at least one recorded call."""
         self._about: dict[object, list[Property]] = collections.defaultdict(list)
+        self._makers: dict[object, list[KnownCallable]] = collections.defaultdict(list)
+        """For each class, its methods and the callables that have returned one of its objects."""
         self.exceptions: list[Program] = []
         """The programs that have contradicted a property which otherwise holds."""
 
     def learn(self, attempt: Try, *, is_recorded: bool) -> Iterator[None]:
         """Try each proposal that is still open, on the recorded or the generated calls."""
+        self._makers.clear()
+        for known in self._knowledge.callables():
+            for kind in {*known.returns, known.member.owner}:
+                self._makers[kind].append(known)
         for candidate in [*candidates(self._knowledge)]:
             prop = candidate.prop
             label = properties.label(prop)
@@ -112,13 +118,7 @@ class Properties:
 
     def _programs(self, candidate: Candidate, *, is_recorded: bool) -> Iterator[Program]:
         about = candidate.about
-        if isinstance(about, KnownCallable):
-            makers = [about]
-        else:
-            everything = self._knowledge.callables()
-            makers = [
-                known for known in everything if about in (*known.returns, known.member.owner)
-            ]
+        makers = [about] if isinstance(about, KnownCallable) else self._makers[about]
         rows = [known.recorded if is_recorded else known.generated for known in makers]
         # The callables take turns, so that the evidence has objects of every origin.
         for samples in itertools.zip_longest(*rows):

@@ -5,8 +5,10 @@ from __future__ import annotations
 import builtins
 import inspect
 import re
+from collections.abc import Callable
 from typing import Any, Final
 
+from fuzzfarm.harness.engines.programs.model import extension_points
 from fuzzfarm.harness.engines.programs.model.sites import EMPTY, Site
 from fuzzfarm.targets.frontends.pyfunction import hints
 from fuzzfarm.targets.frontends.pyfunction.arguments import is_hazardous
@@ -74,6 +76,33 @@ class Signature:
             site for site in self.named.values() if site.default is not EMPTY and site not in taken
         )
         return [site for site in free if not is_hazardous(Parameter(site.name))]
+
+
+def without_parameters() -> None:
+    """Declare the parameters of a step that takes no arguments."""
+
+
+_Small = int | float | bool | str | list[int] | None
+
+
+def like_a_callback(
+    *arguments: _Small | Callable[..., Any],
+    a: _Small = 0,
+    b: _Small = 0,
+    value: _Small = 0,
+    flag: _Small = 0,
+) -> None:
+    """Declare the parameters for a returned function that may pass its arguments to a callback."""
+
+
+def signature_of(function: Any, skip: int) -> Signature:
+    """Return the signature of a function, with its callbacks marked."""
+    signature = Signature(function, skip)
+    parameters = {*signature.positional, *signature.named.values()}
+    if signature.rest is not None:
+        parameters.add(signature.rest)
+    extension_points.mark_callbacks(function, parameters)
+    return signature
 
 
 def _documentation(function: Any) -> str:

@@ -24,7 +24,7 @@ from fuzzfarm.harness.protocol.subjects import check_and_subject
 from fuzzfarm.harness.workers import confinement, limits
 from fuzzfarm.targets.frontends.pyfunction import preparation
 from fuzzfarm.targets.frontends.pyfunction.oracles import other_version
-from fuzzfarm.targets.frontends.pyfunction.programs.api import Api
+from fuzzfarm.targets.frontends.pyfunction.programs.api import MOST_HEIRS, Api
 from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
 from fuzzfarm.targets.support.errors import one_line
 
@@ -75,10 +75,12 @@ def public_names(subject: tuple[str, str, Sequence[str]]) -> dict[str, list[str]
     for home, imported in api.modules:
         names += (f"{home}:{name}" for name in api.offered_by(home, imported))
     names += (member.name for member in api.members.values())
+    # A class loses its inherited methods with a base class, although they still exist.
+    names += api.method_names(sys.maxsize if qualname else MOST_HEIRS)
     if qualname:
         names = [name for name in names if f"{name}.".startswith(f"{module}:{qualname}.")]
     found = {}
-    for name in names:
+    for name in dict.fromkeys(names):
         with contextlib.suppress(Exception):  # `__all__` may have a name that does not exist
             found[name] = _keywords(name, pkgutil.resolve_name(name if ":" in name else f"{name}:"))
     return found

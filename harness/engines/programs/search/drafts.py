@@ -91,12 +91,19 @@ class Draft:
 
     def call(self, known: KnownCallable, given: dict[int | str, Value] | None = None) -> Value:
         """Add a call, and return the reference to its result. Raise NoValueError if that fails."""
-        member, signature, rng, given = known.member, known.signature, self._rng, given or {}
+        given, owner = given or {}, known.member.owner
+        if not (known.offset and 0 in given):
+            inherited = self._knowledge.in_any_class(known.member)
+            if inherited is not known.member:
+                known, owner = self._knowledge.of_heir(inherited), inherited.owner
+            if self._knowledge.is_mixin(owner) and inspect.ismethod(inherited.function):
+                raise NoValueError(inherited.name)
+        member, signature, rng = known.member, known.signature, self._rng
         if len(self.steps) > MOST_STEPS or member.name in self._knowledge.left_out:
             raise NoValueError(member.name)
         arguments = []
         if known.offset:
-            arguments.append(given[0] if 0 in given else self.instance(member.owner))
+            arguments.append(given[0] if 0 in given else self.instance(owner))
         count = sum(site in signature.required for site in signature.positional)
         count = max((count, *(slot + 1 - known.offset for slot in given if isinstance(slot, int))))
         if signature.is_hidden or signature.rest or (signature.positional and not count):
@@ -173,7 +180,7 @@ class Draft:
         if present and rng.random() < 0.4:
             return [REF, rng.choice(present)]
         constructor = None
-        if name := knowledge.api.name_of(kind):
+        if (name := knowledge.api.name_of(kind)) and not knowledge.is_mixin(kind):
             knowledge.api.add(name, kind)
             constructor = knowledge.api.members.get(name)
             if self._wants_subclass(kind):

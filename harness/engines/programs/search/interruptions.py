@@ -7,11 +7,12 @@ import resource
 import signal
 import sys
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from types import CodeType, FrameType
 from typing import Final
 
 from fuzzfarm.harness.engines.programs.model.sites import is_large
+from fuzzfarm.harness.engines.programs.search.waiting import Hooks
 from fuzzfarm.harness.instrumentation import first_calls, preloaded
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     BYTES,
@@ -31,6 +32,8 @@ SLOW_S, SUSPECT_S = 0.06, 0.5
 """The CPU time after which a program with large numbers is ended, and one that may be a hang."""
 IDLE_TICKS, IDLE_WITHIN_S = 5, 2.0
 """The number of ticks at which a callable that waits has been asleep, and the time for them."""
+SWALLOWED: Final = 3
+"""The number of interruptions that a waiting program may catch, or need for its clean-up."""
 HANG_SHARE, TEXT_CREDIT_S, CREDIT_S = 0.03, 4.0, 0.7
 """The effort for waiting until the watchdog decides, for calls with a text and for others."""
 
@@ -59,6 +62,14 @@ class Interruptions:
         self._is_hurried = False
         self._began_s = self._ticked_s = self._patience_s = self._starved_s = 0.0
         self._of_texts, self._of_others = Account("", TEXT_CREDIT_S), Account("", CREDIT_S)
+        self._hooks, self._waits = Hooks(), 0
+        self.on_wait: Callable[[], None] = lambda: None
+        """A function that the timer calls when it finds that the running program waits."""
+
+    @property
+    def has_waited(self) -> bool:
+        """Whether the latest program was interrupted for waiting, even if it has caught that."""
+        return self._waits > 0
 
     def start(self) -> None:
         """Start the timer."""
@@ -68,11 +79,13 @@ class Interruptions:
     def begin(self) -> None:
         """Note that a program begins. Only the functions that the caller calls are interrupted."""
         self._number += 1
+        self._waits = 0
         self._caller = sys._getframe(1).f_code
 
     def end(self) -> None:
         """Note that the program has ended."""
         self._caller = None
+        self._hooks.remove()
 
     @contextlib.contextmanager
     def hurried(self, patience_s: float = SLOW_S) -> Iterator[None]:
@@ -94,8 +107,9 @@ class Interruptions:
             self._seen = 0
             return
         name = step.name if step else ""
-        if has_slept and not self._may_wait and self._is_idle(name):
-            raise Interrupted(is_idle=True)
+        is_asleep = has_slept and not self._may_wait and self._is_idle(name)
+        if is_asleep or self.has_waited or self._hooks.is_polling:
+            self._end_wait(frame)
         if self._seen != self._number:
             self._seen, self._began_s = self._number, now_s - used_s / 2
         if (running_s := now_s - self._began_s) < SLOW_S:
@@ -105,6 +119,14 @@ class Interruptions:
         if self._is_hurried or step is None or is_large(program) or takes_object(step):
             raise Interrupted(is_idle=False)
         self._spend_patience(step, used_s, running_s)
+
+    def _end_wait(self, frame: FrameType | None) -> None:
+        if not self.has_waited:
+            self.on_wait()
+        self._waits += 1
+        if self._waits > SWALLOWED:
+            self._hooks.unwind(frame, Interrupted(is_idle=True))
+        raise Interrupted(is_idle=True)
 
     def _spend_patience(self, step: Step, used_s: float, running_s: float) -> None:
         """Charge a tick of a possible hang. Raise Interrupted if no effort is left for waiting."""
@@ -120,6 +142,8 @@ class Interruptions:
         if running_s > SUSPECT_S:
             self._waited_for = self._number
             self._slow.add(step.name)
+            if not self._may_wait:
+                self._hooks.count_polls()
 
     def _is_in_program(self, frame: FrameType | None) -> bool:
         """Return whether a frame belongs to a running program, and not to loading its code.

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import collections
+import functools
 import random
 from collections.abc import Callable
 from typing import Final
 
+from fuzzfarm.harness.engines.programs.model import screening
 from fuzzfarm.harness.engines.programs.model.knowledge import (
     EFFECTS,
     WAITS,
@@ -23,6 +25,7 @@ from fuzzfarm.harness.engines.programs.rules import (
     Rule,
     Verdict,
 )
+from fuzzfarm.harness.engines.programs.search import waiting
 from fuzzfarm.harness.engines.programs.search.interruptions import Interrupted, Interruptions
 from fuzzfarm.harness.engines.programs.search.reduction import Judged, Reducer, usual_values
 from fuzzfarm.harness.engines.programs.search.reporting import Reporter
@@ -66,6 +69,7 @@ class Session:
         self.knowledge = knowledge = Knowledge(calls, rng)
         self.properties = Properties(knowledge, self._is_wanted)
         self.interruptions = Interruptions(calls.runner, may_wait=calls.is_single)
+        self.interruptions.on_wait = self._waited
         standard = Standard.PACKAGE if calls.settings.is_package else Standard.NAMED
         self.judge = Judge(knowledge, self.properties, calls.runner, standard)
         reducer = Reducer(calls.runner, knowledge, self.interruptions, self.attempt, self.judged)
@@ -74,8 +78,11 @@ class Session:
         """A function that returns whether an error has passed a changed statement."""
         self._targets = {known.member.key for known in knowledge.targets}
         self._returned = 0
+        self._waiting: set[str] = set()
+        """The callables to leave out after this program. A handler has no time for that."""
         self.called: collections.Counter[str] = collections.Counter()
-        """The number of programs' steps that were really called, by `Step.key`."""
+        """The number of programs' steps that were really called, by `Knowledge.target_key`."""
+        self._target_key = functools.cache(knowledge.target_key)
         self.is_learning = False
         """Whether the programs come from the tests, so that their errors are no failures."""
         self.error: BaseException | None = None
@@ -119,7 +126,7 @@ class Session:
         if runner.program is not None:
             has_raised = error is not None or runner.rejection is not None
             for step in runner.steps[: len(runner.results) + has_raised]:
-                self.called[step.key] += 1
+                self.called[self._target_key(step.key)] += 1
         if isinstance(error, Interrupted | Hang | MemoryError) and (sample := self.sample()):
             self.knowledge.of(runner.current() or sample.program.steps[-1]).stalls += 1
             for place in self.knowledge.places(sample):
@@ -180,14 +187,23 @@ class Session:
         except FarmError:
             raise
         except BaseException as error:  # every other error is judged
-            if (
-                isinstance(error, Interrupted)
-                and error.is_idle
-                and (step := self._runner.current())
-            ):
-                self.knowledge.leave_out(step.name, WAITS)
-            return error
-        return None
+            if not self._calls.is_single and waiting.wanted_input(error):
+                self._waited()
+                return Interrupted(is_idle=True)
+            # The code may have turned the interruption into another error.
+            return Interrupted(is_idle=True) if self.interruptions.has_waited else error
+        finally:
+            while self._waiting:
+                self.knowledge.leave_out(self._waiting.pop(), WAITS)
+        return Interrupted(is_idle=True) if self.interruptions.has_waited else None
+
+    def _waited(self) -> None:
+        """Note the step that waits, or an earlier one that has kept a lock."""
+        steps = self._runner.steps[: len(self._runner.results) + 1]
+        if self._runner.current():
+            members = filter(None, (self._calls.api.member(step.key) for step in steps))
+            holders = (member.name for member in members if screening.keeps_lock(member))
+            self._waiting.add(next(holders, steps[-1].name))
 
     def judged(self, error: BaseException) -> Judged:
         """Return the part of the latest program that has failed, with its verdict."""

@@ -120,7 +120,7 @@ class StandInValues:
         """Return the hint for the result of a method, or else its most common type so far."""
         if (hint := _result_hint(function)) is not Any:
             return hint
-        member = self._knowledge.api.members.get(name)
+        member = self._knowledge.api.member(name)
         if member is not None and name.rpartition(".")[2] not in required_members(member.owner):
             returns = self._knowledge.of_member(member).returns
             return max(returns, key=returns.__getitem__, default=EMPTY)

@@ -295,10 +295,10 @@ class CallSearch:
         changed = ChangedFunctions(
             self._search, nearness, self._knowledge, self._mutations, self._samples
         )
+        api = self._knowledge.api
         for file, scope in focus.outermost:
-            self._session.judge.offered.update(
-                known.member.key for known in changed.shares[file, scope].direct
-            )
+            for known in changed.shares[file, scope].direct:
+                self._session.judge.offered.update(same.key for same in api.spellings(known.member))
         self._nearness, self._on_recorded = nearness, changed.related.add
         uses = FurtherUses(self._search, nearness, self._knowledge, self._mutations, self._samples)
         return [

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import enum
 import functools
@@ -11,8 +12,8 @@ import pathlib
 import pkgutil
 import sys
 import types
-from collections.abc import Iterator, Sequence
-from typing import Any
+from collections.abc import Hashable, Iterator, Sequence
+from typing import Any, Final
 
 from fuzzfarm.targets.frontends.pyfunction.programs.operators import SPECIAL
 from fuzzfarm.targets.frontends.pyfunction.programs.program import CALL, GET, METHOD, SET
@@ -22,6 +23,9 @@ from fuzzfarm.targets.support.inventory.package_files import MOST_MODULES
 from fuzzfarm.targets.support.inventory.roles import Role
 from fuzzfarm.targets.support.inventory.signs import is_gateway
 from fuzzfarm.targets.toolkit.references import import_module
+
+MOST_HEIRS: Final = 12
+"""The number of classes for which one method is examined separately."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True, eq=False)
@@ -35,11 +39,37 @@ class Member:
     owner: type | None = None
     is_exported: bool = False
     """Whether the package's top level or an `__all__` offers the function or its class."""
+    definer: type | None = None
+    """The class whose body has the method: the owner, or one of its bases."""
+
+    @property
+    def attribute(self) -> str:
+        """The last part of the name."""
+        return self.name.rpartition(":")[2].rpartition(".")[2]
+
+    @property
+    def definition(self) -> Hashable:
+        """A value that is equal for a method in all classes that inherit it."""
+        if self.definer is None:
+            return self.key
+        return id(self.definer), self.kind, self.attribute
 
     @property
     def key(self) -> str:
         """The same as `Step.key`."""
         return f"{self.name}=" if self.kind == SET else self.name
+
+
+@dataclasses.dataclass(slots=True)
+class _Body:
+    """The public methods and properties that one class defines itself."""
+
+    definer: type
+    attributes: list[str]
+    unlisted: set[str]
+    """The attributes that `Api.members` lacks so far."""
+    heirs: list[type] = dataclasses.field(default_factory=list)
+    """The known classes among this one and its subclasses."""
 
 
 class Api:
@@ -61,8 +91,11 @@ class Api:
         self.names: dict[int, str] = {}
         """The name of each public function and class, by its `id`."""
         self.members: dict[str, Member] = {}
-        for name, module in self.modules:
-            self._add_module(name, module)
+        """The callables by key. A method is listed for only one of the classes that have it."""
+        self._classes: dict[str, type] = {}
+        self._exported: set[str] = set()
+        self._bodies: dict[int, _Body] = {}
+        self._add_modules()
 
     def is_own(self, thing: object) -> bool:
         """Return whether the code under test, apart from its tests, defines a function or class."""
@@ -102,9 +135,56 @@ class Api:
             return
         if not issubclass(thing, enum.Enum) and not inspect.isabstract(thing):
             self.members[name] = Member(CALL, name, thing, None, is_exported)
-        for kind, attribute, function in self._of_class(thing):
-            member = Member(kind, f"{name}.{attribute}", function, thing, is_exported)
-            self.members[member.key] = member
+        self._classes[name] = thing
+        if is_exported:
+            self._exported.add(name)
+        new: list[str] = []
+        for body in self._bodies_of(thing):
+            body.heirs.append(thing)
+            inherited = {key for key in body.unlisted if _definer(thing, key) is body.definer}
+            body.unlisted -= inherited
+            new += inherited
+        for attribute in sorted(new):
+            self.members.update((member.key, member) for member in self._named(name, attribute))
+
+    def member(self, key: str) -> Member | None:
+        """Return a callable by its key, which may name any class that inherits a method."""
+        if key in self.members:
+            return self.members[key]
+        class_name, _, attribute = key.removesuffix("=").rpartition(".")
+        return next(
+            (found for found in self._named(class_name, attribute) if found.key == key), None
+        )
+
+    def of_class(self, owner: type) -> list[Member]:
+        """Return the methods and properties of a known class, including the inherited ones."""
+        name = self.names.get(id(owner))
+        if name is None:
+            return []
+        attributes = sorted({key for body in self._bodies_of(owner) for key in body.attributes})
+        return [member for attribute in attributes for member in self._named(name, attribute)]
+
+    def heirs(self, member: Member) -> Sequence[type]:
+        """Return the known classes that have a method, or that override it."""
+        return () if member.definer is None else self._bodies[id(member.definer)].heirs
+
+    def inherited_by(self, heir: type, member: Member) -> Member | None:
+        """Return a method as a member of a known class, or None if that does not inherit it."""
+        found = self.member(f"{self.names[id(heir)]}.{member.key.rpartition('.')[2]}")
+        return found if found and found.definer is member.definer else None
+
+    def spellings(self, member: Member) -> Iterator[Member]:
+        """Yield a callable, and then the same one as a member of each other class that has it."""
+        yield member
+        others = (heir for heir in self.heirs(member) if heir is not member.owner)
+        yield from filter(None, (self.inherited_by(heir, member) for heir in others))
+
+    def method_names(self, most_heirs: int = sys.maxsize) -> Iterator[str]:
+        """Yield the names of the methods in each class. Further heirs of a class get only one."""
+        for body in self._bodies.values():
+            for index, heir in enumerate(body.heirs):
+                attributes = body.attributes if index < most_heirs else body.attributes[:1]
+                yield from (f"{self.names[id(heir)]}.{attribute}" for attribute in attributes)
 
     def _import_submodules(self, root: str) -> None:
         folders = [*getattr(self.modules[0][1], "__path__", ())]
@@ -142,29 +222,76 @@ class Api:
             elif offers_imports and name.isupper() and name != "TYPE_CHECKING" and len(name) > 1:
                 yield name
 
-    def _add_module(self, home: str, module: types.ModuleType) -> None:
-        is_exported = home == self._root or bool(_listed(module))
-        for name in self.offered_by(home, module):
-            thing = getattr(module, name, None)
-            if self.is_own(thing) and _is_callable(thing):
-                self.add(f"{home}:{name}", thing, is_exported=is_exported)
+    def _add_modules(self) -> None:
+        offers: dict[int, Member] = {}
+        for home, module in self.modules:
+            is_exported = home == self._root or bool(_listed(module))
+            for name in self.offered_by(home, module):
+                thing = getattr(module, name, None)
+                if id(thing) not in offers and self.is_own(thing) and _is_callable(thing):
+                    offers[id(thing)] = Member(CALL, f"{home}:{name}", thing, None, is_exported)
+        for offer in sorted(offers.values(), key=_exported_bases_first):
+            self.add(offer.name, offer.function, is_exported=offer.is_exported)
+        positions = {identity: index for index, identity in enumerate(offers)}
 
-    def _of_class(self, owner: type) -> Iterator[tuple[str, str, Any]]:
-        for attribute in dir(owner):
-            definer = next((base for base in owner.__mro__ if attribute in vars(base)), None)
-            if not self.is_own(definer) or (attribute[:1] == "_" and attribute not in SPECIAL):
-                continue
-            found = vars(definer)[attribute]
-            if isinstance(found, staticmethod | classmethod):
-                yield CALL, attribute, getattr(owner, attribute)
-            elif isinstance(found, property):
-                yield GET, attribute, found.fget
-                if found.fset:
-                    yield SET, attribute, found.fset
-            elif isinstance(found, functools.cached_property):
-                yield GET, attribute, found.func
-            elif inspect.isroutine(found) and callable(found) and not _is_application(found):
-                yield METHOD, attribute, found
+        def position(member: Member) -> int:
+            return positions[id(member.function if member.owner is None else member.owner)]
+
+        self.members = {
+            member.key: member for member in sorted(self.members.values(), key=position)
+        }
+
+    def _bodies_of(self, owner: type) -> Iterator[_Body]:
+        for base in filter(self.is_own, owner.__mro__):
+            if id(base) not in self._bodies:
+                attributes = [key for key in [*vars(base)] if any(_operations(base, base, key))]
+                self._bodies[id(base)] = _Body(base, attributes, set(attributes))
+            yield self._bodies[id(base)]
+
+    def _named(self, class_name: str, attribute: str) -> Iterator[Member]:
+        """Yield the method with a name, or the getter and the setter of a property."""
+        owner = self._classes.get(class_name)
+        if owner is None:
+            return
+        definer, is_exported = _definer(owner, attribute), class_name in self._exported
+        if id(definer) in self._bodies:
+            for kind, function in _operations(owner, definer, attribute):
+                yield Member(
+                    kind, f"{class_name}.{attribute}", function, owner, is_exported, definer
+                )
+
+
+def _exported_bases_first(offer: Member) -> tuple[bool, int]:
+    """Return the sort key that decides for which class an inherited method is listed."""
+    return not offer.is_exported, len(getattr(offer.function, "__mro__", ()))
+
+
+def _definer(owner: type, attribute: str) -> type:
+    """Return the class from which another gets an attribute, or `object` if there is none."""
+    for base in owner.__mro__:
+        if attribute in base.__dict__:
+            return base
+    return object
+
+
+def _operations(owner: type, definer: type, attribute: str) -> Iterator[tuple[str, Any]]:
+    """Yield the kind of step and the function for each public use of a class's attribute."""
+    if attribute[:1] == "_" and attribute not in SPECIAL:
+        return
+    if isinstance(owner, enum.EnumType) and attribute not in dir(owner):
+        return
+    found = vars(definer)[attribute]
+    if isinstance(found, staticmethod | classmethod):
+        with contextlib.suppress(Exception):  # a class property may work only in subclasses
+            yield CALL, getattr(owner, attribute)
+    elif isinstance(found, property):
+        yield GET, found.fget
+        if found.fset:
+            yield SET, found.fset
+    elif isinstance(found, functools.cached_property):
+        yield GET, found.func
+    elif inspect.isroutine(found) and callable(found) and not _is_application(found):
+        yield METHOD, found
 
 
 def _listed(module: types.ModuleType) -> list[str]:

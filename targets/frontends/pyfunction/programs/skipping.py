@@ -182,6 +182,7 @@ class Skipped:
     def _known(self) -> set[str]:
         """The dotted names of the public and private callables in the imported modules."""
         found = {member.name for member in self._api.members.values()}
+        found.update(self._api.method_names())
         for home, module in list(sys.modules.items()):
             if not self._api.is_own_module(home):
                 continue

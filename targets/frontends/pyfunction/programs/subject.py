@@ -59,6 +59,13 @@ class Calls:
         self.skipped = Skipped(settings, self.api, self.runner.builder.resolve)
         if not settings.is_package:
             self.runner.rules(self.targets[0].name)  # a misspelled --allow is reported at once
+        elif settings.skip:
+            self.targets = [*map(self._unskipped, self.targets)]
+
+    def _unskipped(self, member: Member) -> Member:
+        """Return a method as a member of a class in which it is not skipped, if there is one."""
+        spellings = self.api.spellings(member)
+        return next((other for other in spellings if not self.skipped.covers(other.name)), member)
 
     def _targets(self) -> list[Member]:
         settings, api = self.settings, self.api
@@ -73,8 +80,8 @@ class Calls:
             return self._method_targets(owner, thing)
         name = self._add(settings.qualname, thing, is_class=isinstance(thing, type))
         if settings.methods:
-            members = api.members.values()
-            return [member for member in members if thing in (member.owner, member.function)]
+            constructors = [api.members[name]] if name in api.members else []
+            return constructors + api.of_class(thing)
         return [api.members.get(name) or Member(CALL, name, thing)]
 
     def _method_targets(self, owner: type, method: Any) -> list[Member]:
@@ -82,6 +89,8 @@ class Calls:
         path, _, attribute = self.settings.qualname.rpartition(".")
         class_name = self._add(path, owner, is_class=False)
         members, name = self.api.members, f"{class_name}.{attribute}"
+        if inherited := self.api.member(name):
+            members[name] = inherited
         if inspect.ismethod(method) or isinstance(
             inspect.getattr_static(owner, attribute), staticmethod
         ):
