@@ -160,9 +160,10 @@ def _imports_no_sibling(module: locating.Module, distribution: str) -> bool:
     """Return whether a top-level package evidently imports nothing else of its distribution."""
     if "." in module.name or module.file is None or module.file.stem != "__init__":
         return False
-    siblings = user_code.top_level_names(distribution) - {module.name}
+    siblings = frozenset(user_code.top_level_names(distribution) - {module.name})
     package = Package(module.name, module.file.parent)
-    return not any(package.signs(file).may_import(siblings) for file in package.modules.values())
+    sources = map(package.signs, package.modules.values())
+    return not any(signs.may_import(siblings) and signs.uses(siblings) for signs in sources)
 
 
 def _wrapped(

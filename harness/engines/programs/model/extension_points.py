@@ -113,14 +113,14 @@ def required_members(kind: type) -> list[str]:
 def functions_in(kind: type) -> Iterator[types.FunctionType]:
     """Yield the functions in a class's own body that take an object or a class, undecorated."""
     for member in [*vars(kind).values()]:
-        parts = [member]
+        parts: list[Any] = [member]
         if isinstance(member, property):
             parts = [member.fget, member.fset]
         elif isinstance(member, functools.cached_property):
             parts = [member.func]
         for part in parts:
             if isinstance(part, types.FunctionType | classmethod):
-                function = inspect.unwrap(getattr(part, "__func__", part))
+                function = inspect.unwrap(part.__func__ if isinstance(part, classmethod) else part)
                 if isinstance(function, types.FunctionType):
                     yield function
 

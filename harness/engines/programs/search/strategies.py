@@ -57,6 +57,7 @@ KEPT: Final = 4
 RELEARN_AT: Final = (4000, 40_000)
 """The numbers of executions after which properties are tried on generated calls."""
 ADDED_BYTES: Final = 200
+MANY_TARGETS: Final = 1000
 
 
 class CallSearch:
@@ -210,9 +211,9 @@ class CallSearch:
             self._search.attempt(dumps(session.properties.exceptions.pop()))
 
     def begin(self) -> None:
-        """Call each target that no kept program ends with."""
-        until_s = clock.now_s() + CALLS_S
-        for known in self._close or self._knowledge.targets:
+        """Call each target that no kept program ends with, or leave the rest to `_new_calls`."""
+        until_s, targets = clock.now_s() + CALLS_S, self._close or self._knowledge.targets
+        for known in targets if self._nearness else itertools.islice(self._turns, len(targets)):
             if self._is_late(until_s):
                 return
             for _ in range(3 if self._is_package else 12):
@@ -223,8 +224,9 @@ class CallSearch:
                         self._search.attempt(dumps(made), counts=True)
 
     def _is_late(self, until_s: float) -> bool:
-        """Return whether to cut the preparation short, which could use up a change's whole time."""
-        return self._nearness is not None and not clock.is_counted and clock.now_s() > until_s
+        """Return whether to cut the preparation short, which could use up the whole time."""
+        is_hurried = self._nearness is not None or len(self._knowledge.targets) > MANY_TARGETS
+        return is_hurried and not clock.is_counted and clock.now_s() > until_s
 
     def require_arguments(self) -> None:
         """Raise FarmError if no call of the only target can be generated."""
@@ -282,10 +284,8 @@ class CallSearch:
     def near(self, nearness: Nearness) -> list[Strategy]:
         """Prefer the callables near changed code for new calls, and return further strategies."""
         targets, focus = self._knowledge.targets, nearness.focus
-        self._close = close = [
-            known for known in targets if nearness.is_near(known.member.function)
-        ]
-        turns = targets + close * (3 * len(targets) // max(len(close), 1))
+        self._close = [known for known in targets if nearness.is_near(known.member.function)]
+        turns = targets + self._close * (3 * len(targets) // max(len(self._close), 1))
         self._rng.shuffle(turns)
         self._turns, self._least_nearness = itertools.cycle(turns), NEAR / 2
         self._knowledge.tries_all_types = self._knowledge.extends_classes = True
@@ -295,10 +295,9 @@ class CallSearch:
         changed = ChangedFunctions(
             self._search, nearness, self._knowledge, self._mutations, self._samples
         )
-        api = self._knowledge.api
-        for file, scope in focus.outermost:
-            for known in changed.shares[file, scope].direct:
-                self._session.judge.offered.update(same.key for same in api.spellings(known.member))
+        offered, api = self._session.judge.offered, self._knowledge.api
+        for known in (known for key in focus.outermost for known in changed.shares[key].direct):
+            offered.update(member.key for member in api.spellings(known.member))
         self._nearness, self._on_recorded = nearness, changed.related.add
         uses = FurtherUses(self._search, nearness, self._knowledge, self._mutations, self._samples)
         return [
