@@ -30,6 +30,8 @@ SHORTEST_PART: Final = 8
 MOST_SECRETS: Final = 256
 """The number of one file's values that are masked. Every command has to index them."""
 LONGEST_SECRET: Final = 4096
+FEW_BYTES: Final = 50_000
+"""The size up to which the local files are searched before the project, which may be large."""
 _VERSION: Final = r"v?\d+\.\d+[\w.]*[+-]"
 _WORD: Final = r"[^\W_]+"
 
@@ -148,12 +150,15 @@ class LocalValues:
         return found
 
     def _origin(self, text: str) -> str:
-        if not self._values:  # without a local file, the whole project would be searched in vain
+        if sum(map(len, self._contents.values())) < FEW_BYTES and not self._file_with(text):
             return ""
         if len(set(text)) <= 3 or is_common(text) or self.public.has(text):
             return ""
         if any(text in allowed for allowed in self._allowed):
             return ""
+        return self._file_with(text)
+
+    def _file_with(self, text: str) -> str:
         for form in _recodings(text):
             for path, data in self._contents.items():
                 if len(form) >= SHORTEST_PART and form in data:
