@@ -34,7 +34,7 @@ from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.doubts import HEAD
 from fuzzfarm.targets.toolkit.generation.fields import Field
 
-REPORT_SHARE: Final = 0.02
+REPORT_SHARE: Final = 0.05
 """The largest share of the CPU time for the reports that list the callables."""
 
 
@@ -167,7 +167,8 @@ class ProgramsWorker(AtherisWorker):
         self._send_progress(self._api(), self._uncalled)
 
     def _report_on_tick(self) -> None:
-        self._is_report_due = time.process_time() >= self._next_report_s
+        # An outdated "nothing was called" would fail the job if this process were killed.
+        self._is_report_due = bool(self._uncalled) or time.process_time() >= self._next_report_s
         self._send_progress(uncalled=self._uncalled)
 
     def _report_between_programs(self) -> None:

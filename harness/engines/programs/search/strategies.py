@@ -296,8 +296,9 @@ class CallSearch:
             self._search, nearness, self._knowledge, self._mutations, self._samples
         )
         offered, api = self._session.judge.offered, self._knowledge.api
-        for known in (known for key in focus.outermost for known in changed.shares[key].direct):
-            offered.update(member.key for member in api.spellings(known.member))
+        for file, scope in focus.outermost:
+            for known in changed.shares[file, scope].direct:
+                offered.update(member.key for member in api.spellings(known.member))
         self._nearness, self._on_recorded = nearness, changed.related.add
         uses = FurtherUses(self._search, nearness, self._knowledge, self._mutations, self._samples)
         return [
