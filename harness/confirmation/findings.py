@@ -180,7 +180,7 @@ class Findings:
 
         If there is no time to replay it, `failure` is stored as unconfirmed.
         """
-        self._trials.add(Suspect(job, "", failure or UNSEEN, data, TRIED_OUT))
+        self._trials.add(Suspect(job, "", failure or UNSEEN, data, TRIED_OUT, is_unjudged=True))
 
     def has(self, job: Job, kind: str) -> bool:
         """Return whether the job has a crash of this kind, such as `leak`."""

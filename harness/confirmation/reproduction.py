@@ -63,6 +63,8 @@ class Suspect:
     """Whether it runs after all others, which suits a smaller input of a known crash."""
     is_spare: Callable[[], bool] = lambda: False
     """A function that returns whether another input shows the crash, so that one try is enough."""
+    is_unjudged: bool = False
+    """Whether its worker was stopped before it could rank the input."""
 
     @property
     def most_tries(self) -> int:
@@ -251,10 +253,11 @@ class Trials:
         return [*map(self._ranked, verdicts)]
 
     def _ranked(self, verdict: Verdict) -> Verdict:
-        """Rank a fatal input again, because it may have shrunk or only have run out of memory."""
+        """Rank an unjudged input, or a fatal one, which may have shrunk or only lacked memory."""
         suspect, job = verdict.suspect, verdict.suspect.job
         has_base = self._deterministic or job.comparison
-        if not job.engine.rank_fatal or has_base or suspect.failure.kind != "death":
+        needs_rank = suspect.is_unjudged or suspect.failure.kind == "death"
+        if not job.engine.rank_fatal or has_base or not needs_rank:
             return verdict
         data = job.engine.rank_fatal(job.selected, verdict.failure, suspect.data)
         return dataclasses.replace(verdict, suspect=dataclasses.replace(suspect, data=data))

@@ -250,6 +250,6 @@ class Engine:
     test, and otherwise empty.
     """
     rank_fatal: Callable[[Selected, Failure, bytes], bytes] | None = None
-    """A function that adds a rank to an input which has ended its worker before it got one."""
+    """A function that adds a rank to an input whose worker has ended before it got one."""
     shrink_fatal: Shrink | None = None
     """The shrinker for such an input, if removing bytes would only damage it."""

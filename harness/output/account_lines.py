@@ -7,6 +7,7 @@ from collections.abc import Collection, Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.harness.events.records import Item
+from fuzzfarm.harness.output import omissions
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.harness.protocol.evidence import Owed
 from fuzzfarm.targets.discovery.own_code import short_form
@@ -34,10 +35,16 @@ def lines(items: Sequence[Item], shown: Collection[str] = ()) -> Iterator[str]:
 
 def never_planned(items: Sequence[Item], shown: Collection[str]) -> Iterator[str]:
     """Yield what counts as an untested job, but was left out before the run began."""
+    names: dict[str, list[str]] = collections.defaultdict(list)
     for item in items:
         is_omitted = item["kind"] == Owed.JOB and not (item["job"] or item["exit_code"])
         if is_omitted and not item["tested"] and item["detail"] not in shown:
-            yield f"left out at the start: {short_form(item['name'])}"
+            names[item["detail"]].append(short_form(item["name"]))
+    for reason, alike in names.items():
+        if reason and len(alike) > omissions.SHOWN_IF_LONG:
+            yield omissions.line_of("target", alike, reason)
+        else:
+            yield from (f"left out at the start: {name}" for name in alike)
 
 
 def totals(items: Sequence[Item]) -> Iterator[str]:

@@ -77,7 +77,7 @@ def reach(lanes: Sequence[JobFinished]) -> Iterator[str]:
 
 def left_out(lanes: Sequence[JobFinished]) -> Iterator[str]:
     """Yield a line for each reason why the workers of one job have left out callables."""
-    reasons = collections.defaultdict(list, {"no valid arguments were found": _unreached(lanes)})
+    reasons = collections.defaultdict(list, {"no valid call was found in time": _unreached(lanes)})
     given = (it for end in lanes if end.api for it in end.api["left_out"])
     for name, reason in {it["name"]: it["reason"] for it in given}.items():
         reasons[reason].append(name)

@@ -102,7 +102,7 @@ class FailureIntake:
             return
         job, fingerprint, failure, data, recent = occurrence
         # In `fuzz diff`, as in the gate, the base decides whether a failure counts.
-        if job.engine.rank_fatal and not job.comparison:
+        if job.engine.rank_fatal and failure.kind in ("death", "memory") and not job.comparison:
             data = job.engine.rank_fatal(job.selected, failure, data)
         self._findings.suspect(job, fingerprint, failure, data, recent)
 

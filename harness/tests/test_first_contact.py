@@ -7,8 +7,9 @@ import time
 
 import pytest
 
-from fuzzfarm.harness.tests.farm import Example, Farm, finish, write_project
+from fuzzfarm.harness.tests.farm import ROOT, Example, Farm, finish, write_project
 from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import repository
+from fuzzfarm.targets.frontends.project_parts import Parts
 
 pytestmark = pytest.mark.integration
 SHOP = {
@@ -57,6 +58,52 @@ def test_a_recording_keeps_to_the_tests_that_the_project_selects(tmp_path):
     assert farm.fuzz("run", "shop", "--executions", "5", "--jobs", "1").code == 0
     (recording,) = farm.home.glob("recordings/*.jsonl")
     assert re.findall(r"\[(700\d)\]", recording.read_text()) == ["7001"]
+
+
+def test_a_slow_collection_leaves_time_for_the_tests(tmp_path):
+    test = "import shop, time\ntime.sleep({})\ndef test_price():\n    shop.price({})\n".format
+    files = {**SHOP, "tests/test_a.py": test(2.5, 7001), "tests/test_b.py": test(600, 7002)}
+    files["pyproject.toml"] += "[tool.fuzzfarm.package]\nrecord-seconds = 2\n"
+    farm = Farm(tmp_path / "home", repository(tmp_path / "project", files))
+    done = farm.fuzz("run", "shop", "--executions", "5", "--jobs", "1")
+    assert "1 of 2 test files were not collected for lack of time" in done.stderr
+    assert "[7001]" in next(farm.home.glob("recordings/*.jsonl")).read_text()
+
+
+def test_a_workspace_runs_each_callable_in_one_job(tmp_path):
+    code = SHOP["shop/__init__.py"]
+    files = {
+        "pyproject.toml": '[tool.uv.workspace]\nmembers = ["*"]\n',
+        "api/src/mall/shop/__init__.py": code,
+        "api/src/mall_version/__init__.py": "VERSION = 1\n",
+        "sdk/src/mall/sdk/till/__init__.py": code,
+        **{f"{member}/pyproject.toml": "" for member in ("api", "sdk")},
+    }
+    project = repository(tmp_path / "project", files)
+    installed = {"PYTHONPATH": f"{ROOT}:{project}/api/src:{project}/sdk/src"}
+    farm = Farm(tmp_path / "home", project, variables=installed)
+    done = farm.fuzz("run", "--executions", "20", "--jobs", "1")
+    assert (done.code, farm.said("RunStarted")[0]["jobs"]) == (
+        0,
+        ["pyfunction:package@name://mall"],
+    )
+    assert "2 of 2 public callables" in done.stdout
+
+
+@pytest.mark.parametrize(("origin", "names"), [("project", ["rusty"]), ("elsewhere", [])])
+def test_a_project_without_python_has_the_modules_of_its_build(
+    tmp_path, monkeypatch, origin, names
+):
+    installed = {
+        "rusty/__init__.py": "",
+        "rusty_py-1.dist-info/METADATA": "Name: rusty-py\nVersion: 1\n",
+        "rusty_py-1.dist-info/RECORD": "rusty/__init__.py,,\n",
+        "rusty_py-1.dist-info/direct_url.json": json.dumps({"url": (tmp_path / origin).as_uri()}),
+    }
+    monkeypatch.syspath_prepend(repository(tmp_path / "site-packages", installed))
+    files = {"pyproject.toml": '[project]\nname = "rusty-py"\n', "src/lib.rs": ""}
+    monkeypatch.chdir(repository(tmp_path / "project", files))
+    assert [part.name for part in Parts().default()] == names
 
 
 def test_what_a_command_leaves_out_is_named(tmp_path):

@@ -64,7 +64,16 @@ class Parts:
         found = self.of(*WRITTEN)
         if not (found and is_one_run):
             found += self.of(PartKind.CLUSTER)
-        return found or self.of(PartKind.PACKAGE)
+        return found or self._useful_packages()
+
+    def _useful_packages(self) -> list[Part]:
+        from fuzzfarm.targets.frontends.pyfunction.package_names import needless
+
+        packages = self.of(PartKind.PACKAGE)
+        if len(packages) < 2:
+            return packages
+        names = needless({part.name: part.selections[0] for part in packages})
+        return [part for part in packages if part.name not in names]
 
     def _of_kind(self, kind: PartKind) -> Iterable[Part]:
         match kind:

@@ -20,8 +20,6 @@ WORKER = "fuzzfarm.harness.engines.programs.worker"
 
 
 def _rank_fatal(selected: Selected, failure: Failure, data: bytes) -> bytes:
-    if failure.kind not in ("death", "memory"):
-        return data
     from fuzzfarm.harness.engines.programs import fatal_programs  # few runs need it
     from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
 

@@ -12,11 +12,16 @@ import types
 import pytest
 
 from fuzzfarm.harness.confirmation import overtime
+from fuzzfarm.harness.confirmation.findings import Findings
+from fuzzfarm.harness.confirmation.reproduction import Trials
 from fuzzfarm.harness.events.events import CrashFound
+from fuzzfarm.harness.home import open_home
+from fuzzfarm.harness.jobs.plan import make_jobs
 from fuzzfarm.harness.planning.options import Options
 from fuzzfarm.harness.runs.run_status import sorted_crashes
 from fuzzfarm.harness.tests import farm as farms
 from fuzzfarm.harness.tests.farm import PATIENCE_S, Farm
+from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.frontends.cluster.tests import test_search
 from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import require
 
@@ -227,3 +232,21 @@ def test_a_cluster_repeats_its_first_failing_trial_after_the_budget(farm):
         done = farm.fuzz("run", "cluster@mine", "--minutes", "4")
     assert (done.code, farm.said("RunFinished")[0]["reason"]) == (1, "budget")
     assert [it["state"] for it in farm.crashes.values()] == ["confirmed"]
+
+
+@pytest.mark.integration
+def test_a_generated_call_that_was_never_ranked_is_only_a_possible_bug(farm, monkeypatch):
+    (farm.project / "shop.py").write_text("def price(item: str):\n    return item.upper()\n")
+    monkeypatch.chdir(farm.project)
+    data = b'{"program":1,"steps":[["call","shop:price",[null],{}]]}'
+    home = open_home(farm.home)
+    (job,), _ = make_jobs(["pyfunction:package@name://shop"], discover(), home, (), 1)
+    trials = Trials(home.root / "trials", 1)
+    findings = Findings(home, "run", trials, "")
+    findings.resume(job, data, None)
+    while trials.pending:
+        list(findings.judge(trials.poll()))
+        farms.pause(0.01)
+    trials.abandon()
+    (found,) = findings.found.values()
+    assert (found.title.split()[0], found.is_optional) == ("AttributeError", True)

@@ -2,9 +2,14 @@
 
 from __future__ import annotations
 
+import contextlib
+import importlib.metadata
+import json
 import pathlib
 import re
 import sys
+import urllib.parse
+from collections.abc import Mapping
 from typing import Final
 
 from fuzzfarm.targets.discovery.ignored import is_ignored
@@ -14,13 +19,18 @@ from fuzzfarm.targets.frontends.pyfunction.naming import FOLDER, PACKAGE, except
 from fuzzfarm.targets.frontends.pyfunction.suggesting import packages
 from fuzzfarm.targets.support import user_code
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.inventory import declarations
 from fuzzfarm.targets.support.inventory.declarations import has_metadata
+from fuzzfarm.targets.support.inventory.package_files import Package
 from fuzzfarm.targets.support.inventory.project_files import Inventory
 from fuzzfarm.targets.support.inventory.roles import names_tests
 from fuzzfarm.targets.support.source import locating
 from fuzzfarm.targets.toolkit.references import is_dotted
 
 _RELEASE: Final = re.compile(r"(?:([\w.]+)@)?([A-Za-z0-9][\w.-]*)==([\w.!+-]+)")
+_DEFINITION: Final = re.compile(r"(?m)^\s*(?:def|async def|class) \w+ *[(:[]|\blambda\b")
+_ORIGIN: Final = "direct_url.json"
+"""The file in which an installer records the folder or the wheel that it has installed."""
 _OF_FUNCTIONS: Final = ("format", "inverse", "same-as", "root")
 
 
@@ -63,7 +73,47 @@ def own_packages(options: Options | None = None, *, needs_metadata: bool = True)
         if is_packaged or is_versioned or not needs_metadata:
             for text in of_source(packages.source_of(package), options or {}):
                 found[package.name] = text
+    if not inventory.public_packages:
+        for source in _built_from(inventory.root):
+            if not is_ignored(source.module):
+                found.update((source.module, text) for text in of_source(source, options or {}))
     return found
+
+
+def _built_from(root: pathlib.Path) -> list[packages.Source]:
+    """Return the installed modules of a project without Python code, such as a Rust extension."""
+    for name in sorted(declarations.read(root).names):
+        with contextlib.suppress(ImportError, KeyError, TypeError, ValueError, FarmError):
+            origin = json.loads(importlib.metadata.distribution(name).read_text(_ORIGIN) or "")
+            path = urllib.parse.unquote(urllib.parse.urlsplit(origin["url"]).path)
+            if pathlib.Path(path).resolve().is_relative_to(root.resolve()):
+                return packages.of_distribution(name)
+    return []
+
+
+def needless(selections: Mapping[str, str]) -> set[str]:
+    """Return the packages in a result of `own_packages` that add no callable to the others."""
+    inventory = Inventory(user_code.project_root())
+    useful = {
+        package.name
+        for package in inventory.public_packages
+        if package.name in selections
+        and (_has_definitions(package) or inventory.internals_of(package.name))
+    }
+    # The job of a namespace also imports the installed packages that lie in it.
+    inner = {
+        name
+        for name in useful
+        if name.rpartition(".")[0] in useful
+        and "._" not in name
+        and FOLDER not in user_code.split_options(selections[name])[1]
+    }
+    return (selections.keys() - useful | inner) if useful else set()
+
+
+def _has_definitions(package: Package) -> bool:
+    texts = (package.signs(file).text for file in package.modules.values())
+    return any(map(_DEFINITION.search, texts)) or any(package.location.rglob("*.so"))
 
 
 def of_source(source: packages.Source, options: Options) -> list[str]:

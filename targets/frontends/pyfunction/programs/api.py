@@ -312,6 +312,9 @@ def _children(package: types.ModuleType) -> list[str]:
     names.update(
         file.parent.name for folder in folders for file in pathlib.Path(folder).glob("*/*.py")
     )
+    if getattr(package, "__file__", None) is None:  # a namespace may hold further namespaces
+        inner = (path for folder in folders for path in pathlib.Path(folder).glob("*/"))
+        names.update(path.name for path in inner if any(path.rglob("__init__.py")))
     return sorted(name for name in names if name.isidentifier() and not name.startswith("_"))
 
 

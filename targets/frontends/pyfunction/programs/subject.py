@@ -70,6 +70,9 @@ class Calls:
     def _targets(self) -> list[Member]:
         settings, api = self.settings, self.api
         if settings.is_package:
+            if not api.members and api.unimportable:
+                name, error = next(iter(api.unimportable.items()))
+                raise FarmError(f"{name} cannot be imported ({error}): provide what it needs")
             if not api.members:
                 raise FarmError(
                     f"{settings.module} has no public function or class: name one as MODULE:NAME"

@@ -51,7 +51,7 @@ def sources_of(text: str | None) -> list[Source]:
             raise FarmError(f"{text} has no Python packages or modules: name the folder with them")
         return found
     # The member of a workspace need not be installed.
-    return [source for source in _in_project(root) if source.module == text] or _of_distribution(
+    return [source for source in _in_project(root) if source.module == text] or of_distribution(
         text
     )
 
@@ -95,7 +95,8 @@ def _in_project(root: pathlib.Path) -> list[Source]:
     return [source_of(package) for package in Inventory(root).public_packages]
 
 
-def _of_distribution(name: str) -> list[Source]:
+def of_distribution(name: str) -> list[Source]:
+    """Return the public modules of an installed distribution. Raise FarmError if it has none."""
     try:
         distribution = importlib.metadata.distribution(name)
     except (importlib.metadata.PackageNotFoundError, ValueError):

@@ -7,6 +7,7 @@ import contextlib
 import importlib
 import inspect
 import itertools
+import math
 import os
 import pathlib
 import re
@@ -57,6 +58,9 @@ class Suite:
         self._failures: list[load_errors.LoadError] = []
         """The error of each file that cannot be imported."""
         self._late = self._ran = 0
+        self._uncollected: list[str] = []
+        self._half_s = max((until_s - own_time.now_s()) / 2, 1.0)
+        """The time for collecting, and the least time that is then left for running."""
 
     def run(self, files: Sequence[pathlib.Path], root: pathlib.Path) -> None:
         """Run the tests in the files, and write a line for those that could not run."""
@@ -79,6 +83,11 @@ class Suite:
             self._report(
                 f"some calls of the edited tests, such as one of {names[0]}, are not compared, "
                 "because their objects cannot be made again"
+            )
+        if self._uncollected:
+            self._report(
+                f"{len(self._uncollected):,} of {len(files):,} test files were not collected for "
+                "lack of time; see record-seconds"
             )
         if self._late:
             self._report(f"{self._late:,} tests were left out for lack of time; see record-seconds")
@@ -144,7 +153,11 @@ class Suite:
         """Run the tests, and return the error that ends pytest before the first one, if any."""
         options = [*_OPTIONS, f"--rootdir={root}", *selection.options(root)]
         fatal: list[BaseException] = []
-        plugins = [self._plugin(pytest), self._error_plugin(pytest, root, fatal)]
+        plugins = [
+            self._plugin(pytest),
+            self._error_plugin(pytest, root, fatal),
+            self._deadline_plugin(pytest),
+        ]
         try:
             pytest.main([*options, *map(str, files)], plugins=plugins)
         except BaseException as error:  # plugins and `conftest.py` are arbitrary code
@@ -152,6 +165,29 @@ class Suite:
         if self._ran or not fatal:
             return None
         return fatal[0]
+
+    def _deadline_plugin(self, pytest: Any) -> object:
+        """Return a plugin that keeps a large suite from spending all of its time on collecting."""
+        suite, edited = self, {name.partition("::")[0] for name in self._edited}
+
+        class Deadline:
+            until_s = math.inf
+
+            @pytest.hookimpl(tryfirst=True)  # type: ignore[untyped-decorator]
+            def pytest_make_collect_report(self, collector: Any) -> Any:
+                if type(collector) is not pytest.Module:
+                    return None
+                self.until_s = min(self.until_s, own_time.now_s() + suite._half_s)
+                file = os.path.realpath(getattr(collector, "path", None) or collector.fspath)
+                if own_time.now_s() < self.until_s or file in edited:
+                    return None
+                suite._uncollected.append(collector.nodeid)
+                return pytest.CollectReport(collector.nodeid, "passed", None, [])
+
+            def pytest_collection_finish(self) -> None:
+                suite._until_s = max(suite._until_s, own_time.now_s() + suite._half_s)
+
+        return Deadline()
 
     def _error_plugin(self, pytest: Any, root: pathlib.Path, fatal: list[BaseException]) -> object:
         """Return a plugin that keeps the errors of test files, and those that end pytest."""
