@@ -207,6 +207,11 @@ class Trials:
         return sum(trial.is_urgent for trial in self._open_trials)
 
     @property
+    def is_deterministic(self) -> bool:
+        """Whether the replays are those of a gate."""
+        return self._deterministic
+
+    @property
     def is_shortening(self) -> bool:
         """Whether a confirmed crash may still have a needlessly large input."""
         return any(trial.stage is _Stage.SHORTENING for trial in self._open_trials)

@@ -21,6 +21,7 @@ from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.protocol.messages import FurtherInput
 from fuzzfarm.harness.workers.further_inputs import MOST
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit import doubts
 
 OF_RUN: Final = 4
 """The number of witnesses that a route gets from one run, which leaves room for later causes."""
@@ -87,7 +88,9 @@ class WitnessCollection:
     def _take(self, job: Job, fingerprint: str, crash: Crash, chosen: Sequence[Witness]) -> None:
         failure = crash.example.failure
         # Only a replay shows the values of a test case, but that of a hang takes too long.
-        if not (failure.case or failure.call) or failure.kind not in ("exception", "oracle"):
+        has_values = (failure.case or failure.call) and failure.kind in ("exception", "oracle")
+        # A gate finds dozens of possible bugs, and discards them at its next start.
+        if not has_values or (self._trials.is_deterministic and doubts.of(crash.data)):
             self._add(crash.id, chosen)
             return
         for witness in chosen:

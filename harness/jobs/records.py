@@ -12,6 +12,7 @@ from typing import Any
 
 from fuzzfarm.harness.jobs.interpreter import Environment, InstrumentedBuild
 from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.protocol.spec import NO_DEADLINE
 from fuzzfarm.targets.discovery.registry import open_target
 from fuzzfarm.targets.discovery.selection import Selected, resolved
 from fuzzfarm.targets.support.errors import FarmError, one_line
@@ -43,6 +44,7 @@ def to_json(job: Job) -> str:
         "uninstrumented": job.uninstrumented,
         "users_package": job.users_package,
         "recording": job.recording,
+        "deadline_s": job.deadline_s,
         "focus": job.focus,
         "comparison": job.comparison,
     }
@@ -75,6 +77,7 @@ def from_json(text: str) -> Job:
             uninstrumented=tuple(record["uninstrumented"]),
             users_package=record.get("users_package", ""),
             recording=record.get("recording", ""),
+            deadline_s=record.get("deadline_s", NO_DEADLINE),
             focus=record.get("focus", ""),
             comparison=record.get("comparison", ""),
         )

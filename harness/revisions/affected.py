@@ -269,7 +269,7 @@ def _modules(group: Sequence[Selected]) -> set[str]:
 
 
 def _tests(group: Sequence[Selected], project: Project) -> list[pathlib.Path]:
-    """Return the files of a test suite that pytest may collect."""
+    """Return the files of a test suite that pytest may collect, and those with its fixtures."""
     found: list[pathlib.Path] = []
     for one in group:
         if not engine_of(one.check).capabilities.tests_project:
@@ -280,6 +280,8 @@ def _tests(group: Sequence[Selected], project: Project) -> list[pathlib.Path]:
                 found += (file for file in path.rglob("*.py") if project.is_own(file.resolve()))
             elif path.is_file():
                 found.append(path)
+            around = (folder / "conftest.py" for folder in path.resolve().parents)
+            found += (file for file in around if project.is_own(file) and file.is_file())
     return found
 
 

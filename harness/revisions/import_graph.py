@@ -19,6 +19,8 @@ from fuzzfarm.targets.support.inventory.package_files import Package, with_paren
 FOREIGN: Final = frozenset(("site-packages", "dist-packages", "node_modules", "__pycache__"))
 """The names of folders inside a project that do not contain the project's own code."""
 _SUFFIXES: Final = tuple(importlib.machinery.SOURCE_SUFFIXES)
+_ROOT: Final = "<project>"
+"""The name of the project's folder as a package. A plain `test` or `tests` may be another one."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -66,7 +68,7 @@ class Project:
         asked: set[str] = set()
         texts: set[str] = set()
         hidden = ""
-        waiting = [(file.resolve(), "") for file in files]
+        waiting = [(file, self._package_by_path(file)) for file in map(pathlib.Path.resolve, files)]
         new = set(names)
         while new or waiting:
             new |= {defining_module(name) for name in new}
@@ -90,7 +92,14 @@ class Project:
                 new.update(text for text in imports.texts if self._is_project_module(text))
                 if imports.hidden and not hidden and not _is_farm(package):
                     hidden = f"{file.relative_to(self._root)}:{imports.hidden}"
+        asked = {name.removeprefix(f"{_ROOT}.") for name in asked}
         return Reach(frozenset(found), frozenset(packages), frozenset(asked | texts), hidden)
+
+    def _package_by_path(self, file: pathlib.Path) -> str:
+        """Return the package for the relative imports of a file whose module name is unknown."""
+        if not file.is_relative_to(self._root):
+            return ""
+        return ".".join((_ROOT, *file.parent.relative_to(self._root).parts))
 
     def is_own(self, file: pathlib.Path) -> bool:
         """Return whether a file is the project's own, and not installed in one of its folders."""
@@ -205,7 +214,7 @@ def _by_end(root: pathlib.Path) -> Mapping[str, Collection[pathlib.Path]]:
         for name in files:
             path = pathlib.Path(folder, name)
             if path.suffix in _SUFFIXES:
-                for module in names_of(path.relative_to(root)):
+                for module in names_of(_ROOT / path.relative_to(root)):
                     found.setdefault(module, []).append(path.resolve())
     return found
 

@@ -314,7 +314,7 @@ class Supervisor:
         for _ in self._intake.release(self._jobs):
             while self._trials.pending and self._left_s() > 0 and not self._stop.requested:
                 yield from self._judge()
-                self._wait(POLL_S)
+                self._wait(POLL_S if self._trials.pending else 0.0)
 
     def _handle_worker_crash(self, running: RunningJob, death: Death) -> Iterator[Envelope]:
         sha256 = None

@@ -9,7 +9,7 @@ from collections.abc import Iterator, Mapping
 
 import pytest
 
-from fuzzfarm.harness.changes.changed_files import changes
+from fuzzfarm.harness.changes.changed_files import Changes, changes
 from fuzzfarm.harness.revisions.affected import choose
 from fuzzfarm.harness.tests.farm import git
 from fuzzfarm.targets.discovery.own_code import selections_of
@@ -194,3 +194,26 @@ def test_files_are_distinguished_by_name() -> None:
         ("Dockerfile", Kind.DATA),
     ):
         assert kind_of(pathlib.PurePath(name)) is kind, name
+
+
+@pytest.mark.parametrize(
+    ("changed", "runs"),
+    [("by_helper.py", True), ("by_fixture.py", True), ("test/gone.py", True), ("other.py", False)],
+)
+def test_a_test_file_uses_its_relative_imports_and_its_fixtures(
+    tmp_path, monkeypatch, changed, runs
+):
+    files = dict.fromkeys(("pyproject.toml", "by_helper.py", "by_fixture.py", "other.py"), "")
+    files |= {
+        "test/conftest.py": "import by_fixture",
+        "test/helpers.py": "from .deeper import value",
+        "test/deeper.py": "import by_helper",
+        "test/unit/test_x.py": "from .. import gone, helpers",
+    }
+    for name, text in files.items():
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).write_text(text)
+    monkeypatch.chdir(tmp_path)
+    suite = select(["pytest@suite://test/unit/test_x.py"], discover())
+    (choice,) = choose(suite, (), Changes(tmp_path, "HEAD", files=(tmp_path / changed,)))
+    assert choice.runs == runs
