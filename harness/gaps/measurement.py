@@ -189,7 +189,6 @@ def _part(name: str, files: Sequence[FileHits]) -> Part:
     return Part(name, sum(lines), len(lines), sum(branches), len(branches))
 
 
-@progress.phase("looking for blockers")
 def measure(
     selections: tuple[str, ...],
     jobs: list[Job],
@@ -211,9 +210,10 @@ def measure(
     reaches = _other_inputs(found, store, budget, warn) if wanted.comparison else []
     if found.unmeasured:
         found.notes.append(shortfall(found.unmeasured))
-    blockers, uncalled, gaps = analyze(
-        report.details, packages, set(_harnesses(jobs)), found.suites, reaches
-    )
+    with progress.phase("looking for blockers"):
+        blockers, uncalled, gaps = analyze(
+            report.details, packages, set(_harnesses(jobs)), found.suites, reaches
+        )
     if found.native:
         uncalled += measuring.uncalled(hit_counts.merged(found.native))
         uncalled.sort(key=lambda it: -it.reachable)

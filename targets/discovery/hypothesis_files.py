@@ -6,12 +6,13 @@ Only pytest knows for certain. This survey decides which files it has to collect
 from __future__ import annotations
 
 import ast
+import collections
 import functools
 import os
 import pathlib
 import re
 import warnings
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from typing import Final
 
 from fuzzfarm.targets.support.inventory.roles import is_collected, is_foreign
@@ -38,7 +39,6 @@ class Survey:
     def __init__(self, folder: pathlib.Path) -> None:
         self.sources = {path: content_of(path) for path in _python_files(folder)}
         self._importing = {path for path, text in self.sources.items() if _imports_hypothesis(text)}
-        self._words = functools.cache(lambda path: _imported_words(path, self.sources[path]))
         self._imports = functools.cache(lambda path: set(_imports(path, self.sources[path])))
 
     @functools.cached_property
@@ -49,7 +49,7 @@ class Survey:
         waiting = [path for path, text in self.sources.items() if _defines_property(text)]
         found = set(waiting)
         while waiting:
-            importers = [*self._importers(waiting.pop(), self.sources.keys() - found)]
+            importers = [*self._importers(waiting.pop(), found)]
             found.update(importers)
             waiting += importers
         return found | set(filter(is_collected, self._importing))
@@ -73,17 +73,26 @@ class Survey:
             return False
         return any(map(_is_evident_test, _parsed(source).body))
 
+    @functools.cached_property
+    def _by_word(self) -> dict[bytes, set[pathlib.Path]]:
+        """The files that may import a module, by the last part of that module's name."""
+        files = collections.defaultdict(set)
+        for path, source in self.sources.items():
+            # A relative import need not name the packages around its file.
+            for word in (*_imported_words(path, source), *map(os.fsencode, path.absolute().parts)):
+                files[word].add(path)
+        return files
+
     def _importers(
-        self, imported: pathlib.Path, files: Iterable[pathlib.Path]
+        self, imported: pathlib.Path, known: set[pathlib.Path]
     ) -> Iterator[pathlib.Path]:
         is_package = imported.stem == "__init__"
         module = _dotted(imported.parent if is_package else imported.with_suffix(""))
         word = os.fsencode(module.rpartition(".")[2])
-        for path in files:
-            # Parsing every file would take seconds in a large project.
-            is_near = word in self._words(path) or (is_package and imported.parent in path.parents)
+        # Parsing every file would take seconds in a large project.
+        for path in self._by_word.get(word, set()) - known:
             # Any folder may be on the module search path.
-            if is_near and any(f".{module}".endswith(f".{name}") for name in self._imports(path)):
+            if any(f".{module}".endswith(f".{name}") for name in self._imports(path)):
                 yield path
 
 

@@ -38,6 +38,7 @@ from fuzzfarm.targets.toolkit import front_ends
 class Gate:
     """The selections of one gate. Without any, they are all parts of the project."""
 
+    @progress.phase("looking for the project's targets and tests")
     def __init__(
         self,
         changes: Changes,
