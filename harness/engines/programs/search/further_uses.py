@@ -5,6 +5,7 @@ Such a use often takes no branch of its own, so coverage alone would not lead a 
 
 from __future__ import annotations
 
+import collections
 import contextlib
 import types
 from collections.abc import Mapping
@@ -37,6 +38,8 @@ from fuzzfarm.targets.support.effort import clock
 
 MOST_REMEMBERED: Final = 50_000
 _PLAIN_CLASS: Final = "builtins:object"
+SUBCLASS_TRIES: Final = 30
+"""The number of subclasses on which the first kept call of a changed method is repeated."""
 
 
 class FurtherUses:
@@ -59,6 +62,8 @@ class FurtherUses:
         self._has_functions = False
         self._tried: set[int] = set()
         """The hashes of the recent programs. A small class has few uses, which would repeat."""
+        self._methods: set[str] = set()
+        self._for_subclasses: collections.deque[Sample] = collections.deque()
         search.listeners.append(self._notice)
 
     def _notice(self, entry: Entry) -> None:
@@ -66,6 +71,20 @@ class FurtherUses:
         if sample is not None and sample.has_finished:
             end = len(sample.program.steps)
             self._has_functions |= self._mutations.draft(sample, end).is_function(end - 1)
+            if self._knowledge.overrides_methods and 0 < end < MOST_STEPS:
+                self._queue_changed_method(Sample(Program(sample.program.steps), sample.kinds))
+
+    def _queue_changed_method(self, sample: Sample) -> None:
+        """Plan subclasses for a changed method, which may have stopped calling an override."""
+        member = self._knowledge.of(sample.program.steps[-1]).member
+        key, code = (
+            self._knowledge.target_key(member.key),
+            getattr(member.function, "__code__", None),
+        )
+        is_changed = code is not None and self._nearness.tracer.distance(code) == 0
+        if is_changed and member.owner is not None and key not in self._methods:
+            self._methods.add(key)
+            self._for_subclasses += [sample] * SUBCLASS_TRIES
 
     def _changed_errors(self) -> list[Member]:
         """Return the public exception classes near the change, which are no targets."""
@@ -97,7 +116,7 @@ class FurtherUses:
         while clock.searching_s() < until_s:
             program = None
             with contextlib.suppress(NoValueError):
-                program = self._use(self._sample())
+                program = self._next_program()
             if program is None or hash(data := dumps(program)) in self._tried:
                 clock.add(EXECUTION_S / 4)  # counted work would otherwise never use up the budget
                 continue
@@ -105,6 +124,13 @@ class FurtherUses:
                 self._tried.clear()
             self._tried.add(hash(data))
             self._search.attempt(data)
+
+    def _next_program(self) -> Program | None:
+        if not self._for_subclasses:
+            return self._use(self._sample())
+        self._search.parent = Entry(b"", 0, 0)
+        changed = self._with_subclass(self._for_subclasses.popleft())
+        return changed.program if changed else None
 
     def _sample(self) -> Sample:
         """Return a kept program, or one that makes an object. Raise NoValueError if that fails."""
