@@ -31,7 +31,7 @@ def shrinker_for(job: Job, failure: Failure) -> Shrink | None:
     if engine.shrink_fatal:
         return engine.shrink_fatal
     is_direct_call = failure.culprit is not None and not failure.tool
-    return _remove_bytes if is_direct_call and engine.inputs.name == "bytes" else None
+    return _remove_bytes if is_direct_call and engine.inputs.is_raw else None
 
 
 def shrunk(data: bytes, shrink: Shrink, kind: str) -> Search:

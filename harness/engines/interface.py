@@ -126,6 +126,11 @@ class InputFormat(NamedTuple):
         bytes."""
         return self.name == "choices"
 
+    @property
+    def is_raw(self) -> bool:
+        """Whether any part of an input can be removed without damaging its format."""
+        return self.name == "bytes"
+
 
 Shrink = Callable[[bytes, Callable[[bytes], bool]], None]
 """A deterministic function that takes an input, and asks whether ever smaller ones still fail."""
