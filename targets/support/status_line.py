@@ -6,7 +6,7 @@ starts before the command's imports, which is why it does not use rich.
 
 from __future__ import annotations
 
-import _signal  # type: ignore[import-not-found]  # `signal` would import enum
+import _signal  # type: ignore[import-not-found]  # it has no stub; `signal` imports slowly
 import _thread
 import os
 import select

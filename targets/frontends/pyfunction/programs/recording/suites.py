@@ -173,6 +173,7 @@ class Suite:
         class Deadline:
             until_s = math.inf
 
+            # The project's pytest is passed in as `Any`, so its decorator has no type.
             @pytest.hookimpl(tryfirst=True)  # type: ignore[untyped-decorator]
             def pytest_make_collect_report(self, collector: Any) -> Any:
                 if type(collector) is not pytest.Module:

@@ -43,7 +43,7 @@ MOST_SPARE_BYTES: Final = 4 << 20
 LOOP: Final = 40
 """The number of calls of one callable in a test from which on they are sampled, as a loop."""
 EDITED_LOOP: Final = 1000
-"""The same for an edited test, whose change may be one more row at the end of a table."""
+"""The value of `LOOP` in an edited test, where the change may be the last row of a long table."""
 _CONSTRUCTORS: Final = ("__init__", "__new__")
 _INTROSPECTION: Final = frozenset(("_getframe", "currentframe", "f_back"))
 _CLASS, _FUNCTION = "class", "function"
