@@ -1,0 +1,1 @@
+"""The model-written suites of `fuzz bench suites --set`, with their libraries and bugs."""
