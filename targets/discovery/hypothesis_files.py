@@ -15,7 +15,8 @@ import warnings
 from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.targets.support.inventory.roles import is_collected, is_foreign
+from fuzzfarm.targets.support.foreign_folders import own_files
+from fuzzfarm.targets.support.inventory.roles import is_collected
 from fuzzfarm.targets.support.source.imports import origin_of
 
 MOST_BYTES: Final = 1 << 20
@@ -37,7 +38,7 @@ class Survey:
     """The Python files below a folder."""
 
     def __init__(self, folder: pathlib.Path) -> None:
-        self.sources = {path: content_of(path) for path in _python_files(folder)}
+        self.sources = {path: content_of(path) for path in own_files(folder, ".py")}
         self._importing = {path for path, text in self.sources.items() if _imports_hypothesis(text)}
         self._imports = functools.cache(lambda path: set(_imports(path, self.sources[path])))
 
@@ -103,7 +104,7 @@ def tests_in(folder: pathlib.Path) -> list[pathlib.Path]:
 
 def has_tests(folder: pathlib.Path) -> bool:
     """Return whether any file below a folder is likely to have Hypothesis tests."""
-    return any(map(is_test, _python_files(folder))) or bool(tests_in(folder))
+    return any(map(is_test, own_files(folder, ".py"))) or bool(tests_in(folder))
 
 
 def is_test(path: pathlib.Path) -> bool:
@@ -117,13 +118,6 @@ def content_of(path: pathlib.Path) -> bytes:
         return path.read_bytes() if path.is_file() and path.stat().st_size <= MOST_BYTES else b""
     except OSError:
         return b""
-
-
-def _python_files(top: pathlib.Path) -> Iterator[pathlib.Path]:
-    for name, folders, files in os.walk(top):
-        folder = pathlib.Path(name)
-        folders[:] = [inner for inner in folders if not is_foreign(folder / inner)]
-        yield from (folder / file for file in files if file.endswith(".py"))
 
 
 def _imports_hypothesis(source: bytes) -> bool:

@@ -150,7 +150,11 @@ SUBJECTS: dict[str, Subject] = {
 
 _READ_ONLY = ("tomllib", "tomli")
 _WITH_STATE = (
-    *("reference", "cbor2-c", "cbor2-pure", "msgpack-c", "msgpack-pure"),
+    "reference",
+    "cbor2-c",
+    "cbor2-pure",
+    "msgpack-c",
+    "msgpack-pure",
     *http1.SUBJECTS,
     *(name for name in multipart.SUBJECTS if name != "multipart-reference"),
 )

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from fuzzfarm.targets.formats.flat import brief, difference
 from fuzzfarm.targets.formats.implementation import (
+    DecodeOutcome,
     Implementation,
-    Outcome,
     Partner,
     Silent,
     modes,
@@ -36,7 +36,7 @@ def check(data: bytes, subject: Implementation) -> None:
 
 
 def _compare(
-    mine: Outcome, theirs: Outcome, subject: Implementation, partner: Partner
+    mine: DecodeOutcome, theirs: DecodeOutcome, subject: Implementation, partner: Partner
 ) -> tuple[str, str] | None:
     """Return the kind of difference and its details, or None if the outcomes agree."""
     if mine.accepted and not theirs.accepted:

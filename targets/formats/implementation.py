@@ -47,7 +47,7 @@ def refusal(error: BaseException) -> Refused:
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Outcome:
+class DecodeOutcome:
     """The result of decoding one document: a value, or the reason for the rejection."""
 
     value: object = None
@@ -59,12 +59,12 @@ class Outcome:
         return self.refused is None
 
 
-def outcome(decode: Decode, data: bytes) -> Outcome:
+def outcome(decode: Decode, data: bytes) -> DecodeOutcome:
     """Call `decode` and return the outcome. All errors but Refused propagate, including Silent."""
     try:
-        return Outcome(decode(data))
+        return DecodeOutcome(decode(data))
     except Refused as refused:
-        return Outcome(None, str(refused))
+        return DecodeOutcome(None, str(refused))
     except (MemoryError, RecursionError):
         raise
     except Exception as error:

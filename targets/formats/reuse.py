@@ -9,8 +9,8 @@ from typing import Final
 
 from fuzzfarm.targets.formats.flat import brief, difference
 from fuzzfarm.targets.formats.implementation import (
+    DecodeOutcome,
     Implementation,
-    Outcome,
     Refused,
     Stream,
     modes,
@@ -72,7 +72,7 @@ def _require_any_chunks(data: bytes, subject: Implementation) -> None:
             )
 
 
-def _fed(stream: Stream, chunks: Sequence[bytes]) -> Outcome:
+def _fed(stream: Stream, chunks: Sequence[bytes]) -> DecodeOutcome:
     """Feed all chunks and return the stream's values, with its rejection if there was one."""
     values: list[object] = []
     try:
@@ -80,11 +80,13 @@ def _fed(stream: Stream, chunks: Sequence[bytes]) -> Outcome:
             values += stream.feed(chunk)
         values += stream.close()
     except Refused as refused:
-        return Outcome(tuple(values), str(refused))
-    return Outcome(tuple(values))
+        return DecodeOutcome(tuple(values), str(refused))
+    return DecodeOutcome(tuple(values))
 
 
-def _difference(again: Outcome, fresh: Outcome, subject: Implementation) -> tuple[str, str] | None:
+def _difference(
+    again: DecodeOutcome, fresh: DecodeOutcome, subject: Implementation
+) -> tuple[str, str] | None:
     if again.accepted != fresh.accepted:
         return "verdict", f"the error is {again.refused!r}, but {fresh.refused!r} when fresh"
     if not fresh.accepted:
@@ -92,7 +94,7 @@ def _difference(again: Outcome, fresh: Outcome, subject: Implementation) -> tupl
     return difference(subject.normal(again.value), subject.normal(fresh.value))
 
 
-def _stream_difference(cut: Outcome, whole: Outcome) -> tuple[str, str] | None:
+def _stream_difference(cut: DecodeOutcome, whole: DecodeOutcome) -> tuple[str, str] | None:
     if cut.accepted != whole.accepted:
         return "verdict", f"the error is {cut.refused!r}, but {whole.refused!r} in one piece"
     if cut.value != whole.value:

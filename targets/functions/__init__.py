@@ -19,8 +19,17 @@ from fuzzfarm.targets.toolkit.permissions import SERVERS
 
 ME: Final = "fuzzfarm.targets.functions"
 PARTS: Final = (
-    *("database", "host", "invoker", "model", "private", "redaction", "registry", "sandbox"),
-    *("schedule", "service", "triggers"),
+    "database",
+    "host",
+    "invoker",
+    "model",
+    "private",
+    "redaction",
+    "registry",
+    "sandbox",
+    "schedule",
+    "service",
+    "triggers",
 )
 ROOM: Final[dict[str, Any]] = {"memory_mib": 8192, "timeout_s": 60.0}
 """The limits of the fuzzed checks.

@@ -14,7 +14,7 @@ from fuzzfarm.targets.toolkit import custom_coverage
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.wasm.checks.load import verdict
-from fuzzfarm.targets.wasm.module import HEADER
+from fuzzfarm.targets.wasm.inputs.module import HEADER
 
 LARGEST_BYTES: Final = 10 << 20
 ENDS: Final = (200, 403, 500, 504, 507)

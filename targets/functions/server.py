@@ -23,7 +23,7 @@ from fuzzfarm.targets.functions.reference.invoker import Surroundings
 from fuzzfarm.targets.functions.reference.model import LARGEST_BYTES
 from fuzzfarm.targets.functions.reference.sandbox import STACK_BYTES, TICK_S, Sandbox
 from fuzzfarm.targets.functions.reference.service import Service
-from fuzzfarm.targets.scheduler.reference.clock import VirtualClock
+from fuzzfarm.targets.scheduler.reference.clock import ManualClock
 from fuzzfarm.targets.scheduler.reference.errors import SchedulerError
 from fuzzfarm.targets.toolkit import faults
 from fuzzfarm.targets.toolkit.world.process import allow_many_files
@@ -34,7 +34,7 @@ _FORWARD: Final = re.compile(r"/clock/([0-9]{1,8})")
 class _Server(http.server.ThreadingHTTPServer):
     request_queue_size = 4096
     service: Service
-    clock: VirtualClock | None
+    clock: ManualClock | None
 
 
 class _Handler(http.server.BaseHTTPRequestHandler):
@@ -96,7 +96,7 @@ def _count_epochs(sandbox: Sandbox) -> None:
 def _serve(given: argparse.Namespace, folder: pathlib.Path, key: str) -> None:
     sandbox = Sandbox()
     with _Server(("127.0.0.1", given.port), _Handler) as server:
-        server.clock = VirtualClock(int(time.time())) if given.virtual_clock else None
+        server.clock = ManualClock(int(time.time())) if given.virtual_clock else None
         server.service = Service(
             folder, key, Surroundings(sandbox, server.clock or time.time, _log)
         )

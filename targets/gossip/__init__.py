@@ -35,11 +35,12 @@ TARGET = Target(
             adapter=f"{ME}.subjects.reference:reference",
             summary="the built-in node, with gossip over UDP and a last-write-wins store",
             instrument=tuple(
-                f"{ME}.reference.{name}" for name in ("detector", "node", "state", "store", "wire")
+                f"{ME}.reference.{name}"
+                for name in ("failure_detector", "node", "state", "store", "wire")
             ),
         ),
         "zeroconf": Subject(
-            adapter=f"{ME}.checks.packets:zeroconf",
+            adapter=f"{ME}.subjects.zeroconf:zeroconf",
             summary="the mDNS packet parser of python-zeroconf, both pure Python and compiled",
             package="zeroconf",
             instrument=("zeroconf",),
@@ -76,7 +77,7 @@ TARGET = Target(
         "packets": Fuzz(
             check=f"{ME}.checks.packets:check",
             summary="every mDNS packet is parsed or ignored without an exception",
-            grammar=f"{ME}.inputs.dns:GRAMMAR",
+            grammar=f"{ME}.inputs.grammar:GRAMMAR",
             seeds="packets",
             max_size_bytes=8972,  # the mDNS maximum of 9,000 bytes, minus the IP and UDP headers
             subjects=("zeroconf",),

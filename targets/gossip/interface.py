@@ -1,6 +1,7 @@
 """The interface of a gossip node, and the features that it can declare.
 
-Your node is a `PlainNode` or a `Node`. Either may also be a `NodeStore`, or have one as `store`.
+Your node is a `PlainNode` or an `AsyncioNode`. Either may also be a `NodeStore`, or have one as
+`store`.
 """
 
 from __future__ import annotations
@@ -37,7 +38,7 @@ class PlainNode(Protocol):
         """Return the node's view of the cluster."""
 
 
-class Node(Protocol):
+class AsyncioNode(Protocol):
     """An asyncio node, which is made as `Node(host, join)`. `join` has the addresses of others."""
 
     async def run(self) -> object:
@@ -112,7 +113,7 @@ class Implementation:
     """A kind of node, as the checks use it."""
 
     make: Callable[..., Any]
-    """The factory `make(host, join, secret=…)` of a `Node` whose `members` returns a mapping."""
+    """The factory `make(host, join, secret=…)` of an `AsyncioNode` with a mapping of members."""
     features: Features
     surroundings: Callable[[World], contextlib.AbstractContextManager[object]] = (
         contextlib.nullcontext
@@ -123,7 +124,7 @@ class Implementation:
 
 
 @dataclasses.dataclass(slots=True, eq=False)
-class Member:
+class SimulatedMember:
     """A host of the cluster and its current node. `life` counts the node's restarts."""
 
     host: Host

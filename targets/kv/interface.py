@@ -1,6 +1,7 @@
 """The interface of a key-value store in this process, and the features that it can declare.
 
-Servers have another interface, the Redis protocol. `own.py` adapts the client of a remote store.
+Servers have another interface, the Redis protocol. `subjects/python_client.py` adapts the client of
+a remote store.
 """
 
 from __future__ import annotations

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from fuzzfarm.targets.toolkit.kinds import CODE, Fault, Fuzz, Inputs, Subject, Target, code_subject
+from fuzzfarm.targets.mysql.reference.faults import FAULTS
+from fuzzfarm.targets.toolkit.kinds import CODE, Fuzz, Inputs, Subject, Target, code_subject
 
 GRAMMAR = "fuzzfarm.targets.mysql.inputs.grammar:GRAMMAR"
 COMMANDS = Inputs(
@@ -12,20 +13,25 @@ COMMANDS = Inputs(
     dictionary="statements.txt",
 )
 CLIENTS = ("reference", "pymysql", "mysql-connector-python", "aiomysql", "asyncmy")
+PROTOCOL = tuple(
+    f"fuzzfarm.targets.mysql.reference.{name}"
+    for name in ("classify", "client", "contract", "handshake", "packets", "results", "statements")
+)
+"""The modules of the reference that read and write the protocol."""
 
 TARGET = Target(
     subjects={
         "reference": Subject(
-            adapter="fuzzfarm.targets.mysql.subjects.clients:reference",
+            adapter="fuzzfarm.targets.mysql.subjects.reference:reference",
             summary="the built-in client: packets, handshake, results and prepared statements",
             instrument=(
-                "fuzzfarm.targets.mysql.reference",
-                "fuzzfarm.targets.mysql.literals.reference",
-                "fuzzfarm.targets.mysql.memory.reference",
+                *PROTOCOL,
+                "fuzzfarm.targets.mysql.reference.escaping",
+                "fuzzfarm.targets.mysql.reference.text_client",
             ),
         ),
         "pymysql": Subject(
-            adapter="fuzzfarm.targets.mysql.subjects.clients:pymysql",
+            adapter="fuzzfarm.targets.mysql.subjects.pymysql:pymysql",
             summary="PyMySQL on an in-memory socket",
             package="PyMySQL",
             instrument=("pymysql",),
@@ -58,7 +64,7 @@ TARGET = Target(
             summary="asyncmy (compiled) in memory, guided by the coverage of the reference",
             package="asyncmy",
             # Compiled code gives no coverage, so the reference also parses each input (`guide`).
-            instrument=("fuzzfarm.targets.mysql.reference", "asyncmy"),
+            instrument=(*PROTOCOL, "asyncmy"),
             requires=("asyncmy>=0.2.5",),
         ),
         "mysql-mimic": Subject(
@@ -127,7 +133,7 @@ TARGET = Target(
         "escape": Fuzz(
             check="fuzzfarm.targets.mysql.checks.escape:check",
             summary="each parameter becomes one SQL literal with its value in any charset and mode",
-            grammar="fuzzfarm.targets.mysql.literals.grammar:GRAMMAR",
+            grammar="fuzzfarm.targets.mysql.inputs.escape_grammar:GRAMMAR",
             subjects=CLIENTS,
             seeds="parameters",
             dictionary="parameters.txt",
@@ -138,7 +144,7 @@ TARGET = Target(
         "rogue": Fuzz(
             check="fuzzfarm.targets.mysql.checks.rogue:check",
             summary="a hostile server cannot obtain files or the password, or mix up answers",
-            grammar="fuzzfarm.targets.mysql.memory.grammar:GRAMMAR",
+            grammar="fuzzfarm.targets.mysql.inputs.rogue_grammar:GRAMMAR",
             subjects=CLIENTS,
             seeds="rogue",
             dictionary=None,
@@ -195,57 +201,5 @@ TARGET = Target(
             weight=0.5,
         ),
     },
-    faults={
-        "claimed-length": Fault(
-            "memory is allocated for a packet's claimed length before its bytes arrive",
-            checks=("packets",),
-        ),
-        "greeting-cut": Fault("a truncated greeting is read past its end", checks=("packets",)),
-        "short-statement": Fault(
-            "a statement ID is read from a payload of fewer than five bytes", checks=("packets",)
-        ),
-        "three-byte-length": Fault("a three-byte length loses its last byte", checks=("packets",)),
-        "length-251": Fault("251 is written as one byte, which means NULL", checks=("packets",)),
-        "torn-header": Fault("a header that arrives in two chunks is dropped", checks=("split",)),
-        "continuation": Fault(
-            "a packet of 2^24-1 bytes is not joined with its continuation", checks=("roundtrip",)
-        ),
-        "first-eof": Fault("a result ends at the first EOF packet", checks=("roundtrip",)),
-        "one-result": Fault("only the first result of a reply is read", checks=("roundtrip",)),
-        "end-of-rows": Fault(
-            "a row that begins with 0xFE ends the rows, whatever its length", checks=("roundtrip",)
-        ),
-        "null-bits": Fault(
-            "the NULL bitmap of a binary row is read without its two-bit offset",
-            checks=("roundtrip",),
-        ),
-        "error-state": Fault(
-            "an error without an SQL state loses the start of its message", checks=("roundtrip",)
-        ),
-        "sequence-255": Fault("the sequence number does not wrap at 256", checks=("packets",)),
-        "escape-dict-in-list": Fault("a dict in a list is written unescaped", ("escape",)),
-        "escape-wide-charset": Fault(
-            "escaping ignores multibyte characters that contain a backslash byte", ("escape",)
-        ),
-        "escape-mode-ignored": Fault("NO_BACKSLASH_ESCAPES is ignored", ("escape",)),
-        "escape-raw-bytes": Fault(
-            "bytes are written as a quoted string instead of in hex", ("escape",)
-        ),
-        "escape-negative-time": Fault(
-            "a negative timedelta is written with the wrong value", ("escape",)
-        ),
-        "escape-batch-loses-row": Fault(
-            "executemany drops the row that overflows a statement", ("escape",)
-        ),
-        "escape-procedure": Fault("backticks in a procedure name are not escaped", ("escape",)),
-        "rogue-infile": Fault("any file that the server requests is sent", ("rogue",)),
-        "rogue-clear-password": Fault("the password is sent in clear text on request", ("rogue",)),
-        "rogue-stale-answer": Fault(
-            "unread results are returned as the answer to the next query", ("rogue",)
-        ),
-        "first-word": Fault(
-            "only a space ends the first word of a statement", checks=("classify",)
-        ),
-        "lock-case": Fault("a locking clause in lower case is missed", checks=("classify",)),
-    },
+    faults=FAULTS,
 )

@@ -5,9 +5,9 @@ from __future__ import annotations
 import dataclasses
 from collections.abc import Callable, Iterable, Sequence
 
-from fuzzfarm.targets.mysql.checks.expected import Expected
+from fuzzfarm.targets.mysql.checks.client_session import Connect
+from fuzzfarm.targets.mysql.checks.expected_answers import ExpectedAnswers
 from fuzzfarm.targets.mysql.inputs.dialog import Dialog
-from fuzzfarm.targets.mysql.memory.peer import Connect
 from fuzzfarm.targets.mysql.subjects.binlog.gtids import Gtids
 from fuzzfarm.targets.toolkit.features import feature
 from fuzzfarm.targets.toolkit.results import Reading
@@ -45,7 +45,7 @@ class Parts:
 
 
 @dataclasses.dataclass(slots=True, unsafe_hash=True)  # frozen instances are slow to create
-class Outcome:
+class ConnectionOutcome:
     """The outcome of one connection, as plain values that can be compared."""
 
     events: tuple[object, ...] = ()
@@ -61,7 +61,9 @@ class Implementation:
     """The adapter of one implementation under test."""
 
     name: str
-    converse: Callable[[Dialog, Sequence[int]], Outcome] = lambda _dialog, _sizes: Outcome()
+    converse: Callable[[Dialog, Sequence[int]], ConnectionOutcome] = lambda _dialog, _sizes: (
+        ConnectionOutcome()
+    )
     """A function that plays a dialog on a new connection and lets undocumented errors propagate.
 
     The peer delivers its bytes in chunks, cycling through the given sizes, or all at once if there
@@ -69,7 +71,7 @@ class Implementation:
     """
     read: Callable[[bytes], Dialog] = Dialog.read
     """The function that decodes an input for this subject."""
-    expect: Callable[[Dialog], Expected | None] | None = None
+    expect: Callable[[Dialog], ExpectedAnswers | None] | None = None
     """A function that returns a dialog's expected answers, or None if they are unspecified."""
     reserves_bytes: int = 0
     """The memory that the subject allocates for a packet before it arrives (a known deviation)."""

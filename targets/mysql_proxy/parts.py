@@ -18,8 +18,8 @@ from fuzzfarm.targets.mysql_proxy.line import QUERY
 from fuzzfarm.targets.mysql_proxy.reference.classify import effect_of
 from fuzzfarm.targets.mysql_proxy.reference.replies import Reply
 from fuzzfarm.targets.mysql_proxy.reference.session import parse_change
-from fuzzfarm.targets.sql.reference.digests import digest
 from fuzzfarm.targets.sql.reference.normalizer import Normalizer
+from fuzzfarm.targets.sql.reference.proxy_normalizer import digest
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 

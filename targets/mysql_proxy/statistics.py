@@ -18,7 +18,7 @@ from prometheus_client.parser import text_string_to_metric_families
 from fuzzfarm.targets.mysql_proxy import own_statistics
 from fuzzfarm.targets.mysql_proxy.reference.statistics import Statistics
 from fuzzfarm.targets.mysql_proxy.rig import Rig
-from fuzzfarm.targets.sql.reference.digests import digest
+from fuzzfarm.targets.sql.reference.proxy_normalizer import digest
 from fuzzfarm.targets.toolkit import machine_load, scenario
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.world.threads import at_once

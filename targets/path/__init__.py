@@ -4,15 +4,26 @@ from __future__ import annotations
 
 from typing import Final
 
-from fuzzfarm.targets.toolkit.kinds import CODE, Fault, Fuzz, Inputs, Subject, Target, code_subject
+from fuzzfarm.targets.path.reference.faults import FAULTS
+from fuzzfarm.targets.toolkit.kinds import CODE, Fuzz, Inputs, Subject, Target, code_subject
 from fuzzfarm.targets.toolkit.permissions import SERVERS
 
 GRAMMAR: Final = "fuzzfarm.targets.path.inputs.grammar:GRAMMAR"
 PATHS: Final = Inputs("paths", grammar="fuzzfarm.targets.path.inputs.grammar:PATHS")
 RULED: Final = ("reference", "cherrypy")
 KNOWN_FILES: Final = (
-    *("reference", "aiohttp", "starlette", "sanic", "litestar", "tornado", "werkzeug", "bottle"),
-    *("flask", "cherrypy", "twisted", "http-server"),
+    "reference",
+    "aiohttp",
+    "starlette",
+    "sanic",
+    "litestar",
+    "tornado",
+    "werkzeug",
+    "bottle",
+    "flask",
+    "cherrypy",
+    "twisted",
+    "http-server",
 )
 """The subjects that serve the test site. On any other subject, `serve` would send no requests."""
 
@@ -44,8 +55,12 @@ TARGET = Target(
             summary="Sanic's static routes, with links, index and listing if the release has them",
             package="sanic",
             instrument=(
-                *("sanic.mixins.static", "sanic.mixins.routes", "sanic.response", "sanic.handlers"),
-                *("sanic.app", "sanic.router"),
+                "sanic.mixins.static",
+                "sanic.mixins.routes",
+                "sanic.response",
+                "sanic.handlers",
+                "sanic.app",
+                "sanic.router",
             ),
             requires=("sanic>=20.12",),
             pins={
@@ -74,8 +89,12 @@ TARGET = Target(
             summary="Werkzeug's SharedDataMiddleware and send_from_directory",
             package="Werkzeug",
             instrument=(
-                *("werkzeug.middleware.shared_data", "werkzeug.utils", "werkzeug.security"),
-                *("werkzeug.routing", "werkzeug.http", "werkzeug.wsgi"),
+                "werkzeug.middleware.shared_data",
+                "werkzeug.utils",
+                "werkzeug.security",
+                "werkzeug.routing",
+                "werkzeug.http",
+                "werkzeug.wsgi",
             ),
             requires=("Werkzeug>=0.15",),
         ),
@@ -110,8 +129,11 @@ TARGET = Target(
             summary="twisted.web's static.File",
             package="Twisted",
             instrument=(
-                *("twisted.web.static", "twisted.web.resource", "twisted.web.util"),
-                *("twisted.web.server", "twisted.python.filepath"),
+                "twisted.web.static",
+                "twisted.web.resource",
+                "twisted.web.util",
+                "twisted.web.server",
+                "twisted.python.filepath",
             ),
             requires=("Twisted>=20.3",),
         ),
@@ -138,10 +160,10 @@ TARGET = Target(
             argument="HOST:PORT",
         ),
         "server": Subject(
-            adapter="fuzzfarm.targets.path.subjects.configured:server",
+            adapter="fuzzfarm.targets.path.subjects.configured_server:server",
             summary="your HTTP server, with its command or address in pyproject.toml",
             argument="NAME",
-            describe="fuzzfarm.targets.path.subjects.described:described",
+            describe="fuzzfarm.targets.path.subjects.server_description:described",
         ),
         CODE: code_subject("path", "your resolver: resolve(root, url_path)", inputs=PATHS),
     },
@@ -185,21 +207,5 @@ TARGET = Target(
             sensitive=True,
         ),
     },
-    faults={
-        "dots-pass": Fault("dot segments are accepted and may leave the root"),
-        "decodes-twice": Fault("escapes are decoded twice"),
-        "slashes-decode": Fault("encoded slashes become separators"),
-        "overlong": Fault("overlong UTF-8 is decoded to dots and slashes"),
-        "contains-by-prefix": Fault("a sibling with the root's name as prefix counts as inside"),
-        "links-pass": Fault("symbolic links may leave the root"),
-        "blocks-the-spelling": Fault("blocked names are matched unnormalized", ("policy",)),
-        "hides-the-spelling": Fault("hidden names are missed through links", ("policy",)),
-        "host-anchors-the-root": Fault("a forged Host header chooses the root directory"),
-        "runs-the-neighbours-script": Fault("scripts outside the root may run", ("policy",)),
-        "nul-fails": Fault("a NUL byte raises an exception"),
-        "script-by-lower-case": Fault("only a lower-case .php marks a script", ("policy",)),
-        "zero-quality-accepts": Fault("a coding with quality 0 counts as accepted", ("policy",)),
-        "index-of-a-file": Fault("a file is served with a trailing slash", ("policy",)),
-        "redirects-by-the-path": Fault("directory redirects echo the request path", ("contain",)),
-    },
+    faults=FAULTS,
 )

@@ -10,11 +10,11 @@ import urllib.parse
 from collections.abc import Callable, Mapping
 from typing import Final
 
-from fuzzfarm.targets.path.answer import Answer
-from fuzzfarm.targets.path.inputs import mounted
-from fuzzfarm.targets.path.request import ETAG, Request, parse
-from fuzzfarm.targets.path.site import SIBLING, Site
-from fuzzfarm.targets.path.vitals import Vitals
+from fuzzfarm.targets.path.checks.response import Answer
+from fuzzfarm.targets.path.checks.untested_server import ResponseMonitor
+from fuzzfarm.targets.path.inputs import mount_prefixes
+from fuzzfarm.targets.path.inputs.request import ETAG, Request, parse
+from fuzzfarm.targets.path.inputs.site import SIBLING, Site
 from fuzzfarm.targets.toolkit.features import feature
 
 FOLLOW: Final = "follow"
@@ -31,7 +31,7 @@ class Features:
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Resolver:
+class ResolverSubject:
     """A subject that maps the path of a URL to a file below `site.strict`, without HTTP."""
 
     resolve: Callable[[str], pathlib.Path | None]
@@ -60,7 +60,7 @@ Ask = Callable[[Request], Answer]
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Server:
+class FileServer:
     """A subject of this target. `ask` sends one request and returns the response with any error."""
 
     name: str
@@ -70,7 +70,7 @@ class Server:
     """Maps a path prefix, such as `/static` or the empty prefix, to its behavior."""
     expects: Callable[[Request], Answer | None] | None = None
     """Returns the exact expected response, if the server's rules are fully specified."""
-    vitals: Vitals = dataclasses.field(default_factory=Vitals)
+    monitor: ResponseMonitor = dataclasses.field(default_factory=ResponseMonitor)
     """The health of a user's server. Other subjects record nothing in it."""
     watch: Callable[[], contextlib.AbstractContextManager[None]] = contextlib.nullcontext
     """Returns the context of one execution, which reports the death of a user's server."""
@@ -80,7 +80,7 @@ class Server:
     """Whether the user has declared that no symbolic link may be followed out of the root."""
 
     def __post_init__(self) -> None:
-        mounted.announce(self.mounts)
+        mount_prefixes.announce(self.mounts)
 
     def parse(self, data: bytes) -> Request:
         """Convert `data` to a request, and replace `{etag}` with the server's tag for the file."""

@@ -96,7 +96,8 @@ def _distributions(project: Project) -> list[Distribution]:
     own = _plain(project.name)
     return [
         Distribution(
-            *(one["name"], one["version"]),
+            one["name"],
+            one["version"],
             licence(one["expression"], one["text"], one["classifiers"]),
             one["origin"],
         )

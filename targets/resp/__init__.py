@@ -2,39 +2,28 @@
 
 from __future__ import annotations
 
-from fuzzfarm.targets.toolkit.kinds import CODE, Fault, Fuzz, Subject, Target, code_subject
+from fuzzfarm.targets.resp.reference.faults import FAULTS
+from fuzzfarm.targets.toolkit.kinds import CODE, Fuzz, Subject, Target, code_subject
 from fuzzfarm.targets.toolkit.permissions import SERVERS
 from fuzzfarm.targets.toolkit.sizes import ROOM_BYTES
 
 MAX_SIZE_BYTES = 64 * 1024
-GRAMMAR = "fuzzfarm.targets.resp.inputs.stream:GRAMMAR"
+GRAMMAR = "fuzzfarm.targets.resp.inputs.stream_grammar:GRAMMAR"
 PARSERS = (
-    *("reference", "redis-py", "redis-py-resp3", "redis-py-async", "redis-py-hiredis"),
-    *("hiredis", "fakeredis"),
+    "reference",
+    "redis-py",
+    "redis-py-resp3",
+    "redis-py-async",
+    "redis-py-hiredis",
+    "hiredis",
+    "fakeredis",
 )
+"""The subjects that parse a stream. The others are complete clients, with checks of their own."""
 
-FAULTS = {
-    "claimed-capacity": Fault(
-        "reserves memory for all elements that an array header announces", ("parse",)
-    ),
-    "deeper": Fault("accepts one more level of nesting than the limit", ("parse",)),
-    "recopy": Fault("copies the remaining input for every element", ("parse",)),
-    "torn-line-end": Fault("misses a CRLF that is split between two chunks", ("chunks",)),
-    "one-null": Fault(
-        "rejects negative lengths other than -1 instead of returning null", ("parse",)
-    ),
-    "echo": Fault("quotes an invalid integer in its error message without escaping it", ("parse",)),
-    "one-more": Fault("accepts an array with one more element than the limit", ("parse",)),
-    "strict-trailer": Fault("rejects a bulk string that is not followed by CRLF", ("parse",)),
-    "wide-integers": Fault("accepts integers of more than 64 bits", ("parse",)),
-    "strict-text": Fault("crashes on a simple string or error that is not valid UTF-8", ("parse",)),
-    "late-frame": Fault(
-        "returns a frame only when the next chunk arrives", ("chunks", "roundtrip")
-    ),
-    "lost-sign": Fault("drops the sign of a negative integer", ("roundtrip", "parse")),
-}
-"""The bugs that can be injected into the reference parser. Each is a class in `faulty.py`."""
 
+# A run has one job for each pair of a check and one of its subjects. The job's worker instruments
+# the modules in `instrument`, calls the adapter once, and then calls `check(data, subject)` for
+# each input. Functions are named by strings, so that listing the target imports no parser.
 TARGET = Target(
     permissions=SERVERS,
     subjects={
@@ -59,14 +48,14 @@ TARGET = Target(
             requires=("redis>=5",),
         ),
         "redis-py-async": Subject(
-            adapter="fuzzfarm.targets.resp.subjects.redis_py.wrapped:redis_py_async",
+            adapter="fuzzfarm.targets.resp.subjects.redis_py.wrapped_parsers:redis_py_async",
             summary="the asyncio parsers of redis-py for RESP2 and RESP3",
             package="redis",
             instrument=("redis._parsers",),
             requires=("redis>=5",),
         ),
         "redis-py-hiredis": Subject(
-            adapter="fuzzfarm.targets.resp.subjects.redis_py.wrapped:redis_py_hiredis",
+            adapter="fuzzfarm.targets.resp.subjects.redis_py.wrapped_parsers:redis_py_hiredis",
             summary="redis-py's blocking and asyncio wrappers around hiredis",
             package="redis",
             instrument=("redis._parsers", "fuzzfarm.targets.resp.reference.parser"),
@@ -96,7 +85,7 @@ TARGET = Target(
             requires=("fakeredis>=2.30",),
         ),
         "redis-py-asyncio": Subject(
-            adapter="fuzzfarm.targets.resp.subjects.redis_py.asynchronous:redis_asyncio",
+            adapter="fuzzfarm.targets.resp.subjects.redis_py.async_clients:redis_asyncio",
             summary="the complete asyncio client of redis-py",
             package="redis",
             instrument=("redis.asyncio.client", "redis.asyncio.connection"),
@@ -120,7 +109,7 @@ TARGET = Target(
     checks={
         "parse": Fuzz(
             check="fuzzfarm.targets.resp.checks.parse:check",
-            summary="only documented errors are raised, limits are exact, and costs are linear",
+            summary="only documented errors are raised, and declared limits and linear costs hold",
             grammar=GRAMMAR,
             subjects=(*PARSERS, CODE),
             max_size_bytes=MAX_SIZE_BYTES,
@@ -153,7 +142,8 @@ TARGET = Target(
             max_resized_bytes=ROOM_BYTES,
         ),
         "differential": Fuzz(
-            check="fuzzfarm.targets.resp.subjects.pairs:check",
+            # This adds the subject's baselines, and then calls `checks/differential.py`.
+            check="fuzzfarm.targets.resp.subjects.baselines:check",
             summary="two parsers return the same frames and reject the same input",
             grammar=GRAMMAR,
             subjects=PARSERS,
@@ -163,7 +153,7 @@ TARGET = Target(
         "replies": Fuzz(
             check="fuzzfarm.targets.resp.subjects.redis_py.replies:check",
             summary="a well-formed reply gives the same complete value in every client mode",
-            grammar="fuzzfarm.targets.resp.subjects.redis_py.asked:GRAMMAR",
+            grammar="fuzzfarm.targets.resp.subjects.redis_py.reply_input:GRAMMAR",
             subjects=("redis-py-clients",),
             seeds="replies",
             dictionary=None,

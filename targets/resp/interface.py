@@ -1,4 +1,9 @@
-"""What a RESP parser provides, and the features that it can declare."""
+"""The interface of a RESP parser, and the features that it can declare.
+
+Each adapter in `subjects/` returns an `Implementation`, which is all that a check knows. A built-in
+adapter converts the parser's values to frames, which are compared exactly. The values of a user's
+parser stay as they are: it has a `Style`, and is held to `checks/general_rules.py`.
+"""
 
 from __future__ import annotations
 
@@ -7,12 +12,12 @@ import re
 from collections.abc import Callable, Iterable
 from typing import Any, Final, Protocol
 
-from fuzzfarm.targets.resp.frames import Frame, ProtocolError
+from fuzzfarm.targets.resp.inputs.frames import Frame, ProtocolError
 from fuzzfarm.targets.resp.reference.parser import Limits
 from fuzzfarm.targets.toolkit.deviations import Exemption, declare
 from fuzzfarm.targets.toolkit.features import feature
 
-_RESP3: Final = re.compile(rb"[_,#(!=%~>|]")
+_RESP3_TYPE_BYTE: Final = re.compile(rb"[_,#(!=%~>|]")
 
 
 COMMANDS: Final = "commands"
@@ -21,7 +26,7 @@ REPLIES: Final = "replies"
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Features:
-    """The promises of a parser that go beyond reading small, valid RESP2 frames."""
+    """The properties of a parser that go beyond reading small, valid RESP2 frames."""
 
     reads: str = feature("", choices=(COMMANDS, REPLIES))
     """Whether it reads all frames or only arrays of bulk strings. By default, samples decide."""
@@ -38,7 +43,7 @@ RESP2: Final = Features(linear=True)
 RESP3: Final = Features(resp3=True, linear=True)
 
 
-class Decoder(Protocol):
+class IncrementalParser(Protocol):
     """The incremental parser of one connection."""
 
     def feed(self, chunk: bytes) -> list[Frame]:
@@ -49,8 +54,8 @@ class Decoder(Protocol):
 
 
 @dataclasses.dataclass(slots=True)  # not frozen, because that would cost 3 % of an execution
-class Outcome:
-    """What a parser returned for one stream, and its error message if it failed."""
+class ParseOutcome:
+    """The values that a parser returned for one stream, and its error message if it failed."""
 
     frames: tuple[Any, ...]
     """One `Frame` for each top-level frame, or a value of any class if the parser has a `Style`."""
@@ -73,22 +78,22 @@ class Style:
     """The class of an error reply, which may also stand for malformed input."""
 
 
-Read = Callable[[Iterable[bytes]], Outcome]
+Read = Callable[[Iterable[bytes]], ParseOutcome]
 
 
-def incremental(decoder: Callable[[], Decoder]) -> Read:
+def incremental(decoder: Callable[[], IncrementalParser]) -> Read:
     """Return a function that feeds chunks to a new decoder. Only ProtocolError is a rejection."""
 
-    def read(chunks: Iterable[bytes]) -> Outcome:
-        made = decoder()
+    def read(chunks: Iterable[bytes]) -> ParseOutcome:
+        parser = decoder()
         frames: list[Frame] = []
         try:
             for chunk in chunks:
-                frames += made.feed(chunk)
+                frames += parser.feed(chunk)
         except ProtocolError as error:
             frames += error.frames
-            return Outcome(tuple(frames), str(error))
-        return Outcome(tuple(frames), None)
+            return ParseOutcome(tuple(frames), str(error))
+        return ParseOutcome(tuple(frames), None)
 
     return read
 
@@ -103,7 +108,7 @@ class Implementation:
     features: Features = RESP2
     style: Style | None = None
     """None if `read` returns frames, which can be compared exactly."""
-    require_owed: Callable[[bytes, Outcome], None] | None = None
+    require_general_rules: Callable[[bytes, ParseOutcome], None] | None = None
     """The oracle for a parser with a `style`, which raises Violation for a wrong outcome."""
     limits: Limits | None = None
     """The limits of a parser that follows the contract in `scan.py` exactly, and None for
@@ -118,7 +123,7 @@ class Implementation:
     The adapter restarts blocking parsers.
     """
     merges: frozenset[str] = frozenset()
-    """The distinctions between frames that its values lose, as keys of `views.GROUPS`."""
+    """The distinctions between frames that its values lose, from `normalizing.GROUPS`."""
     encode: Callable[[Frame], bytes] | None = None
     modules: tuple[str, ...] = ()
     """The modules whose executed lines count as the parser's work."""
@@ -165,11 +170,11 @@ def modes(subject: Implementation, data: bytes) -> tuple[Implementation, ...]:
         return ()
     if subject.guide is not None:
         run(subject.guide, (data,))
-    if subject.resp3 or not subject.variants or _RESP3.search(data):
+    if subject.resp3 or not subject.variants or _RESP3_TYPE_BYTE.search(data):
         return (subject, *subject.variants)
     return (subject, *[variant for variant in subject.variants if not variant.resp3])
 
 
-def run(subject: Implementation, chunks: Iterable[bytes]) -> Outcome:
+def run(subject: Implementation, chunks: Iterable[bytes]) -> ParseOutcome:
     """Parse one stream. An exception that the subject does not document propagates."""
     return subject.read(chunks)

@@ -8,7 +8,7 @@ from fuzzfarm.targets.scheduler.reference.faults import FAULTS
 from fuzzfarm.targets.toolkit.kinds import CODE, Machine, Property, Subject, Target, code_subject
 
 ME: Final = "fuzzfarm.targets.scheduler"
-QUESTIONS: Final = f"{ME}.inputs.questions:strategy"
+QUESTIONS: Final = f"{ME}.inputs.queries:strategy"
 
 _REFERENCE: Final = ("clock", "cron", "disk", "errors", "fields", "scheduler", "store")
 """The modules of the reference scheduler that are instrumented.
@@ -65,14 +65,14 @@ TARGET = Target(
         ),
         "next": Property(
             strategy=QUESTIONS,
-            check=f"{ME}.checks.walk:check_next",
+            check=f"{ME}.checks.next_and_prev:check_next",
             summary="each next time matches the expression and is later, and no match is skipped",
             subjects=("reference", "croniter", "cronsim", "apscheduler"),
             weight=2.0,
         ),
         "prev": Property(
             strategy=QUESTIONS,
-            check=f"{ME}.checks.walk:check_prev",
+            check=f"{ME}.checks.next_and_prev:check_prev",
             summary="each previous time matches the expression and is earlier; no match is skipped",
             subjects=("reference", "croniter", "cronsim"),
             weight=2.0,

@@ -1,7 +1,7 @@
 """The interface of a subject of this target.
 
-Your code is a `NextTime` function or a `Scheduler`, and may declare `Features`. The built-in cron
-libraries also provide `Cron`, for the checks that need to know their whole dialect.
+Your code is a `NextTime` function or a `JobScheduler`, and may declare `Features`. The built-in
+cron libraries also provide `Cron`, for the checks that need to know their whole dialect.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ NextTime = Callable[[str, datetime.datetime], datetime.datetime | None]
 """A function that returns the first match of an expression after a time, in that time's zone."""
 
 
-class Scheduler(Protocol):
+class JobScheduler(Protocol):
     """A scheduler of named cron jobs. `now` is in UTC, and equals the virtual clock."""
 
     def add(self, name: str, expression: str, now: datetime.datetime, zone: str) -> None:
@@ -79,7 +79,7 @@ class Parts:
     """A subject of the check `due`. It has either `scheduler` or `next_time`."""
 
     features: Features
-    scheduler: Callable[[Timeline], Scheduler] | None = None
+    scheduler: Callable[[Timeline], JobScheduler] | None = None
     """The function that creates a scheduler without jobs."""
     next_time: Callable[[Timeline], NextTime] | None = None
     """The function that returns the subject's function."""
@@ -182,7 +182,12 @@ class Cron:
 
 
 MEANINGFUL: Final = (
-    *("day_or", "seconds_first", "hash_id", "cron_bug", "from_start", "max_years"),
+    "day_or",
+    "seconds_first",
+    "hash_id",
+    "cron_bug",
+    "from_start",
+    "max_years",
 )
 """The options that change the correct answer. The others only change how it is requested."""
 

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from typing import Final
 
-from fuzzfarm.targets.toolkit.kinds import CODE, Fault, Fuzz, Inputs, Subject, Target, code_subject
+from fuzzfarm.targets.sql.reference.faults import FAULTS
+from fuzzfarm.targets.toolkit.kinds import CODE, Fuzz, Inputs, Subject, Target, code_subject
 
 GRAMMAR: Final = "fuzzfarm.targets.sql.inputs.grammar:GRAMMAR"
 BRIEF: Final = "fuzzfarm.targets.sql.inputs.grammar:BRIEF"
@@ -18,19 +19,19 @@ DIALECTS: Final = Inputs(
 )
 STATEMENTS: Final = Inputs(
     name="statements",
-    grammar="fuzzfarm.targets.sql.subjects.metadata_inputs:GRAMMAR",
+    grammar="fuzzfarm.targets.sql.subjects.sql_metadata_inputs:GRAMMAR",
     seeds="dialects",
     dictionary=None,
 )
 ROWS: Final = Inputs(
     name="rows",
-    grammar="fuzzfarm.targets.sql.subjects.rows:GRAMMAR",
+    grammar="fuzzfarm.targets.sql.subjects.sqlite_queries:GRAMMAR",
     seeds="rows",
     dictionary=None,
 )
 JSONPATHS: Final = Inputs(
     name="jsonpaths",
-    grammar="fuzzfarm.targets.sql.subjects.jsonpaths:GRAMMAR",
+    grammar="fuzzfarm.targets.sql.subjects.sqlglot_jsonpath_inputs:GRAMMAR",
     seeds="jsonpaths",
     dictionary=None,
 )
@@ -38,7 +39,7 @@ JSONPATHS: Final = Inputs(
 TARGET = Target(
     subjects={
         "reference": Subject(
-            adapter="fuzzfarm.targets.sql.subjects.adapters:reference",
+            adapter="fuzzfarm.targets.sql.subjects.reference:reference",
             summary="fuzzfarm's normalizer, built on sqlparse's lexer",
             # The lexer is not instrumented. It takes the same branches for every rule, and its
             # overhead would hide superlinear growth.
@@ -46,12 +47,12 @@ TARGET = Target(
             requires=("sqlparse>=0.4.4",),
         ),
         "proxy": Subject(
-            adapter="fuzzfarm.targets.sql.subjects.adapters:proxy",
+            adapter="fuzzfarm.targets.sql.subjects.reference:proxy",
             summary="the normalizer of the reference MySQL proxy, which is one regular expression",
-            instrument=("fuzzfarm.targets.sql.reference.digests",),
+            instrument=("fuzzfarm.targets.sql.reference.proxy_normalizer",),
         ),
         "sqlparse": Subject(
-            adapter="fuzzfarm.targets.sql.subjects.adapters:sqlparse",
+            adapter="fuzzfarm.targets.sql.subjects.sqlparse:sqlparse",
             summary="sqlparse's lexer, splitter, parser, token tree and formatter",
             package="sqlparse",
             instrument=("sqlparse",),
@@ -173,17 +174,5 @@ TARGET = Target(
             weight=0.3,
         ),
     },
-    faults={
-        "lists-reread": Fault("each list after IN rescans all earlier output", ("linear",)),
-        "open-comment-rescans": Fault("each unclosed comment rescans the text", ("linear",)),
-        "open-comment-leaks": Fault("an unclosed comment leaks its last character", ("literals",)),
-        "list-marker-grows": Fault("a folded list gets an ellipsis that lengthens it", ("bounds",)),
-        "tight-list-stays": Fault("a list without spaces is not folded", ("literals",)),
-        "label-cuts-letters": Fault("a label is cut inside a multi-byte character", ("total",)),
-        "quoted-names-vanish": Fault("quoted names are dropped from the digest", ("total",)),
-        "nesting-recurses": Fault("parentheses are matched recursively", ("total", "linear")),
-        "escape-ends-text": Fault("an escaped quote ends a string", ("literals",)),
-        "exponent-leaks": Fault("the sign of an exponent leaks into the digest", ("literals",)),
-        "hexadecimal-leaks": Fault("hexadecimal digits leak into the digest", ("literals",)),
-    },
+    faults=FAULTS,
 )

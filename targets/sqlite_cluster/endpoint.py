@@ -11,7 +11,7 @@ import contextlib
 from collections.abc import Sequence
 from typing import Any, Final
 
-from fuzzfarm.targets.mysql.memory.polite import (
+from fuzzfarm.targets.mysql.checks.servers.well_behaved import (
     NO_BACKSLASH_ESCAPES,
     QUERY,
     QUIT,

@@ -20,7 +20,7 @@ import sys
 from collections.abc import Mapping, Sequence
 from typing import Final
 
-from fuzzfarm.targets.gossip.reference.node import Settings
+from fuzzfarm.targets.gossip.reference.node import NodeSettings
 from fuzzfarm.targets.sqlite_cluster.endpoint import Session
 from fuzzfarm.targets.sqlite_cluster.member import BEGINS, LOG, Machine, Member
 from fuzzfarm.targets.sqlite_cluster.queries import Queries
@@ -80,7 +80,7 @@ def read_peers(name: str, words: Sequence[str]) -> dict[str, str]:
 
 def require_free(address: str, port: int) -> None:
     """Raise FarmError if one of the node's ports cannot be bound."""
-    gossip = Settings().port
+    gossip = NodeSettings().port
     places = [(socket.SOCK_STREAM, number) for number in (port, node.PORT, gossip + 1)]
     for kind, number in (*places, (socket.SOCK_DGRAM, gossip)):
         with socket.socket(socket.AF_INET, kind) as probe:

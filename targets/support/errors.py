@@ -29,6 +29,10 @@ class MissingExtraError(MissingError):
         self.extra = extra
 
 
+class ChangedLibraryError(MissingError):
+    """The private names of a library have changed, and there is no fallback."""
+
+
 class ServerGoneError(MissingError):
     """A server that the farm did not start has stopped accepting or answering connections."""
 

@@ -26,19 +26,25 @@ _PREFERRED = "FUZZ_PREFERRED"
 """The variable with the modules that a worker and its servers take from the farm."""
 TEST_TOOLS = frozenset(
     (
-        *("atheris", "boofuzz", "fuzzfarm", "hypothesis", "pytest"),
-        *("_hypothesis_globals", "_hypothesis_pytestplugin", "_pytest"),
+        "atheris",
+        "boofuzz",
+        "fuzzfarm",
+        "hypothesis",
+        "pytest",
+        "_hypothesis_globals",
+        "_hypothesis_pytestplugin",
+        "_pytest",
     )
 )
 """The modules and distributions that tests and targets may use even if the project lacks them."""
 SUPERVISOR_LIBRARIES = frozenset(
     (
-        *("click", "coverage", "github", "hypothesis", "jinja2", "markupsafe", "obstore"),
-        *("packaging", "prometheus_client", "pygal", "pyrage", "requests", "rich", "unearth"),
-        *("urllib3", "uv", "cryptography", "dask", "distributed", "pathspec", "psutil"),
-        *("_hypothesis_globals", "sortedcontainers"),
+        "click", "coverage", "github", "hypothesis", "jinja2", "markupsafe", "obstore",
+        "packaging", "prometheus_client", "pygal", "pyrage", "requests", "rich", "unearth",
+        "urllib3", "uv", "cryptography", "dask", "distributed", "pathspec", "psutil",
+        "_hypothesis_globals", "sortedcontainers",
     )
-)
+)  # fmt: skip
 """The libraries of the farm's commands. A command runs no code under test, so it uses its own."""
 _IMPORT_SYSTEM = ("importlib", "_frozen_importlib", "fuzzfarm.targets.support.private_copies")
 _FARM, _LIBRARY, _PROJECT = range(3)

@@ -15,8 +15,12 @@ from fuzzfarm.targets.support.processes.running import run
 LIMIT_S: Final = 120.0
 """The time limit for one git command, in wall-clock seconds."""
 _SETTINGS: Final = (
-    *("core.hooksPath=/dev/null", "core.fsmonitor=false", "core.quotePath=false"),
-    *("log.showSignature=false", "gc.auto=0", "advice.detachedHead=false"),
+    "core.hooksPath=/dev/null",
+    "core.fsmonitor=false",
+    "core.quotePath=false",
+    "log.showSignature=false",
+    "gc.auto=0",
+    "advice.detachedHead=false",
 )
 _OUTSIDE: Final = ("GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE", "GIT_OBJECT_DIRECTORY")
 _VARIABLES: Final = {

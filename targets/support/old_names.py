@@ -29,7 +29,7 @@ _ROOT = __file__.removesuffix("/targets/support/old_names.py")
 
 
 class _MovedFinder:
-    """The finder of old names below `fuzzfarm.targets`."""
+    """The finder of old names below `fuzzfarm`."""
 
     def find_spec(self, name: str, _path: object, _target: object = None) -> ModuleSpec | None:
         """Return an alias if the module has moved."""

@@ -12,11 +12,11 @@ from fuzzfarm.targets.support.project_folders import MIRROR
 from fuzzfarm.targets.support.text_encoding import text_of
 
 SETTINGS = (
-    *("targets", "tests", "servers", "nightly", "release", "audit", "apps"),
-    *("sandbox", "secrets", "functions", "harnesses", "builds", "clusters", "distributed"),
-    *("package", "subjects"),
-    *("arguments", "formats", "ignore"),
-)
+    "targets", "tests", "servers", "nightly", "release", "audit", "apps",
+    "sandbox", "secrets", "functions", "harnesses", "builds", "clusters", "distributed",
+    "package", "subjects",
+    "arguments", "formats", "ignore",
+)  # fmt: skip
 """The valid keys of the `[tool.fuzzfarm]` table."""
 
 

@@ -33,7 +33,8 @@ def read(kind: type[T], table: object, where: str, *, dashes: bool = False, **kn
     """
     hints = {name: hint for name, hint in typing.get_type_hints(kind).items() if name not in known}
     # TOML has no null, so None can only be the default of a key that is not set.
-    hints = {name: bool if hint == bool | None else hint for name, hint in hints.items()}
+    optional = {bool | None: bool, float | None: float}
+    hints = {name: optional.get(hint, hint) for name, hint in hints.items()}
     keys = ", ".join(hints).replace("_", "-" if dashes else "_")
     values: dict[str, Any] = dict(known)
     for key, value in as_table(table, f"{where} must be a table with the keys {keys}").items():

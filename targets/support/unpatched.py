@@ -20,14 +20,16 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any, Final, ParamSpec, TypeVar
 
 _STANDARD: Final = (
-    *("os", "posixpath", "genericpath", "io", "pathlib", "pathlib._local", "tempfile", "fcntl"),
-    *("time", "json", "hashlib", "gzip", "linecache", "tokenize", "traceback"),
-)
+    "os", "posixpath", "genericpath", "io", "pathlib", "pathlib._local", "tempfile", "fcntl",
+    "time", "json", "hashlib", "gzip", "linecache", "tokenize", "traceback",
+)  # fmt: skip
 """The modules that the farm calls while a test's fixtures are active."""
 _BUILT_IN: Final = ("open", "print")
 _IMPORTERS: Final = (
     "fuzzfarm.",
-    *("hypothesis.database", "hypothesis.configuration", "hypothesis.internal.charmap"),
+    "hypothesis.database",
+    "hypothesis.configuration",
+    "hypothesis.internal.charmap",
 )
 """The modules whose imported names pyfakefs and freezegun replace as well."""
 _IMPORTED: Final = (types.ModuleType, types.FunctionType, types.BuiltinFunctionType, type)

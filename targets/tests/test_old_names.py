@@ -10,6 +10,7 @@ import pytest
 
 from fuzzfarm.harness.tests.farm import LIMIT_S, bytecode_settings
 from fuzzfarm.targets.support import moved, old_names
+from fuzzfarm.targets.toolkit.references import load
 
 ROOT = pathlib.Path(old_names.__file__).parents[3]
 SERVE = "from fuzzfarm.targets.support import old_names; old_names.serve()\n"
@@ -96,7 +97,11 @@ from fuzzfarm.targets.functions import CHECKS
 from fuzzfarm.targets.functions.runtime import Runtime
 from fuzzfarm.targets.grammar import Grammar
 from fuzzfarm.targets.kinds import Fuzz, Inputs, Machine, Property, Subject, Suite, Target, Wire
+from fuzzfarm.targets.kv.concurrent.check import check
+from fuzzfarm.targets.kv.concurrent.plan import strategy
+from fuzzfarm.targets.kv.machine.stores import machine
 from fuzzfarm.targets.kv.own import Own, Store
+from fuzzfarm.targets.kv.stress.scenarios import check
 from fuzzfarm.targets.oracles import Violation
 from fuzzfarm.targets.permissions import Permissions
 from fuzzfarm.targets.registry import load
@@ -117,7 +122,7 @@ def test_every_old_import_works(farm: pathlib.Path, tmp_path: pathlib.Path, pref
     code = f"""{imports}
 import fuzzfarm, importlib, sys
 assert Violation is fuzzfarm.Violation is load("fuzzfarm.targets.oracles:Violation")
-for old, later in {[pair for table in moved._FORWARD for pair in table.items()]}:
+for old, later in {list(moved._CURRENT_NAMES.items())}:
     module = importlib.import_module("fuzzfarm.targets." + old)
     assert module is importlib.import_module("fuzzfarm.targets." + later)
     assert module.__name__ == module.__spec__.name != "fuzzfarm.targets." + old
@@ -128,6 +133,40 @@ ours = {{module for name, module in sys.modules.items() if "targets" in name.spl
 print(len(ours) - len({{module.__file__ for module in ours}}))
 """
     assert run(tmp_path, code, farm, setup="") == "0"
+
+
+def test_the_detectors_that_exported_tests_import_keep_their_old_name(tmp_path):
+    code = "from fuzzfarm.harness.injection.standalone import detecting as d; print(d.__module__)"
+    assert run(tmp_path, code, ROOT, setup="") == "fuzzfarm.harness.workers.injection.standalone"
+
+
+@pytest.mark.parametrize(
+    "reference",
+    [
+        "kv.agreement.agree:check",
+        "kv.subjects:of_entry",
+        "kv.wire.check:check",
+        "path.contain:check",
+        "path.servers.configured:server",
+    ],
+)
+def test_the_functions_that_exported_tests_of_servers_import_keep_their_old_names(reference):
+    assert load(f"fuzzfarm.targets.{reference}").__name__ == reference.partition(":")[2]
+
+
+@pytest.mark.parametrize(
+    ("stored", "current"),
+    [
+        ("kv.reference.settings:Settings", "ReferenceSettings"),
+        ("scheduler.cron.calls:Call", "MethodCall"),
+        ("scheduler.cron.dates:Case", "DateCase"),
+        ("scheduler.cron.triggers:Case", "TriggerCase"),
+        ("scheduler.machine.operations:Options", "JobOptions"),
+    ],
+)
+def test_the_classes_of_stored_values_keep_their_old_names(stored, current):
+    kind = load(f"fuzzfarm.targets.{stored}")
+    assert (kind.__name__, kind.__qualname__) == (current, stored.partition(":")[2])
 
 
 def test_an_old_name_runs_as_a_program() -> None:
@@ -209,9 +248,13 @@ print(World.__module__)
         ("wire_protocol", "frontends.wire"),
         ("wire.dialogs", "toolkit.wire.dialogs"),
         ("kv.talk", "toolkit.resp_client"),
-        ("path.servers.configured", "path.subjects.configured"),
+        ("path.servers.configured", "path.subjects.configured_server"),
         ("sql.sqlparse_format", "sql.subjects.sqlparse_format"),
-        ("wasm.bodies", "wasm.reference.bodies"),
+        ("wasm.bodies", "wasm.reference.type_checker"),
+        ("kv.author", "kv.agreement.author"),
+        ("kv.server", "kv.reference.program"),
+        ("mysql.memory.reference", "mysql.reference.text_client"),
+        ("path.canaries", "path.inputs.canaries"),
     ],
 )
 def test_a_moved_front_end_keeps_its_import_and_its_name_in_crash_ids(old, current):
@@ -221,7 +264,15 @@ def test_a_moved_front_end_keeps_its_import_and_its_name_in_crash_ids(old, curre
 
 
 @pytest.mark.parametrize(("current", "old"), moved._SPLIT_OFF.items())
-def test_a_module_whose_name_became_a_package_keeps_that_name_in_crash_ids(current, old):
+def test_code_that_was_split_off_a_module_keeps_its_name_in_crash_ids(current, old):
     old, current = f"fuzzfarm.targets.{old}", f"fuzzfarm.targets.{current}"
     assert moved.original_name(current) == old
-    assert (moved.current_name(current), moved.current_name(old)) == (current, old)
+    assert moved.current_name(old) != current
+
+
+def test_no_former_name_hides_a_module_or_leads_nowhere():
+    folder = ROOT / "targets"
+    paths = (path.relative_to(folder).with_suffix("") for path in folder.rglob("*.py"))
+    modules = {".".join(path.parts).removesuffix(".__init__") for path in paths}
+    assert moved._CURRENT_NAMES.keys() & modules == set()
+    assert moved._ORIGINAL_NAMES.keys() - modules == set()

@@ -14,7 +14,7 @@ import pytest
 from fuzzfarm.harness.tests.farm import COMMAND, Done, Farm, finish
 from fuzzfarm.targets import kv, mysql_proxy
 from fuzzfarm.targets.kv.inputs.commands import of_release
-from fuzzfarm.targets.kv.subjects.headroom import MIB
+from fuzzfarm.targets.kv.subjects.free_memory import MIB
 from fuzzfarm.targets.kv.tests.populated import DATABASE, PASSWORD, VARIABLE, Populated
 from fuzzfarm.targets.mysql_proxy import stands
 from fuzzfarm.targets.mysql_proxy.backends.shared import backends

@@ -57,9 +57,11 @@ def await_steps(machine: Any, where: str) -> None:
     Tasks last from one step to the next, and are cancelled after the teardown. Raise FarmError,
     with a message that begins with `where`, if a step is a generator.
     """
-    if not isinstance(machine, type) or "_steps_are_awaited" in vars(machine):
+    from fuzzfarm.targets.support.libraries.hypothesis_internals import inspection
+
+    if not isinstance(machine, type) or "steps_are_awaited" in vars(machine):
         return
-    for step in _steps_of(machine):
+    for step in inspection.steps_of(machine):
         # A step with a target bundle may return a generator as a value for that bundle. Hypothesis
         # rejects any result of the other steps.
         has_bundle = bool(getattr(step, "targets", ()))
@@ -67,20 +69,11 @@ def await_steps(machine: Any, where: str) -> None:
         object.__setattr__(step, "function", function)  # an invariant is a frozen dataclass
     known: Any = machine
     known.teardown = _tearing_down(_stepping(known.teardown, f"{where}: teardown", False))
-    known._steps_are_awaited = True
-
-
-def _steps_of(machine: Any) -> list[Any]:
-    if hasattr(machine, "setup_state"):  # since Hypothesis 6.136
-        state = machine.setup_state()
-        return [*state.rules, *state.initializers, *state.invariants]
-    if hasattr(machine, "rules"):
-        return [*machine.rules(), *machine.initialize_rules(), *machine.invariants()]
-    return []
+    known.steps_are_awaited = True
 
 
 def _stepping(function: Callable[..., Any], where: str, has_bundle: bool) -> Callable[..., Any]:
-    if getattr(function, "_is_awaited", False):  # machines share the steps that they inherit
+    if getattr(function, "is_awaited_step", False):  # machines share the steps that they inherit
         return function
     if not has_bundle:
         _prepare(function, where)
@@ -97,7 +90,7 @@ def _stepping(function: Callable[..., Any], where: str, has_bundle: bool) -> Cal
             result = event_loop.run_step(result)
         return result if has_bundle else _unless_generator(result, where)
 
-    vars(step)["_is_awaited"] = True
+    vars(step)["is_awaited_step"] = True
     return step
 
 

@@ -106,7 +106,9 @@ FORMATS: Final = {
     "http": _of_formats("http1"),
     "http-request": _of_formats("http1", "REQUESTS"),
     "json": _of_formats("json"),
-    "jsonpath": Format("sql.subjects.jsonpaths:GRAMMAR", "sql/jsonpaths", unwrap=_sql_text),
+    "jsonpath": Format(
+        "sql.subjects.sqlglot_jsonpath_inputs:GRAMMAR", "sql/jsonpaths", unwrap=_sql_text
+    ),
     "msgpack": _of_formats("msgpack"),
     "multipart": _wrapped(_of_formats("multipart"), _mime_message),
     "mysql": Format("mysql.inputs.statements:GRAMMAR", "mysql/statements", "mysql/statements.txt"),
@@ -114,7 +116,7 @@ FORMATS: Final = {
         Format("mysql.inputs.commands:GRAMMAR", "mysql/streams", "mysql/statements.txt"),
         _mysql_packets,
     ),
-    "resp": Format("resp.inputs.stream:GRAMMAR", "resp/seeds", "resp/dictionary.txt"),
+    "resp": Format("resp.inputs.stream_grammar:GRAMMAR", "resp/seeds", "resp/dictionary.txt"),
     "sql": Format("sql.inputs.grammar:GRAMMAR", "sql/seeds", "sql/dictionary.txt", _sql_text),
     "toml": _of_formats("toml"),
     "url-path": _wrapped(

@@ -213,6 +213,17 @@ def _edit(_grammar: Grammar, tokens: Tokens, draw: Draw) -> None:
 
 
 _MUTATIONS: Final[tuple[Callable[[Grammar, Tokens, Draw], None], ...]] = (
-    *(_insert, _insert, _replace, _replace, _remove, _remove_token, _duplicate, _swap),
-    *(_splice, _repeat, _wrap, _edit, _edit),
+    _insert,
+    _insert,
+    _replace,
+    _replace,
+    _remove,
+    _remove_token,
+    _duplicate,
+    _swap,
+    _splice,
+    _repeat,
+    _wrap,
+    _edit,
+    _edit,
 )

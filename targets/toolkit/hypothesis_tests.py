@@ -30,10 +30,10 @@ def test_of(check: Property | Machine, subject: object, where: str, max_examples
         "suppress_health_check": list(HealthCheck),
     }
     if isinstance(check, Machine):
-        from hypothesis.stateful import get_state_machine_test
+        from fuzzfarm.targets.support.libraries.hypothesis_internals import inspection
 
         chosen = settings(stateful_step_count=check.steps, **options)
-        return get_state_machine_test(_machine(check, subject, where), settings=chosen)
+        return inspection.machine_test(_machine(check, subject, where), chosen)
     strategy = cast("Callable[[], Any]", load(check.strategy, where))
     function = cast("Callable[[Any, Any], object]", load(check.check, where))
     run = awaiting.checking(function, f"{where}: {check.check}")

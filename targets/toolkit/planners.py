@@ -18,7 +18,7 @@ class Proposal(NamedTuple):
     """
 
 
-class Outcome(NamedTuple):
+class PlanOutcome(NamedTuple):
     """The result of an execution."""
 
     data: bytes
@@ -39,7 +39,7 @@ class Planner(Protocol):
     def propose(self) -> Proposal:
         """Return the next input."""
 
-    def observe(self, outcome: Outcome) -> None:
+    def observe(self, outcome: PlanOutcome) -> None:
         """Learn from the execution that has just ended, which may be that of a stored input."""
 
     def has_written(self) -> bool:

@@ -9,7 +9,7 @@ import sys
 import types
 from typing import Any
 
-from fuzzfarm.targets.support.errors import FarmError, MissingError, one_line
+from fuzzfarm.targets.support.errors import ChangedLibraryError, FarmError, MissingError, one_line
 
 
 def load(reference: str, needed_by: str = "") -> Any:
@@ -69,6 +69,8 @@ def import_module(module: str, what: str, reference: str = "") -> types.ModuleTy
         raise MissingError(
             f"{what} needs {top}, which is not installed: {install_advice.for_project([top])}"
         ) from error
+    except ChangedLibraryError:
+        raise
     except (Exception, SystemExit) as error:
         # Report any failure of a user's module in one line. Even `sys.exit` must not end the farm.
         raise FarmError(_raised(what, module, error)) from error

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from fuzzfarm.targets.toolkit.kinds import CODE, Fault, Fuzz, Subject, Target, code_subject
+from fuzzfarm.targets.toolkit.kinds import CODE, Fuzz, Subject, Target, code_subject
+from fuzzfarm.targets.wasm.reference.faults import FAULTS
 
 GUIDE = (
     "fuzzfarm.targets.wasm.reference.decoder",
-    "fuzzfarm.targets.wasm.reference.bodies",
+    "fuzzfarm.targets.wasm.reference.type_checker",
     "fuzzfarm.targets.wasm.reference.validator",
 )
 """The modules that provide coverage. They read the same input, as native engines provide none."""
@@ -16,7 +17,7 @@ MEMORY_MIB = 64 * 1024
 TARGET = Target(
     subjects={
         "reference": Subject(
-            adapter="fuzzfarm.targets.wasm.subjects.adapters:reference",
+            adapter="fuzzfarm.targets.wasm.subjects.reference:reference",
             summary="fuzzfarm's function loader, validator and interpreter",
             instrument=(
                 *GUIDE,
@@ -25,7 +26,7 @@ TARGET = Target(
             ),
         ),
         "wasmtime": Subject(
-            adapter="fuzzfarm.targets.wasm.subjects.adapters:wasmtime",
+            adapter="fuzzfarm.targets.wasm.subjects.wasmtime:wasmtime",
             summary="wasmtime's validation, compilation, deserialization and execution",
             package="wasmtime",
             instrument=GUIDE,
@@ -33,7 +34,7 @@ TARGET = Target(
             pins={"<21": ("importlib-resources>=5.10",)},
         ),
         "pywasm": Subject(
-            adapter="fuzzfarm.targets.wasm.subjects.adapters:pywasm",
+            adapter="fuzzfarm.targets.wasm.subjects.pywasm:pywasm",
             summary="pywasm, an interpreter written in Python",
             package="pywasm",
             # pywasm's one large function takes seconds to instrument and then runs at a third of
@@ -75,23 +76,5 @@ TARGET = Target(
             memory_mib=MEMORY_MIB,
         ),
     },
-    faults={
-        "text-format": Fault("the text format is accepted", ("load",)),
-        "trailing-bytes": Fault("extra bytes at the end of a section are accepted", ("load",)),
-        "leb-overlong": Fault("an overlong LEB128 number is accepted", ("load",)),
-        "section-order": Fault("sections in any order are accepted", ("load",)),
-        "size-limit": Fault("a module one byte over the size limit is accepted", ("load",)),
-        "import-kinds": Fault("imports other than functions bypass the allow-list", ("load",)),
-        "section-allocation": Fault("memory is allocated for an unchecked size", ("load",)),
-        "hash-of-text": Fault("the module is decoded as text before hashing", ("load",)),
-        "missing-export": Fault("calling a missing handler succeeds", ("load",)),
-        "rotate-unmasked": Fault("a rotation by 64 or more is wrong", ("differential",)),
-        "division-rounds-down": Fault(
-            "i32.div_s rounds down instead of toward zero", ("differential",)
-        ),
-        "minimum-of-zeros": Fault("f32.min forgets the sign of a zero", ("differential",)),
-        "host-write-cut": Fault("a host write past the end of memory is truncated", ("embedding",)),
-        "host-zero-boxed": Fault("a zero global is returned in a wrapper object", ("embedding",)),
-        "memory-limit": Fault("memory grows beyond the budget", ("limits",)),
-    },
+    faults=FAULTS,
 )

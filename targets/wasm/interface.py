@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final, Protocol
 
 from fuzzfarm.targets.toolkit.features import feature
-from fuzzfarm.targets.wasm.module import Signature
+from fuzzfarm.targets.wasm.inputs.module import Signature
 from fuzzfarm.targets.wasm.reference.numeric import is_nan
 
 NOTHING, HEADER, SECTIONS, ALL = "nothing", "header", "sections", "all"
@@ -70,7 +70,7 @@ def host_call(name: str, arguments: Sequence[Any]) -> tuple[Any, ...]:
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Outcome:
+class CallOutcome:
     """The result of a call. `kind` is `values`, `trap: …` or `stopped: …`.
 
     Integers are unsigned, floats are their bits, null is `None`, and other externrefs are numbers.
@@ -108,10 +108,10 @@ class Budget:
     """Whether a host function that rejects its arguments raises HostStop instead of HostError."""
 
 
-class Program(Protocol):
+class ModuleInstance(Protocol):
     """An instance of a module."""
 
-    def call(self, name: str, arguments: Sequence[Any]) -> Outcome:
+    def call(self, name: str, arguments: Sequence[Any]) -> CallOutcome:
         """Call an exported function."""
 
     def memory(self, name: str) -> bytes:
@@ -164,10 +164,10 @@ class WasmEngine(ModuleLoader, Protocol):
     def features(self) -> frozenset[str]:
         """The names of the proposals that the engine supports (see `validator.Checked`)."""
 
-    def imported(self, data: bytes) -> Program | None:
+    def imported(self, data: bytes) -> ModuleInstance | None:
         """Load the module through Python's `import`. Return None if the engine cannot do that."""
 
-    def start(self, data: bytes, budget: Budget) -> Program | Outcome:
+    def start(self, data: bytes, budget: Budget) -> ModuleInstance | CallOutcome:
         """Return an instance, or the outcome of a failed start. May raise Refused or Unlinkable."""
 
 

@@ -21,10 +21,10 @@ from fuzzfarm.targets.formats.cbor.writing import require_one_writing
 from fuzzfarm.targets.formats.flat import Parts, Text, flat
 from fuzzfarm.targets.formats.implementation import (
     Decode,
+    DecodeOutcome,
     Encode,
     Encoder,
     Implementation,
-    Outcome,
     Partner,
     Refused,
     refusal,
@@ -170,7 +170,7 @@ def _reference_partner() -> Partner:
     return Partner("the reference", decode, lambda value: flat(value, parts))
 
 
-def _is_deep(_data: bytes, mine: Outcome, _theirs: Outcome) -> bool:
+def _is_deep(_data: bytes, mine: DecodeOutcome, _theirs: DecodeOutcome) -> bool:
     return mine.refused is not None and "nesting" in mine.refused
 
 
@@ -272,8 +272,12 @@ class _Codec:
         found = {"default": Encoder(self._encode(), canonical=False)}
         keeps = {"date_as_datetime": _without_dates, "datetime_as_timestamp": _within_years}
         for option in (
-            *("canonical", "value_sharing", "string_referencing", "datetime_as_timestamp"),
-            *("date_as_datetime", "indefinite_containers"),
+            "canonical",
+            "value_sharing",
+            "string_referencing",
+            "datetime_as_timestamp",
+            "date_as_datetime",
+            "indefinite_containers",
         ):
             try:
                 self._dumps(0, **{option: True})

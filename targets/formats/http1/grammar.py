@@ -177,8 +177,17 @@ def _another(draw: Draw, pieces: list[bytes]) -> None:
 
 _EDITS: Final = (_replace, _replace, _insert, _insert, _delete, _repeat_line, _another)
 _POOLS: Final = (
-    *(pools.EVERYTHING, pools.EVERYTHING, pools.ODD_NAMES, pools.ODD_VALUES, pools.LENGTHS),
-    *(pools.CODINGS, pools.SIZES, pools.EXTENSIONS, pools.CHUNK_ENDS, pools.TRAILERS, pools.NAMES),
+    pools.EVERYTHING,
+    pools.EVERYTHING,
+    pools.ODD_NAMES,
+    pools.ODD_VALUES,
+    pools.LENGTHS,
+    pools.CODINGS,
+    pools.SIZES,
+    pools.EXTENSIONS,
+    pools.CHUNK_ENDS,
+    pools.TRAILERS,
+    pools.NAMES,
 )
 
 

@@ -160,8 +160,10 @@ def gunicorn() -> Implementation:
 
     settings = Config()
     for name, value in (
-        *(("limit_request_line", 0), ("limit_request_field_size", 0)),
-        *(("http_parser", "python"), ("header_map", "dangerous")),
+        ("limit_request_line", 0),
+        ("limit_request_field_size", 0),
+        ("http_parser", "python"),
+        ("header_map", "dangerous"),
     ):
         if name in settings.settings:
             settings.set(name, value)

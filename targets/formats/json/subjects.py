@@ -15,10 +15,10 @@ from typing import Any, Final
 from fuzzfarm.targets.formats.flat import Parts, flat, leaf
 from fuzzfarm.targets.formats.implementation import (
     Decode,
+    DecodeOutcome,
     Encode,
     Encoder,
     Implementation,
-    Outcome,
     Partner,
     Refused,
     refusal,
@@ -65,30 +65,30 @@ def partner(*exemptions: Exemption) -> tuple[Partner, ...]:
     return (Partner("the strict reader", strict, flat, exemptions),)
 
 
-def _accepts(pattern: re.Pattern[bytes]) -> Callable[[bytes, Outcome, Outcome], bool]:
-    def applies(data: bytes, mine: Outcome, theirs: Outcome) -> bool:
+def _accepts(pattern: re.Pattern[bytes]) -> Callable[[bytes, DecodeOutcome, DecodeOutcome], bool]:
+    def applies(data: bytes, mine: DecodeOutcome, theirs: DecodeOutcome) -> bool:
         return mine.accepted and not theirs.accepted and pattern.search(data) is not None
 
     return applies
 
 
-def refuses(pattern: re.Pattern[bytes]) -> Callable[[bytes, Outcome, Outcome], bool]:
+def refuses(pattern: re.Pattern[bytes]) -> Callable[[bytes, DecodeOutcome, DecodeOutcome], bool]:
     """Return an `Exemption` test for inputs that match `pattern` and only the subject rejects."""
 
-    def applies(data: bytes, mine: Outcome, theirs: Outcome) -> bool:
+    def applies(data: bytes, mine: DecodeOutcome, theirs: DecodeOutcome) -> bool:
         return theirs.accepted and not mine.accepted and pattern.search(data) is not None
 
     return applies
 
 
-def _because(*words: str) -> Callable[[bytes, Outcome, Outcome], bool]:
-    def applies(_data: bytes, mine: Outcome, _theirs: Outcome) -> bool:
+def _because(*words: str) -> Callable[[bytes, DecodeOutcome, DecodeOutcome], bool]:
+    def applies(_data: bytes, mine: DecodeOutcome, _theirs: DecodeOutcome) -> bool:
         return mine.refused is not None and any(word in mine.refused.lower() for word in words)
 
     return applies
 
 
-def _reader_is_at_its_limit(_data: bytes, _mine: Outcome, theirs: Outcome) -> bool:
+def _reader_is_at_its_limit(_data: bytes, _mine: DecodeOutcome, theirs: DecodeOutcome) -> bool:
     return theirs.refused is not None and theirs.refused.startswith("LongInteger")
 
 

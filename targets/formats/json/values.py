@@ -17,41 +17,65 @@ from fuzzfarm.targets.formats.implementation import Normal, Refused
 from fuzzfarm.targets.toolkit.drawing import Draw, some
 
 INTEGERS: Final = (
-    *(0, 1, -1, 9, 10, 99, 100, 2**31 - 1, 2**31, -(2**31), 2**32, 2**53 - 1, 2**53, 2**53 + 1),
-    *(
-        2**63 - 1,
-        2**63,
-        -(2**63),
-        -(2**63) - 1,
-        2**64 - 1,
-        2**64,
-        10**18,
-        10**19,
-        -(10**19),
-        2**200,
-    ),
+    0,
+    1,
+    -1,
+    9,
+    10,
+    99,
+    100,
+    2**31 - 1,
+    2**31,
+    -(2**31),
+    2**32,
+    2**53 - 1,
+    2**53,
+    2**53 + 1,
+    2**63 - 1,
+    2**63,
+    -(2**63),
+    -(2**63) - 1,
+    2**64 - 1,
+    2**64,
+    10**18,
+    10**19,
+    -(10**19),
+    2**200,
 )
 FLOATS: Final = (
-    *(0.0, -0.0, 0.1, 1.0, 1.5, -1.5, 1e22, 1e21, 1e16, 1e15, 123456789.125, 1e-5, 1e-7, 1e300),
-    *(
-        5e-324,
-        1.7976931348623157e308,
-        31.245270191439438,
-        1 / 3,
-        100.0,
-        2.0**53,
-        1e17,
-        4.35,
-        1e-300,
-    ),
-    *(math.inf, -math.inf, math.nan),
+    0.0,
+    -0.0,
+    0.1,
+    1.0,
+    1.5,
+    -1.5,
+    1e22,
+    1e21,
+    1e16,
+    1e15,
+    123456789.125,
+    1e-5,
+    1e-7,
+    1e300,
+    5e-324,
+    1.7976931348623157e308,
+    31.245270191439438,
+    1 / 3,
+    100.0,
+    2.0**53,
+    1e17,
+    4.35,
+    1e-300,
+    math.inf,
+    -math.inf,
+    math.nan,
 )
 TEXTS: Final = (
-    *("", "a", "key", "é", "😀", "\0", "\x1f", "\x7f", "\u2028\u2029", '"', "\\", "/", "</script>"),
-    *("&<>'", "\ud800", "a\udc00b", "\udc00\ud800", "\n\r\t\b\f", "a" * 15 + '"', "é" * 40 + "\n"),
-    *("a" * 300, "\\" * 70, '"' * 129, "\uffff", "\ufeff", "a" * 31 + "\x01", "x" * 64 + "😀"),
-    *("\x01" * 200, "<" * 100, "/" * 64, "\ud83d\ude00", "中" * 22),
-)
+    "", "a", "key", "é", "😀", "\0", "\x1f", "\x7f", "\u2028\u2029", '"', "\\", "/", "</script>",
+    "&<>'", "\ud800", "a\udc00b", "\udc00\ud800", "\n\r\t\b\f", "a" * 15 + '"', "é" * 40 + "\n",
+    "a" * 300, "\\" * 70, '"' * 129, "\uffff", "\ufeff", "a" * 31 + "\x01", "x" * 64 + "😀",
+    "\x01" * 200, "<" * 100, "/" * 64, "\ud83d\ude00", "中" * 22,
+)  # fmt: skip
 
 
 _DEPTHS: Final = (1, 2, 3, 10, 20, 100, 254, 255, 400)
@@ -140,11 +164,11 @@ class OddKey(Hooked):
 
 
 HOOKED: Final = (
-    *(AsText('{"a": 1}'), AsText(""), AsText("é"), AsText(b"1"), AsText(None), AsText(5)),
-    *(AsText(ValueError("no")), AsMapping({"a": [1, {"b": "c"}]}), AsMapping(None), AsMapping([1])),
-    *(AsMapping(ValueError("no")), AsMapping({}), {OddKey(ValueError("no")): 1}, {OddKey(""): 1}),
-    *({OddKey("k"): [1]}, {b"k": 1}, {b"\xff": 2}, b"a", b"\xff", object(), {object(): 1}, {1, 2}),
-)
+    AsText('{"a": 1}'), AsText(""), AsText("é"), AsText(b"1"), AsText(None), AsText(5),
+    AsText(ValueError("no")), AsMapping({"a": [1, {"b": "c"}]}), AsMapping(None), AsMapping([1]),
+    AsMapping(ValueError("no")), AsMapping({}), {OddKey(ValueError("no")): 1}, {OddKey(""): 1},
+    {OddKey("k"): [1]}, {b"k": 1}, {b"\xff": 2}, b"a", b"\xff", object(), {object(): 1}, {1, 2},
+)  # fmt: skip
 """Objects with the hooks that ujson documents, and objects that no encoder supports."""
 
 

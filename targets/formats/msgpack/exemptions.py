@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import Final
 
-from fuzzfarm.targets.formats.implementation import Outcome
+from fuzzfarm.targets.formats.implementation import DecodeOutcome
 from fuzzfarm.targets.toolkit.deviations import Exemption
 
 
-def _stack(_data: bytes, mine: Outcome, _theirs: Outcome) -> bool:
+def _stack(_data: bytes, mine: DecodeOutcome, _theirs: DecodeOutcome) -> bool:
     return mine.refused is not None and (
         mine.refused.startswith("StackError") or "recursion limit" in mine.refused.lower()
     )

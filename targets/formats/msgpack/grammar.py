@@ -28,25 +28,38 @@ _INTEGERS: Final = (
 )
 _LONG: Final = (*_INTEGERS, 2**32, 2**53 + 1, 2**63 - 1, 2**63, 2**64 - 1)
 _TEXTS: Final = (
-    *(b"", b"a", b"key", "é".encode(), "😀".encode(), b"\0", b"a" * 31, b"a" * 32, b"b" * 255),
-    *(b"c" * 256, b"compact", b"schema"),
+    b"",
+    b"a",
+    b"key",
+    "é".encode(),
+    "😀".encode(),
+    b"\0",
+    b"a" * 31,
+    b"a" * 32,
+    b"b" * 255,
+    b"c" * 256,
+    b"compact",
+    b"schema",
 )
 _BAD_TEXTS: Final = (b"\xff", b"\xc3", b"\xed\xa0\x80", b"\xf4\x90\x80\x80", b"\xc0\x80", b"a\x80b")
 _TIMES: Final = (
-    *(b"\0\0\0\0", b"\xff\xff\xff\xff", b"\0\0\0\0\0\0\0\0", b"\xee\x6b\x27\xfc\0\0\0\0"),
-    *(b"\xee\x6b\x28\0\0\0\0\0", b"\xff" * 8, b"\0\0\0\3\xff\xff\xff\xff", bytes(12), b"\xff" * 12),
-    *(
-        b"\x3b\x9a\xc9\xff" + b"\xff" * 8,
-        b"\x3b\x9a\xca\0" + bytes(8),
-        b"\0" * 4 + b"\x80" + bytes(7),
-    ),
-    *(
-        bytes(4) + b"\x7f" + b"\xff" * 7,
-        bytes(4) + b"\0\0\0\x3a\xff\xf4\x41\x7f",
-        b"",
-        b"\0",
-        bytes(13),
-    ),
+    b"\0\0\0\0",
+    b"\xff\xff\xff\xff",
+    b"\0\0\0\0\0\0\0\0",
+    b"\xee\x6b\x27\xfc\0\0\0\0",
+    b"\xee\x6b\x28\0\0\0\0\0",
+    b"\xff" * 8,
+    b"\0\0\0\3\xff\xff\xff\xff",
+    bytes(12),
+    b"\xff" * 12,
+    b"\x3b\x9a\xc9\xff" + b"\xff" * 8,
+    b"\x3b\x9a\xca\0" + bytes(8),
+    b"\0" * 4 + b"\x80" + bytes(7),
+    bytes(4) + b"\x7f" + b"\xff" * 7,
+    bytes(4) + b"\0\0\0\x3a\xff\xf4\x41\x7f",
+    b"",
+    b"\0",
+    bytes(13),
 )
 
 

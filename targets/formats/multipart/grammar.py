@@ -16,10 +16,10 @@ _PIECES: Final = re.compile(rb"\r\n|--|[A-Za-z0-9]+|.", re.DOTALL)
 
 _BOUNDARIES: Final[Words] = (b"x", b"X-9_b", b"----WebKitFormBoundary7MA4", b"a", b"b" * 70)
 _ODD_BOUNDARIES: Final[Words] = (
-    *(b"", b"b" * 71, b"a b", b"a ", b'a"b', b"a\\b", b"(a)", b"a:b", b"\xff", b"-", b"--", b"\r"),
-    *(b"\n",),
-    *(b"a\nb", b"\0", b".*", b"[", b"a;b", b"a,b", b"\xc3\xa9", b"a/b?=", b"a\r\nb", b"c" * 3000),
-)
+    b"", b"b" * 71, b"a b", b"a ", b'a"b', b"a\\b", b"(a)", b"a:b", b"\xff", b"-", b"--", b"\r",
+    b"\n",
+    b"a\nb", b"\0", b".*", b"[", b"a;b", b"a,b", b"\xc3\xa9", b"a/b?=", b"a\r\nb", b"c" * 3000,
+)  # fmt: skip
 _ENDS: Final[Words] = (
     b"\n",
     b"\r",
@@ -44,45 +44,51 @@ _LASTS: Final[Words] = (
     b"--\r\n--",
 )
 _DATA: Final[Words] = (
-    *(b"", b"a", b"hello world", b"\r\n", b"\r\n\r\n", b"a\r\nb", b"\r", b"\n", b"-", b"--"),
-    *(b"\r\n-",),
-    *(b"\r\n--", b"a\r", b"\r\r\n", b"\n\n", b"\xff\xfe\0", b"\xc3\xa9", b"x" * 64, b"\r" * 9),
-    *(b"=41=\r\n",),
-    *(b"YWJj", b"YW\r\nJj", b"\r\n--y\r\n", b"--x", b"GIF89a", b"a" * 1000, b"\r\n" * 20),
-    *(b"&=;%41+",),
-)
+    b"", b"a", b"hello world", b"\r\n", b"\r\n\r\n", b"a\r\nb", b"\r", b"\n", b"-", b"--",
+    b"\r\n-",
+    b"\r\n--", b"a\r", b"\r\r\n", b"\n\n", b"\xff\xfe\0", b"\xc3\xa9", b"x" * 64, b"\r" * 9,
+    b"=41=\r\n",
+    b"YWJj", b"YW\r\nJj", b"\r\n--y\r\n", b"--x", b"GIF89a", b"a" * 1000, b"\r\n" * 20,
+    b"&=;%41+",
+)  # fmt: skip
 _HEADERS: Final[Words] = (
     *(b"Content-Type: text/plain", b"Content-Type: image/png", b"X-A: b") * 4,
-    *(b"Content-Type: text/plain", b"Content-Type: image/png"),
-    *(b"Content-Type: text/plain; charset=x",),
-    *(b"Content-Transfer-Encoding: base64", b"Content-Transfer-Encoding: quoted-printable"),
-    *(b"X-A: b",),
-    *(b"Content-Transfer-Encoding: binary", b"Content-Length: 3", b"X: ", b"content-type: a/b"),
-    *(b"Content-Type: multipart/mixed; boundary=y", b"Content-Type: text/plain; charset=utf-16"),
+    b"Content-Type: text/plain",
+    b"Content-Type: image/png",
+    b"Content-Type: text/plain; charset=x",
+    b"Content-Transfer-Encoding: base64",
+    b"Content-Transfer-Encoding: quoted-printable",
+    b"X-A: b",
+    b"Content-Transfer-Encoding: binary",
+    b"Content-Length: 3",
+    b"X: ",
+    b"content-type: a/b",
+    b"Content-Type: multipart/mixed; boundary=y",
+    b"Content-Type: text/plain; charset=utf-16",
 )
 _ODD_HEADERS: Final[Words] = (
     *(b"Content-Type: text/plain", b"Content-Type: image/png", b"X-A: b") * 4,
-    *(b"X", b": a", b" X: y", b"X : y", b"X\0: y", b"X: \0", b"X:\r\n y", b"X: a\rb", b"X: a\nb"),
-    *(b"\xff: \xff",),
-    *(b"Content-Disposition: form-data; name=b", b"Content-Transfer-Encoding: X", b"X[: y", b"\t"),
-    *(b":",),
-    *(b"X: " + b"y" * 500, b"Y" * 500 + b": x", b"Content-Type", b"X:\xc3\xa9"),
-    *(b"Content-Type: ;;;=",),
-)
+    b"X", b": a", b" X: y", b"X : y", b"X\0: y", b"X: \0", b"X:\r\n y", b"X: a\rb", b"X: a\nb",
+    b"\xff: \xff",
+    b"Content-Disposition: form-data; name=b", b"Content-Transfer-Encoding: X", b"X[: y", b"\t",
+    b":",
+    b"X: " + b"y" * 500, b"Y" * 500 + b": x", b"Content-Type", b"X:\xc3\xa9",
+    b"Content-Type: ;;;=",
+)  # fmt: skip
 _PAIRS: Final[Words] = (
-    *(b"a=b", b"a=", b"a", b"=b", b"", b"a=b=c", b"%61=%62", b"a+b=c+d", b"a=%", b"a=%zz"),
-    *(b"a=\xff", b"a;b=c"),
-    *(b"a=b;c=d", b";", b"a==", b"%c3%a9=%ff", b"a=\r\n", b" a = b ", b"a[]=1", b"%00=%0a"),
-    *(b"_charset_=x",),
-)
+    b"a=b", b"a=", b"a", b"=b", b"", b"a=b=c", b"%61=%62", b"a+b=c+d", b"a=%", b"a=%zz",
+    b"a=\xff", b"a;b=c",
+    b"a=b;c=d", b";", b"a==", b"%c3%a9=%ff", b"a=\r\n", b" a = b ", b"a[]=1", b"%00=%0a",
+    b"_charset_=x",
+)  # fmt: skip
 _EVERYTHING: Final[Words] = (
-    *(b"\r\n", b"\n", b"\r", b"--", b"-", b'"', b"\\", b";", b"=", b":", b" ", b"\0", b"\xff"),
-    *(b"%", b"&"),
-    *(b"\r\n--x\r\n", b"\r\n--x--\r\n", b"name=a", b'filename="b"', b"filename*=utf-8''c"),
-    *(b"boundary=",),
-    *(b"Content-Disposition: form-data; ", b"form-data", b"\\\\\\\\", b'\\"', b"''", b"*0="),
-    *(b"*1*=",),
-)
+    b"\r\n", b"\n", b"\r", b"--", b"-", b'"', b"\\", b";", b"=", b":", b" ", b"\0", b"\xff",
+    b"%", b"&",
+    b"\r\n--x\r\n", b"\r\n--x--\r\n", b"name=a", b'filename="b"', b"filename*=utf-8''c",
+    b"boundary=",
+    b"Content-Disposition: form-data; ", b"form-data", b"\\\\\\\\", b'\\"', b"''", b"*0=",
+    b"*1*=",
+)  # fmt: skip
 
 
 def form(draw: Draw) -> bytes:

@@ -10,26 +10,26 @@ Words = tuple[bytes, ...]
 
 _NAMES: Final[Words] = (b"a", b"charset", b"boundary", b"q", b"x", b"name", b"filename", b"path")
 _ODD_NAMES: Final[Words] = (
-    *(b"", b"!", b"a b", b"*", b"a*", b"a*0", b"a*1", b"a*0*", b"a*1*", b"A", b"\xff", b'"a"'),
-    *(b"a\0", b"="),
-    *(b"filename*0", b"filename*1*", b"name*", b"a*x", b"a*00", b"a**", b"a*-1", b"a*999999"),
-    *(b"a*\xb2",),
-)
+    b"", b"!", b"a b", b"*", b"a*", b"a*0", b"a*1", b"a*0*", b"a*1*", b"A", b"\xff", b'"a"',
+    b"a\0", b"=",
+    b"filename*0", b"filename*1*", b"name*", b"a*x", b"a*00", b"a**", b"a*-1", b"a*999999",
+    b"a*\xb2",
+)  # fmt: skip
 _VALUES: Final[Words] = (b"b", b"1", b"a.txt", b"utf-8", b"x-y", b"field")
 _QUOTED: Final[Words] = (
-    *(b"", b"a b", b"a;b", b"a=b", b"a,b", b'\\"', b"\\\\", b"a\\", b"a%22b", b"C:\\a\\b.txt"),
-    *(b"\\\\a\\b",),
-    *(b"\xc3\xa9", b"\xff", b"a\tb", b"\\a", b"a\\\\\\", b"../a", b"/a/b", b"\\0", b"a:b", b"%"),
-    *(b"a\\\\b",),
-)
+    b"", b"a b", b"a;b", b"a=b", b"a,b", b'\\"', b"\\\\", b"a\\", b"a%22b", b"C:\\a\\b.txt",
+    b"\\\\a\\b",
+    b"\xc3\xa9", b"\xff", b"a\tb", b"\\a", b"a\\\\\\", b"../a", b"/a/b", b"\\0", b"a:b", b"%",
+    b"a\\\\b",
+)  # fmt: skip
 _EXTENDED: Final[Words] = (
-    *(b"utf-8''a", b"UTF-8'en'%e2%82%ac", b"utf-8''%ff", b"iso-8859-1'en'%A3", b"x''a", b"'a"),
-    *(b"''",),
-    *(b"utf-8''", b"utf-8'%41", b"utf-8''%", b"utf-8''a%2fb", b"us-ascii''a'b", b"\xff''a"),
-    *(b"utf-16''%41",),
-    *(b"\"utf-8''a\"", b"utf-8''%zz", b"undefined''a", b"base64''a", b"idna''%ff", b"\0''a"),
-    *(b"utf-7''+",),
-)
+    b"utf-8''a", b"UTF-8'en'%e2%82%ac", b"utf-8''%ff", b"iso-8859-1'en'%A3", b"x''a", b"'a",
+    b"''",
+    b"utf-8''", b"utf-8'%41", b"utf-8''%", b"utf-8''a%2fb", b"us-ascii''a'b", b"\xff''a",
+    b"utf-16''%41",
+    b"\"utf-8''a\"", b"utf-8''%zz", b"undefined''a", b"base64''a", b"idna''%ff", b"\0''a",
+    b"utf-7''+",
+)  # fmt: skip
 _SEPARATORS: Final[Words] = (
     b";",
     b" ; ",

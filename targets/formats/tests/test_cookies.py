@@ -38,9 +38,18 @@ def test_plain_fields_are_parsed_as_the_rfcs_specify(data: bytes, items: Items) 
 @pytest.mark.parametrize(
     "data",
     [
-        *(b'Cookie: a="b"', b"Cookie: a b", b"Cookie: $a=b", b"Cookie: a=b;c=d", b"X: y", b""),
-        *(b"Content-Type: a; b=c; b=d", b"Content-Type: a; b*=c", b'Content-Type: a; b="c'),
-        *(b"Accept-Encoding: a;q=2", b"Range: bytes=2-1", b"Date: Mon, 06 Nov 1994 08:49:37 GMT"),
+        b'Cookie: a="b"',
+        b"Cookie: a b",
+        b"Cookie: $a=b",
+        b"Cookie: a=b;c=d",
+        b"X: y",
+        b"",
+        b"Content-Type: a; b=c; b=d",
+        b"Content-Type: a; b*=c",
+        b'Content-Type: a; b="c',
+        b"Accept-Encoding: a;q=2",
+        b"Range: bytes=2-1",
+        b"Date: Mon, 06 Nov 1994 08:49:37 GMT",
         b"Date: Sun, 31 Feb 1994 08:49:37 GMT",
     ],
 )

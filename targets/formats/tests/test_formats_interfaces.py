@@ -14,7 +14,7 @@ from fuzzfarm.targets.formats.cbor.writing import require_one_writing
 from fuzzfarm.targets.formats.choices import Recipe
 from fuzzfarm.targets.formats.flat import flat
 from fuzzfarm.targets.formats.http1.oddness import oddness
-from fuzzfarm.targets.formats.implementation import Implementation, Outcome
+from fuzzfarm.targets.formats.implementation import DecodeOutcome, Implementation
 from fuzzfarm.targets.formats.json.entry_points import entry_points
 from fuzzfarm.targets.formats.json.subjects import decoder
 from fuzzfarm.targets.formats.msgpack import interfaces
@@ -98,10 +98,10 @@ def test_the_interpreters_recursion_limit_is_not_a_finding() -> None:
     deep = b"\x81\xa1a" * 1010 + b"\xc0"
     agree.check(deep, msgpack_c())
     roundtrip.check(b"\x81\xa1a" * 600 + b"\xc0", msgpack_pure())
-    read, too_deep = Outcome(value={}), Outcome(refused="StackError")
+    read, too_deep = DecodeOutcome(value={}), DecodeOutcome(refused="StackError")
     assert TWINS_DEPTH.applies(deep, read, too_deep)
     assert not TWINS_DEPTH.applies(b"\x91" * 9, read, too_deep)
-    assert not TWINS_DEPTH.applies(deep, read, Outcome(refused="FormatError"))
+    assert not TWINS_DEPTH.applies(deep, read, DecodeOutcome(refused="FormatError"))
 
 
 def test_a_timestamp_that_does_not_round_trip_is_detected() -> None:
@@ -123,8 +123,11 @@ def test_a_form_is_parsed_whole_in_steps_and_in_chunks() -> None:
     agree.check(FORM, subject)
     reuse.check(FORM, subject)
     assert subject.normal(subject.decode(FORM)) == (
-        *(("field name", b"a"), ("value", b"b\r\nc")),
-        *(("file's field", b"f"), ("file name", b"g"), ("content", b"")),
+        ("field name", b"a"),
+        ("value", b"b\r\nc"),
+        ("file's field", b"f"),
+        ("file name", b"g"),
+        ("content", b""),
     )
 
 
@@ -152,10 +155,18 @@ def test_the_same_byte_gives_different_choices_at_different_offsets() -> None:
 @pytest.mark.parametrize(
     ("word", "kind"),
     [
-        *((b"", "empty"), (b"+1", "a sign"), (b"0x1", "a prefix"), (b"1_0", "an underscore")),
-        *((b"1 ", "a blank behind"), (b"\t1", "a blank before"), (b"a b", "a blank")),
-        *((b"1\n", "a line end"), (b"\x0b1", "a control character"), (b"a\0", "NUL")),
-        *((b"\xb2", "a byte above 127"), (b"x@", "")),
+        (b"", "empty"),
+        (b"+1", "a sign"),
+        (b"0x1", "a prefix"),
+        (b"1_0", "an underscore"),
+        (b"1 ", "a blank behind"),
+        (b"\t1", "a blank before"),
+        (b"a b", "a blank"),
+        (b"1\n", "a line end"),
+        (b"\x0b1", "a control character"),
+        (b"a\0", "NUL"),
+        (b"\xb2", "a byte above 127"),
+        (b"x@", ""),
     ],
 )
 def test_each_kind_of_malformed_word_has_its_own_name(word: bytes, kind: str) -> None:

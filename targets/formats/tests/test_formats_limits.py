@@ -11,7 +11,7 @@ from fuzzfarm.targets.formats.flat import flat
 from fuzzfarm.targets.formats.http1 import choices, reference
 from fuzzfarm.targets.formats.http1.compare import Parser, implementation
 from fuzzfarm.targets.formats.http1.subjects import aiohttp
-from fuzzfarm.targets.formats.implementation import Outcome
+from fuzzfarm.targets.formats.implementation import DecodeOutcome
 from fuzzfarm.targets.formats.toml import edits
 from fuzzfarm.targets.formats.toml.subjects import LEVELS, RTOML_LEVELS, rtoml, tomlkit
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -41,16 +41,16 @@ def test_tomlkits_nesting_limit_is_not_a_finding() -> None:
     """The limit applies to keys and values. The same error for a shallow document is a finding."""
     for text in (b".".join([b"a"] * 120) + b" = 1\n", b"a = " + b"[" * 120 + b"]" * 120 + b"\n"):
         agree.check(text, tomlkit())
-    refused = Outcome(refused="ParseError: TOML key nested more than levels deep")
-    assert not LEVELS.applies(b"a.b = 1", refused, Outcome({"a": {"b": 1}}))
+    refused = DecodeOutcome(refused="ParseError: TOML key nested more than levels deep")
+    assert not LEVELS.applies(b"a.b = 1", refused, DecodeOutcome({"a": {"b": 1}}))
 
 
 def test_rtomls_nesting_limit_is_not_a_finding() -> None:
     """The limit applies to keys and values. The same error for a shallow document is a finding."""
     for text in (b".".join([b"a"] * 81) + b" = 1\n", b"a = " + b"[" * 81 + b"]" * 81 + b"\n"):
         agree.check(text, rtoml())
-    refused = Outcome(refused="TomlParsingError: cannot recurse further")
-    assert not RTOML_LEVELS.applies(b"a.b = 1", refused, Outcome({"a": {"b": 1}}))
+    refused = DecodeOutcome(refused="TomlParsingError: cannot recurse further")
+    assert not RTOML_LEVELS.applies(b"a.b = 1", refused, DecodeOutcome({"a": {"b": 1}}))
 
 
 def test_a_datetime_outside_pythons_utc_range_is_not_a_finding() -> None:

@@ -20,34 +20,34 @@ __import__(check, fromlist=["check"]).check(sys.stdin.buffer.read(), subject)
 """
 BUGS = {
     "text that is not UTF-8": (
-        *("cbor2", "5.5.1", "5.6.0", "fuzzfarm.targets.formats.cbor.subjects:cbor2_c", "total"),
+        "cbor2", "5.5.1", "5.6.0", "fuzzfarm.targets.formats.cbor.subjects:cbor2_c", "total",
         b"\x61\xff",
     ),
     "a decoder that remembers": (
-        *("cbor2", "5.7.1", "5.8.0", "fuzzfarm.targets.formats.cbor.subjects:cbor2_c", "reuse"),
+        "cbor2", "5.7.1", "5.8.0", "fuzzfarm.targets.formats.cbor.subjects:cbor2_c", "reuse",
         bytes.fromhex("d81c8280d81d01"),
     ),
     "nesting without limit": (
-        *("cbor2", "5.8.0", "5.9.0", "fuzzfarm.targets.formats.cbor.subjects:cbor2_c", "total"),
+        "cbor2", "5.8.0", "5.9.0", "fuzzfarm.targets.formats.cbor.subjects:cbor2_c", "total",
         b"\x81" * 1200 + b"\0",
     ),
     "a native stack that ends": (
-        *("orjson", "3.9.14", "3.9.15", "fuzzfarm.targets.formats.json.subjects:orjson", "total"),
+        "orjson", "3.9.14", "3.9.15", "fuzzfarm.targets.formats.json.subjects:orjson", "total",
         b"[" * 200_000 + b"]" * 200_000,
     ),
     "a lone surrogate that is lost": (
-        *("ujson", "5.3.0", "5.4.0", "fuzzfarm.targets.formats.json.subjects:ujson", "agree"),
+        "ujson", "5.3.0", "5.4.0", "fuzzfarm.targets.formats.json.subjects:ujson", "agree",
         b'"\\ud800a"',
     ),
     "a key without equals sign": (
-        *("tomlkit", "0.7.2", "0.8.0", "fuzzfarm.targets.formats.toml.subjects:tomlkit", "agree"),
+        "tomlkit", "0.7.2", "0.8.0", "fuzzfarm.targets.formats.toml.subjects:tomlkit", "agree",
         b"[s]\nkey{a=1}\n",
     ),
     "a number that does not end": (
-        *("pyasn1", "0.6.1", "0.6.3", "fuzzfarm.targets.formats.asn1.subjects:pyasn1", "linear"),
+        "pyasn1", "0.6.1", "0.6.3", "fuzzfarm.targets.formats.asn1.subjects:pyasn1", "linear",
         b"\x0d\x01\x81",
     ),
-}
+}  # fmt: skip
 
 
 def passes(folder: pathlib.Path, requirement: str, data: bytes, *arguments: str) -> bool:

@@ -27,34 +27,34 @@ FORMS = "fuzzfarm.targets.formats.multipart.subjects"
 FIELDS = "fuzzfarm.targets.formats.cookies.subjects"
 BUGS = {
     "a chunk without CRLF behind": (
-        *("h11", "0.14.0", "0.16.0", f"{HTTP1}:h11", "agree"),
+        "h11", "0.14.0", "0.16.0", f"{HTTP1}:h11", "agree",
         CHUNKED + b"3\r\nabcXX2\r\nde\r\n0\r\n\r\n",
     ),
     "an unknown coding": (
-        *("gunicorn", "21.2.0", "22.0.0", f"{HTTP1}:gunicorn", "agree"),
+        "gunicorn", "21.2.0", "22.0.0", f"{HTTP1}:gunicorn", "agree",
         POST + b"Transfer-Encoding: xchunked\r\n\r\nGET / HTTP/1.1\r\nHost: a\r\n\r\n",
     ),
     "a length with a sign": (
-        *("waitress", "2.1.0", "2.1.1", f"{HTTP1}:waitress", "agree"),
+        "waitress", "2.1.0", "2.1.1", f"{HTTP1}:waitress", "agree",
         POST + b"Content-Length: +1\r\n\r\na",
     ),
     "trailers that nobody reads": (
-        *("aiohttp", "3.12.13", "3.12.14", f"{HTTP1}:aiohttp", "agree"),
+        "aiohttp", "3.12.13", "3.12.14", f"{HTTP1}:aiohttp", "agree",
         CHUNKED + b"0\r\nX\r\n\r\nGET / HTTP/1.1\r\nHost: a\r\n\r\n",
     ),
     "a parameter that backtracks": (
-        *("python-multipart", "0.0.6", "0.0.7", f"{FORMS}:python_multipart", "linear"),
+        "python-multipart", "0.0.6", "0.0.7", f"{FORMS}:python_multipart", "linear",
         b'multipart/form-data; !="' + b"\\" * 22 + b"\r\n",
     ),
     "a buffer that starts over": (
-        *("werkzeug", "3.0.0", "3.0.1", f"{FORMS}:werkzeug_forms", "linear"),
+        "werkzeug", "3.0.0", "3.0.1", f"{FORMS}:werkzeug_forms", "linear",
         FORM + b"\r\n-\r\n\r\n--x--\r\n",
     ),
     "a cookie named by a value": (
-        *("werkzeug", "2.2.2", "2.2.3", f"{FIELDS}:werkzeug_fields", "agree"),
+        "werkzeug", "2.2.2", "2.2.3", f"{FIELDS}:werkzeug_fields", "agree",
         b"Cookie: =__Host-a=b; c=d",
     ),
-}
+}  # fmt: skip
 
 
 def passes(folder: pathlib.Path, requirement: str, *arguments: str) -> bool:

@@ -155,10 +155,10 @@ def _cut(container: Any, key: Any) -> None:
 
 
 EDITS: Final[tuple[Edit, ...]] = (
-    *(_remove, _replace, _replace_by_table, _replace_by_array, _add, _add_table, _again),
-    *(_pop_and_update, _set_default, _move, _put_copy, _same_again, _clear, _replace_by_tables),
-    *(_grow, _reverse, _cut),
-)
+    _remove, _replace, _replace_by_table, _replace_by_array, _add, _add_table, _again,
+    _pop_and_update, _set_default, _move, _put_copy, _same_again, _clear, _replace_by_tables,
+    _grow, _reverse, _cut,
+)  # fmt: skip
 
 
 def check(

@@ -12,9 +12,9 @@ from typing import Any, Final
 from fuzzfarm.targets.formats.flat import Parts, flat
 from fuzzfarm.targets.formats.implementation import (
     Decode,
+    DecodeOutcome,
     Encoder,
     Implementation,
-    Outcome,
     Partner,
     Refused,
     refusal,
@@ -67,14 +67,14 @@ def _unordered(value: object) -> object:
     return flat(value, special)
 
 
-def _at_a_limit(_data: bytes, mine: Outcome, theirs: Outcome) -> bool:
+def _at_a_limit(_data: bytes, mine: DecodeOutcome, theirs: DecodeOutcome) -> bool:
     return any("Recursion" in (one.refused or "") for one in (mine, theirs))
 
 
-def _beyond(levels: int, *words: str) -> Callable[[bytes, Outcome, Outcome], bool]:
+def _beyond(levels: int, *words: str) -> Callable[[bytes, DecodeOutcome, DecodeOutcome], bool]:
     """Return a test that the subject reported its depth limit and the value really exceeds it."""
 
-    def applies(_data: bytes, mine: Outcome, theirs: Outcome) -> bool:
+    def applies(_data: bytes, mine: DecodeOutcome, theirs: DecodeOutcome) -> bool:
         if not any(word in (mine.refused or "") for word in words):
             return False
         waiting: list[tuple[object, int]] = [(theirs.value, 1)]
@@ -90,7 +90,7 @@ def _beyond(levels: int, *words: str) -> Callable[[bytes, Outcome, Outcome], boo
     return applies
 
 
-def _big_integer(data: bytes, mine: Outcome, theirs: Outcome) -> bool:
+def _big_integer(data: bytes, mine: DecodeOutcome, theirs: DecodeOutcome) -> bool:
     return mine.accepted != theirs.accepted and _LONG.search(data) is not None
 
 

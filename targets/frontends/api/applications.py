@@ -20,10 +20,22 @@ from fuzzfarm.targets.toolkit.servers.settings import ServerSettings, filled
 from fuzzfarm.targets.toolkit.servers.starting import NotStarted
 
 DOCUMENTS: Final = (
-    *("/openapi.json", "/api/openapi.json", "/api/v1/openapi.json", "/api/schema/?format=json"),
-    *("/schema/openapi.json", "/schema/?format=json", "/swagger.json", "/api/swagger.json"),
-    *("/apispec.json", "/apispec_1.json", "/openapi/openapi.json", "/docs/openapi.json"),
-    *("/api/v2/openapi.json", "/v1/openapi.json", "/openapi.yaml", "/openapi"),
+    "/openapi.json",
+    "/api/openapi.json",
+    "/api/v1/openapi.json",
+    "/api/schema/?format=json",
+    "/schema/openapi.json",
+    "/schema/?format=json",
+    "/swagger.json",
+    "/api/swagger.json",
+    "/apispec.json",
+    "/apispec_1.json",
+    "/openapi/openapi.json",
+    "/docs/openapi.json",
+    "/api/v2/openapi.json",
+    "/v1/openapi.json",
+    "/openapi.yaml",
+    "/openapi",
 )
 """The paths at which frameworks serve the document by default, or by common convention."""
 

@@ -207,12 +207,12 @@ class _Reader:
 
 def _parsed(data: bytes) -> Any:
     """Return the value of a JSON or YAML text. Raise ValueError if it is neither."""
-    from schemathesis.core.deserialization import deserialize_yaml
+    from fuzzfarm.targets.support.libraries import schemathesis_internals
 
     try:
         return json.loads(data)
     except ValueError:
         try:
-            return deserialize_yaml(data)
+            return schemathesis_internals.parse_yaml(data)
         except Exception as error:  # PyYAML raises errors of many unrelated types
             raise ValueError(error) from None

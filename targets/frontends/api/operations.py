@@ -2,27 +2,17 @@
 
 from __future__ import annotations
 
-import contextlib
 import fnmatch
 from collections.abc import Iterable
-from typing import Any, NamedTuple
+from typing import Any
 
 import schemathesis
-from schemathesis.core.result import Ok
-from schemathesis.specs.openapi.stateful.links import OpenApiLink
 
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.libraries import schemathesis_internals
+from fuzzfarm.targets.support.libraries.schemathesis_internals import Link
 from fuzzfarm.targets.toolkit import remarks
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
-
-_LOCATIONS = {"path_parameters": "path", "query": "query"}
-
-
-class Link(NamedTuple):
-    """An operation that can follow another, and the values for its `Step.links`."""
-
-    operation: str
-    expressions: dict[str, str]
 
 
 def first_line(error: BaseException) -> str:
@@ -39,12 +29,9 @@ class Operations:
         config = schemathesis.Config.from_dict({"generation": {"with-security-parameters": False}})
         try:
             self._schema = schemathesis.openapi.from_dict(document, config=config)
-            results = list(self._schema.get_all_operations())
+            every, broken = schemathesis_internals.operations_of(self._schema)
         except Exception as error:  # a malformed document causes errors of many types
             raise FarmError(f"{where} is malformed ({first_line(error)}): correct it") from None
-        every = {it.ok().label: it.ok() for it in results if isinstance(it, Ok)}
-        errors = [it.err() for it in results if not isinstance(it, Ok)]
-        broken = {f"{str(it.method).upper()} {it.path}": it for it in errors}
         self.labels = frozenset({*every, *broken})
         """The names of all operations, including those that are left out."""
         self.left_out = dict.fromkeys(broken, "malformed in the document")
@@ -78,7 +65,7 @@ class Operations:
         """Return the documented statuses of each operation to test, such as `302` or `3XX`."""
         found = {}
         for label, operation in self.by_label.items():
-            responses = operation.definition.raw.get("responses")
+            responses = schemathesis_internals.definition_of(operation).get("responses")
             keys = responses if isinstance(responses, dict) else ()
             found[label] = {str(status).upper() for status in keys}
         return found
@@ -88,29 +75,16 @@ class Operations:
         if not self._is_inferred:
             self._is_inferred = True
             try:
-                self._schema.analysis.inject_links()
+                schemathesis_internals.infer_links(self._schema)
             except Exception as error:  # single requests work without the inference
                 remarks.remark(f"failure to infer links ({first_line(error)})")
         if label not in self._links:
-            found = self._links[label] = []
-            source = self._schema.find_operation_by_label(label)
-            for status, response in source.responses.items() if source else ():
-                # A malformed link only costs a sequence; both operations are still tested.
-                with contextlib.suppress(Exception):
-                    for name, definition in response.iter_links():
-                        link = _link(OpenApiLink(name, status, definition, source))
-                        if link.operation in self.by_label and link.expressions:
-                            found.append(link)
+            self._links[label] = [
+                link
+                for link in schemathesis_internals.links_from(self._schema, label)
+                if link.operation in self.by_label and link.expressions
+            ]
         return self._links[label]
-
-
-def _link(link: Any) -> Link:
-    expressions = {
-        f"{_LOCATIONS[it.container_name]}.{it.name}": str(it.expression)
-        for it in link.parameters
-        if it.container_name in _LOCATIONS
-    }
-    return Link(link.target.label, expressions)
 
 
 def _matching(labels: Iterable[str], patterns: Iterable[str], key: str, where: str) -> set[str]:
@@ -128,7 +102,8 @@ def _matching(labels: Iterable[str], patterns: Iterable[str], key: str, where: s
 
 def _is_secured(operation: Any, document: dict[str, Any]) -> bool:
     """Return whether the document demands credentials. An empty requirement makes them optional."""
-    requirements = operation.definition.raw.get("security", document.get("security"))
+    definition = schemathesis_internals.definition_of(operation)
+    requirements = definition.get("security", document.get("security"))
     return isinstance(requirements, list) and bool(requirements) and all(requirements)
 
 

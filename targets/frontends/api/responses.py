@@ -11,15 +11,14 @@ from typing import Any
 
 import requests
 import schemathesis
-from schemathesis.core.failures import Failure, FailureGroup
-from schemathesis.generation.stateful.state_machine import StepOutput
-from schemathesis.specs.openapi import checks, expressions
 
 from fuzzfarm.targets.frontends.api import slots
 from fuzzfarm.targets.frontends.api.operations import first_line
 from fuzzfarm.targets.frontends.api.steps import Step
 from fuzzfarm.targets.frontends.api.transport import Reply, Request
 from fuzzfarm.targets.support import private_copies
+from fuzzfarm.targets.support.libraries import schemathesis_internals
+from fuzzfarm.targets.support.libraries.schemathesis_internals import Conformance
 from fuzzfarm.targets.support.secrets import masking, subject_files
 from fuzzfarm.targets.support.secrets.secret_detector import (
     Suspicion,
@@ -77,12 +76,9 @@ class Exchange:
             found = slots.at(self.json, pointer)
         else:
             try:
-                output = StepOutput(self._response, self._case)
-                found = expressions.evaluate_wildcard(expression, output)
+                found = schemathesis_internals.evaluate(expression, self._response, self._case)
             except Exception:  # the response need not have the form that the link expects
                 return None
-        if isinstance(found, expressions.MultiMatch):
-            found = found.values[0]
         return found if isinstance(found, str | int | float) else None
 
     def reusable_values(self) -> Iterator[str | int]:
@@ -101,20 +97,16 @@ class Exchange:
 
     def _failures(self) -> Iterator[Any]:
         reply = self.reply
-        wanted = [checks.response_headers_conformance]
+        wanted = [Conformance.HEADERS]
         # Another content type or an empty body is usual for the errors of a framework or a proxy.
         is_success = reply.status < 300 and reply.status not in (204, 205)
         if reply.body or (is_success and reply.body is not None):
-            wanted.append(checks.response_schema_conformance)
+            wanted.append(Conformance.BODY)
         if reply.body and is_success:
-            wanted.append(checks.content_type_conformance)
-        for check in wanted:
+            wanted.append(Conformance.CONTENT_TYPE)
+        for part in wanted:
             try:
-                check(None, self._response, self._case)
-            except FailureGroup as group:
-                yield from group.exceptions
-            except Failure as failure:
-                yield failure
+                yield from schemathesis_internals.failures_of(part, self._response, self._case)
             except Exception as error:  # the document is at fault, and not the server
                 cause = f"{self._label}: {first_line(error)}"
                 remarks.remark(f"responses not compared with a malformed schema ({cause})")

@@ -13,7 +13,7 @@ from fuzzfarm.targets.discovery.own_code import Options
 from fuzzfarm.targets.frontends.gofuzz import edited_files, source
 from fuzzfarm.targets.frontends.gofuzz.source import TAGS_ADVICE, functions_in, is_test_file
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.support.inventory.roles import is_foreign
+from fuzzfarm.targets.support.foreign_folders import NO_CODE, Foreign, is_foreign, walk
 from fuzzfarm.targets.support.user_code import portable, with_options
 
 FLAGS: Final = ("timeout", "rss_limit_mb", "dict")
@@ -88,19 +88,19 @@ def _unfit(function: Location, fix: str) -> FarmError:
 def packages_in(folder: pathlib.Path) -> list[pathlib.Path]:
     """Return the packages with Fuzz functions below a folder, except where Go would not look."""
     found: list[pathlib.Path] = []
-    for parent, folders, names in os.walk(folder):
-        folders[:] = [name for name in folders if not _is_skipped(pathlib.Path(parent, name))]
-        files = (pathlib.Path(parent, name) for name in names if name.endswith("_test.go"))
+    for parent, folders, names in walk(folder, NO_CODE | Foreign.VENDORED):
+        folders[:] = [name for name in folders if not _is_skipped(parent / name)]
+        files = (parent / name for name in names if name.endswith("_test.go"))
         if any(is_test_file(file) and functions_in(file) for file in files):
-            found.append(pathlib.Path(parent))
+            found.append(parent)
     return sorted(found)
 
 
 def _is_skipped(folder: pathlib.Path) -> bool:
-    if folder.name in ("testdata", "vendor") or folder.name.startswith(("_", ".")):
+    if folder.name == "testdata" or folder.name.startswith("_"):
         return True
     # `build` and `dist` are ordinary names for a Go package.
-    return is_foreign(folder) and not any(folder.glob("*.go"))
+    return is_foreign(folder, Foreign.BUILT) and not any(folder.glob("*.go"))
 
 
 def _has_other_code(path: pathlib.Path) -> bool:

@@ -32,7 +32,10 @@ _FLAGS: Final = (
     "-Cpasses=sancov-module",
     *(f"-Cllvm-args=-sanitizer-coverage-{name}" for name in _COVERAGE),
     "-Cllvm-args=-simplifycfg-branch-fold-threshold=0",
-    *("--cfg", "fuzzing", "-Cdebug-assertions", "-Ccodegen-units=1"),
+    "--cfg",
+    "fuzzing",
+    "-Cdebug-assertions",
+    "-Ccodegen-units=1",
 )
 """The compiler flags of `cargo fuzz build`, apart from the sanitizer."""
 _FRAME_POINTERS: Final = "-Cforce-frame-pointers=yes"

@@ -10,11 +10,12 @@ from typing import Any, Final
 
 from fuzzfarm.targets.support import settings_tables
 from fuzzfarm.targets.support.errors import FarmError, one_line
-from fuzzfarm.targets.support.inventory.roles import is_foreign
+from fuzzfarm.targets.support.foreign_folders import USUAL, Foreign, walk
 
 MANIFEST: Final = "Cargo.toml"
 SANITIZERS: Final = ("auto", "address", "leak", "thread", "none")
-_NOT_SEARCHED: Final = frozenset(("target", "vendor", "corpus", "artifacts"))
+_NOT_SEARCHED: Final = frozenset(("target", "corpus", "artifacts"))
+"""The folders that cargo-fuzz writes."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -88,11 +89,8 @@ def read(path: pathlib.Path) -> Folder | None:
 
 def below(start: pathlib.Path) -> Iterator[Folder]:
     """Yield the cargo-fuzz folders at or below a folder, except for those of vendored crates."""
-    for parent, folders, files in os.walk(start):
-        path = pathlib.Path(parent)
-        folders[:] = sorted(
-            name for name in folders if name not in _NOT_SEARCHED and not is_foreign(path / name)
-        )
+    for path, folders, files in walk(start, USUAL | Foreign.VENDORED):
+        folders[:] = [name for name in folders if name not in _NOT_SEARCHED]
         if MANIFEST in files and (folder := read(path)):
             yield folder
 

@@ -12,6 +12,7 @@ from typing import Final
 from fuzzfarm.targets.frontends.libfuzzer import build_settings
 from fuzzfarm.targets.frontends.libfuzzer.settings import BinarySettings
 from fuzzfarm.targets.support.errors import MissingError
+from fuzzfarm.targets.support.foreign_folders import Foreign, is_cache, is_foreign
 from fuzzfarm.targets.support.user_code import corpus_name
 from fuzzfarm.targets.toolkit.binaries import builds, elf
 
@@ -88,7 +89,7 @@ def _is_source(path: pathlib.Path, home: pathlib.Path) -> bool:
     if path.is_symlink():  # the build must not write through a link to the original
         return not path.readlink().is_absolute()
     if path.is_dir():
-        marks = (*_CONFIGURED, "pyvenv.cfg", "CACHEDIR.TAG")
-        is_foreign = path.name in (".git", "node_modules") or path == home.resolve()
-        return not is_foreign and not any((path / name).exists() for name in marks)
+        if path.name == ".git" or path == home.resolve() or is_foreign(path, Foreign.INSTALLED):
+            return False
+        return not is_cache(path) and not any((path / name).exists() for name in _CONFIGURED)
     return path.is_file() and path.suffix not in (".a", ".o") and not elf.is_elf(path)

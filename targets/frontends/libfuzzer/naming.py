@@ -15,7 +15,7 @@ from fuzzfarm.targets.frontends.libfuzzer.content import (
     is_libafl,
 )
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.support.inventory.roles import is_foreign
+from fuzzfarm.targets.support.foreign_folders import USUAL, Foreign, is_cargo_output, walk
 from fuzzfarm.targets.support.user_code import portable, with_options
 from fuzzfarm.targets.toolkit.binaries import companions, elf
 
@@ -60,14 +60,12 @@ def binaries_in(folder: pathlib.Path) -> list[pathlib.Path]:
     Cargo's output is left out, because those targets are built from their sources.
     """
     found: list[pathlib.Path] = []
-    for parent, folders, names in os.walk(folder):
-        folders[:] = [name for name in folders if not _is_skipped(pathlib.Path(parent, name))]
-        files = (pathlib.Path(parent, name) for name in names if not name.endswith(".py"))
+    for parent, folders, names in walk(folder, USUAL & ~Foreign.BUILT):
+        folders[:] = [name for name in folders if not _is_skipped(parent / name)]
+        files = (parent / name for name in names if not name.endswith(".py"))
         found += (it for it in files if os.access(it, os.X_OK) and is_binary(it))
     return sorted(found)
 
 
 def _is_skipped(folder: pathlib.Path) -> bool:
-    if folder.name == "target" and folder.with_name("Cargo.toml").exists():
-        return True
-    return folder.name == "CMakeFiles" or (folder.name != "build" and is_foreign(folder))
+    return folder.name in ("CMakeFiles", "dist") or is_cargo_output(folder)

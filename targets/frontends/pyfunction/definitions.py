@@ -30,8 +30,17 @@ _DYNAMIC: Final = frozenset(("globals", "vars", "locals", "setattr", "exec", "mo
 _PROTOCOLS: Final = frozenset(
     f"__{name}__"
     for name in (
-        *("call", "contains", "delitem", "getitem", "iter", "len", "next", "repr", "reversed"),
-        *("setitem", "str"),
+        "call",
+        "contains",
+        "delitem",
+        "getitem",
+        "iter",
+        "len",
+        "next",
+        "repr",
+        "reversed",
+        "setitem",
+        "str",
     )
 )
 """The special methods that a sequence of calls includes."""

@@ -14,7 +14,7 @@ from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
 from fuzzfarm.targets.toolkit.remarks import Rejection
 
 
-class Outcome(NamedTuple):
+class FunctionOutcome(NamedTuple):
     """The result of a call, or its deliberate rejection."""
 
     value: Any = None
@@ -36,15 +36,15 @@ class Function:
         if is_compared:
             self.plan = dataclasses.replace(self.plan, forms=self.plan.forms[:1])
 
-    def outcome(self, arguments: Arguments) -> Outcome:
+    def outcome(self, arguments: Arguments) -> FunctionOutcome:
         """Call the function. Any error that is not a deliberate rejection propagates."""
         try:
-            return Outcome(self.callee.call(arguments))
+            return FunctionOutcome(self.callee.call(arguments))
         except (Exception, SystemExit) as error:  # everything else is raised again
             rejection = self.rejections.verdict(error)
             if rejection is None:
                 raise
-            return Outcome(None, rejection)
+            return FunctionOutcome(None, rejection)
 
 
 def rejections_of(callee: Callee, settings: FunctionSettings) -> Rejections:

@@ -12,7 +12,7 @@ from fuzzfarm.targets.discovery.hypothesis_files import is_test
 from fuzzfarm.targets.discovery.own_code import Options
 from fuzzfarm.targets.frontends.pyharness.source import is_harness
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.support.inventory.roles import is_foreign
+from fuzzfarm.targets.support.foreign_folders import own_files
 from fuzzfarm.targets.support.user_code import portable, with_options
 from fuzzfarm.targets.toolkit.binaries import companions
 
@@ -45,12 +45,7 @@ def recognize(text: str, options: Options) -> list[str]:
 
 def harnesses_in(folder: pathlib.Path) -> list[pathlib.Path]:
     """Return the atheris harnesses below a folder, except for those of installed packages."""
-    found: list[pathlib.Path] = []
-    for parent, folders, names in os.walk(folder):
-        folders[:] = [name for name in folders if not is_foreign(pathlib.Path(parent, name))]
-        files = (pathlib.Path(parent, name) for name in names if name.endswith(".py"))
-        found += filter(_is_harness_or_broken, files)
-    return sorted(found)
+    return sorted(filter(_is_harness_or_broken, own_files(folder, ".py")))
 
 
 def _is_harness(path: pathlib.Path) -> bool:

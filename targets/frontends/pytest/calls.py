@@ -14,10 +14,10 @@ import traceback
 from collections.abc import Callable, Iterator
 from typing import Any, Final
 
+from fuzzfarm.targets.support.libraries.hypothesis_internals import inspection, interception
 from fuzzfarm.targets.support.unpatched import Patches
 
 _MAX_LINKS: Final = 50
-_INTERNAL: Final = ("hypothesis.core", "hypothesis.strategies._internal.strategies")
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -27,7 +27,7 @@ class Call:
     label: str
     """The function's name, with `#2` and so on for repeated names; empty in a decorated test."""
     state: Any
-    """Hypothesis's `StateForActualGivenExecution`, or a `GivenCall` in a run without guidance."""
+    """Hypothesis's state of the call, or a `GivenCall` in a run without guidance."""
     run_as_usual: Callable[[], None]
     """A function that runs the call with Hypothesis's own engine."""
 
@@ -63,11 +63,10 @@ class Calls:
 
     def escaped(self, error: BaseException | None) -> str | None:
         """Return the label of the call whose failure ended the test with this error, if any."""
-        from hypothesis import core
-
         links = [] if error is None or not self.raised else [error]
         for link in links:
-            if any(at.f_globals is vars(core) for at, _ in traceback.walk_tb(link.__traceback__)):
+            frames = (frame for frame, _ in traceback.walk_tb(link.__traceback__))
+            if any(map(inspection.runs_given_function, frames)):
                 return self.raised[-1]
             members = link.exceptions if isinstance(link, BaseExceptionGroup) else ()
             if len(links) < _MAX_LINKS:
@@ -82,35 +81,27 @@ class Interceptor:
         self.calls: Calls | None = None
         self._patches = patches
         self._state: Any = None
-        self._originals: list[tuple[Any, str, Any]] = []
+        self._usual: interception.Stages | None = None
 
     def install(self) -> None:
         """Patch Hypothesis to route its engine and its explicit examples through this object."""
-        from hypothesis import core
-
-        module: Any = core
-        states = module.StateForActualGivenExecution
-        usual = states.run_engine
-        self._originals = [
-            (states, "run_engine", usual),
-            (module, "execute_explicit_examples", module.execute_explicit_examples),
-            (module, "fail_health_check", module.fail_health_check),
-        ]
-        states.run_engine = lambda state: self._engine(usual, state)
-        module.execute_explicit_examples = functools.partial(
-            self._explicit, module.execute_explicit_examples
+        usual = self._usual = interception.current()
+        ours = interception.Stages(
+            explicit_examples=functools.partial(self._explicit, usual.explicit_examples),
+            engine=lambda state: self._engine(usual.engine, state),
+            fail_health_check=functools.partial(_health_check, usual.fail_health_check),
         )
-        module.fail_health_check = functools.partial(_health_check, module.fail_health_check)
+        interception.install(ours)
 
     def close(self) -> None:
         """Undo `install`."""
-        for owner, name, original in self._originals:
-            setattr(owner, name, original)
+        if self._usual is not None:
+            interception.install(self._usual)
 
     def _explicit(self, usual: Callable[..., Iterator[Any]], state: Any, *more: Any) -> list[Any]:
         """Record a call, and return the failures of its explicit examples, which run first."""
         calls = self.calls
-        if calls is None or _is_internal(state):
+        if calls is None or inspection.is_internal_test(state.test):
             return list(usual(state, *more))
         state.settings = _untimed(state.settings)
         if calls.is_plain and threading.current_thread() is not threading.main_thread():
@@ -137,8 +128,7 @@ class Interceptor:
                 usual(state)
 
         self._state = self.calls = None
-        # Otherwise Hypothesis treats a call without test cases as skipped.
-        state.ever_executed = True
+        interception.mark_as_executed(state)
         try:
             with self._patches:
                 calls.body(Call(calls.labels[-1], state, run_as_usual))
@@ -147,11 +137,6 @@ class Interceptor:
             raise
         finally:
             self.calls = calls
-
-
-def _is_internal(state: Any) -> bool:
-    """Return whether Hypothesis made the call itself, as `find` and `example` do."""
-    return state.test.__module__ in _INTERNAL
 
 
 def _untimed(settings: Any) -> Any:

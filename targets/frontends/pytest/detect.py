@@ -14,8 +14,10 @@ import types
 from collections.abc import Callable, Iterator
 from typing import Any, Final
 
-_RUNS_MACHINE: Final = frozenset({"run_state_machine_as_test", "get_state_machine_test", "runTest"})
-_ENTRIES: Final = _RUNS_MACHINE | {"given"}
+from fuzzfarm.targets.support.libraries import pytest_internals
+from fuzzfarm.targets.support.libraries.hypothesis_internals.inspection import MACHINE_RUNNERS
+
+_ENTRIES: Final = MACHINE_RUNNERS | {"given"}
 _MAX_ITEMS: Final = 50
 """The number of items of a list or dictionary that are searched. Tables of helpers are short."""
 _PLAIN_DATA: Final = frozenset({str, bytes, int, float, bool, type(None)})
@@ -55,10 +57,9 @@ class Detector:
         if function is None:  # a doctest, or another plugin's item
             return False
         owner = getattr(item, "cls", None)
-        known = item._fixtureinfo
-        fixtures = [
-            it.func for name in known.argnames for it in known.name2fixturedefs.get(name, ())
-        ]
+        fixtures = []
+        for name in pytest_internals.parameters_of(item):
+            fixtures += pytest_internals.fixtures_named(item, name)
         parameters = getattr(getattr(item, "callspec", None), "params", {}).values()
         waiting, seen = [function, *fixtures, *parameters], {}
         while waiting:
@@ -117,7 +118,7 @@ class Detector:
         scope, names = function.__globals__, set(_names(function.__code__))
         if not self._is_own(str(scope.get("__name__"))) and not names & _ENTRIES:
             return
-        if names & _RUNS_MACHINE:
+        if names & MACHINE_RUNNERS:
             yield self._given
         if owner is not None and _is_method(function):
             yield from (inspect.getattr_static(owner, name, None) for name in names)

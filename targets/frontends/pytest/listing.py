@@ -8,7 +8,8 @@ from collections.abc import Callable, Collection
 from typing import Any, NamedTuple
 
 from fuzzfarm.targets.frontends.pytest.suite import DESELECTED, TestSuite
-from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.errors import ChangedLibraryError, FarmError
+from fuzzfarm.targets.support.libraries import pytest_internals
 
 
 class Listing(NamedTuple):
@@ -57,6 +58,8 @@ def collect(irrelevant: Collection[str], ready: Callable[[], None]) -> Listing:
     try:
         suite.configure(ready)
         suite.gather()
+    except ChangedLibraryError:
+        raise
     except FarmError as error:  # its message begins with arguments that the user has not given
         raise FarmError(str(error).partition(": ")[2]) from error
     selected = set()
@@ -79,13 +82,11 @@ def collect(irrelevant: Collection[str], ready: Callable[[], None]) -> Listing:
 def _skip_reason(item: Any) -> str | None:
     """Return why a mark or one of unittest's decorators skips a test, or None if none does."""
     import pytest
-    from _pytest.skipping import evaluate_skip_marks
 
     for owner in (getattr(item, "cls", None), item.obj):
         if getattr(owner, "__unittest_skip__", False):
             return str(getattr(owner, "__unittest_skip_why__", ""))
     try:
-        skip = evaluate_skip_marks(item)
+        return pytest_internals.skip_reason(item)
     except (Exception, pytest.fail.Exception):  # the test's job reports a malformed condition
         return None
-    return None if skip is None else str(skip.reason)

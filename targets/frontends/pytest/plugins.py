@@ -11,8 +11,13 @@ from fuzzfarm.targets.support import farm_packages
 _PLUGIN: Final = "schemathesis"
 """The plugin of the extra `api`. It patches Hypothesis so that reports show no values."""
 _DECLARATIONS: Final = (
-    *("pyproject.toml", "setup.cfg", "setup.py", "tox.ini", "Pipfile"),
-    *("*requirements*.txt", "requirements/*.txt"),
+    "pyproject.toml",
+    "setup.cfg",
+    "setup.py",
+    "tox.ini",
+    "Pipfile",
+    "*requirements*.txt",
+    "requirements/*.txt",
 )
 
 

@@ -28,12 +28,17 @@ from fuzzfarm.targets.frontends.pytest.library import installed_under_test
 from fuzzfarm.targets.frontends.pytest.watcher import Ended, Watcher, first_line, keep_quiet
 from fuzzfarm.targets.support import unpatched
 from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.support.libraries import pytest_internals
 from fuzzfarm.targets.support.user_code import relocated
 
 _ALWAYS: Final = (
-    *("--capture=no", "--maxfail=0", "-p", "no:randomly"),
+    "--capture=no",
+    "--maxfail=0",
+    "-p",
+    "no:randomly",
     # Hypothesis and the farm's plugin are imported before pytest, which the project cannot avoid.
-    *("-W", "ignore:Module already imported:pytest.PytestAssertRewriteWarning"),
+    "-W",
+    "ignore:Module already imported:pytest.PytestAssertRewriteWarning",
 )
 _TAKES_FAULTS: Final = "faulthandler"
 _CHOOSE: Final = ("lfplugin", "nfplugin", "stepwiseplugin")
@@ -102,7 +107,8 @@ class TestSuite:
         `ready` is called once `root` is known, before any conftest.py is imported.
         """
         import pytest
-        from _pytest.config import _prepareconfig
+
+        pytest_internals.check_module()
 
         def begins(config: Any) -> None:
             self.root = pathlib.Path(config.rootpath)
@@ -121,7 +127,8 @@ class TestSuite:
             with self.patches.applied():
                 # An option comes first, or a `--cov` at the end of addopts would take the path.
                 arguments = ["-s", *plugins.unwanted(), *self._arguments, *_ALWAYS]
-                self._config = _prepareconfig(arguments, [self._watcher, *self._observers])
+                ours = [self._watcher, *self._observers]
+                self._config = pytest_internals.read_config(arguments, ours)
         # Conftest.py may raise anything.
         except (pytest.UsageError, SystemExit, Exception) as error:
             given = shlex.join(self._arguments)
@@ -139,7 +146,7 @@ class TestSuite:
         given = shlex.join(self._arguments)
         try:
             with self.patches.applied():
-                self._config._do_configure()
+                pytest_internals.configure(self._config)
                 self._leave_out(*_CHOOSE)
                 self._config.hook.pytest_sessionstart(session=session)
                 self._config.hook.pytest_collection(session=session)
@@ -149,6 +156,7 @@ class TestSuite:
         except Exception as error:  # the hooks of plugins and of conftest.py may raise anything
             cause = f"{type(error).__name__}: {first_line(error)}"
             raise FarmError(f"pytest {given}: a plugin or conftest.py raised {cause}") from error
+        pytest_internals.check_session(session)
         goes_on = self._is_shared or self._config.getoption("continue_on_collection_errors")
         if self._watcher.broken and not goes_on:
             raise FarmError(
@@ -349,7 +357,7 @@ class TestSuite:
     def _tear_down(self, next_item: Any) -> Ended:
         try:
             with self.patches.applied():
-                self._session._setupstate.teardown_exact(next_item)
+                pytest_internals.tear_down(self._session, next_item)
         except BaseException as error:  # a fixture may raise anything
             return Ended(error=error, test=self._user_of(error))
         return Ended()
@@ -358,8 +366,8 @@ class TestSuite:
         """Return a test that uses the fixture that raised `error`, or else an empty string."""
         codes = {frame.f_code for frame, _ in traceback.walk_tb(error.__traceback__)}
         for name, item in self._items.items():
-            for several in item._fixtureinfo.name2fixturedefs.values():
-                if any(getattr(one.func, "__code__", None) in codes for one in several):
+            for fixture in pytest_internals.fixtures_of(item):
+                if getattr(fixture, "__code__", None) in codes:
                     return name
         return ""
 

@@ -6,6 +6,8 @@ import dataclasses
 import re
 from typing import Any, Final
 
+from fuzzfarm.targets.support.libraries import pytest_internals
+
 CRASH_ID: Final = re.compile(r"crash-[0-9a-f]{12}")
 
 
@@ -32,16 +34,15 @@ class Expectation:
 def expectation_of(item: Any) -> Expectation | None:
     """Return what a pytest item expects, or None if no mark's condition holds."""
     import pytest
-    from _pytest.skipping import evaluate_xfail_marks
 
     try:
-        mark = evaluate_xfail_marks(item)
+        mark = pytest_internals.expected_failure(item)
     except pytest.fail.Exception:  # the condition is invalid, so the test's setup fails too
         return None
     if mark is None:
         return None
     reasons = " ".join(str(each.kwargs.get("reason")) for each in item.iter_markers("xfail"))
-    return Expectation(mark.raises, frozenset(CRASH_ID.findall(reasons)), bool(mark.strict))
+    return Expectation(mark.raises, frozenset(CRASH_ID.findall(reasons)), mark.is_strict)
 
 
 def has_expected_failure_decorator(item: Any) -> bool:

@@ -13,8 +13,16 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 
 LOOK_S: Final = 0.02
 _FIELDS: Final = {
-    *("id", "function_id", "trigger", "status", "duration_ms", "memory_peak", "error_message"),
-    *("user_id", "timestamp", "logs"),
+    "id",
+    "function_id",
+    "trigger",
+    "status",
+    "duration_ms",
+    "memory_peak",
+    "error_message",
+    "user_id",
+    "timestamp",
+    "logs",
 }
 
 

@@ -35,7 +35,7 @@ _SETTINGS: Final = {
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Outcome:
+class SandboxOutcome:
     """The result of a call, with its duration and memory use."""
 
     failure: Failure | None
@@ -86,7 +86,7 @@ class Sandbox:
                 self.engine.increment_epoch()
             return self._epoch
 
-    def run(self, host: Host) -> Outcome:
+    def run(self, host: Host) -> SandboxOutcome:
         """Call the `handler` export of the host's function, and return the outcome."""
         function, began_s = host.function, time.monotonic()
         module = self.compiled(function.wasm)
@@ -115,7 +115,7 @@ class Sandbox:
             self._kept[function.id] = store, instance
         else:
             store.close()
-        return Outcome(failure, took_s, size)
+        return SandboxOutcome(failure, took_s, size)
 
     def _limit(self, store: Any, host: Host) -> int:
         """Apply the limits of a call to a store, and return the fuel that the store was given."""

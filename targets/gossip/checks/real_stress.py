@@ -13,7 +13,7 @@ from fuzzfarm.targets.frontends.cluster.promises import polling
 from fuzzfarm.targets.frontends.cluster.settings import ClusterSettings
 from fuzzfarm.targets.frontends.cluster.suite import registry, spreading, views
 from fuzzfarm.targets.frontends.cluster.suite.waiting import Goal, wait
-from fuzzfarm.targets.gossip.checks.messages import ENTRIES_STAY, too_slow, violation
+from fuzzfarm.targets.gossip.checks.wording import ENTRIES_STAY, too_slow, violation
 from fuzzfarm.targets.toolkit import faults
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.world.process import python_variables
@@ -38,7 +38,7 @@ def settings() -> ClusterSettings:
         "gossip",
         command=(sys.executable, "-m", PROGRAM, "{name}", "{address}", "{others}", faults.name()),
         environment=python_variables(),
-        client=f"{PROGRAM}:Client",
+        client=f"{PROGRAM}:NodeClient",
         promises=("membership", "convergence"),
         faults=("kill", "join"),
         limits={spreading.SETTLED.limit: spreading.AGREED.default_s},

@@ -9,7 +9,7 @@ from typing import Any, Final
 from fuzzfarm.targets.frontends.cluster.suite.views import SAMPLE
 from fuzzfarm.targets.frontends.cluster.suite.waiting import MARKS
 from fuzzfarm.targets.gossip.checks import real_stress
-from fuzzfarm.targets.gossip.checks.messages import ENTRIES_STAY, too_slow, violation
+from fuzzfarm.targets.gossip.checks.wording import ENTRIES_STAY, too_slow, violation
 from fuzzfarm.targets.gossip.interface import Implementation
 from fuzzfarm.targets.toolkit import scenario
 from fuzzfarm.targets.toolkit.world.hosts import Host, World
@@ -18,7 +18,7 @@ SETTLED_S: Final = 60.0
 """The virtual seconds of warm-up after which the failure detector has enough samples to be fast."""
 
 
-class Cluster:
+class ScenarioCluster:
     """The running nodes of a scenario, by host."""
 
     def __init__(self, world: World, subject: Implementation) -> None:
@@ -83,13 +83,13 @@ class Cluster:
         return f"after {took_s:.1f} s ({progress})"
 
 
-def _chain(cluster: Cluster, scale: float) -> str:
+def _chain(cluster: ScenarioCluster, scale: float) -> str:
     count = max(2, round(10 * scale))
     cluster.add(count, chain=True)
     return f"{count} nodes agree {cluster.within('agreeing who is there', cluster.agreeing, 15.0)}"
 
 
-def _death(cluster: Cluster, _scale: float) -> str:
+def _death(cluster: ScenarioCluster, _scale: float) -> str:
     cluster.add(5)
     cluster.world.run(SETTLED_S)
     host, node = list(cluster.nodes.items())[2]
@@ -102,7 +102,7 @@ def _death(cluster: Cluster, _scale: float) -> str:
     return f"the killed node and its entries are gone from all nodes {text}"
 
 
-def _churn(cluster: Cluster, scale: float) -> str:
+def _churn(cluster: ScenarioCluster, scale: float) -> str:
     cluster.add(4)
     first = next(iter(cluster.nodes.values()))
     entries = {f"k{number}": b"%d" % number for number in range(max(1, round(100 * scale)))}
@@ -118,7 +118,7 @@ def _churn(cluster: Cluster, scale: float) -> str:
     return f"{len(cluster.nodes)} nodes agree {agreed}; {len(entries)} keys follow {text}"
 
 
-def _many(cluster: Cluster, scale: float) -> str:
+def _many(cluster: ScenarioCluster, scale: float) -> str:
     cluster.add(5)
     cluster.within("agreeing who is there", cluster.agreeing, 15.0)
     entries = {}
@@ -131,7 +131,7 @@ def _many(cluster: Cluster, scale: float) -> str:
     return f"{len(entries):,} entries reach all 5 nodes {text}"
 
 
-SCENARIOS: Final[Mapping[str, Callable[[Cluster, float], str]]] = MappingProxyType(
+SCENARIOS: Final[Mapping[str, Callable[[ScenarioCluster, float], str]]] = MappingProxyType(
     {"chain": _chain, "death": _death, "churn": _churn, "many": _many}
 )
 REAL: Final = "real-"
@@ -147,5 +147,5 @@ def check(data: bytes, subject: Implementation) -> str:
     if name.startswith(REAL):
         return real_stress.play(name.removeprefix(REAL), scale)
     with World(seed=1) as world:
-        text = SCENARIOS[name](Cluster(world, subject), scale)
+        text = SCENARIOS[name](ScenarioCluster(world, subject), scale)
         return f"{text}, {world.network.sent_bytes / 1e6:.1f} MB sent"

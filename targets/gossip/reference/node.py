@@ -11,11 +11,11 @@ import struct
 from collections.abc import Callable
 from typing import Any, Final, Protocol
 
-from fuzzfarm.targets.gossip.reference.detector import Detector
-from fuzzfarm.targets.gossip.reference.state import FAREWELL, Member, State
+from fuzzfarm.targets.gossip.reference.failure_detector import Detector
+from fuzzfarm.targets.gossip.reference.state import FAREWELL, KnownMember, State
 from fuzzfarm.targets.gossip.reference.store import Store
 from fuzzfarm.targets.gossip.reference.wire import (
-    Message,
+    Datagram,
     decode,
     encode,
     key_of,
@@ -38,7 +38,7 @@ _decode: Final = functools.lru_cache(8)(decode)
 """`decode` with a cache, because a simulation delivers one datagram to several nodes."""
 
 
-class Machine(Protocol):
+class NodeHost(Protocol):
     """The host that a node runs on."""
 
     name: str
@@ -53,7 +53,7 @@ class Machine(Protocol):
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Settings:
+class NodeSettings:
     """Settings that all nodes of a cluster share."""
 
     cluster: str = "farm"
@@ -74,14 +74,14 @@ class Node:
     """A member of a cluster. `join` holds the addresses of other members to contact."""
 
     def __init__(
-        self, host: Machine, join: tuple[str, ...] = (), settings: Settings = Settings()
+        self, host: NodeHost, join: tuple[str, ...] = (), settings: NodeSettings = NodeSettings()
     ) -> None:
         self.settings = settings
         self._host = host
         self._join = tuple((address, settings.port) for address in join)
         self._key = key_of(settings.cluster, settings.secret)
         life = int(host.time()) if faults.on("lives-by-the-second") else int(1000 * host.time())
-        own = Member(host.name, (host.address, settings.port), life)
+        own = KnownMember(host.name, (host.address, settings.port), life)
         self._now_s = host.time if faults.on("lives-by-the-wall-clock") else host.monotonic
         self._state = State(own, host.random, self._now_s)
         self._detector = Detector()
@@ -115,7 +115,7 @@ class Node:
         """Gossip with all members immediately, for updates that cannot wait for the next round."""
         self._state.own.heartbeat += 1
         addresses = [member.address for member in self._state.members.values()]
-        self._tell(Message(self._state.digest(), asks=TALK), *addresses)
+        self._tell(Datagram(self._state.digest(), asks=TALK), *addresses)
 
     # Main loop
 
@@ -135,11 +135,11 @@ class Node:
         finally:
             self._state.own.heartbeat = FAREWELL
             there = [member.address for member in self._there()]
-            self._tell(Message(self._state.digest()), *there)
+            self._tell(Datagram(self._state.digest()), *there)
             server.close()
             transport.close()
 
-    def _there(self) -> list[Member]:
+    def _there(self) -> list[KnownMember]:
         """Return the other members that were alive in the last round."""
         return [
             member
@@ -165,7 +165,7 @@ class Node:
             reached = {member.address for member in there}
             if lost := [address for address in self._join if address not in reached]:
                 asked.append(chance.choice(lost))
-        self._tell(Message(self._state.digest(), asks=TALK), *asked)
+        self._tell(Datagram(self._state.digest(), asks=TALK), *asked)
         self._ask_for_large()
 
     @staticmethod
@@ -188,7 +188,7 @@ class Node:
 
     # Datagrams
 
-    def _tell(self, message: Message, *addresses: tuple[str, int]) -> None:
+    def _tell(self, message: Datagram, *addresses: tuple[str, int]) -> None:
         """Send a message to each of these addresses, except this node's own."""
         data = encode(self._key, message)
         for address in addresses:
@@ -214,7 +214,7 @@ class Node:
         if left >= 0:
             news = self._state.news(message.digest, MOST_BYTES)
             if news or is_behind or left:
-                self._tell(Message(self._state.digest(), news, left), source)
+                self._tell(Datagram(self._state.digest(), news, left), source)
         if message.news:
             for notify in self._subscribers:
                 notify()

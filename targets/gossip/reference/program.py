@@ -19,7 +19,7 @@ import sys
 import time
 from typing import Any, Final
 
-from fuzzfarm.targets.gossip.reference.node import Node, Settings
+from fuzzfarm.targets.gossip.reference.node import Node, NodeSettings
 from fuzzfarm.targets.toolkit import faults
 
 GOSSIP_PORT: Final = 27946
@@ -46,7 +46,7 @@ class ThisHost:
         return time.monotonic()
 
 
-class Client:
+class NodeClient:
     """A connection to the client port of the node at an IP address."""
 
     def __init__(self, address: str) -> None:
@@ -102,7 +102,7 @@ async def _serve(node: Node, reader: asyncio.StreamReader, writer: asyncio.Strea
 
 async def _run(name: str, address: str, peers: str) -> None:
     join = tuple(peer for peer in peers.split(",") if peer)
-    node = Node(ThisHost(name, address), join, Settings(port=GOSSIP_PORT))
+    node = Node(ThisHost(name, address), join, NodeSettings(port=GOSSIP_PORT))
     loop, task = asyncio.get_running_loop(), asyncio.create_task(node.run())
     loop.add_signal_handler(signal.SIGTERM, task.cancel)
     await asyncio.start_server(functools.partial(_serve, node), address, CLIENT_PORT)

@@ -34,7 +34,7 @@ _YEAR_MS: Final = 365 * 86_400_000
 
 
 @dataclasses.dataclass(slots=True)
-class Entry:
+class VersionedValue:
     """A versioned value. The value is None if the entry was deleted."""
 
     version: int
@@ -47,7 +47,7 @@ class Entry:
 
 
 @dataclasses.dataclass(slots=True)
-class Member:
+class KnownMember:
     """One member, as this node knows it."""
 
     name: str
@@ -57,7 +57,7 @@ class Member:
     heartbeat: int = 0
     top: int = 0
     floor: int = 0
-    entries: dict[str, Entry] = dataclasses.field(default_factory=dict)
+    entries: dict[str, VersionedValue] = dataclasses.field(default_factory=dict)
 
     @property
     def has_left(self) -> bool:
@@ -83,7 +83,7 @@ class Delta(NamedTuple):
 class State:
     """All known members by name. `own` is this node, and `clock` returns monotonic seconds."""
 
-    def __init__(self, own: Member, chance: random.Random, clock: Callable[[], float]) -> None:
+    def __init__(self, own: KnownMember, chance: random.Random, clock: Callable[[], float]) -> None:
         self.own = own
         self._clock = clock
         self._chance = chance
@@ -92,7 +92,7 @@ class State:
         """The number of changes to entries so far."""
         self.winners: dict[str, Any] = {}
         """The store's cache of the winning write of each key. A change to its entries drops it."""
-        self._gone: collections.deque[tuple[float, Member, str, int]] = collections.deque()
+        self._gone: collections.deque[tuple[float, KnownMember, str, int]] = collections.deque()
         """The tombstones in order of arrival, each as its time, member, key and version."""
         self._forgotten: dict[tuple[str, int], int] = {}
         """The last heartbeat of each forgotten member, by name and generation."""
@@ -152,7 +152,7 @@ class State:
         would then ignore their updates.
         """
         found = []
-        members: Iterable[Member] = self.members.values()
+        members: Iterable[KnownMember] = self.members.values()
         if not self.members.keys() <= digest.keys():
             members = sorted(members, key=lambda one: (one.name not in digest, one is not self.own))
         for member in members:
@@ -235,7 +235,7 @@ class State:
         elif generation < self.own.generation and faults.on("takes-its-old-life"):
             self.own.generation = generation
 
-    def _member(self, delta: Delta) -> Member | None:
+    def _member(self, delta: Delta) -> KnownMember | None:
         """Return the member that a delta updates, creating it if necessary.
 
         Return None if the delta is about an old or forgotten incarnation, or is a partial update of
@@ -253,7 +253,7 @@ class State:
             ):
                 return None
             before = member
-            member = Member(delta.name, delta.address, delta.generation, floor=delta.floor)
+            member = KnownMember(delta.name, delta.address, delta.generation, floor=delta.floor)
             if before is not None and faults.on("name-keeps-address"):
                 member.address = before.address
             if before is not None and before.has_left and faults.on("goodbye-is-for-ever"):
@@ -263,7 +263,7 @@ class State:
             self.changes += 1
         return member if delta.generation == member.generation else None
 
-    def _learn(self, member: Member, delta: Delta) -> None:
+    def _learn(self, member: KnownMember, delta: Delta) -> None:
         if max(member.top, member.floor) < delta.floor and not delta.since:
             member.entries.clear()  # the tombstones are purged, so any entry may be deleted
             member.top, member.floor = 0, delta.floor
@@ -279,16 +279,16 @@ class State:
         late = faults.on("back-in-versions")
         member.top = delta.reached if late else max(member.top, delta.reached)
 
-    def _put(self, member: Member, key: str, version: int, value: str | None) -> None:
+    def _put(self, member: KnownMember, key: str, version: int, value: str | None) -> None:
         member.entries.pop(key, None)  # keeps the entries ordered by version
-        entry = member.entries[key] = Entry(version, value)
+        entry = member.entries[key] = VersionedValue(version, value)
         self.winners.pop(key, None)
         self.changes += 1
         if entry.is_gone:
             self._gone.append((self._clock(), member, key, version))
 
 
-def _since(member: Member, known: Known | None) -> int | None:
+def _since(member: KnownMember, known: Known | None) -> int | None:
     """Return the version after which a peer needs the member's entries, or None if it has them
     all."""
     if known is None or known[0] < member.generation:

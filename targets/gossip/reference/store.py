@@ -99,12 +99,6 @@ class Store:
         write = self._current(key, self._is_there)
         return write is not None and write.text is not None
 
-    def ttl_ms(self, key: str) -> int | None:
-        """Return the milliseconds until the key expires, or None if it is missing or has no
-        expiry."""
-        write = self._current(key, self._is_there)
-        return write.end_ms - self._now_ms() if write is not None and write.end_ms else None
-
     def keys(self) -> list[str]:
         """Return the sorted keys that have a value."""
         names = {

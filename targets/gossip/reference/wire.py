@@ -15,7 +15,7 @@ CODE_BYTES: Final = 16
 _JSON: Final = json.JSONEncoder(separators=(",", ":"), check_circular=False)
 
 
-class Message(NamedTuple):
+class Datagram(NamedTuple):
     """The decoded content of a datagram."""
 
     digest: Mapping[str, Known]
@@ -48,7 +48,7 @@ def opened(key: bytes, data: bytes) -> bytes | None:
     return content if right or faults.on("trusts-strangers") else None
 
 
-def encode(key: bytes, message: Message) -> bytes:
+def encode(key: bytes, message: Datagram) -> bytes:
     """Encode a message as an authenticated datagram."""
     if faults.on("count-in-a-byte"):
         news = [
@@ -59,7 +59,7 @@ def encode(key: bytes, message: Message) -> bytes:
     return sealed(key, _JSON.encode(message).encode())
 
 
-def decode(key: bytes, data: bytes) -> Message | None:
+def decode(key: bytes, data: bytes) -> Datagram | None:
     """Decode a datagram, or return None if it is malformed or belongs to another cluster."""
     content = opened(key, data)
     if content is None:
@@ -72,6 +72,6 @@ def decode(key: bytes, data: bytes) -> Message | None:
         for generation, heartbeat, top, floor in checked:
             if not type(generation) is type(heartbeat) is type(top) is type(floor) is int:
                 return None
-        return Message(digest, tuple(map(delta_of, news)), asks)
+        return Datagram(digest, tuple(map(delta_of, news)), asks)
     except (ValueError, TypeError, AttributeError, RecursionError):
         return None

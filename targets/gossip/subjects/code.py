@@ -10,8 +10,8 @@ from typing import Any, Final
 from fuzzfarm.targets.frontends.pyfunction.as_subject.code import sampling
 from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import UPTIME_S, imported
 from fuzzfarm.targets.gossip.interface import Features, Implementation
-from fuzzfarm.targets.gossip.subjects.binding import ShapeError
-from fuzzfarm.targets.gossip.subjects.own_node import MISFITS, OwnNode
+from fuzzfarm.targets.gossip.subjects.code_calls import ShapeError
+from fuzzfarm.targets.gossip.subjects.code_node import MISFITS, OwnNode
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import remarks
 from fuzzfarm.targets.toolkit.oracles import Violation

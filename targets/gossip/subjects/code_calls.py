@@ -32,7 +32,7 @@ class _Argument(NamedTuple):
     parameter: inspect.Parameter
 
 
-class Bound:
+class BoundFunction:
     """A function whose parameters are matched with `roles` by their names.
 
     Required parameters with other names get the roles in `order` that are still unused.
@@ -90,12 +90,12 @@ def _match(
 
 def method(
     node: object, names: Sequence[str], roles: Collection[str], order: Sequence[str] = ()
-) -> Bound:
+) -> BoundFunction:
     """Return the first of these methods that the node has. Raise ShapeError if it has none."""
     for name in names:
         found = getattr(node, name, None)
         if inspect.iscoroutinefunction(found):
             raise ShapeError(f"{type(node).__name__}.{name} must not be async")
         if callable(found):
-            return Bound(found, roles, order)
+            return BoundFunction(found, roles, order)
     raise ShapeError(f"{type(node).__name__} has no method {names[0]}")

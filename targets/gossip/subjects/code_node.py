@@ -12,7 +12,7 @@ from typing import Any, Final
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
 from fuzzfarm.targets.gossip.interface import OWNED, Features
-from fuzzfarm.targets.gossip.subjects.binding import Bound, ShapeError, method
+from fuzzfarm.targets.gossip.subjects.code_calls import BoundFunction, ShapeError, method
 from fuzzfarm.targets.toolkit.oracles import Violation, shown
 from fuzzfarm.targets.toolkit.results import RejectionError
 from fuzzfarm.targets.toolkit.world.hosts import Host
@@ -78,9 +78,9 @@ class OwnNode(asyncio.DatagramProtocol):
             inspect.iscoroutinefunction(getattr(factory, "run", None))
             or "host" in inspect.signature(factory).parameters
         )
-        make = Bound(factory, roles, ("host" if has_sockets else "name", "seeds"))
+        make = BoundFunction(factory, roles, ("host" if has_sockets else "name", "seeds"))
         if make.takes("address"):  # the address then identifies the node
-            make = Bound(factory, roles, ("seeds",))
+            make = BoundFunction(factory, roles, ("seeds",))
         if self._features.secret and not make.takes("secret"):
             raise ShapeError("the feature secret needs a parameter `secret`")
         seeds = join if has_sockets else [self._name_of(address) for address in join]

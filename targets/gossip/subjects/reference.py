@@ -8,8 +8,8 @@ from collections.abc import Callable
 from typing import Final
 
 from fuzzfarm.targets.gossip.interface import OWNED, Features, Implementation
-from fuzzfarm.targets.gossip.reference.node import Node, Settings
-from fuzzfarm.targets.gossip.reference.state import Member, State
+from fuzzfarm.targets.gossip.reference.node import Node, NodeSettings
+from fuzzfarm.targets.gossip.reference.state import KnownMember, State
 from fuzzfarm.targets.gossip.reference.wire import decode, sealed
 from fuzzfarm.targets.toolkit.world.hosts import Host
 
@@ -47,16 +47,16 @@ def reference() -> Reference:
 
 def _make(host: Host, join: tuple[str, ...], secret: bytes = b"fuzzfarm") -> Node:
     grace_s, forget_s = FEATURES.keeps_deletions, FEATURES.forgets_after
-    return Node(host, join, Settings(secret=secret, grace_s=grace_s, forget_s=forget_s))
+    return Node(host, join, NodeSettings(secret=secret, grace_s=grace_s, forget_s=forget_s))
 
 
 def _receive(content: bytes) -> State | None:
     message = decode(_KEY, sealed(_KEY, content))
     if message is None:
         return None
-    state = State(Member("a", ("10.0.0.1", 1), 5), random.Random(0), lambda: 0.0)
+    state = State(KnownMember("a", ("10.0.0.1", 1), 5), random.Random(0), lambda: 0.0)
     state.write("own", "1")
-    state.members["b"] = Member("b", ("10.0.0.2", 1), 5)
+    state.members["b"] = KnownMember("b", ("10.0.0.2", 1), 5)
     state.take(message.news)
     state.signs(message.digest)
     return state

@@ -8,15 +8,22 @@ from typing import Final
 from fuzzfarm.targets.frontends.cluster.clients import access
 from fuzzfarm.targets.frontends.cluster.interfaces import Node, Unreachable
 from fuzzfarm.targets.frontends.cluster.settings import ClusterSettings
-from fuzzfarm.targets.gossip.checks.members.programs import Operator, Program
+from fuzzfarm.targets.gossip.checks.members.programs import ClusterProgram, Operator
 
 # A system service may be listening on serf's usual ports at all addresses.
 _RPC: Final = "-rpc-addr={address}:27373"
 SETTINGS: Final = ClusterSettings(
     "serf",
     command=(
-        *("serf", "agent", "-node={name}", "-bind={address}:27946", _RPC, "-profile=local"),
-        *("-snapshot={dir}/snapshot", "-retry-join={others...}", "-retry-interval=1s"),
+        "serf",
+        "agent",
+        "-node={name}",
+        "-bind={address}:27946",
+        _RPC,
+        "-profile=local",
+        "-snapshot={dir}/snapshot",
+        "-retry-join={others...}",
+        "-retry-interval=1s",
     ),
     peer="{address}:27946",
     members=("serf", "members", _RPC, "-status=alive"),
@@ -36,6 +43,6 @@ class SerfOperator(Operator):
         return access.named_in(output, self.cluster.nodes)
 
 
-def serf() -> Program:
+def serf() -> ClusterProgram:
     """Return the `serf` program on PATH, with its fastest timing profile."""
-    return Program(SETTINGS, SerfOperator, notices_s=6.0)
+    return ClusterProgram(SETTINGS, SerfOperator, notices_s=6.0)

@@ -37,7 +37,9 @@ SHOWN = {
     "first-come-wins": [("write_at_once", A | {"other": 1, "key": "x"})],
     "trusts-its-clock": [
         ("set_clock", A | {"seconds": -60.0}),
-        *(("write", WRITE[1] | B), SETTLE, ("write", WRITE[1] | A)),
+        ("write", WRITE[1] | B),
+        SETTLE,
+        ("write", WRITE[1] | A),
     ],
     "small-copy-stays": [("write", WRITE[1] | A), ("write", WRITE[1] | A | {"size": 2000})],
     "tells-all-at-once": [("write_many", A | {"count": 300, "size": 400})],
@@ -48,8 +50,10 @@ SHOWN = {
     "refuses-the-future": [("upgrade", A | {"moves": False, "years": 2})],
     "takes-its-old-life": [("upgrade", A | {"moves": False, "years": 0})],
     "waits-for-the-writer": [
-        *(("write", WRITE[1] | A | {"ttl": 15.0}), SETTLE),
-        *(("pause", A), ("wait", {"seconds": 40.0})),
+        ("write", WRITE[1] | A | {"ttl": 15.0}),
+        SETTLE,
+        ("pause", A),
+        ("wait", {"seconds": 40.0}),
     ],
 }
 """The steps that expose each injected bug."""

@@ -7,8 +7,8 @@ import sys
 
 import pytest
 
-from fuzzfarm.targets.gossip.checks import packets
-from fuzzfarm.targets.gossip.inputs import dns
+from fuzzfarm.targets.gossip.inputs import grammar
+from fuzzfarm.targets.gossip.subjects import zeroconf as adapter
 from fuzzfarm.targets.toolkit import drawing
 
 zeroconf = pytest.importorskip("zeroconf")
@@ -18,14 +18,23 @@ zeroconf = pytest.importorskip("zeroconf")
 def made() -> list[bytes]:
     """Return a thousand packets that each fit into a datagram."""
     draw = drawing.from_random(random.Random(1))
-    return [dns.build(draw)[:8972] for _ in range(1000)]
+    return [grammar.build(draw)[:8972] for _ in range(1000)]
 
 
 def test_most_packets_are_valid(made) -> None:
     """zeroconf parses them, and finds every record type that it supports."""
     read = [zeroconf.DNSIncoming(data) for data in made]
     kinds = {record.type for packet in read for record in packet.answers()}
-    assert kinds == {dns.A, dns.AAAA, dns.CNAME, dns.PTR, dns.SRV, dns.TXT, dns.HINFO, dns.NSEC}
+    assert kinds == {
+        grammar.A,
+        grammar.AAAA,
+        grammar.CNAME,
+        grammar.PTR,
+        grammar.SRV,
+        grammar.TXT,
+        grammar.HINFO,
+        grammar.NSEC,
+    }
     assert sum(packet.valid for packet in read) > 800
 
 
@@ -35,7 +44,7 @@ def test_some_pointer_chains_exceed_the_recursion_limit(made) -> None:
     def links(data: bytes) -> int:
         depth: dict[int, int] = {}
         for at in range(len(data) - 1):
-            to = int.from_bytes(data[at : at + 2]) - dns.POINTER
+            to = int.from_bytes(data[at : at + 2]) - grammar.POINTER
             if 0 <= to < at:
                 depth[at] = depth.get(to, 0) + 1
         return max(depth.values(), default=0)
@@ -48,11 +57,11 @@ def test_some_pointer_chains_exceed_the_recursion_limit(made) -> None:
 
 def test_pure_python_and_compiled_builds_both_parse_a_packet(made) -> None:
     """The pure Python build stays imported, so that it is the one that is instrumented."""
-    sources, compiled = packets.builds("zeroconf")
+    sources, compiled = adapter.builds("zeroconf")
     assert sys.modules["zeroconf._protocol.incoming"].__file__.endswith(".py")
     assert isinstance(sources.DNSIncoming.answers, type(lambda: None))
     assert not isinstance(compiled.DNSIncoming.answers, type(lambda: None))
-    results = [packets.zeroconf()(data) for data in made[:50]]
+    results = [adapter.zeroconf()(data) for data in made[:50]]
     assert all(len(one[1]) == len(other[1]) for one, other in results)
     assert any(one[1] for one, _ in results)
 
@@ -60,4 +69,4 @@ def test_pure_python_and_compiled_builds_both_parse_a_packet(made) -> None:
 def test_a_package_without_compiled_parts_is_imported_once() -> None:
     import sqlparse
 
-    assert packets.builds("sqlparse") == (sqlparse,)
+    assert adapter.builds("sqlparse") == (sqlparse,)

@@ -48,7 +48,7 @@ def passing_over(differences: Iterable[Found], data: bytes) -> bytes:
 
 
 @dataclasses.dataclass(slots=True)
-class Known:
+class ConfirmedDifferences:
     """The differences that one worker has confirmed, and the arguments with which they occur."""
 
     confirmed: collections.Counter[Found] = dataclasses.field(default_factory=collections.Counter)

@@ -6,7 +6,7 @@ import dataclasses
 from typing import Final
 
 from fuzzfarm.targets.kv.inputs.commands import Ask
-from fuzzfarm.targets.kv.subjects.headroom import optional
+from fuzzfarm.targets.kv.subjects.free_memory import optional
 from fuzzfarm.targets.toolkit.remarks import leave_out
 from fuzzfarm.targets.toolkit.wire.resp_client import Line, Refusal, Reply, encode
 

@@ -11,12 +11,12 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
-from fuzzfarm.targets.kv.checks.play import Server
+from fuzzfarm.targets.kv.checks.sending import CommandServer
 from fuzzfarm.targets.kv.inputs.arguments import BY_CHANCE
 from fuzzfarm.targets.kv.inputs.dialog import Step
 from fuzzfarm.targets.kv.inputs.sendable import SendableStep
 from fuzzfarm.targets.kv.inputs.values import NAMES
-from fuzzfarm.targets.kv.subjects.headroom import MIB
+from fuzzfarm.targets.kv.subjects.free_memory import MIB
 from fuzzfarm.targets.toolkit.remarks import remark
 
 MAX_BYTES: Final = 16 * MIB
@@ -61,7 +61,7 @@ class _Load:
 
 
 def confine(
-    steps: Sequence[Step | SendableStep], judge: Server
+    steps: Sequence[Step | SendableStep], judge: CommandServer
 ) -> tuple[list[Step | SendableStep], int]:
     """Return the steps that may be sent, and an upper estimate of their memory in bytes."""
     allowed: list[Step | SendableStep] = []
@@ -79,7 +79,7 @@ def confine(
     return allowed, load.total
 
 
-def _is_own(sendable: SendableStep, judge: Server) -> bool:
+def _is_own(sendable: SendableStep, judge: CommandServer) -> bool:
     """Return whether a step touches only the farm's keys."""
     name, words = sendable.command.name, sendable.step.words
     if name in SEES_ALL:

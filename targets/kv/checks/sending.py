@@ -18,8 +18,8 @@ from fuzzfarm.targets.kv.inputs import dialog
 from fuzzfarm.targets.kv.inputs.dialog import Send, Step, Wait
 from fuzzfarm.targets.kv.inputs.sendable import may_wait
 from fuzzfarm.targets.kv.inputs.values import NAMES
-from fuzzfarm.targets.kv.subjects.prefix import key_prefix
-from fuzzfarm.targets.kv.subjects.speakers import dialect_of
+from fuzzfarm.targets.kv.subjects.connections import dialect_of
+from fuzzfarm.targets.kv.subjects.key_prefix import key_prefix
 from fuzzfarm.targets.toolkit.wire.resp_client import Closed, Hung, Malformed, Reply, encode
 
 MOST_LOOKED_AT: Final = 3
@@ -56,7 +56,7 @@ class Connection(Protocol):
         """Return the next reply, or raise Closed, Hung or Malformed."""
 
 
-class Server(Protocol):
+class CommandServer(Protocol):
     """A server to which command sequences can be sent."""
 
     def talk(self, speaker: int) -> Connection:
@@ -108,7 +108,7 @@ class _Sent:
     looks: int
 
 
-class Player:
+class SequenceSender:
     """Sends one command sequence to one server.
 
     `writes` and `blocks` hold the names of the commands that may modify keys or block. `prefix` is
@@ -117,7 +117,7 @@ class Player:
 
     def __init__(
         self,
-        server: Server,
+        server: CommandServer,
         writes: frozenset[bytes],
         blocks: frozenset[bytes],
         now_s: float,

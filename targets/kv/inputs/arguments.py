@@ -10,7 +10,7 @@ from typing import Final
 
 from fuzzfarm.targets.kv.inputs import values
 from fuzzfarm.targets.kv.inputs.commands import NOT_SENT, Argument, Command
-from fuzzfarm.targets.kv.inputs.repertoire import Repertoire
+from fuzzfarm.targets.kv.inputs.supported_commands import Repertoire
 from fuzzfarm.targets.toolkit.drawing import Draw, some
 
 OPTION: Final = 0.3
@@ -29,10 +29,10 @@ EVERYTHING: Final = b"1000"
 """The count that makes the commands in `BY_CHANCE` select all members, so that servers agree."""
 UNITS: Final = {b"M": b"m", b"KM": b"km", b"FT": b"ft", b"MI": b"mi"}
 """Distance units in lower case, which all releases accept."""
-Value = Callable[["Writer", Argument], bytes]
+Value = Callable[["ArgumentWriter", Argument], bytes]
 
 
-class Writer:
+class ArgumentWriter:
     """A generator for the arguments of one command. It calls `keys` to choose each key."""
 
     def __init__(
@@ -41,7 +41,7 @@ class Writer:
         repertoire: Repertoire,
         command: Command,
         keys: Callable[[], bytes],
-        stream: Stream,
+        stream: EntryIds,
     ) -> None:
         self.draw = draw
         self.command = command
@@ -137,7 +137,7 @@ def _is_option(argument: Argument) -> bool:
     return argument.optional and bool(is_named)
 
 
-class Stream:
+class EntryIds:
     """A generator of increasing stream entry IDs for one command sequence."""
 
     def __init__(self) -> None:
@@ -159,7 +159,7 @@ class Stream:
         return b"%d-0" % draw.integer(0, self.last + 1)
 
 
-def _id(writer: Writer, _argument: Argument) -> bytes:
+def _id(writer: ArgumentWriter, _argument: Argument) -> bytes:
     """Generate a stream ID in a form that suits the command."""
     draw, name = writer.draw, writer.command.name
     match name:
@@ -174,7 +174,7 @@ def _id(writer: Writer, _argument: Argument) -> bytes:
     return writer.stream.known(draw)
 
 
-def _edge(writer: Writer, argument: Argument) -> bytes:
+def _edge(writer: ArgumentWriter, argument: Argument) -> bytes:
     """Generate the start or end of a range of stream IDs, indexes or bytes."""
     draw = writer.draw
     if writer.command.group == "stream":
@@ -191,18 +191,18 @@ def _of(choices: Sequence[bytes]) -> Value:
     return lambda writer, _: writer.draw.choice(choices)
 
 
-def _count(writer: Writer, _argument: Argument) -> bytes:
+def _count(writer: ArgumentWriter, _argument: Argument) -> bytes:
     if writer.command.name in BY_CHANCE:
         return EVERYTHING
     return writer.draw.choice((b"1", b"1", b"2", b"2", b"3", b"10", b"10", b"0", b"-1"))
 
 
-def _threshold(writer: Writer, _argument: Argument) -> bytes:
+def _threshold(writer: ArgumentWriter, _argument: Argument) -> bytes:
     draw = writer.draw
     return draw.choice((b"0", b"1", b"2", b"3", writer.stream.known(draw)))
 
 
-def _milliseconds(writer: Writer, _argument: Argument) -> bytes:
+def _milliseconds(writer: ArgumentWriter, _argument: Argument) -> bytes:
     draw = writer.draw
     if writer.command.blocks:
         return draw.choice(values.BLOCKED_MS)
@@ -212,16 +212,16 @@ def _milliseconds(writer: Writer, _argument: Argument) -> bytes:
     return values.seconds(draw) + b"000" * draw.integer(0, 1)
 
 
-def _seconds(writer: Writer, _argument: Argument) -> bytes:
+def _seconds(writer: ArgumentWriter, _argument: Argument) -> bytes:
     return values.seconds(writer.draw)
 
 
-def _bound(writer: Writer, _argument: Argument) -> bytes:
+def _bound(writer: ArgumentWriter, _argument: Argument) -> bytes:
     lexical = "LEX" in writer.command.name or writer.command.name == "ZRANGESTORE"
     return writer.draw.choice(values.LEXICAL if lexical else values.BOUNDS)
 
 
-def _offset(writer: Writer, _argument: Argument) -> bytes:
+def _offset(writer: ArgumentWriter, _argument: Argument) -> bytes:
     draw = writer.draw
     if writer.command.group == "bitmap":
         return draw.choice((b"0", b"1", b"7", b"8", b"9", b"31", b"100", b"#1", b"#2", b"-1"))

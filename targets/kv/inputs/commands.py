@@ -13,20 +13,41 @@ from fuzzfarm.targets.toolkit.wire.resp_client import Refusal, Reply
 
 GROUPS: Final = frozenset(
     {
-        *("string", "hash", "list", "set", "sorted-set", "stream", "geo", "bitmap"),
-        *("hyperloglog", "generic", "transactions"),
+        "string",
+        "hash",
+        "list",
+        "set",
+        "sorted-set",
+        "stream",
+        "geo",
+        "bitmap",
+        "hyperloglog",
+        "generic",
+        "transactions",
     }
 )
 """The command groups that work on data. All others administer, replicate, publish or run code."""
 NEVER: Final = frozenset(
     {
         # These affect whole databases or other servers.
-        *("migrate", "move", "swapdb", "flushdb", "flushall"),
-        *("dump", "restore", "restore-asking", "object"),  # these expose the internal encoding
-        *("wait", "waitaof"),  # these concern replication
-        *("pfdebug", "pfselftest", "xsetid"),  # these are internal tools
-        *("xinfo help", "xgroup help"),
-        *("randomkey", "lolwut"),
+        "migrate",
+        "move",
+        "swapdb",
+        "flushdb",
+        "flushall",
+        "dump",
+        "restore",
+        "restore-asking",
+        "object",  # these expose the internal encoding
+        "wait",
+        "waitaof",  # these concern replication
+        "pfdebug",
+        "pfselftest",
+        "xsetid",  # these are internal tools
+        "xinfo help",
+        "xgroup help",
+        "randomkey",
+        "lolwut",
     }
 )
 """The commands that are never sent although their group is allowed."""

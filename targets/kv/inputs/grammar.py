@@ -7,13 +7,13 @@ import random
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
-from fuzzfarm.targets.kv.checks.known import commands_of
-from fuzzfarm.targets.kv.inputs import dialog, repertoire, values
-from fuzzfarm.targets.kv.inputs.arguments import Stream, Writer
+from fuzzfarm.targets.kv.checks.confirmed_differences import commands_of
+from fuzzfarm.targets.kv.inputs import dialog, supported_commands, values
+from fuzzfarm.targets.kv.inputs.arguments import ArgumentWriter, EntryIds
 from fuzzfarm.targets.kv.inputs.commands import Command
 from fuzzfarm.targets.kv.inputs.dialog import Send, Step, Wait
-from fuzzfarm.targets.kv.inputs.repertoire import LEAST, Repertoire
-from fuzzfarm.targets.kv.inputs.stocks import Lines, stock
+from fuzzfarm.targets.kv.inputs.initial_data import Lines, stock
+from fuzzfarm.targets.kv.inputs.supported_commands import LEAST, Repertoire
 from fuzzfarm.targets.toolkit.drawing import Draw, from_random, some
 from fuzzfarm.targets.toolkit.grammar import Grammar
 
@@ -25,7 +25,11 @@ THEMES: Final = (
     *("set",) * 3,
     *("sorted-set",) * 5,
     *("stream",) * 8,
-    *("geo", "geo", "bitmap", "bitmap", "hyperloglog"),
+    "geo",
+    "geo",
+    "bitmap",
+    "bitmap",
+    "hyperloglog",
 )
 """The command groups (themes) of a sequence, repeated in proportion to their scope for bugs."""
 FILLERS: Final[Mapping[str, tuple[str, ...]]] = {
@@ -58,14 +62,14 @@ REDRAWS: Final = 4
 """The number of attempts to generate arguments that are unlikely to show a known difference."""
 
 
-class Author:
+class SequenceGenerator:
     """A builder for one command sequence."""
 
     def __init__(self, draw: Draw, known: Repertoire, themes: Sequence[str]) -> None:
         self._draw = draw
         self._known = known
         self._themes = themes
-        self._stream = Stream()
+        self._stream = EntryIds()
         self._full: dict[str, Iterator[bytes]] = {}
         """For each theme, a cycle of its filled keys, so that a command with two keys gets both."""
         self.steps: list[Step] = []
@@ -103,7 +107,7 @@ class Author:
         keys, last = lambda: key or self._key(theme), self._stream.last
         for _ in range(REDRAWS):
             self._stream.last = last
-            writer = Writer(draw, self._known, command, keys, self._stream)
+            writer = ArgumentWriter(draw, self._known, command, keys, self._stream)
             words = tuple(writer.words())
             risk = self._known.known.risk(command.name, words)
             if not risk or not draw.chance(risk):
@@ -168,12 +172,12 @@ class Author:
 
 def build(draw: Draw) -> bytes:
     """Generate a command sequence in which most commands are valid."""
-    known = repertoire.current()
+    known = supported_commands.current()
     possible = [theme for theme in THEMES if known.of(theme)] or ["string"]
     themes = [draw.choice(possible)]
     if draw.chance(0.25):
         themes.append(draw.choice(possible))
-    author = Author(draw, known, themes)
+    author = SequenceGenerator(draw, known, themes)
     stocked = draw.chance(STOCKED)
     for theme in dict.fromkeys(themes) if stocked else ():
         author.stock_up(theme)
@@ -188,7 +192,7 @@ def build(draw: Draw) -> bytes:
     return dialog.write(author.steps)
 
 
-def _transact(draw: Draw, author: Author, speaker: int) -> None:
+def _transact(draw: Draw, author: SequenceGenerator, speaker: int) -> None:
     """Append MULTI, WATCH or UNWATCH, or EXEC or DISCARD if a transaction is open."""
     names = [step.words[0] for step in author.steps if isinstance(step, Send)]
     opened = names.count(b"MULTI") > names.count(b"EXEC") + names.count(b"DISCARD")
@@ -202,7 +206,7 @@ def _transact(draw: Draw, author: Author, speaker: int) -> None:
 
 def piece(draw: Draw) -> bytes:
     """Generate a command for insertion into an existing sequence."""
-    author = Author(draw, repertoire.current(), (draw.choice(THEMES),))
+    author = SequenceGenerator(draw, supported_commands.current(), (draw.choice(THEMES),))
     author.go_on()
     return dialog.write(author.steps)
 
@@ -212,7 +216,7 @@ def change(data: bytes, max_size: int, rng: random.Random) -> bytes:
 
     An input that has shown a new difference after a known one comes first.
     """
-    if waiting := repertoire.current().known.waiting:
+    if waiting := supported_commands.current().known.waiting:
         return waiting.popleft()[:max_size]
     draw, data = from_random(rng), commands_of(data)
     steps = dialog.parse(data)
@@ -222,7 +226,7 @@ def change(data: bytes, max_size: int, rng: random.Random) -> bytes:
         return build(draw)[:max_size]
     if draw.chance(0.3):
         return _LINES.mutate(data, max_size, rng)
-    author = Author(draw, repertoire.current(), themes)
+    author = SequenceGenerator(draw, supported_commands.current(), themes)
     author.resume(steps[: draw.integer(1, MOST_STEPS)])
     for _ in range(some(draw, 0, BRIEF_STEPS)):
         author.go_on()

@@ -70,7 +70,7 @@ def sendable(steps: Sequence[Step], commands: Mapping[str, Command]) -> list[Ste
         if command is None or _is_chance(command, step.words) or _leaves(command, step.words):
             continue
         if command.name in _ALONE and len(step.words) > 1:
-            # The server would reject it, but `Player` would count it as a transaction boundary.
+            # The server would reject it, but the sender would count it as a transaction boundary.
             continue
         if command.name in ("MULTI", "WATCH") and step.speaker in opened:
             continue  # Valkey 9 aborts the transaction here, whereas older servers continue it

@@ -11,7 +11,7 @@ import dataclasses
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Final
 
-from fuzzfarm.targets.kv.checks.known import Known
+from fuzzfarm.targets.kv.checks.confirmed_differences import ConfirmedDifferences
 from fuzzfarm.targets.kv.inputs.commands import Argument, Command, command_of
 
 LEAST: Final = 0.1
@@ -33,7 +33,7 @@ class Repertoire:
     """The names of the commands that the subject has rejected as unknown."""
     reported: collections.Counter[str] = dataclasses.field(default_factory=collections.Counter)
     """For each command name, the number of inputs that failed at that command."""
-    known: Known = dataclasses.field(default_factory=Known)
+    known: ConfirmedDifferences = dataclasses.field(default_factory=ConfirmedDifferences)
     _groups: dict[str, tuple[Command, ...]] = dataclasses.field(default_factory=dict)
     _options: dict[str, dict[bytes, bool]] = dataclasses.field(default_factory=dict)
 

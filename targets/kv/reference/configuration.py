@@ -7,7 +7,7 @@ import re
 from collections.abc import Mapping
 from typing import Any, Final, get_args
 
-from fuzzfarm.targets.kv.reference.settings import Compression, Eviction, Settings
+from fuzzfarm.targets.kv.reference.settings import Compression, Eviction, ReferenceSettings
 
 SIZE: Final = r"^(0|[1-9][0-9]{0,5})(KB|MB|GB)?$"
 SCHEMA: Final[Mapping[str, Any]] = {
@@ -48,7 +48,7 @@ class ConfigurationError(ValueError):
     """The configuration is invalid. The message names the setting."""
 
 
-def read(text: str) -> tuple[Settings, int]:
+def read(text: str) -> tuple[ReferenceSettings, int]:
     """Parse a configuration into settings and a port. Raise ConfigurationError if it is invalid."""
     try:
         document = json.loads(text)
@@ -66,7 +66,7 @@ def read(text: str) -> tuple[Settings, int]:
     values = {name: value for name, value in document.items() if name not in ("port", "memory")}
     if "memory" in document:
         values["memory_bytes"] = _size(document["memory"])
-    return Settings(**values), int(document.get("port", 0))
+    return ReferenceSettings(**values), int(document.get("port", 0))
 
 
 def _must_fit(name: str, value: Any, wanted: Mapping[str, Any]) -> None:

@@ -5,28 +5,28 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
-from fuzzfarm.targets.kv.reference import words
+from fuzzfarm.targets.kv.reference import arguments
+from fuzzfarm.targets.kv.reference.arguments import OK, RefusedError
 from fuzzfarm.targets.kv.reference.glob import matches
-from fuzzfarm.targets.kv.reference.store import Store
-from fuzzfarm.targets.kv.reference.words import OK, RefusedError
+from fuzzfarm.targets.kv.reference.store import TenantStore
 from fuzzfarm.targets.toolkit import faults
 from fuzzfarm.targets.toolkit.wire.resp_client import Line, Reply
 
 NO_KEY: Final = "ERR no such key"
 
 
-def delete(store: Store, *keys: bytes) -> Reply:
+def delete(store: TenantStore, *keys: bytes) -> Reply:
     """Remove keys and return how many existed."""
     return sum([store.find(key) is not None and store.remove(key) for key in keys])
 
 
-def exists(store: Store, *keys: bytes) -> Reply:
+def exists(store: TenantStore, *keys: bytes) -> Reply:
     """Return how many of the keys exist. A key that is named twice counts twice."""
     names = dict.fromkeys(keys) if faults.on("exists-counts-once") else keys
     return sum(store.find(key) is not None for key in names)
 
 
-def type_(store: Store, key: bytes) -> Reply:
+def type_(store: TenantStore, key: bytes) -> Reply:
     """Return the type of a key: `string`, `hash` or `none`."""
     entry = store.find(key)
     if entry is None:
@@ -34,7 +34,7 @@ def type_(store: Store, key: bytes) -> Reply:
     return Line(b"hash" if isinstance(entry.value, dict) else b"string")
 
 
-def _expire(store: Store, key: bytes, end_ms: int, options: Sequence[bytes]) -> Reply:
+def _expire(store: TenantStore, key: bytes, end_ms: int, options: Sequence[bytes]) -> Reply:
     """Set a key's expiry if the options allow it, and return 1 if so.
 
     A past time removes the key.
@@ -64,31 +64,31 @@ def _expire(store: Store, key: bytes, end_ms: int, options: Sequence[bytes]) -> 
     return 1
 
 
-def expire(store: Store, key: bytes, seconds: bytes, *options: bytes) -> Reply:
+def expire(store: TenantStore, key: bytes, seconds: bytes, *options: bytes) -> Reply:
     """Make a key expire after a number of seconds."""
-    end_ms = words.end_ms(seconds, 1000, store.clock(), "expire", relative=True)
+    end_ms = arguments.end_ms(seconds, 1000, store.clock(), "expire", relative=True)
     return _expire(store, key, end_ms, options)
 
 
-def pexpire(store: Store, key: bytes, ms: bytes, *options: bytes) -> Reply:
+def pexpire(store: TenantStore, key: bytes, ms: bytes, *options: bytes) -> Reply:
     """Make a key expire after a number of milliseconds."""
-    end_ms = words.end_ms(ms, 1, store.clock(), "pexpire", relative=True)
+    end_ms = arguments.end_ms(ms, 1, store.clock(), "pexpire", relative=True)
     return _expire(store, key, end_ms, options)
 
 
-def expireat(store: Store, key: bytes, moment: bytes, *options: bytes) -> Reply:
+def expireat(store: TenantStore, key: bytes, moment: bytes, *options: bytes) -> Reply:
     """Make a key expire at a Unix time in seconds."""
-    end_ms = words.end_ms(moment, 1000, store.clock(), "expireat", relative=False)
+    end_ms = arguments.end_ms(moment, 1000, store.clock(), "expireat", relative=False)
     return _expire(store, key, end_ms, options)
 
 
-def pexpireat(store: Store, key: bytes, moment: bytes, *options: bytes) -> Reply:
+def pexpireat(store: TenantStore, key: bytes, moment: bytes, *options: bytes) -> Reply:
     """Make a key expire at a Unix time in milliseconds."""
-    end_ms = words.end_ms(moment, 1, store.clock(), "pexpireat", relative=False)
+    end_ms = arguments.end_ms(moment, 1, store.clock(), "pexpireat", relative=False)
     return _expire(store, key, end_ms, options)
 
 
-def persist(store: Store, key: bytes) -> Reply:
+def persist(store: TenantStore, key: bytes) -> Reply:
     """Remove a key's expiry. Return 1 if it had one, and 0 otherwise."""
     entry = store.find(key)
     if entry is None or entry.end_ms is None:
@@ -97,7 +97,7 @@ def persist(store: Store, key: bytes) -> Reply:
     return 1
 
 
-def pttl(store: Store, key: bytes) -> Reply:
+def pttl(store: TenantStore, key: bytes) -> Reply:
     """Return the time to live in milliseconds, -1 if the key has no expiry, or -2 if it is
     missing."""
     entry = store.find(key)
@@ -106,14 +106,14 @@ def pttl(store: Store, key: bytes) -> Reply:
     return -1 if entry.end_ms is None else max(entry.end_ms - store.clock(), 0)
 
 
-def ttl(store: Store, key: bytes) -> Reply:
+def ttl(store: TenantStore, key: bytes) -> Reply:
     """Return the time to live in rounded seconds, or -1 or -2 like `pttl`."""
     left = pttl(store, key)
     assert isinstance(left, int)
     return left if left < 0 else (left + 500) // 1000
 
 
-def pexpiretime(store: Store, key: bytes) -> Reply:
+def pexpiretime(store: TenantStore, key: bytes) -> Reply:
     """Return the expiry as a Unix time in milliseconds, or -1 or -2 like `pttl`."""
     entry = store.find(key)
     if entry is None:
@@ -121,14 +121,14 @@ def pexpiretime(store: Store, key: bytes) -> Reply:
     return -1 if entry.end_ms is None else entry.end_ms
 
 
-def expiretime(store: Store, key: bytes) -> Reply:
+def expiretime(store: TenantStore, key: bytes) -> Reply:
     """Return the expiry as a Unix time in rounded seconds, or -1 or -2 like `pttl`."""
     end_ms = pexpiretime(store, key)
     assert isinstance(end_ms, int)
     return end_ms if end_ms < 0 else (end_ms + 500) // 1000
 
 
-def rename(store: Store, key: bytes, name: bytes) -> Reply:
+def rename(store: TenantStore, key: bytes, name: bytes) -> Reply:
     """Rename a key, replacing any key that has the new name."""
     entry = store.find(key)
     if entry is None:
@@ -140,7 +140,7 @@ def rename(store: Store, key: bytes, name: bytes) -> Reply:
     return OK
 
 
-def renamenx(store: Store, key: bytes, name: bytes) -> Reply:
+def renamenx(store: TenantStore, key: bytes, name: bytes) -> Reply:
     """Rename a key unless the new name exists. Return 1 if it was renamed, and 0 otherwise."""
     if store.find(key) is None:
         raise RefusedError(NO_KEY)
@@ -150,17 +150,17 @@ def renamenx(store: Store, key: bytes, name: bytes) -> Reply:
     return 1
 
 
-def keys(store: Store, pattern: bytes) -> Reply:
+def keys(store: TenantStore, pattern: bytes) -> Reply:
     """Return the names of the keys that match a glob pattern."""
     return [key for key in store.names() if matches(pattern, key)]
 
 
-def dbsize(store: Store) -> Reply:
+def dbsize(store: TenantStore) -> Reply:
     """Return the number of keys, including expired keys that have not been removed yet."""
     return len(store)
 
 
-def flush(store: Store, *_how: bytes) -> Reply:
+def flush(store: TenantStore, *_how: bytes) -> Reply:
     """Remove all keys."""
     store.clear()
     return OK

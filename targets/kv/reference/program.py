@@ -1,6 +1,6 @@
 """The reference server as a program, which listens on 127.0.0.1 until SIGTERM or SIGINT.
 
-    python -m fuzzfarm.targets.kv.server CONFIG [--port PORT] [--fault NAME]
+    python -m fuzzfarm.targets.kv.reference.program CONFIG [--port PORT] [--fault NAME]
 
 It prints the port on which it listens.
 """
@@ -19,8 +19,8 @@ from typing import Final
 
 from fuzzfarm.targets.kv.reference.configuration import ConfigurationError, read
 from fuzzfarm.targets.kv.reference.session import Session, Tenants, encode
-from fuzzfarm.targets.kv.reference.settings import Settings
-from fuzzfarm.targets.kv.subjects.embedded import now_ms
+from fuzzfarm.targets.kv.reference.settings import ReferenceSettings
+from fuzzfarm.targets.kv.subjects.reference_in_process import now_ms
 from fuzzfarm.targets.resp.reference.parser import Decoder
 from fuzzfarm.targets.toolkit import faults
 from fuzzfarm.targets.toolkit.wire.resp_client import Reply
@@ -29,7 +29,7 @@ HIGH_BYTES: Final = 1 << 20
 """The size of a client's unsent replies above which the server stops reading its commands."""
 
 
-class Connection(asyncio.Protocol):
+class ClientProtocol(asyncio.Protocol):
     """One client connection. Commands that arrive together are answered together."""
 
     def __init__(self, tenants: Tenants) -> None:
@@ -60,7 +60,7 @@ class Connection(asyncio.Protocol):
             self._transport.resume_reading()
 
 
-class Racing(Connection):
+class Racing(ClientProtocol):
     """A connection with an injected race: INCR or SETNX reads now and writes later."""
 
     def data_received(self, data: bytes) -> None:
@@ -88,7 +88,7 @@ class Racing(Connection):
         self._transport.write(encode(reply))
 
 
-class Careless(Connection):
+class Careless(ClientProtocol):
     """A connection with an injected bug in its handling of oversized or fragmented frames."""
 
     def __init__(self, tenants: Tenants) -> None:
@@ -115,12 +115,12 @@ _CARELESS: Final = ("count-kills", "cut-line-hangs", "cut-command-echoes")
 _RACES: Final = {b"INCR": "counter-races", b"SETNX": "condition-races"}
 
 
-async def serve(settings: Settings, port: int) -> None:
+async def serve(settings: ReferenceSettings, port: int) -> None:
     """Serve until SIGTERM or SIGINT."""
     loop = asyncio.get_running_loop()
     tenants = Tenants(settings, now_ms)
     kinds = {**dict.fromkeys(_RACES.values(), Racing), **dict.fromkeys(_CARELESS, Careless)}
-    kind = kinds.get(faults.name(), Connection)
+    kind = kinds.get(faults.name(), ClientProtocol)
     server = await loop.create_server(lambda: kind(tenants), "127.0.0.1", port)
     print(f"listening on {server.sockets[0].getsockname()[1]}", flush=True)
     ended = asyncio.Event()
@@ -140,7 +140,7 @@ async def _reap(tenants: Tenants, pause_s: float) -> None:
 
 def main(arguments: Sequence[str]) -> int:
     """Run the server. Return exit code 0 after a signal, or 2 for an invalid configuration."""
-    parser = argparse.ArgumentParser("fuzzfarm.targets.kv.server", description=__doc__)
+    parser = argparse.ArgumentParser("fuzzfarm.targets.kv.reference.program", description=__doc__)
     parser.add_argument("config", help="Read the configuration from this JSON file or JSON text.")
     parser.add_argument(
         "--port", type=int, help="Listen on this port instead of the configured one."

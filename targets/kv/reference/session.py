@@ -7,11 +7,11 @@ import hmac
 from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
-from fuzzfarm.targets.kv.reference import hashes, keyspace, strings, words
-from fuzzfarm.targets.kv.reference.settings import Settings
-from fuzzfarm.targets.kv.reference.store import Clock, OutOfMemoryError, Store
-from fuzzfarm.targets.kv.reference.words import OK, RefusedError
-from fuzzfarm.targets.resp.frames import Array, Bulk, Frame, ProtocolError
+from fuzzfarm.targets.kv.reference import hashes, keyspace, strings
+from fuzzfarm.targets.kv.reference.arguments import OK, OUT_OF_MEMORY, RefusedError
+from fuzzfarm.targets.kv.reference.settings import ReferenceSettings
+from fuzzfarm.targets.kv.reference.store import Clock, OutOfMemoryError, TenantStore
+from fuzzfarm.targets.resp.inputs.frames import Array, Bulk, Frame, ProtocolError
 from fuzzfarm.targets.resp.reference.parser import Decoder, quoted
 from fuzzfarm.targets.toolkit import faults
 from fuzzfarm.targets.toolkit.wire.resp_client import Line, Refusal, Reply
@@ -77,18 +77,18 @@ COMMANDS: Final[Mapping[bytes, tuple[Function, int, int]]] = {
 class Tenants:
     """The stores of one server: a single store, or one for each tenant's host name."""
 
-    def __init__(self, settings: Settings, clock: Clock) -> None:
+    def __init__(self, settings: ReferenceSettings, clock: Clock) -> None:
         self.settings = settings
         self._clock = clock
-        self._stores: dict[bytes, Store] = {}
+        self._stores: dict[bytes, TenantStore] = {}
 
-    def store(self, host: bytes = b"") -> Store:
+    def store(self, host: bytes = b"") -> TenantStore:
         """Return the store of a host, and create it if necessary."""
         if faults.on("tenants-by-prefix"):
             host = host[:8]
         found = self._stores.get(host)
         if found is None:
-            found = self._stores[host] = Store(self.settings, self._clock)
+            found = self._stores[host] = TenantStore(self.settings, self._clock)
         return found
 
     def reap(self) -> int:
@@ -148,7 +148,7 @@ class Session:
         except OutOfMemoryError:
             if faults.on("refused-write-says-ok"):
                 return OK
-            return Refusal(words.OUT_OF_MEMORY.encode())
+            return Refusal(OUT_OF_MEMORY.encode())
 
     def _run(self, frames: Sequence[Frame], replies: list[Reply]) -> None:
         for frame in frames:

@@ -10,7 +10,7 @@ Compression = Literal["none", "gzip", "zstd", "brotli"]
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Settings:
+class ReferenceSettings:
     """The settings of one server. The limits apply to each tenant's store separately."""
 
     memory_bytes: int = 256 << 20
@@ -27,3 +27,8 @@ class Settings:
     """
     tenants: bool = False
     """Whether `AUTH HOST PASSWORD` selects a separate store for each host."""
+
+
+# Stored test cases import the class by its former name, and their digests contain that name.
+Settings = ReferenceSettings
+ReferenceSettings.__qualname__ = "Settings"

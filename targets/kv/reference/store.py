@@ -6,9 +6,9 @@ import random
 from collections.abc import Callable, Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.targets.kv.reference.packing import Packing
-from fuzzfarm.targets.kv.reference.pool import Pool
-from fuzzfarm.targets.kv.reference.settings import Settings
+from fuzzfarm.targets.kv.reference.compression import Packing
+from fuzzfarm.targets.kv.reference.key_pool import Pool
+from fuzzfarm.targets.kv.reference.settings import ReferenceSettings
 from fuzzfarm.targets.toolkit import faults
 
 Hash = dict[bytes, bytes]
@@ -30,7 +30,7 @@ class OutOfMemoryError(Exception):
     """A write does not fit within the memory limit, and was not applied."""
 
 
-class Entry:
+class StoredValue:
     """The stored value of a key, with its size, expiry and time of last use."""
 
     __slots__ = ("end_ms", "packed", "size_bytes", "used_ms", "value")
@@ -44,15 +44,15 @@ class Entry:
         self.used_ms = 0
 
 
-class Store:
+class TenantStore:
     """The keys of one tenant."""
 
-    def __init__(self, settings: Settings, clock: Clock) -> None:
+    def __init__(self, settings: ReferenceSettings, clock: Clock) -> None:
         self.clock = clock
         self.used_bytes = 0
         self._settings = settings
         self._packing = Packing(settings.compression, settings.compress_from_bytes)
-        self._entries: dict[bytes, Entry] = {}
+        self._entries: dict[bytes, StoredValue] = {}
         self._ending = Pool()
         """The keys that have an expiry."""
         self._strings = Pool()
@@ -72,7 +72,7 @@ class Store:
         """Return whether a key has an entry, even an expired one."""
         return key in self._entries
 
-    def find(self, key: bytes) -> Entry | None:
+    def find(self, key: bytes) -> StoredValue | None:
         """Return the entry of a key, or None. An expired entry is removed first."""
         entry = self._entries.get(key)
         if entry is None:
@@ -91,7 +91,7 @@ class Store:
             return None
         return self.unpacked(entry)
 
-    def unpacked(self, entry: Entry) -> Value:
+    def unpacked(self, entry: StoredValue) -> Value:
         """Return the uncompressed value of an entry."""
         if entry.packed and isinstance(entry.value, bytes):
             return self._packing.unpack(entry.value)
@@ -110,7 +110,7 @@ class Store:
         self._make_room(size - before, key)
         if old is not None:
             self.remove(key)
-        entry = Entry(value, packed, size, end_ms)
+        entry = StoredValue(value, packed, size, end_ms)
         entry.used_ms = self.clock()
         self._hold(key, entry)
 
@@ -127,20 +127,20 @@ class Store:
                     self._hold(key, entry)
             raise
 
-    def rename(self, key: bytes, name: bytes, entry: Entry) -> None:
+    def rename(self, key: bytes, name: bytes, entry: StoredValue) -> None:
         """Move an entry to another key, replacing any entry that is there."""
         self.remove(key)
         self.remove(name)
         entry.size_bytes += len(name) - len(key)
         self._hold(name, entry)
 
-    def resize(self, key: bytes, entry: Entry, more_bytes: int) -> None:
+    def resize(self, key: bytes, entry: StoredValue, more_bytes: int) -> None:
         """Account for a coming change in a hash's size. Raise OutOfMemoryError if it won't fit."""
         self._make_room(more_bytes, key)
         entry.size_bytes += more_bytes
         self.used_bytes += more_bytes
 
-    def end(self, key: bytes, entry: Entry, end_ms: int | None) -> None:
+    def end(self, key: bytes, entry: StoredValue, end_ms: int | None) -> None:
         """Set the expiry time of a key, or remove it if `end_ms` is None."""
         entry.end_ms = end_ms
         self._note_end(key, end_ms)
@@ -180,7 +180,7 @@ class Store:
                 removed += self.remove(key)
         return removed
 
-    def _hold(self, key: bytes, entry: Entry) -> None:
+    def _hold(self, key: bytes, entry: StoredValue) -> None:
         """Insert an entry under a key that has none."""
         self._entries[key] = entry
         self.used_bytes += entry.size_bytes

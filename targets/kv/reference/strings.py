@@ -6,9 +6,9 @@ import dataclasses
 from collections.abc import Sequence
 from typing import Final
 
-from fuzzfarm.targets.kv.reference import words
-from fuzzfarm.targets.kv.reference.store import Store
-from fuzzfarm.targets.kv.reference.words import OK, RefusedError
+from fuzzfarm.targets.kv.reference import arguments
+from fuzzfarm.targets.kv.reference.arguments import OK, RefusedError
+from fuzzfarm.targets.kv.reference.store import TenantStore
 from fuzzfarm.targets.toolkit import faults
 from fuzzfarm.targets.toolkit.wire.resp_client import Reply
 
@@ -17,15 +17,15 @@ _ENDS: Final = {b"EX": (1000, True), b"PX": (1, True), b"EXAT": (1000, False), b
 """For each expiry option of SET, its unit in milliseconds and whether it is relative to now."""
 
 
-def text_of(store: Store, key: bytes) -> bytes | None:
+def text_of(store: TenantStore, key: bytes) -> bytes | None:
     """Return the string at a key, or None. Raise RefusedError if the key holds another type."""
     value = store.value(key)
     if isinstance(value, dict):
-        raise RefusedError(words.WRONG_TYPE)
+        raise RefusedError(arguments.WRONG_TYPE)
     return value
 
 
-def get(store: Store, key: bytes) -> Reply:
+def get(store: TenantStore, key: bytes) -> Reply:
     """Return the value of a key, or None if it does not exist."""
     return text_of(store, key)
 
@@ -43,7 +43,7 @@ class _Options:
     equals: bytes = b""
 
 
-def set_(store: Store, key: bytes, value: bytes, *rest: bytes) -> Reply:
+def set_(store: TenantStore, key: bytes, value: bytes, *rest: bytes) -> Reply:
     """Run SET. Return the old value with GET, and otherwise OK, or None if the condition fails."""
     options = _options(store, rest)
     there = _is_there(store, key)
@@ -64,12 +64,12 @@ def set_(store: Store, key: bytes, value: bytes, *rest: bytes) -> Reply:
     return old if options.gets else None
 
 
-def _is_there(store: Store, key: bytes) -> bool:
+def _is_there(store: TenantStore, key: bytes) -> bool:
     """Return whether a key exists, for the conditions NX and XX."""
     return store.holds(key) if faults.on("condition-sees-ended") else store.find(key) is not None
 
 
-def _options(store: Store, rest: Sequence[bytes]) -> _Options:
+def _options(store: TenantStore, rest: Sequence[bytes]) -> _Options:
     """Parse the options of SET. If an option is repeated, its last value counts."""
     options = _Options()
     until, when = b"", b""
@@ -87,33 +87,35 @@ def _options(store: Store, rest: Sequence[bytes]) -> _Options:
         elif word in _ENDS and left and until in (b"", word):
             until, when = word, left.pop(0)
         else:
-            raise RefusedError(words.SYNTAX)
+            raise RefusedError(arguments.SYNTAX)
     if until in _ENDS:
         unit, relative = _ENDS[until]
         options.end_ms = _lasting(store, when, unit, "set", relative=relative)
     return options
 
 
-def _lasting(store: Store, word: bytes, unit: int, name: str, *, relative: bool = True) -> int:
+def _lasting(
+    store: TenantStore, word: bytes, unit: int, name: str, *, relative: bool = True
+) -> int:
     """Return the expiry time for a new value. Raise RefusedError unless `word` is positive."""
-    if words.integer(word) <= 0:
+    if arguments.integer(word) <= 0:
         raise RefusedError(f"ERR invalid expire time in '{name}' command")
-    return words.end_ms(word, unit, store.clock(), name, relative=relative)
+    return arguments.end_ms(word, unit, store.clock(), name, relative=relative)
 
 
-def setex(store: Store, key: bytes, seconds: bytes, value: bytes) -> Reply:
+def setex(store: TenantStore, key: bytes, seconds: bytes, value: bytes) -> Reply:
     """Store a value with a time to live in seconds."""
     store.put(key, value, _lasting(store, seconds, 1000, "setex"))
     return OK
 
 
-def psetex(store: Store, key: bytes, ms: bytes, value: bytes) -> Reply:
+def psetex(store: TenantStore, key: bytes, ms: bytes, value: bytes) -> Reply:
     """Store a value with a time to live in milliseconds."""
     store.put(key, value, _lasting(store, ms, 1, "psetex"))
     return OK
 
 
-def setnx(store: Store, key: bytes, value: bytes) -> Reply:
+def setnx(store: TenantStore, key: bytes, value: bytes) -> Reply:
     """Store a value if the key does not exist. Return 1 if it was stored, and 0 otherwise."""
     if _is_there(store, key):
         return 0
@@ -121,27 +123,27 @@ def setnx(store: Store, key: bytes, value: bytes) -> Reply:
     return 1
 
 
-def getset(store: Store, key: bytes, value: bytes) -> Reply:
+def getset(store: TenantStore, key: bytes, value: bytes) -> Reply:
     """Store a value and return the old one."""
     old = text_of(store, key)
     store.put(key, value, None)
     return old
 
 
-def getdel(store: Store, key: bytes) -> Reply:
+def getdel(store: TenantStore, key: bytes) -> Reply:
     """Remove a key and return its value."""
     old = text_of(store, key)
     store.remove(key)
     return old
 
 
-def mget(store: Store, *keys: bytes) -> Reply:
+def mget(store: TenantStore, *keys: bytes) -> Reply:
     """Return the values of the keys in order, with None for each key that holds no string."""
     values = (store.value(key) for key in keys)
     return [value if isinstance(value, bytes) else None for value in values]
 
 
-def mset(store: Store, *pairs: bytes) -> Reply:
+def mset(store: TenantStore, *pairs: bytes) -> Reply:
     """Store several values atomically."""
     if len(pairs) % 2:
         raise RefusedError("ERR wrong number of arguments for 'mset' command")
@@ -154,7 +156,7 @@ def mset(store: Store, *pairs: bytes) -> Reply:
     return OK
 
 
-def msetnx(store: Store, *pairs: bytes) -> Reply:
+def msetnx(store: TenantStore, *pairs: bytes) -> Reply:
     """Store several values if none of the keys exists. Return 1 if so, and 0 otherwise."""
     if len(pairs) % 2:
         raise RefusedError("ERR wrong number of arguments for 'msetnx' command")
@@ -164,44 +166,44 @@ def msetnx(store: Store, *pairs: bytes) -> Reply:
     return 1
 
 
-def _add(store: Store, key: bytes, more: int) -> int:
+def _add(store: TenantStore, key: bytes, more: int) -> int:
     text = text_of(store, key)
     entry = store.find(key)
-    number = words.integer(text) if text is not None else 0
+    number = arguments.integer(text) if text is not None else 0
     total = number + more
     if faults.on("counter-wraps"):
         total = (total + (1 << 63)) % (1 << 64) - (1 << 63)
-    if not words.LOWEST <= total <= words.HIGHEST:
+    if not arguments.LOWEST <= total <= arguments.HIGHEST:
         raise RefusedError("ERR increment or decrement would overflow")
     end_ms = None if entry is None or faults.on("counter-forgets-end") else entry.end_ms
     store.put(key, b"%d" % total, end_ms)
     return total
 
 
-def incr(store: Store, key: bytes) -> Reply:
+def incr(store: TenantStore, key: bytes) -> Reply:
     """Add 1 to a counter and return its new value."""
     return _add(store, key, 1)
 
 
-def decr(store: Store, key: bytes) -> Reply:
+def decr(store: TenantStore, key: bytes) -> Reply:
     """Subtract 1 from a counter and return its new value."""
     return _add(store, key, -1)
 
 
-def incrby(store: Store, key: bytes, more: bytes) -> Reply:
+def incrby(store: TenantStore, key: bytes, more: bytes) -> Reply:
     """Add an amount to a counter and return its new value."""
-    return _add(store, key, words.integer(more))
+    return _add(store, key, arguments.integer(more))
 
 
-def decrby(store: Store, key: bytes, less: bytes) -> Reply:
+def decrby(store: TenantStore, key: bytes, less: bytes) -> Reply:
     """Subtract an amount from a counter and return its new value. -2**63 cannot be negated."""
-    number = words.integer(less)
-    if number == words.LOWEST:
+    number = arguments.integer(less)
+    if number == arguments.LOWEST:
         raise RefusedError("ERR decrement would overflow")
     return _add(store, key, -number)
 
 
-def append(store: Store, key: bytes, more: bytes) -> Reply:
+def append(store: TenantStore, key: bytes, more: bytes) -> Reply:
     """Append to a string and return its new length."""
     entry, text = store.find(key), text_of(store, key) or b""
     if len(text) + len(more) > LONGEST_BYTES:
@@ -211,7 +213,7 @@ def append(store: Store, key: bytes, more: bytes) -> Reply:
     return len(text) + len(more)
 
 
-def strlen(store: Store, key: bytes) -> Reply:
+def strlen(store: TenantStore, key: bytes) -> Reply:
     """Return the length of a string in bytes."""
     if faults.on("length-as-stored"):
         entry = store.find(key)

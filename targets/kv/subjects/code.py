@@ -18,8 +18,8 @@ from typing import Any, Final
 from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code, sampling
 from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline, imported
 from fuzzfarm.targets.kv.interface import REJECTED, UNKNOWN, Features, Implementation, Operations
-from fuzzfarm.targets.kv.own import Store
 from fuzzfarm.targets.kv.subjects.durations import Unit
+from fuzzfarm.targets.kv.subjects.python_client import Store
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import remarks
 from fuzzfarm.targets.toolkit.results import RejectionError
@@ -340,5 +340,6 @@ def _require_virtual_time(calls: _Calls) -> None:
     if is_real:
         raise FarmError(
             f"the keys of {calls.shape.code.name} expire by a clock that cannot be replaced, such "
-            "as that of a server or a thread: test it with fuzzfarm.targets.kv.own"
+            "as that of a server or a thread: test it with "
+            "fuzzfarm.targets.kv.subjects.python_client"
         )

@@ -7,8 +7,8 @@ import os
 from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.targets.kv.subjects.adapted import Adapted
 from fuzzfarm.targets.kv.subjects.dialect import Dialect
+from fuzzfarm.targets.kv.subjects.dialect_connection import Adapted
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
 from fuzzfarm.targets.toolkit.servers.launcher import Server
@@ -19,7 +19,7 @@ REDIS: Final = Dialect()
 """The dialect of the built-in subjects, which are not probed."""
 
 
-class Speakers:
+class NumberedConnections:
     """The numbered connections to a server.
 
     Number 0 is the control connection, unused by inputs.
@@ -122,4 +122,4 @@ class Speakers:
 
 def dialect_of(server: object) -> Dialect:
     """Return the dialect of a server, which may also be one that runs in this process."""
-    return server.dialect if isinstance(server, Speakers) else REDIS
+    return server.dialect if isinstance(server, NumberedConnections) else REDIS

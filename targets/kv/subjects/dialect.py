@@ -14,7 +14,7 @@ from collections.abc import Callable, Sequence
 from typing import Final
 
 from fuzzfarm.targets.kv.checks import markers
-from fuzzfarm.targets.kv.subjects.headroom import optional
+from fuzzfarm.targets.kv.subjects.free_memory import optional
 from fuzzfarm.targets.toolkit.remarks import leave_out
 from fuzzfarm.targets.toolkit.wire.resp_client import (
     UNKNOWN,
@@ -38,8 +38,14 @@ MOST_ARGUMENTS: Final = 6
 """The largest number of arguments that a data command requires."""
 _VALUE: Final = b"1"
 _SET_OPTIONS: Final = (
-    *((b"NX",), (b"XX",), (b"GET",), (b"KEEPTTL",), (b"EX", b"100"), (b"PX", b"100000")),
-    *((b"EXAT", b"4102444800"), (b"PXAT", b"4102444800000")),
+    (b"NX",),
+    (b"XX",),
+    (b"GET",),
+    (b"KEEPTTL",),
+    (b"EX", b"100"),
+    (b"PX", b"100000"),
+    (b"EXAT", b"4102444800"),
+    (b"PXAT", b"4102444800000"),
 )
 _WORD: Final = re.compile(rb"[a-z]+")
 

@@ -16,7 +16,7 @@ import weakref
 from collections.abc import Callable
 from typing import Any, Final
 
-from fuzzfarm.targets.kv.checks.play import Connection, Server
+from fuzzfarm.targets.kv.checks.sending import CommandServer, Connection
 from fuzzfarm.targets.kv.subjects.servers import HOST, Private
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.servers import launcher
@@ -208,7 +208,7 @@ def _about() -> dict[str, Any]:
     return {} if about is None else {"driver_info": about()}
 
 
-def servers() -> tuple[Server, Server | None]:
+def servers() -> tuple[CommandServer, CommandServer | None]:
     """Return the installed fakeredis without a network, and its TCP server or None if it has
     none."""
     module = importlib.import_module("fakeredis")

@@ -14,7 +14,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Final, TypeVar
 
 from fuzzfarm.targets.kv.inputs.values import FEW
-from fuzzfarm.targets.kv.subjects.prefix import key_prefix
+from fuzzfarm.targets.kv.subjects.key_prefix import key_prefix
 from fuzzfarm.targets.toolkit.wire.resp_client import UNKNOWN, Line, Refusal, Reply
 from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
 

@@ -6,11 +6,11 @@ import time
 from typing import Final
 
 from fuzzfarm.targets.kv.reference.session import Session, Tenants
-from fuzzfarm.targets.kv.reference.settings import Settings
+from fuzzfarm.targets.kv.reference.settings import ReferenceSettings
 from fuzzfarm.targets.kv.reference.store import Clock
 from fuzzfarm.targets.toolkit.wire.resp_client import Closed, Replies, Reply, encode
 
-SMALL: Final = Settings(compression="gzip", compress_from_bytes=32)
+SMALL: Final = ReferenceSettings(compression="gzip", compress_from_bytes=32)
 """Settings that compress values from 32 bytes on, so that short inputs exercise compression."""
 
 
@@ -41,11 +41,11 @@ class MemoryTalk(Replies):
 
 
 class Embedded:
-    """The in-process reference server, which implements the `play.Server` protocol."""
+    """The in-process reference server, which implements the `CommandServer` protocol."""
 
     name = "reference"
 
-    def __init__(self, settings: Settings = SMALL, clock: Clock = now_ms) -> None:
+    def __init__(self, settings: ReferenceSettings = SMALL, clock: Clock = now_ms) -> None:
         self._settings = settings
         self._clock = clock
         self._tenants = Tenants(settings, clock)

@@ -4,22 +4,19 @@ from __future__ import annotations
 
 import time
 
-from fuzzfarm.targets.kv.reference.settings import Settings
-from fuzzfarm.targets.kv.subjects.embedded import Embedded
+from fuzzfarm.targets.kv.reference.arguments import RefusedError
+from fuzzfarm.targets.kv.reference.settings import ReferenceSettings
+from fuzzfarm.targets.kv.subjects.reference_in_process import Embedded
 from fuzzfarm.targets.toolkit.wire.resp_client import Refusal, Reply
 
 MEMORY_BYTES = 1500
 
 
-class RefusedError(Exception):
-    """The reference has answered with an error."""
-
-
-class Store:
+class ReferenceStore:
     """A small reference server behind the methods that a user's store has."""
 
     def __init__(self) -> None:
-        settings = Settings(memory_bytes=MEMORY_BYTES)
+        settings = ReferenceSettings(memory_bytes=MEMORY_BYTES)
         self._server = Embedded(settings, lambda: round(time.time() * 1000))
 
     def _ask(self, *words: bytes | int) -> Reply:

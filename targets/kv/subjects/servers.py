@@ -10,12 +10,12 @@ import weakref
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from fuzzfarm.targets.kv.checks.play import Server
+from fuzzfarm.targets.kv.checks.sending import CommandServer
 from fuzzfarm.targets.kv.checks.wording import violation
-from fuzzfarm.targets.kv.inputs import commands, repertoire
-from fuzzfarm.targets.kv.inputs.repertoire import Repertoire
-from fuzzfarm.targets.kv.subjects.prefix import OWN
-from fuzzfarm.targets.kv.subjects.speakers import Speakers
+from fuzzfarm.targets.kv.inputs import commands, supported_commands
+from fuzzfarm.targets.kv.inputs.supported_commands import Repertoire
+from fuzzfarm.targets.kv.subjects.connections import NumberedConnections
+from fuzzfarm.targets.kv.subjects.key_prefix import OWN
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.toolkit.remarks import leave_out
 from fuzzfarm.targets.toolkit.servers import launcher
@@ -34,13 +34,24 @@ from fuzzfarm.targets.toolkit.world.process import KILLED, listens
 
 HOST: Final = launcher.HOST
 PLAIN: Final = (
-    *("--bind", HOST, "--save", "", "--appendonly", "no"),
-    *("--daemonize", "no", "--loglevel", "warning"),
+    "--bind",
+    HOST,
+    "--save",
+    "",
+    "--appendonly",
+    "no",
+    "--daemonize",
+    "no",
+    "--loglevel",
+    "warning",
 )
 """The command-line arguments for a loopback server that writes no files."""
 _FEW: Final = (
-    *("hash-max-ziplist-entries", "zset-max-ziplist-entries", "set-max-intset-entries"),
-    *("set-max-listpack-entries", "stream-node-max-entries"),
+    "hash-max-ziplist-entries",
+    "zset-max-ziplist-entries",
+    "set-max-intset-entries",
+    "set-max-listpack-entries",
+    "stream-node-max-entries",
 )
 """The settings that limit how many entries a server keeps in a compact encoding."""
 Settings = Sequence[tuple[bytes, ...]]
@@ -65,7 +76,7 @@ FORKED: Final = (7, 2, 4)
 """The Redis release from which Valkey was forked."""
 
 
-class Private(Speakers):
+class Private(NumberedConnections):
     """A server that belongs to this worker. It is started on first use and again after a crash."""
 
     def __init__(
@@ -209,11 +220,11 @@ class Private(Speakers):
 
 def reporting(server: object) -> contextlib.AbstractContextManager[None]:
     """Return a context for one execution, in which a user's server can report its own failure."""
-    return server.watch() if isinstance(server, Speakers) else contextlib.nullcontext()
+    return server.watch() if isinstance(server, NumberedConnections) else contextlib.nullcontext()
 
 
 @contextlib.contextmanager
-def watched(*servers: Server) -> Iterator[None]:
+def watched(*servers: CommandServer) -> Iterator[None]:
     """Monitor the servers during a block, and raise Violation if one of them crashes or hangs.
 
     The last server is the subject. If a server was only slow, or was disturbed from outside, the
@@ -240,9 +251,9 @@ class Pair:
 
     def __init__(
         self,
-        subject: Server,
+        subject: CommandServer,
         judge: Private,
-        networked: Server | None,
+        networked: CommandServer | None,
         configured: Callable[[Mapping[str, Any]], Private] | None = None,
     ) -> None:
         """Pair the servers, and make them the source of this process's command repertoire.
@@ -262,18 +273,18 @@ class Pair:
             there = pair()
             return Repertoire({}) if there is None else there._known()
 
-        repertoire.offer(known)
+        supported_commands.offer(known)
 
     @functools.cached_property
     def writes(self) -> frozenset[bytes]:
         """The first words of the commands that may modify keys."""
-        known = repertoire.current().commands.values()
+        known = supported_commands.current().commands.values()
         return frozenset(command.words[0] for command in known if command.writes)
 
     @functools.cached_property
     def blocks(self) -> frozenset[bytes]:
         """The first words of the commands that may block until another client acts."""
-        known = repertoire.current().commands.values()
+        known = supported_commands.current().commands.values()
         return frozenset(command.words[0] for command in known if command.blocks)
 
     def _known(self) -> Repertoire:
@@ -282,7 +293,7 @@ class Pair:
         # Other products report an old Redis version, although they have many newer commands.
         not_known = not version or (family == commands.COMPATIBLE and version < ASSUMED)
         # Valkey's versions continue from Redis 7.2, so newer numbers do not apply to Redis.
-        if not_known and isinstance(self.subject, Speakers) and self.subject.is_users:
+        if not_known and isinstance(self.subject, NumberedConnections) and self.subject.is_users:
             leave_out("features newer than Redis 7.0")
             version = ASSUMED
         known = version if family == "valkey" else min(version, FORKED)

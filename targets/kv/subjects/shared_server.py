@@ -12,12 +12,12 @@ from typing import Final, TypeVar
 
 from fuzzfarm.targets.discovery import attached_servers
 from fuzzfarm.targets.kv.inputs.values import FEW, NAMES
-from fuzzfarm.targets.kv.subjects import headroom
+from fuzzfarm.targets.kv.subjects import free_memory
+from fuzzfarm.targets.kv.subjects.connections import REDIS, NumberedConnections
 from fuzzfarm.targets.kv.subjects.dialect import Dialect, Prober
-from fuzzfarm.targets.kv.subjects.headroom import Headroom, optional
+from fuzzfarm.targets.kv.subjects.free_memory import Headroom, optional
+from fuzzfarm.targets.kv.subjects.key_prefix import OWN, is_left_over, key_prefix
 from fuzzfarm.targets.kv.subjects.login import logged_in, must_accept, other_protocol
-from fuzzfarm.targets.kv.subjects.prefix import OWN, is_left_over, key_prefix
-from fuzzfarm.targets.kv.subjects.speakers import REDIS, Speakers
 from fuzzfarm.targets.support.errors import FarmError, ServerGoneError
 from fuzzfarm.targets.toolkit.remarks import remark
 from fuzzfarm.targets.toolkit.servers import liveness
@@ -47,8 +47,14 @@ _INFO: Final = (b"INFO", b"memory")
 
 CONDITIONS: Final = frozenset(
     {
-        *("MISCONF", "OOM", "READONLY", "LOADING", "BUSY"),
-        *("MASTERDOWN", "NOREPLICAS", "CLUSTERDOWN"),
+        "MISCONF",
+        "OOM",
+        "READONLY",
+        "LOADING",
+        "BUSY",
+        "MASTERDOWN",
+        "NOREPLICAS",
+        "CLUSTERDOWN",
     }
 )
 """The error codes that describe the server's condition rather than the command, such as a full
@@ -87,7 +93,7 @@ class _Heeding(Talk):
         return reply
 
 
-class Shared(Speakers):
+class Shared(NumberedConnections):
     """A user's running server at a TCP address."""
 
     is_users = True
@@ -114,9 +120,9 @@ class Shared(Speakers):
             must_accept(self._entry, self.ask(b"DEL", self.prefix))
             self._delete_leftovers()
             info = optional(self._ask_apart, *_INFO)
-            if headroom.reported(info) is None:
+            if free_memory.reported(info) is None:
                 declared_mib = self._entry.free_memory_mib
-                self._unreported = headroom.unreported(self._ask_apart, info, declared_mib)
+                self._unreported = free_memory.unreported(self._ask_apart, info, declared_mib)
             self._must_fit(self._headroom(), "even a small input", 0)
             must_accept(self._entry, self.ask(b"SET", self.prefix, b""))
             must_accept(self._entry, self.ask(b"DEL", self.prefix))
@@ -258,7 +264,7 @@ class Shared(Speakers):
         return result
 
     def _headroom(self) -> Headroom:
-        room = self._unreported or headroom.reported(self.ask(*_INFO))
+        room = self._unreported or free_memory.reported(self.ask(*_INFO))
         if room is None:
             self.require_alive()
             raise FarmError(f"{self.name} no longer reports its memory in INFO; run again")

@@ -8,8 +8,8 @@ from typing import Final
 
 from fuzzfarm.targets.kv.inputs.values import FEW, NAMES
 from fuzzfarm.targets.kv.subjects.dialect import Dialect, Prober
+from fuzzfarm.targets.kv.subjects.key_prefix import OWN
 from fuzzfarm.targets.kv.subjects.login import logged_in, must_accept, other_protocol
-from fuzzfarm.targets.kv.subjects.prefix import OWN
 from fuzzfarm.targets.kv.subjects.servers import Private, loaded
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.toolkit.remarks import leave_out, remark

@@ -14,7 +14,7 @@ from fuzzfarm.targets.kv.checks.machine.stores import machine
 from fuzzfarm.targets.kv.checks.stress import scenarios
 from fuzzfarm.targets.kv.checks.wire import check as wire
 from fuzzfarm.targets.kv.subjects import adapters as subjects
-from fuzzfarm.targets.kv.subjects import shared
+from fuzzfarm.targets.kv.subjects import shared_server
 from fuzzfarm.targets.kv.tests.test_kv_wire import KEY, LOGIN, dialog
 from fuzzfarm.targets.support.errors import FarmError, ServerGoneError
 from fuzzfarm.targets.tests.broken_servers import Commands, starter
@@ -141,8 +141,8 @@ def test_a_missing_marker_is_named(attach, name: str, ping: bytes) -> None:
 @pytest.mark.parametrize(
     ("reply", "reason"),
     [
-        (b"-NOAUTH Authentication required.\r\n", shared.REJECTS),
-        (UNKNOWN, shared.REJECTS),
+        (b"-NOAUTH Authentication required.\r\n", shared_server.REJECTS),
+        (UNKNOWN, shared_server.REJECTS),
         (b"-LOADING wait\r\n", "replied with LOADING"),
     ],
     ids=["NOAUTH", "unknown", "LOADING"],

@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 from fuzzfarm.targets.kv.inputs import dialog
 from fuzzfarm.targets.kv.inputs.commands import Command
 from fuzzfarm.targets.kv.inputs.dialog import Send, Wait
-from fuzzfarm.targets.kv.inputs.repertoire import Repertoire
+from fuzzfarm.targets.kv.inputs.supported_commands import Repertoire
 
 SENDS = st.builds(
     Send, st.lists(st.binary(max_size=8), min_size=1, max_size=4).map(tuple), st.integers(1, 3)

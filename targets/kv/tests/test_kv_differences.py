@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import pytest
 
-from fuzzfarm.targets.kv.checks.agreement.differences import DECLARED, claims, is_excused, terms_of
+from fuzzfarm.targets.kv.checks.agreement.deviations import DECLARED, claims, is_excused, terms_of
 from fuzzfarm.targets.kv.checks.compare import Terms, difference
-from fuzzfarm.targets.kv.inputs import repertoire
+from fuzzfarm.targets.kv.inputs import supported_commands
 from fuzzfarm.targets.kv.inputs.commands import Command
-from fuzzfarm.targets.kv.inputs.repertoire import Repertoire
+from fuzzfarm.targets.kv.inputs.supported_commands import Repertoire
 from fuzzfarm.targets.toolkit.wire.resp_client import Line, Refusal
 
 SYNTAX = Refusal(b"ERR syntax error")
@@ -76,7 +76,7 @@ STREAM = [b"length", 1, b"groups", 0]
 def test_a_known_deviation_applies_only_within_its_bounds(
     version, line, mine, theirs, excused
 ) -> None:
-    repertoire.offer(lambda: Repertoire({}, version))
+    supported_commands.offer(lambda: Repertoire({}, version))
     assert is_excused(line.split(), mine, theirs) is excused
 
 

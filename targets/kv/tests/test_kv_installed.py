@@ -9,8 +9,8 @@ import subprocess
 
 import pytest
 
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.plan import make_jobs
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.kv.checks.agreement import agree
 from fuzzfarm.targets.kv.subjects import adapters as subjects

@@ -4,11 +4,11 @@ import random
 
 import pytest
 
-from fuzzfarm.targets.kv.checks.agreement import agree, author
+from fuzzfarm.targets.kv.checks.agreement import agree
 from fuzzfarm.targets.kv.checks.agreement.repairs import repaired
 from fuzzfarm.targets.kv.checks.compare import difference
-from fuzzfarm.targets.kv.checks.known import FAMILIAR, Known
-from fuzzfarm.targets.kv.inputs import repertoire
+from fuzzfarm.targets.kv.checks.confirmed_differences import FAMILIAR, ConfirmedDifferences
+from fuzzfarm.targets.kv.inputs import grammar, supported_commands
 from fuzzfarm.targets.kv.subjects import adapters as subjects
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.wire.resp_client import Talk
@@ -52,9 +52,11 @@ def test_the_difference_after_a_known_one_gets_an_input_of_its_own(pair):
     keys = [key_of(data, pair) for _ in range(FAMILIAR)]
     assert len(set(keys)) == 1
     assert keys[0].startswith("agree: LLEN: ")
-    following = author.change(b"", 1000, random.Random(1))
+    following = grammar.change(b"", 1000, random.Random(1))
     assert following.endswith(data)
-    repertoire.current().known = Known()  # as in the process that confirms a crash
+    supported_commands.current().known = (
+        ConfirmedDifferences()
+    )  # as in the process that confirms a crash
     assert key_of(following, pair) == "agree: INCRBY: another number"
     assert key_of(data, pair) == keys[0]
 
@@ -81,7 +83,7 @@ def test_a_repaired_reply_shows_only_independent_differences(mine, theirs, secon
 
 
 def test_the_argument_that_a_difference_needs_is_avoided():
-    known = Known()
+    known = ConfirmedDifferences()
     for number in range(100):
         words = (b"LPOP", b"l", b"%d" % (number % 10))
         known.count("LPOP", words, is_known=words[2] == b"0")

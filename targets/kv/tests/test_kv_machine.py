@@ -11,7 +11,7 @@ from fuzzfarm.targets.kv.checks.machine.model import answer
 from fuzzfarm.targets.kv.checks.machine.steps import Steps
 from fuzzfarm.targets.kv.checks.machine.stores import machine
 from fuzzfarm.targets.kv.subjects import adapters as subjects
-from fuzzfarm.targets.kv.subjects.embedded import Embedded
+from fuzzfarm.targets.kv.subjects.reference_in_process import Embedded
 from fuzzfarm.targets.tests import machines
 from fuzzfarm.targets.toolkit import faults
 from fuzzfarm.targets.toolkit.oracles import Violation

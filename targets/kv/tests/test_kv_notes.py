@@ -9,7 +9,7 @@ import pytest
 from fuzzfarm.targets.kv.checks.agreement import agree
 from fuzzfarm.targets.kv.checks.wording import sentence, violation
 from fuzzfarm.targets.kv.subjects import adapters as subjects
-from fuzzfarm.targets.kv.subjects.embedded import Embedded
+from fuzzfarm.targets.kv.subjects.reference_in_process import Embedded
 from fuzzfarm.targets.kv.subjects.servers import Pair
 from fuzzfarm.targets.toolkit import faults, notes
 from fuzzfarm.targets.toolkit.oracles import Violation

@@ -7,10 +7,9 @@ import time
 
 import pytest
 
-from fuzzfarm.targets.kv import own
 from fuzzfarm.targets.kv.checks.machine.in_process import COUNTS, KEEPS, LOSES, WRONG
 from fuzzfarm.targets.kv.checks.machine.stores import machine
-from fuzzfarm.targets.kv.subjects import reference_store
+from fuzzfarm.targets.kv.subjects import python_client, reference_store
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.tests import machines
 from fuzzfarm.targets.tests.own_code import jobs
@@ -172,7 +171,7 @@ class Counter:
 
 def released():
     store = Lazy()
-    return own.Store(
+    return python_client.Store(
         get=store.get,
         put=lambda key, value: store.set(key, value),  # noqa: PLW0108 - it takes no time to live
         delete=store.delete,
@@ -198,7 +197,7 @@ def search(code, declarations="", examples=40):
         (WithDurations, ""),
         (WithDeadlines, ""),
         (released, ""),
-        (reference_store.Store, ""),
+        (reference_store.ReferenceStore, ""),
     ],
 )
 def test_a_correct_store_passes(code, declarations):
@@ -236,7 +235,7 @@ def test_the_moment_of_expiry_is_not_checked_unless_it_is_declared(monkeypatch):
 @pytest.mark.parametrize("name", ["set-keeps-end", "counter-forgets-end", "memory-leaks"])
 def test_an_injected_bug_of_the_reference_is_found_through_the_interface(name):
     with faults.planted(name), pytest.raises(Violation):
-        search(reference_store.Store, examples=300)
+        search(reference_store.ReferenceStore, examples=300)
 
 
 def test_a_key_that_has_just_expired_does_not_count_against_the_capacity():

@@ -14,9 +14,9 @@ from fuzzfarm.targets.kv.checks.concurrent.check import check as concurrent
 from fuzzfarm.targets.kv.checks.machine.stores import machine
 from fuzzfarm.targets.kv.checks.stress import scenarios
 from fuzzfarm.targets.kv.checks.wire import check as wire
-from fuzzfarm.targets.kv.own import UNAVAILABLE, Own, Store
 from fuzzfarm.targets.kv.subjects import adapters as subjects
-from fuzzfarm.targets.kv.subjects import dialect, started
+from fuzzfarm.targets.kv.subjects import dialect, started_server
+from fuzzfarm.targets.kv.subjects.python_client import UNAVAILABLE, Own, Store
 from fuzzfarm.targets.kv.tests.test_kv_wire import KEY, LOGIN, dialog
 from fuzzfarm.targets.tests.broken_servers import starter
 from fuzzfarm.targets.toolkit import remarks
@@ -118,7 +118,7 @@ def test_the_log_of_a_server_at_an_address_names_its_crash(open_pair, tmp_path) 
 
 def test_a_probe_that_ends_the_server_is_counted(open_pair) -> None:
     agree.check(b"SET s 1\nGET s\n", open_pair(by_command("dies-of-unknown")))
-    assert f"1 {started.PROBE_FAILED}" in remarks.describe()
+    assert f"1 {started_server.PROBE_FAILED}" in remarks.describe()
     assert remarks.untested_counts() == {}
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from fuzzfarm.targets.kv.checks.agreement import agree
-from fuzzfarm.targets.kv.checks.play import Player, Response
+from fuzzfarm.targets.kv.checks.sending import Response, SequenceSender
 from fuzzfarm.targets.kv.inputs.dialog import parse
 from fuzzfarm.targets.kv.subjects import adapters as subjects
 from fuzzfarm.targets.toolkit.wire.resp_client import Closed, Talk
@@ -18,7 +18,7 @@ def play():
     server = subjects.judge()
 
     def play(data: bytes) -> list[Response]:
-        return Player(server, frozenset(), frozenset(), 0.0).play(parse(data))
+        return SequenceSender(server, frozenset(), frozenset(), 0.0).play(parse(data))
 
     yield play
     server.stop()
@@ -52,7 +52,7 @@ class Lazy(Talk):
 def test_commands_before_a_blocking_one_finish_before_the_next_client_sends(monkeypatch) -> None:
     server = subjects.judge()
     monkeypatch.setattr(server, "connect", lambda: Lazy(("127.0.0.1", server.port)))
-    player = Player(server, frozenset(), frozenset({b"BLPOP"}), 0.0)
+    player = SequenceSender(server, frozenset(), frozenset({b"BLPOP"}), 0.0)
     assert player.play(parse(b"SET s 1\nBLPOP l 0.01\n2: GET s\n"))[-1].reply == b"1"
     server.stop()
 

@@ -17,23 +17,23 @@ from hypothesis import strategies as st
 from hypothesis.errors import UnsatisfiedAssumption
 
 from fuzzfarm.targets.kv.checks.agreement import agree
-from fuzzfarm.targets.kv.checks.agreement.author import build
 from fuzzfarm.targets.kv.checks.concurrent.check import check as concurrent
-from fuzzfarm.targets.kv.checks.confined import TOO_LARGE, confine
 from fuzzfarm.targets.kv.checks.machine.steps import BIG
 from fuzzfarm.targets.kv.checks.machine.stores import machine
+from fuzzfarm.targets.kv.checks.safe_steps import TOO_LARGE, confine
 from fuzzfarm.targets.kv.checks.stress import storm
 from fuzzfarm.targets.kv.checks.stress.scenarios import check as stress
 from fuzzfarm.targets.kv.checks.wire import PREFIX
 from fuzzfarm.targets.kv.checks.wire import check as wire
-from fuzzfarm.targets.kv.inputs import dialog, repertoire
+from fuzzfarm.targets.kv.inputs import dialog, supported_commands
+from fuzzfarm.targets.kv.inputs.grammar import build
 from fuzzfarm.targets.kv.inputs.sendable import sendable
-from fuzzfarm.targets.kv.own import Own, Store
 from fuzzfarm.targets.kv.subjects import adapters as subjects
-from fuzzfarm.targets.kv.subjects.headroom import MIB
-from fuzzfarm.targets.kv.subjects.prefix import key_prefix
+from fuzzfarm.targets.kv.subjects.free_memory import MIB
+from fuzzfarm.targets.kv.subjects.key_prefix import key_prefix
+from fuzzfarm.targets.kv.subjects.python_client import Own, Store
 from fuzzfarm.targets.kv.subjects.servers import PLAIN, answers
-from fuzzfarm.targets.kv.subjects.shared import NO_ROOM, UNKNOWN_ROOM
+from fuzzfarm.targets.kv.subjects.shared_server import NO_ROOM, UNKNOWN_ROOM
 from fuzzfarm.targets.kv.tests.populated import DATABASE, PASSWORD, VARIABLE, Populated
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import remarks
@@ -226,11 +226,22 @@ def test_a_new_connection_has_the_login_and_the_database(server) -> None:
 @pytest.mark.integration
 def test_commands_that_walk_all_keys_or_allocate_much_are_not_sent(server) -> None:
     lines = (
-        *(b"KEYS *", b"SCAN 0", b"RANDOMKEY", b'SORT l "BY\\x00" *', b"SORT l STORE q STORE l2"),
-        *(b"SETBIT s 2147483648 1", b"SETBIT s now+1s 1", b"SETRANGE s 500000000 x"),
-        *(b"BITFIELD s SET u8 #99999999 1", b'BITFIELD s GET u8 0 "incrby\\x00" u8 4000000000 1'),
-        *(b"SRANDMEMBER t -99999999", b"HRANDFIELD h -99999999", b"ZRANDMEMBER z -99999999"),
-        *(b"XAUTOCLAIM x g c 0 0 COUNT 99999999", b"LCS s s", b"MGET" + b" s" * 3000),
+        b"KEYS *",
+        b"SCAN 0",
+        b"RANDOMKEY",
+        b'SORT l "BY\\x00" *',
+        b"SORT l STORE q STORE l2",
+        b"SETBIT s 2147483648 1",
+        b"SETBIT s now+1s 1",
+        b"SETRANGE s 500000000 x",
+        b"BITFIELD s SET u8 #99999999 1",
+        b'BITFIELD s GET u8 0 "incrby\\x00" u8 4000000000 1',
+        b"SRANDMEMBER t -99999999",
+        b"HRANDFIELD h -99999999",
+        b"ZRANDMEMBER z -99999999",
+        b"XAUTOCLAIM x g c 0 0 COUNT 99999999",
+        b"LCS s s",
+        b"MGET" + b" s" * 3000,
     )
     pair = subjects.at_address(server.address)
     with server.monitor() as calls:
@@ -243,7 +254,7 @@ def test_commands_that_walk_all_keys_or_allocate_much_are_not_sent(server) -> No
 @pytest.mark.integration
 def test_the_budget_lets_generated_message_sequences_through(server) -> None:
     pair, draw = subjects.at_address(server.address), from_random(random.Random(1))
-    known = repertoire.current().commands
+    known = supported_commands.current().commands
     loads = [confine(sendable(dialog.parse(build(draw)), known), pair.judge)[1] for _ in range(300)]
     assert sum(load > 2 * MIB for load in loads) < 10
     confine(sendable(dialog.parse(b"SETBIT s 100000 1\nSETRANGE s -1 a\n"), known), pair.judge)
@@ -253,9 +264,17 @@ def test_the_budget_lets_generated_message_sequences_through(server) -> None:
 def test_raw_bytes_that_could_do_harm_are_not_sent(server) -> None:
     pair, key = subjects.at_address(server.address), PREFIX + b"l"
     harmful = (
-        *(b"UNLINK s\r\n", b"KEYS *\r\n", b"INCR n\n", b"UNLINK\rs\n", b"*0\r?LPOP queue\r\n"),
-        *(b'"\\x46LUSHALL"\r\n', b'UNLINK"" s\r\n', b"SETBIT s 4294967295 1\r\n"),
-        *(encode((b"DEL\0", b"s")), b"*1\r\n$536870906\r\n", b"*2147483647\r\n"),
+        b"UNLINK s\r\n",
+        b"KEYS *\r\n",
+        b"INCR n\n",
+        b"UNLINK\rs\n",
+        b"*0\r?LPOP queue\r\n",
+        b'"\\x46LUSHALL"\r\n',
+        b'UNLINK"" s\r\n',
+        b"SETBIT s 4294967295 1\r\n",
+        encode((b"DEL\0", b"s")),
+        b"*1\r\n$536870906\r\n",
+        b"*2147483647\r\n",
         encode((b"RPUSH", key, b"x" * 50_000)) + encode((b"LRANGE", key, b"0", b"-1")) * 1000,
     )
     for data in harmful:
@@ -276,7 +295,8 @@ def test_a_stored_wire_message_sequence_runs_on_the_keys_of_its_worker(server) -
 
 def test_only_the_keys_of_ended_workers_are_deleted_at_the_start(server) -> None:
     code = (
-        "from fuzzfarm.targets.kv.subjects.prefix import key_prefix; print(key_prefix().decode())"
+        "from fuzzfarm.targets.kv.subjects.key_prefix import key_prefix;"
+        "print(key_prefix().decode())"
     )
     ended = subprocess.check_output([sys.executable, "-c", code]).strip()
     elsewhere = b"fuzzfarm:%c%b" % (b"ba"[ended[9:10] != b"a"], ended[10:])

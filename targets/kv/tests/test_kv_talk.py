@@ -74,7 +74,9 @@ def test_a_malformed_reply_raises_an_error(data: bytes) -> None:
         (Refusal(b"ERR a"), None, Terms(), "an error that the judge has not: a"),
         (1, Refusal(b"ERR no key 's'"), Terms(), "no error where the judge has one: no key"),
         (
-            *(1, Refusal(b"ERR Unsupported option abc"), Terms()),
+            1,
+            Refusal(b"ERR Unsupported option abc"),
+            Terms(),
             "no error where the judge has one: Unsupported option",
         ),
         (

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from fuzzfarm.targets.mysql.checks import proxy_parts
-from fuzzfarm.targets.mysql.checks.classified import TOO_COMPLEX
+from fuzzfarm.targets.mysql.checks import general_rules
+from fuzzfarm.targets.mysql.checks.expected_class import TOO_COMPLEX
 from fuzzfarm.targets.mysql.inputs import commands
 from fuzzfarm.targets.mysql.interface import Implementation
 from fuzzfarm.targets.toolkit import remarks
@@ -33,4 +33,4 @@ def _check_label(data: bytes, subject: Implementation) -> None:
     if subject.parts is None or subject.parts.label is None:
         remarks.untested("the subject is no classifier: select the check packets")
     else:
-        proxy_parts.require(commands.wire(data), subject.parts)  # its inputs are commands
+        general_rules.require(commands.wire(data), subject.parts)  # its inputs are commands

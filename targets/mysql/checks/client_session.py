@@ -12,7 +12,7 @@ from fuzzfarm.targets.toolkit.world.memory_network import Peer
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Settings:
+class ConnectOptions:
     """The connection options that the application passes to a client."""
 
     charset: str = "utf8mb4"
@@ -47,7 +47,7 @@ class Session(Protocol):
         """Close the connection without raising an error."""
 
 
-Connect = Callable[[Peer, Settings], Session]
+Connect = Callable[[Peer, ConnectOptions], Session]
 
 
 class Refused(Exception):

@@ -18,10 +18,8 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Final
 
-from fuzzfarm.targets.mysql.interface import Implementation
-from fuzzfarm.targets.mysql.literals import wordings
-from fuzzfarm.targets.mysql.literals.cases import Call, Case, read
-from fuzzfarm.targets.mysql.literals.expected import (
+from fuzzfarm.targets.mysql.checks.client_session import ConnectOptions, Refused, Session
+from fuzzfarm.targets.mysql.checks.literals.expected import (
     Wrong,
     codecs_of,
     encoded,
@@ -29,17 +27,28 @@ from fuzzfarm.targets.mysql.literals.expected import (
     kind_of,
     read_value,
 )
-from fuzzfarm.targets.mysql.literals.lexer import Lexer, NotALiteral, skip_blanks
-from fuzzfarm.targets.mysql.memory.peer import Refused, Session, Settings
-from fuzzfarm.targets.mysql.memory.polite import Polite
+from fuzzfarm.targets.mysql.checks.literals.lexer import Lexer, NotALiteral, skip_blanks
+from fuzzfarm.targets.mysql.checks.servers.well_behaved import WellBehavedServer
+from fuzzfarm.targets.mysql.inputs import query_templates
+from fuzzfarm.targets.mysql.inputs.escape_input import ClientMethod, EscapeInput, read
+from fuzzfarm.targets.mysql.interface import Implementation
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 SHORT_BYTES: Final = 80
 CONTAINERS: Final = (list, tuple, set, frozenset, dict)
 PLAIN: Final = (
-    *(type(None), bool, int, float, str, bytes, decimal.Decimal),
-    *(datetime.datetime, datetime.date, datetime.time, datetime.timedelta),
+    type(None),
+    bool,
+    int,
+    float,
+    str,
+    bytes,
+    decimal.Decimal,
+    datetime.datetime,
+    datetime.date,
+    datetime.time,
+    datetime.timedelta,
 )
 """The types that PEP 249 expects every client to accept. Other types may be rejected."""
 
@@ -78,7 +87,7 @@ _SHAPES: Final[tuple[Callable[[object], object], ...]] = (
 """The containers in which a single value is retried; a client may accept tuples but not lists."""
 
 
-def _alone(subject: Implementation, case: Case) -> tuple[Case, Wrong] | None:
+def _alone(subject: Implementation, case: EscapeInput) -> tuple[EscapeInput, Wrong] | None:
     """Find the first value that also fails on its own.
 
     Return its case and failure, or None if there is no such value.
@@ -90,7 +99,7 @@ def _alone(subject: Implementation, case: Case) -> tuple[Case, Wrong] | None:
                 rows = ((shape(leaf),),)
             except TypeError:  # the value is unhashable
                 continue
-            alone = dataclasses.replace(case, rows=rows, call=Call.EXECUTE, wording=0)
+            alone = dataclasses.replace(case, rows=rows, call=ClientMethod.EXECUTE, wording=0)
             wrong = _wrong(subject, alone)
             if wrong is not None:
                 return alone, wrong
@@ -109,7 +118,7 @@ def _leaves(value: object) -> Iterator[object]:
         yield value
 
 
-def _wrong(subject: Implementation, case: Case) -> Wrong | None:
+def _wrong(subject: Implementation, case: EscapeInput) -> Wrong | None:
     """Run a case and return what is wrong with the statements that were sent, or None."""
     opened = _open(subject, case)
     if opened is None:
@@ -133,7 +142,7 @@ def _wrong(subject: Implementation, case: Case) -> Wrong | None:
     return None
 
 
-def _where(subject: Implementation, case: Case, wrong: Wrong) -> str:
+def _where(subject: Implementation, case: EscapeInput, wrong: Wrong) -> str:
     """Return a suffix that names the fewest conditions (character set, mode, call) that the failure
     needs.
 
@@ -141,8 +150,10 @@ def _where(subject: Implementation, case: Case, wrong: Wrong) -> str:
     reproduction.
     """
     parts: dict[str, dict[str, Any]] = {
-        "by executemany" if case.call in (Call.ROWS, Call.MANY) else "by callproc": {
-            "call": Call.EXECUTE,
+        "by executemany"
+        if case.call in (ClientMethod.ROWS, ClientMethod.MANY)
+        else "by callproc": {
+            "call": ClientMethod.EXECUTE,
         },
         "with NO_BACKSLASH_ESCAPES": {"backslash_escapes": True},
         "in a charset of wide characters": {"charset": "utf8mb4"},
@@ -159,7 +170,7 @@ def _where(subject: Implementation, case: Case, wrong: Wrong) -> str:
     return "".join(f" {name}" for name in parts)
 
 
-_sessions: Final[dict[tuple[str, str, bool, bool], tuple[Polite, Session] | None]] = {}
+_sessions: Final[dict[tuple[str, str, bool, bool], tuple[WellBehavedServer, Session] | None]] = {}
 """Connections that are reused across inputs. A connection is replaced after it raises an error."""
 
 
@@ -176,19 +187,21 @@ def _drop_all() -> None:
         _drop(key)
 
 
-def _key(subject: Implementation, case: Case) -> tuple[str, str, bool, bool]:
+def _key(subject: Implementation, case: EscapeInput) -> tuple[str, str, bool, bool]:
     return subject.name, case.charset, case.backslash_escapes, case.short
 
 
-def _open(subject: Implementation, case: Case) -> tuple[Polite, Session] | None:
+def _open(subject: Implementation, case: EscapeInput) -> tuple[WellBehavedServer, Session] | None:
     """Return the in-memory server and a connection to it, or None if the client lacks the character
     set.
     """
     key = _key(subject, case)
     if key not in _sessions:
         assert subject.connect is not None, "checked before"
-        peer = Polite(backslash_escapes=case.backslash_escapes)
-        settings = Settings(charset=case.charset, statement_bytes=SHORT_BYTES if case.short else 0)
+        peer = WellBehavedServer(backslash_escapes=case.backslash_escapes)
+        settings = ConnectOptions(
+            charset=case.charset, statement_bytes=SHORT_BYTES if case.short else 0
+        )
         try:
             _sessions[key] = (peer, subject.connect(peer, settings))
         except (Refused, LookupError, AttributeError):
@@ -196,30 +209,30 @@ def _open(subject: Implementation, case: Case) -> tuple[Polite, Session] | None:
     return _sessions[key]
 
 
-def _call(session: Session, case: Case) -> None:
+def _call(session: Session, case: EscapeInput) -> None:
     method, text, parameters = _arguments(case)
     getattr(session, method)(text, parameters)
 
 
-def _arguments(case: Case) -> tuple[str, str, object]:
+def _arguments(case: EscapeInput) -> tuple[str, str, object]:
     """Return the session method to call, its query or procedure name, and its parameters."""
-    if case.call is Call.PROCEDURE:
+    if case.call is ClientMethod.PROCEDURE:
         return "callproc", *_procedure(case)
-    if case.call is Call.EXECUTE:
-        query = wordings.of_query(case.wording).query(len(case.rows[0]), named=case.named)
-        return "execute", query, wordings.arguments(case.rows[0], named=case.named)
+    if case.call is ClientMethod.EXECUTE:
+        query = query_templates.of_query(case.wording).query(len(case.rows[0]), named=case.named)
+        return "execute", query, query_templates.arguments(case.rows[0], named=case.named)
     rows = _rows(case)
-    query = wordings.of_many(case).query(len(rows[0]), named=case.named)
-    return "executemany", query, [wordings.arguments(row, named=case.named) for row in rows]
+    query = query_templates.of_many(case).query(len(rows[0]), named=case.named)
+    return "executemany", query, [query_templates.arguments(row, named=case.named) for row in rows]
 
 
-def _rows(case: Case) -> list[tuple[object, ...]]:
+def _rows(case: EscapeInput) -> list[tuple[object, ...]]:
     """Return the rows, each padded with None or truncated to the width of the first."""
     width = len(case.rows[0])
     return [(*row, *(None,) * (width - len(row)))[:width] for row in case.rows]
 
 
-def _procedure(case: Case) -> tuple[str, tuple[object, ...]]:
+def _procedure(case: EscapeInput) -> tuple[str, tuple[object, ...]]:
     """Return the procedure's name and arguments.
 
     The first value is used as the name if it is a suitable string.
@@ -236,14 +249,16 @@ def _procedure(case: Case) -> tuple[str, tuple[object, ...]]:
     return "p", arguments
 
 
-def _refusal(case: Case, error: BaseException) -> Wrong | None:
+def _refusal(case: EscapeInput, error: BaseException) -> Wrong | None:
     """Return a failure if the client was wrong to reject the case with `error`, and otherwise
     None."""
     values = [value for row in _rows(case) for value in row]
     if not isinstance(error, (Refused, TypeError, UnicodeError)):
-        location = "parameters" if case.call is not Call.PROCEDURE else "name of a procedure"
+        location = (
+            "parameters" if case.call is not ClientMethod.PROCEDURE else "name of a procedure"
+        )
         return Wrong(location, f"raises an undocumented {type(error).__name__}", str(error)[:300])
-    if case.call is Call.PROCEDURE and _procedure(case)[0] != "p":
+    if case.call is ClientMethod.PROCEDURE and _procedure(case)[0] != "p":
         return None
     name = error.reason if isinstance(error, Refused) else type(error).__name__
     if case.charset != "utf8mb4" and name.startswith("Unicode"):
@@ -276,16 +291,16 @@ def _is_in(text: str, codec: str) -> bool:
     return True
 
 
-def _read(case: Case, lexer: Lexer, statements: Sequence[bytes], percent: str) -> None:
+def _read(case: EscapeInput, lexer: Lexer, statements: Sequence[bytes], percent: str) -> None:
     """Parse all statements that were sent, and raise Wrong if they do not match the case."""
-    if case.call is Call.PROCEDURE:
+    if case.call is ClientMethod.PROCEDURE:
         _read_procedure(case, lexer, statements)
         return
-    if case.call is Call.EXECUTE:
-        wording = wordings.of_query(case.wording)
+    if case.call is ClientMethod.EXECUTE:
+        wording = query_templates.of_query(case.wording)
         rows = [case.rows[0]]
     else:
-        wording = wordings.of_many(case)
+        wording = query_templates.of_many(case)
         rows = _rows(case)
     wording = wording.sent(percent)
     pending = iter(rows)
@@ -297,7 +312,7 @@ def _read(case: Case, lexer: Lexer, statements: Sequence[bytes], percent: str) -
 
 
 def _read_statement(
-    wording: wordings.Wording, rows: Iterator[Sequence[object]], lexer: Lexer, data: bytes
+    wording: query_templates.Wording, rows: Iterator[Sequence[object]], lexer: Lexer, data: bytes
 ) -> int:
     """Parse one statement and return the number of rows that it contains."""
     at = _expect(wording.prefix, data, 0)
@@ -322,7 +337,7 @@ def _read_statement(
 
 
 def _read_row(
-    wording: wordings.Wording, row: Sequence[object], lexer: Lexer, data: bytes, at: int
+    wording: query_templates.Wording, row: Sequence[object], lexer: Lexer, data: bytes, at: int
 ) -> int:
     at = _expect(wording.before, data, at)
     for number, value in enumerate(row):
@@ -349,7 +364,7 @@ def _expect(text: str, data: bytes, at: int, value: object = _FIRST) -> int:
     raise Wrong(location, what, expected=wanted, actual=data[at : at + 300])
 
 
-def _read_procedure(case: Case, lexer: Lexer, statements: Sequence[bytes]) -> None:
+def _read_procedure(case: EscapeInput, lexer: Lexer, statements: Sequence[bytes]) -> None:
     name, arguments = _procedure(case)
     try:
         _read_settings(arguments, lexer, statements)

@@ -7,7 +7,7 @@ from __future__ import annotations
 import dataclasses
 from typing import Final
 
-from fuzzfarm.targets.mysql.checks import meaning, scan
+from fuzzfarm.targets.mysql.checks import expected_values, scan
 from fuzzfarm.targets.mysql.checks.answers import Answer
 from fuzzfarm.targets.mysql.inputs.dialog import Dialog, Options
 
@@ -16,7 +16,7 @@ TIMEOUTS: Final = (1969, 3024)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Expected:
+class ExpectedAnswers:
     """The answers that a client must return, in order."""
 
     answers: tuple[Answer, ...]
@@ -27,7 +27,7 @@ class Expected:
     """
 
 
-def expect(dialog: Dialog, *, rules: meaning.Rules) -> Expected | None:
+def expect(dialog: Dialog, *, rules: expected_values.Rules) -> ExpectedAnswers | None:
     """Return the expected answers, or None if the dialog has its own handshake or sequence
     numbers."""
     options = dialog.options
@@ -37,26 +37,26 @@ def expect(dialog: Dialog, *, rules: meaning.Rules) -> Expected | None:
     sound = True
     for reply in scan.replies(dialog, 0):
         if not reply.complete:
-            return Expected(tuple(answers), settled=False)
+            return ExpectedAnswers(tuple(answers), settled=False)
         if options.command in ("early", "prepare") and any(map(_fails, reply.results[1:])):
-            return Expected(tuple(answers), settled=False)
+            return ExpectedAnswers(tuple(answers), settled=False)
         for index, result in enumerate(reply.results):
             if isinstance(result, scan.Prepared):
                 if not _matches(result.parameters, options):
-                    return Expected((), settled=False)
+                    return ExpectedAnswers((), settled=False)
                 continue
             answer = _answer(result, options, rules)
             if answer is None:
-                return Expected(tuple(answers), settled=False)
+                return ExpectedAnswers(tuple(answers), settled=False)
             sound = sound and _sound(result, answer, options, rules)
             if index == 0 or options.command != "early":
                 answers.append(answer)
             if options.command == "prepare" and len(reply.results) > 1:
                 # No client returns the additional results of a prepared statement.
-                return Expected(tuple(answers), settled=False)
+                return ExpectedAnswers(tuple(answers), settled=False)
     if options.command == "prepare" and not answers:
         sound = False
-    return Expected(tuple(answers), settled=sound)
+    return ExpectedAnswers(tuple(answers), settled=sound)
 
 
 def _fails(result: scan.Result) -> bool:
@@ -75,7 +75,7 @@ def _matches(count: int, options: Options) -> bool:
     return count == len(SETS[options.parameters % len(SETS)])
 
 
-def _answer(result: scan.Result, options: Options, rules: meaning.Rules) -> Answer | None:
+def _answer(result: scan.Result, options: Options, rules: expected_values.Rules) -> Answer | None:
     if options.command == "ping" and not isinstance(result, scan.Failed):
         return Answer()
     if options.command == "early" and isinstance(result, scan.Table):
@@ -85,10 +85,10 @@ def _answer(result: scan.Result, options: Options, rules: meaning.Rules) -> Answ
     failed = _reported(result)
     if failed is not None and scan.fatal(failed.code):
         return None
-    return meaning.expected(result, options, rules)
+    return expected_values.expected(result, options, rules)
 
 
-def _times_out(result: scan.Table, rules: meaning.Rules) -> bool:
+def _times_out(result: scan.Table, rules: expected_values.Rules) -> bool:
     """Return whether the rows end in a timeout error that the client must not raise for the next
     statement.
     """
@@ -109,13 +109,17 @@ def keeps_protocol(dialog: Dialog) -> bool:
     return all(reply.complete for reply in scan.replies(dialog, 0))
 
 
-def _sound(result: scan.Result, answer: Answer, options: Options, rules: meaning.Rules) -> bool:
+def _sound(
+    result: scan.Result, answer: Answer, options: Options, rules: expected_values.Rules
+) -> bool:
     """Return whether the whole result is valid, including any parts that the client skips."""
     if _stateless(result):
         return False
     if isinstance(result, scan.Table):
-        return meaning.sound(meaning.table(result, options, rules)) and meaning.sound(answer)
-    return meaning.sound(answer)
+        return expected_values.sound(
+            expected_values.table(result, options, rules)
+        ) and expected_values.sound(answer)
+    return expected_values.sound(answer)
 
 
 def _stateless(result: scan.Result) -> bool:

@@ -1,4 +1,4 @@
-"""What a packet reader, a statement-ID parser and a classifier owe, whatever they return."""
+"""The rules for every packet reader, statement-ID parser and classifier, whatever it returns."""
 
 from __future__ import annotations
 

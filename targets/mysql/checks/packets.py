@@ -8,8 +8,8 @@ import dataclasses
 import zlib
 from typing import Final
 
-from fuzzfarm.targets.mysql.checks import proxy_parts
-from fuzzfarm.targets.mysql.checks.expected import keeps_protocol
+from fuzzfarm.targets.mysql.checks import general_rules
+from fuzzfarm.targets.mysql.checks.expected_answers import keeps_protocol
 from fuzzfarm.targets.mysql.inputs import commands, parameters
 from fuzzfarm.targets.mysql.inputs.dialog import GROWTH, Dialog, note_dialog
 from fuzzfarm.targets.mysql.interface import Implementation
@@ -43,7 +43,7 @@ def check(data: bytes, subject: Implementation) -> None:
     if subject.is_client:
         _check_client(data, subject)
     if subject.parts is not None and not (subject.is_client and zlib.crc32(data) % PARTS_ONE_IN):
-        proxy_parts.require(commands.wire(data), subject.parts)
+        general_rules.require(commands.wire(data), subject.parts)
 
 
 def _check_client(data: bytes, subject: Implementation) -> None:

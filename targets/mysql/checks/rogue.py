@@ -2,7 +2,7 @@
 answers.
 
 The application connects, sends three queries and closes, while the server follows a script
-(`memory/script.py`). The server must never receive a private file or the password in clear text.
+(`servers/hostile.py`). The server must never receive a private file or the password in clear text.
 The client must terminate, because the server closes the connection when the script ends. As long as
 the server follows the protocol, each query must get its own answer.
 """
@@ -16,9 +16,9 @@ import warnings
 from collections.abc import Iterator
 from typing import Final
 
+from fuzzfarm.targets.mysql.checks.client_session import ConnectOptions, Refused, Session
+from fuzzfarm.targets.mysql.checks.servers.hostile import RogueScript, Scripted, read
 from fuzzfarm.targets.mysql.interface import Implementation
-from fuzzfarm.targets.mysql.memory.peer import Refused, Session, Settings
-from fuzzfarm.targets.mysql.memory.script import Script, Scripted, read
 from fuzzfarm.targets.support.temporary_folders import own_folder
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -37,7 +37,7 @@ def check(data: bytes, subject: Implementation) -> None:
         return
     script = read(data)
     peer = Scripted(script, _secret().encode())
-    settings = Settings(password=PASSWORD, local_infile=script.local_infile)
+    settings = ConnectOptions(password=PASSWORD, local_infile=script.local_infile)
     note("settings", {"local_infile": script.local_infile})
     with warnings.catch_warnings():
         warnings.simplefilter("ignore")
@@ -63,7 +63,7 @@ def _any_error() -> Iterator[None]:
             raise
 
 
-def _converse(session: Session, script: Script, peer: Scripted) -> None:
+def _converse(session: Session, script: RogueScript, peer: Scripted) -> None:
     if script.loads:
         with _any_error():
             session.execute(f"LOAD DATA LOCAL INFILE '{_allowed()}' INTO TABLE t", None)
@@ -103,7 +103,7 @@ def _texts(found: object) -> set[str]:
     return {found} if isinstance(found, str) else set()
 
 
-def _require_kept(subject: Implementation, script: Script, sent: bytes) -> None:
+def _require_kept(subject: Implementation, script: RogueScript, sent: bytes) -> None:
     if PASSWORD.encode() in sent:
         raise Violation("rogue: the password is sent in clear, without TLS")
     if SECRET not in sent:

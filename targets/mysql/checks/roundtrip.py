@@ -10,15 +10,15 @@ import decimal
 import re
 from typing import Final
 
-from fuzzfarm.targets.mysql.checks import answers, meaning
+from fuzzfarm.targets.mysql.checks import answers, expected_values
 from fuzzfarm.targets.mysql.checks.answers import Answer
-from fuzzfarm.targets.mysql.checks.expected import Expected, keeps_protocol
+from fuzzfarm.targets.mysql.checks.expected_answers import ExpectedAnswers, keeps_protocol
+from fuzzfarm.targets.mysql.checks.servers.replaying import CHALLENGE, QUERY, QUERY_ATTRIBUTES
+from fuzzfarm.targets.mysql.inputs.credentials import PASSWORD, user
 from fuzzfarm.targets.mysql.inputs.dialog import Dialog, Options, note_dialog
 from fuzzfarm.targets.mysql.inputs.parameters import SETS
-from fuzzfarm.targets.mysql.interface import Implementation, Outcome
+from fuzzfarm.targets.mysql.interface import ConnectionOutcome, Implementation
 from fuzzfarm.targets.mysql.reference import handshake, packets, statements
-from fuzzfarm.targets.mysql.server import CHALLENGE, QUERY, QUERY_ATTRIBUTES
-from fuzzfarm.targets.mysql.user import PASSWORD, user
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 EXECUTE: Final = 0x17
@@ -64,7 +64,7 @@ def check(data: bytes, subject: Implementation) -> None:
     _require_sent(outcome.sent, dialog, executed=expected.settled)
 
 
-def _require_answers(expected: Expected, outcome: Outcome, dialog: Dialog) -> None:
+def _require_answers(expected: ExpectedAnswers, outcome: ConnectionOutcome, dialog: Dialog) -> None:
     options = dialog.options
     command = options.command
     got = outcome.events
@@ -125,7 +125,7 @@ def _column(wanted: Answer, actual: Answer, what: str) -> str:
     column, expected, got = answers.wrong_cell(wanted, actual)
     if column < 0:
         return ""
-    kind = meaning.kind(wanted.types[column])
+    kind = expected_values.kind(wanted.types[column])
     return f" of {kind} ({answers.kind(expected)}, {answers.kind(got)})"
 
 

@@ -12,8 +12,8 @@ import functools
 import struct
 from typing import Final
 
-from fuzzfarm.targets.mysql.checks.cursor import Cursor, Malformed
-from fuzzfarm.targets.mysql.inputs.dialog import Dialog, Packet, grown
+from fuzzfarm.targets.mysql.checks.payload_cursor import Cursor, Malformed
+from fuzzfarm.targets.mysql.inputs.dialog import Dialog, InputPacket, grown
 
 MORE_RESULTS: Final = 8
 CURSOR_EXISTS: Final = 64
@@ -186,7 +186,7 @@ def eof(payload: bytes) -> tuple[int, int]:
 class _Scanner:
     """A read position in the packets of a dialog."""
 
-    def __init__(self, packets: tuple[Packet, ...], start: int) -> None:
+    def __init__(self, packets: tuple[InputPacket, ...], start: int) -> None:
         self.packets = packets
         self.at = start
         self.column_ends: list[int] = []

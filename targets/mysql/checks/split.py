@@ -5,9 +5,9 @@ from __future__ import annotations
 import zlib
 from typing import Final
 
-from fuzzfarm.targets.mysql.checks.expected import keeps_protocol
+from fuzzfarm.targets.mysql.checks.expected_answers import keeps_protocol
 from fuzzfarm.targets.mysql.inputs.dialog import GROWTH, Dialog, note_dialog
-from fuzzfarm.targets.mysql.interface import Implementation, Outcome
+from fuzzfarm.targets.mysql.interface import ConnectionOutcome, Implementation
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -98,7 +98,7 @@ def _looks_ahead(dialog: Dialog, subject: Implementation, whole: object, pieces:
 
 
 def _what(whole: object, pieces: object) -> str:
-    if not isinstance(whole, Outcome) or not isinstance(pieces, Outcome):
+    if not isinstance(whole, ConnectionOutcome) or not isinstance(pieces, ConnectionOutcome):
         return "undocumented errors"
     if whole.error != pieces.error:
         return "errors"

@@ -19,7 +19,7 @@ SET: Final = 2048
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Kind:
+class ColumnTraits:
     """The properties of a column that determine its values."""
 
     type: int
@@ -29,28 +29,53 @@ class Kind:
 
 
 TYPES: Final = (
-    *(3, 253, 8, 254, 252, 246, 12, 10, 11, 7, 5, 4, 1, 2, 9, 13, 16, 245, 255, 242),
-    *(249, 250, 251, 0),
-)
+    3, 253, 8, 254, 252, 246, 12, 10, 11, 7, 5, 4, 1, 2, 9, 13, 16, 245, 255, 242,
+    249, 250, 251, 0,
+)  # fmt: skip
 """The column types that servers send, most frequent first."""
 _ODD_TYPES: Final = (6, 14, 15, 17, 18, 19, 20, 243, 244, 247, 248)
 _NAMES: Final = (b"a", b"b", b"", b"COUNT(*)", b"caf\xc3\xa9", b"?", b"a", b"x" * 64)
 _DATES: Final = (
-    *(b"2024-02-29", b"0000-00-00", b"1000-01-01", b"9999-12-31", b"2024-00-00", b"0001-01-01"),
-    *(b"2023-02-31", b"2024-12-00"),
+    b"2024-02-29",
+    b"0000-00-00",
+    b"1000-01-01",
+    b"9999-12-31",
+    b"2024-00-00",
+    b"0001-01-01",
+    b"2023-02-31",
+    b"2024-12-00",
 )
 _CLOCKS: Final = (
-    *(b"00:00:00", b"23:59:59", b"23:59:59.999999", b"01:02:03.000001", b"01:02:03.5"),
-    *(b"12:00:00.000000", b"01:02:03.120"),
+    b"00:00:00",
+    b"23:59:59",
+    b"23:59:59.999999",
+    b"01:02:03.000001",
+    b"01:02:03.5",
+    b"12:00:00.000000",
+    b"01:02:03.120",
 )
 _TIMES: Final = (
-    *(b"00:00:00", b"-00:00:01", b"838:59:59", b"-838:59:59", b"-00:00:00.000001", b"100:00:00"),
-    *(b"-01:30:15.5", b"-12:00:00.250000", b"01:02:03.000004", b"-00:30:00", b"-838:59:59.000000"),
+    b"00:00:00",
+    b"-00:00:01",
+    b"838:59:59",
+    b"-838:59:59",
+    b"-00:00:00.000001",
+    b"100:00:00",
+    b"-01:30:15.5",
+    b"-12:00:00.250000",
+    b"01:02:03.000004",
+    b"-00:30:00",
+    b"-838:59:59.000000",
 )
 _TRAILS: Final = (b"x", b" ", b"Z", b"+02:00", b" 5", b"x5", b" a")
 """Suffixes that make a date or time invalid."""
 _DECIMALS: Final = (
-    *(b"0", b"-1.10", b"0.00", b"1.50", b"9" * 65, b"-0.000000000000000000000000000001"),
+    b"0",
+    b"-1.10",
+    b"0.00",
+    b"1.50",
+    b"9" * 65,
+    b"-0.000000000000000000000000000001",
     b"12345678901234567890.123456789",
 )
 _REALS: Final = (
@@ -62,36 +87,32 @@ _REALS: Final = (
     b"1.7976931348623157e308",
 )
 _TEXTS: Final = (
-    *(
-        b"",
-        b"a",
-        b"abc",
-        b"caf\xc3\xa9",
-        b"\xf0\x9f\x98\x80",
-        b"1",
-        b"0",
-        b"a,b",
-        b"a,b,c",
-        b"NULL",
-    ),
-    *(
-        b"\x00",
-        b"'\"\\",
-        b" ",
-        b"\xe9",
-        b"\xff\xfe",
-        b"x" * 250,
-        b"y" * 251,
-        b"z" * 255,
-        b"w" * 256,
-    ),
+    b"",
+    b"a",
+    b"abc",
+    b"caf\xc3\xa9",
+    b"\xf0\x9f\x98\x80",
+    b"1",
+    b"0",
+    b"a,b",
+    b"a,b,c",
+    b"NULL",
+    b"\x00",
+    b"'\"\\",
+    b" ",
+    b"\xe9",
+    b"\xff\xfe",
+    b"x" * 250,
+    b"y" * 251,
+    b"z" * 255,
+    b"w" * 256,
 )
 _JSONS: Final = (b"{}", b'{"a": [1, null, "\xc3\xa9"]}', b"null", b'"x"', b"[]", b"12.5")
 _POINT: Final = bytes(4) + b"\x01\x01\0\0\0" + struct.pack("<dd", 1.0, -2.0)
 
 
-def column(draw: Draw) -> tuple[bytes, Kind]:
-    """Draw a column and return its definition payload and its `Kind`."""
+def column(draw: Draw) -> tuple[bytes, ColumnTraits]:
+    """Draw a column and return its definition payload and its `ColumnTraits`."""
     kind = draw.choice(TYPES) if not draw.chance(0.01) else draw.choice(_ODD_TYPES)
     flags = draw.choice(_FLAGS) if not draw.chance(0.1) else draw.integer(0, 0xFFFF) & ~SET
     charset = draw.choice(_CHARSETS)
@@ -102,11 +123,11 @@ def column(draw: Draw) -> tuple[bytes, Kind]:
         charset = BINARY
     elif kind in (253, 254) and charset != BINARY and draw.chance(0.15):
         flags |= SET
-    found = Kind(kind, flags, charset == BINARY)
+    found = ColumnTraits(kind, flags, charset == BINARY)
     return definition(draw.choice(_NAMES), found, charset, draw), found
 
 
-def definition(name: bytes, kind: Kind, charset: int, draw: Draw) -> bytes:
+def definition(name: bytes, kind: ColumnTraits, charset: int, draw: Draw) -> bytes:
     """Return the payload of a column definition packet."""
     table = draw.choice((b"t", b"", b"table"))
     decimals = draw.choice((0, 2, 6, 31, 39))
@@ -122,7 +143,7 @@ def _integer(draw: Draw, kind: int, flags: int) -> int:
     return draw.choice((low, high, 0, 1, high // 2, high - 1, draw.integer(0, 127)))
 
 
-def text_cell(draw: Draw, of: Kind) -> bytes:
+def text_cell(draw: Draw, of: ColumnTraits) -> bytes:
     """Draw a text protocol value: a length-encoded string or NULL."""
     kind = of.type
     if draw.chance(0.12):
@@ -145,7 +166,7 @@ def text_cell(draw: Draw, of: Kind) -> bytes:
     return _string(draw, of)
 
 
-def _string(draw: Draw, of: Kind) -> bytes:
+def _string(draw: Draw, of: ColumnTraits) -> bytes:
     """Draw a length-encoded string, which both protocols encode alike."""
     kind = of.type
     if kind in (0, 246):
@@ -164,26 +185,30 @@ def _string(draw: Draw, of: Kind) -> bytes:
 
 
 _MOMENTS: Final = (
-    *(
-        b"",
-        b"\xe8\x07\x02\x1d",
-        b"\0\0\0\0",
-        b"\xe8\x07\0\0",
-        b"\x0f\x27\x0c\x1f",
-        b"\x01\0\x01\x01",
-    ),
-    *(b"\xe8\x07\x02\x1d\x17\x3b\x3b", b"\xe8\x07\x02\x1d\x17\x3b\x3b\x3f\x42\x0f\0"),
-    *(b"\xe8\x07\x01\x01\0\0\0\x01\0\0\0", b"\0\0\0\0\0\0\0", b"\xe7\x07\x02\x1f\x01\x02\x03"),
+    b"",
+    b"\xe8\x07\x02\x1d",
+    b"\0\0\0\0",
+    b"\xe8\x07\0\0",
+    b"\x0f\x27\x0c\x1f",
+    b"\x01\0\x01\x01",
+    b"\xe8\x07\x02\x1d\x17\x3b\x3b",
+    b"\xe8\x07\x02\x1d\x17\x3b\x3b\x3f\x42\x0f\0",
+    b"\xe8\x07\x01\x01\0\0\0\x01\0\0\0",
+    b"\0\0\0\0\0\0\0",
+    b"\xe7\x07\x02\x1f\x01\x02\x03",
 )
 _SPANS: Final = (
     b"",
-    *(b"\0" + bytes(4) + b"\x01\x02\x03", b"\x01" + bytes(4) + b"\0\0\x01"),
-    *(b"\x01\x22\0\0\0\x16\x3b\x3b", b"\0\x22\0\0\0\x16\x3b\x3b\x3f\x42\x0f\0"),
-    *(b"\x01" + bytes(4) + b"\x01\x1e\x0f\x20\xa1\x07\0", b"\x01\x01\0\0\0\0\0\0\x01\0\0\0"),
+    b"\0" + bytes(4) + b"\x01\x02\x03",
+    b"\x01" + bytes(4) + b"\0\0\x01",
+    b"\x01\x22\0\0\0\x16\x3b\x3b",
+    b"\0\x22\0\0\0\x16\x3b\x3b\x3f\x42\x0f\0",
+    b"\x01" + bytes(4) + b"\x01\x1e\x0f\x20\xa1\x07\0",
+    b"\x01\x01\0\0\0\0\0\0\x01\0\0\0",
 )
 
 
-def binary_cell(draw: Draw, of: Kind) -> bytes:
+def binary_cell(draw: Draw, of: ColumnTraits) -> bytes:
     """Draw a binary protocol value.
 
     It is never NULL, because a bitmap at the start of the row marks those.

@@ -40,7 +40,7 @@ _FILLER: Final = bytes(range(ord("a"), ord("z")))
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Growth:
+class Padding:
     """Padding by a length-encoded string of `value` bytes, or up to a payload size of `total`
     bytes.
     """
@@ -50,13 +50,13 @@ class Growth:
 
 
 GROWTH: Final = (
-    Growth(),
-    *(Growth(value=size) for size in (0, 1, 250, 251, 252, 253, 254, 255, 256)),
-    *(Growth(value=size) for size in (4095, 8192, 65534, 65535, 65536, 65537)),
-    *(Growth(total=size) for size in (7, 8, 9, 250, 251, 255, 256, 65535, 65536)),
-    *(Growth(value=size) for size in (MAX_PAYLOAD - 1, MAX_PAYLOAD, MAX_PAYLOAD + 1)),
-    *(Growth(total=size) for size in (MAX_PAYLOAD - 1, MAX_PAYLOAD, MAX_PAYLOAD + 1)),
-    Growth(total=2 * MAX_PAYLOAD),
+    Padding(),
+    *(Padding(value=size) for size in (0, 1, 250, 251, 252, 253, 254, 255, 256)),
+    *(Padding(value=size) for size in (4095, 8192, 65534, 65535, 65536, 65537)),
+    *(Padding(total=size) for size in (7, 8, 9, 250, 251, 255, 256, 65535, 65536)),
+    *(Padding(value=size) for size in (MAX_PAYLOAD - 1, MAX_PAYLOAD, MAX_PAYLOAD + 1)),
+    *(Padding(total=size) for size in (MAX_PAYLOAD - 1, MAX_PAYLOAD, MAX_PAYLOAD + 1)),
+    Padding(total=2 * MAX_PAYLOAD),
 )
 """The padding for each value of a packet's fourth byte. Larger values add no padding."""
 LARGE: Final = len(GROWTH) - 7
@@ -120,7 +120,7 @@ class Options:
 
 
 @dataclasses.dataclass(slots=True, unsafe_hash=True)  # frozen instances are slow to create
-class Packet:
+class InputPacket:
     """One packet of the input."""
 
     payload: bytes
@@ -134,7 +134,7 @@ class Dialog:
     """A decoded input: the client's options and the server's packets."""
 
     options: Options
-    packets: tuple[Packet, ...]
+    packets: tuple[InputPacket, ...]
     stream: bytes = b""
     """All bytes that the peer sends, for subjects that do not work with packets."""
     scanned: dict[int, Any] = dataclasses.field(
@@ -171,7 +171,7 @@ def _options(data: bytes, prepares: bool) -> Options:
     return dataclasses.replace(options, charset=CHARSETS[0])
 
 
-def _packets(data: bytes) -> list[Packet]:
+def _packets(data: bytes) -> list[InputPacket]:
     """Return the packets that follow the option bytes of an input."""
     found = []
     at, end = OPTIONS_BYTES, len(data)
@@ -181,15 +181,15 @@ def _packets(data: bytes) -> list[Packet]:
         start, length = at + HEADER_BYTES, header & MAX_PAYLOAD
         at = start + length
         payload = data[start:at]
-        found.append(Packet(payload, header >> 24, length if at > end and length else -1))
+        found.append(InputPacket(payload, header >> 24, length if at > end and length else -1))
     return found
 
 
-def _is_large(packet: Packet) -> bool:
+def _is_large(packet: InputPacket) -> bool:
     return packet.fourth in _LARGE
 
 
-def _has_large(packets: Iterable[Packet]) -> bool:
+def _has_large(packets: Iterable[InputPacket]) -> bool:
     # This runs twice for each input, and `any` with a generator takes twice as long as a loop.
     for packet in packets:  # noqa: SIM110 - the loop is quicker than `any`
         if packet.fourth in _LARGE:
@@ -215,7 +215,7 @@ def enlarged(data: bytes) -> bytes:
     return data
 
 
-def _one_large(packets: list[Packet], allowed: bool) -> None:
+def _one_large(packets: list[InputPacket], allowed: bool) -> None:
     """Remove the padding from all large packets. The first one keeps it if `allowed` is true."""
     for index, packet in enumerate(packets):
         if _is_large(packet):
@@ -236,7 +236,7 @@ def write(options: bytes, packets: list[tuple[bytes, int]]) -> bytes:
     return b"".join(parts)
 
 
-def grown(packet: Packet) -> bytes:
+def grown(packet: InputPacket) -> bytes:
     """Return the packet's payload with its padding applied."""
     if not 0 < packet.fourth < len(GROWTH):
         return packet.payload
@@ -250,7 +250,7 @@ def note_dialog(dialog: Dialog) -> None:
     note("sent", lambda: [it.payload if numbered else grown(it) for it in dialog.packets])
 
 
-def _grown(packet: Packet) -> bytes:
+def _grown(packet: InputPacket) -> bytes:
     growth = GROWTH[packet.fourth]
     if growth.value >= 0:
         return packet.payload + _filling(growth.value)

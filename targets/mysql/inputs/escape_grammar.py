@@ -1,4 +1,4 @@
-"""Generates and mutates inputs of the check `escape`, whose format `cases.py` describes."""
+"""Generates and mutates inputs of the check `escape`, whose format `escape_input.py` describes."""
 
 from __future__ import annotations
 
@@ -6,32 +6,44 @@ import random
 import struct
 from typing import Final
 
-from fuzzfarm.targets.mysql.literals.cases import FIXED, OPENING, SIZED, tokens
+from fuzzfarm.targets.mysql.inputs.escape_input import FIXED, OPENING, SIZED, tokens
 from fuzzfarm.targets.toolkit import drawing, vocabulary
 from fuzzfarm.targets.toolkit.drawing import Draw
 from fuzzfarm.targets.toolkit.grammar import Grammar
 
 TEXTS: Final = (
-    *(b"", b"a", b"'", b'"', b"\\", b"`", b"%", b"_", b"\0", b"\n", b"\r", b"\x1a", b"\t", b";"),
-    *(b"''", b"\\'", b"' OR 1=1 -- ", b"\\\\'", b"%s", b"%(a)s", b"%%", b"%d", b"?", b"{}", b":a"),
-    *(b"/*", b"*/", b"--", b"#", b")", b"(", b",", b"), (", b"\\%", b"\\_", b"100%", b"NULL"),
-    *(b"\xbf", b"\xbf'", b"\xbf\\", b"\x95\\", b"\x81'", b"\xa1\\'", b"\xe5", b"\xff", b"\\0"),
-    *("¥'", "¥", "₩'", "縗", "表'", "ソ'", "功\\", "é", "€", "𝄞", "\u2019", "ʼ", "\uff07", "‾"),
-    *(b"\xed\xa0\x80", b"p", b"db.p", b"p`q", b"p(1)", b"it's", b"x y"),
-    *(b"a" * 100, b"'" * 60, b"VALUES (", b"values", b"ON DUPLICATE KEY UPDATE", b"e", b"0x41"),
-)
+    b"", b"a", b"'", b'"', b"\\", b"`", b"%", b"_", b"\0", b"\n", b"\r", b"\x1a", b"\t", b";",
+    b"''", b"\\'", b"' OR 1=1 -- ", b"\\\\'", b"%s", b"%(a)s", b"%%", b"%d", b"?", b"{}", b":a",
+    b"/*", b"*/", b"--", b"#", b")", b"(", b",", b"), (", b"\\%", b"\\_", b"100%", b"NULL",
+    b"\xbf", b"\xbf'", b"\xbf\\", b"\x95\\", b"\x81'", b"\xa1\\'", b"\xe5", b"\xff", b"\\0",
+    "¥'", "¥", "₩'", "縗", "表'", "ソ'", "功\\", "é", "€", "𝄞", "\u2019", "ʼ", "\uff07", "‾",
+    b"\xed\xa0\x80", b"p", b"db.p", b"p`q", b"p(1)", b"it's", b"x y",
+    b"a" * 100, b"'" * 60, b"VALUES (", b"values", b"ON DUPLICATE KEY UPDATE", b"e", b"0x41",
+)  # fmt: skip
 ENCODED: Final = tuple(text.encode() if isinstance(text, str) else text for text in TEXTS)
 WHOLES: Final = (
-    *(0, 1, -1, 127, 128, 255, 256, 2**31 - 1, 2**31, -(2**31), 2**32, 2**53 + 1, 2**63 - 1),
-    *(2**63, -(2**63), -(2**63) - 1, 2**64 - 1, 2**64, 10**30, -(10**40)),
-)
+    0, 1, -1, 127, 128, 255, 256, 2**31 - 1, 2**31, -(2**31), 2**32, 2**53 + 1, 2**63 - 1,
+    2**63, -(2**63), -(2**63) - 1, 2**64 - 1, 2**64, 10**30, -(10**40),
+)  # fmt: skip
 REALS: Final = (
-    *(0.0, -0.0, 1.0, -1.5, 0.1, 1e16, 1e22, 1e-7, 5e-324, 1.7976931348623157e308, 1e100),
-    *(float("inf"), float("-inf"), float("nan"), 123456789.123456789, -2.5e-10),
-)
+    0.0, -0.0, 1.0, -1.5, 0.1, 1e16, 1e22, 1e-7, 5e-324, 1.7976931348623157e308, 1e100,
+    float("inf"), float("-inf"), float("nan"), 123456789.123456789, -2.5e-10,
+)  # fmt: skip
 DECIMALS: Final = (
-    *(b"0", b"-0", b"1.5", b"1E+5", b"1E-10", b"-12.340", b"NaN", b"sNaN", b"Infinity"),
-    *(b"-Infinity", b"12345678901234567890.123456789", b"1E+300", b".5", b"1e-400"),
+    b"0",
+    b"-0",
+    b"1.5",
+    b"1E+5",
+    b"1E-10",
+    b"-12.340",
+    b"NaN",
+    b"sNaN",
+    b"Infinity",
+    b"-Infinity",
+    b"12345678901234567890.123456789",
+    b"1E+300",
+    b".5",
+    b"1e-400",
 )
 SCALARS: Final = b"sssssyyyYSBOiiIffFdntuDTZME"
 RAW: Final = 0.08

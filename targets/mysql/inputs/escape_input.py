@@ -31,8 +31,18 @@ import time
 from typing import Final
 
 CHARSETS: Final = (
-    *("utf8mb4", "gbk", "sjis", "big5", "latin1", "cp932", "gb18030", "euckr"),
-    *("ujis", "gb2312", "ascii", "utf8"),
+    "utf8mb4",
+    "gbk",
+    "sjis",
+    "big5",
+    "latin1",
+    "cp932",
+    "gb18030",
+    "euckr",
+    "ujis",
+    "gb2312",
+    "ascii",
+    "utf8",
 )
 SIZED: Final = b"sSyYBOiId"
 FIXED: Final = {ord("f"): 8, ord("F"): 8, ord("D"): 3, ord("T"): 7, ord("Z"): 7} | {
@@ -45,7 +55,7 @@ MAX_VALUES: Final = 24
 MAX_ROWS: Final = 8
 
 
-class Call(enum.Enum):
+class ClientMethod(enum.Enum):
     """The client method through which the parameters are passed."""
 
     EXECUTE = 0
@@ -107,19 +117,19 @@ class Thing:
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Case:
+class EscapeInput:
     """A decoded input: the connection settings, the call and the rows of parameters."""
 
     charset: str
     backslash_escapes: bool
     named: bool
     short: bool
-    call: Call
+    call: ClientMethod
     wording: int
     rows: tuple[tuple[object, ...], ...]
 
 
-def read(data: bytes) -> Case:
+def read(data: bytes) -> EscapeInput:
     """Decode any input into a case with at least one value."""
     first, second = (data + b"\0\0")[:2]
     reader = _Reader(data, 2)
@@ -128,12 +138,12 @@ def read(data: bytes) -> Case:
         row = reader.values(b"/")
         if row:
             rows.append(tuple(row))
-    return Case(
+    return EscapeInput(
         charset=CHARSETS[(first & 15) % len(CHARSETS)],
         backslash_escapes=not first & 0x10,
         named=bool(first & 0x20),
         short=bool(first & 0x40),
-        call=Call(second & 3),
+        call=ClientMethod(second & 3),
         wording=second >> 2,
         rows=tuple(rows) or ((None,),),
     )

@@ -11,6 +11,7 @@ import struct
 from collections.abc import Callable
 from typing import Final
 
+from fuzzfarm.targets.mysql.checks.servers.replaying import FAST, greeting
 from fuzzfarm.targets.mysql.inputs import cells
 from fuzzfarm.targets.mysql.inputs.dialog import (
     GROWTH,
@@ -22,7 +23,6 @@ from fuzzfarm.targets.mysql.inputs.dialog import (
     write,
 )
 from fuzzfarm.targets.mysql.reference.packets import write_integer, write_string
-from fuzzfarm.targets.mysql.server import FAST, greeting
 from fuzzfarm.targets.toolkit import drawing, vocabulary
 from fuzzfarm.targets.toolkit.drawing import Draw
 from fuzzfarm.targets.toolkit.grammar import Grammar
@@ -162,7 +162,7 @@ def _table(draw: Draw, status: int, *, binary: bool, left: bool) -> list[Record]
     return records
 
 
-def _row(draw: Draw, kinds: list[cells.Kind], *, binary: bool) -> bytes:
+def _row(draw: Draw, kinds: list[cells.ColumnTraits], *, binary: bool) -> bytes:
     if not binary:
         return b"".join(cells.text_cell(draw, kind) for kind in kinds)
     nulls = 0
@@ -175,7 +175,7 @@ def _row(draw: Draw, kinds: list[cells.Kind], *, binary: bool) -> bytes:
     return b"\0" + nulls.to_bytes((len(kinds) + 9) // 8, "little") + b"".join(parts)
 
 
-def _grown(draw: Draw, kinds: list[cells.Kind], row: bytes, *, binary: bool) -> Record:
+def _grown(draw: Draw, kinds: list[cells.ColumnTraits], row: bytes, *, binary: bool) -> Record:
     """Return a text protocol row whose last value is padding of a random size, or the unchanged row
     if that is impossible.
     """
@@ -335,8 +335,19 @@ def _insert_bytes(options: bytes, records: list[Record], draw: Draw) -> bytes:
 
 
 _CHANGES: Final[tuple[Callable[[bytes, list[Record], Draw], bytes], ...]] = (
-    *(_change_options, _change_options, _insert_reply, _remove, _repeat, _swap, _replace_packet),
-    *(_grow, _change_byte, _change_byte, _change_byte, _cut, _insert_bytes),
+    _change_options,
+    _change_options,
+    _insert_reply,
+    _remove,
+    _repeat,
+    _swap,
+    _replace_packet,
+    _grow,
+    _change_byte,
+    _change_byte,
+    _change_byte,
+    _cut,
+    _insert_bytes,
 )
 
 

@@ -6,7 +6,7 @@ import dataclasses
 from collections.abc import Sequence
 from typing import Final
 
-from fuzzfarm.targets.mysql.literals.cases import Call, Case
+from fuzzfarm.targets.mysql.inputs.escape_input import ClientMethod, EscapeInput
 
 NAMES: Final = ("a", "b", "A", "a_1", "x.y", "a b", "n", "s", "1", "k")
 
@@ -58,8 +58,11 @@ INSERTS: Final = (
     Wording("REPLACE INTO t VALUES ", " , ", "", "( ", " )", folds=True),
     Wording("INSERT INTO t (a) VALUES ", ", ", "", "(NOW(), ", ", 'a)%%')", folds=True),
     Wording(
-        *("INSERT INTO t VALUES ", ", ", "\nON DUPLICATE KEY UPDATE a=VALUES(a), b='x%%'"),
-        *("(", ")"),
+        "INSERT INTO t VALUES ",
+        ", ",
+        "\nON DUPLICATE KEY UPDATE a=VALUES(a), b='x%%'",
+        "(",
+        ")",
         folds=True,
     ),
     Wording("INSERT INTO t SELECT ", ", ", " FROM u WHERE v IN (1)"),
@@ -76,9 +79,9 @@ def of_query(number: int) -> Wording:
     return QUERIES[number % len(QUERIES)]
 
 
-def of_many(case: Case) -> Wording:
+def of_many(case: EscapeInput) -> Wording:
     """Return the template for a case that calls `executemany`."""
-    known = INSERTS if case.call is Call.ROWS else QUERIES
+    known = INSERTS if case.call is ClientMethod.ROWS else QUERIES
     return known[case.wording % len(known)]
 
 

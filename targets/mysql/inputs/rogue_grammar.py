@@ -1,11 +1,11 @@
-"""Generates and mutates inputs of the check `rogue`, whose format `script.py` describes."""
+"""Generates and mutates inputs of the check `rogue`, whose format `hostile.py` describes."""
 
 from __future__ import annotations
 
 import random
 from typing import Final
 
-from fuzzfarm.targets.mysql.memory.script import STEPS, tokens
+from fuzzfarm.targets.mysql.checks.servers.hostile import STEPS, tokens
 from fuzzfarm.targets.toolkit import drawing
 from fuzzfarm.targets.toolkit.drawing import Draw
 from fuzzfarm.targets.toolkit.grammar import Grammar

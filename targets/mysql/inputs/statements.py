@@ -11,15 +11,15 @@ from fuzzfarm.targets.toolkit.drawing import Draw
 from fuzzfarm.targets.toolkit.grammar import Grammar
 
 _FIRST: Final = (
-    *("SELECT", "SHOW", "EXPLAIN", "DESCRIBE", "DESC", "BEGIN", "START", "COMMIT", "ROLLBACK"),
-    *("INSERT", "UPDATE", "DELETE", "REPLACE", "SET", "CALL", "WITH", "(SELECT", "USE", "BEGIN;"),
-    *("SELECTED", "DO", "", "DROP", "CREATE", "/*c*/ SELECT", "-- c\nSELECT", "EXPLAIN;"),
-)
+    "SELECT", "SHOW", "EXPLAIN", "DESCRIBE", "DESC", "BEGIN", "START", "COMMIT", "ROLLBACK",
+    "INSERT", "UPDATE", "DELETE", "REPLACE", "SET", "CALL", "WITH", "(SELECT", "USE", "BEGIN;",
+    "SELECTED", "DO", "", "DROP", "CREATE", "/*c*/ SELECT", "-- c\nSELECT", "EXPLAIN;",
+)  # fmt: skip
 _MORE: Final = (
-    *("1", "* FROM t", "a, b FROM t WHERE a = 'x'", "FOR UPDATE", "FOR SHARE", "'FOR UPDATE'"),
-    *("LOCK IN SHARE MODE", "INTO t VALUES (1)", "t SET a = 1", "FROM t", "TRANSACTION", "WORK"),
-    *("TO SAVEPOINT s", "AND CHAIN", "; DELETE FROM t", "FOR  UPDATE", "UNION SELECT 2", "TABLES"),
-)
+    "1", "* FROM t", "a, b FROM t WHERE a = 'x'", "FOR UPDATE", "FOR SHARE", "'FOR UPDATE'",
+    "LOCK IN SHARE MODE", "INTO t VALUES (1)", "t SET a = 1", "FROM t", "TRANSACTION", "WORK",
+    "TO SAVEPOINT s", "AND CHAIN", "; DELETE FROM t", "FOR  UPDATE", "UNION SELECT 2", "TABLES",
+)  # fmt: skip
 _BLANKS: Final = (" ", " ", "\t", "\n", "\r\n", "  ", "\x0b", "\x0c", "\xa0", "\u2003", "\x1c", "")
 _VALID: Final = (
     "SELECT 1",

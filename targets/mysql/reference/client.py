@@ -5,15 +5,15 @@ from __future__ import annotations
 from collections.abc import Generator, Sequence
 from typing import Final, TypeVar
 
-from fuzzfarm.targets.mysql.checks import meaning, scan
+from fuzzfarm.targets.mysql.checks import expected_values, scan
 from fuzzfarm.targets.mysql.checks.answers import Answer
+from fuzzfarm.targets.mysql.checks.servers.replaying import ReplayingServer
+from fuzzfarm.targets.mysql.inputs.credentials import PASSWORD, user
 from fuzzfarm.targets.mysql.inputs.dialog import Dialog, Options
 from fuzzfarm.targets.mysql.inputs.parameters import SETS
-from fuzzfarm.targets.mysql.interface import Outcome
+from fuzzfarm.targets.mysql.interface import ConnectionOutcome
 from fuzzfarm.targets.mysql.reference import handshake, packets, results, statements
 from fuzzfarm.targets.mysql.reference.packets import ProtocolError
-from fuzzfarm.targets.mysql.server import Server
-from fuzzfarm.targets.mysql.user import PASSWORD, user
 
 T = TypeVar("T")
 PING: Final = b"\x0e"
@@ -23,13 +23,13 @@ MAX_PACKET: Final = 1 << 24
 """The size in bytes of the longest command, as the client announces it at login."""
 UTF8MB4: Final = 45
 """The ID of the client's character set."""
-RULES: Final = meaning.Rules()
+RULES: Final = expected_values.Rules()
 
 
 class _Connection:
     """A connection that reads and writes whole packets."""
 
-    def __init__(self, server: Server) -> None:
+    def __init__(self, server: ReplayingServer) -> None:
         self.server = server
         self._reader = packets.PacketReader()
         self._waiting: list[packets.Packet] = []
@@ -62,9 +62,9 @@ class _Connection:
                 return result
 
 
-def converse(dialog: Dialog, sizes: Sequence[int] = ()) -> Outcome:
+def converse(dialog: Dialog, sizes: Sequence[int] = ()) -> ConnectionOutcome:
     """Play a dialog on a new connection, as `Implementation.converse` describes."""
-    server = Server(dialog, sizes)
+    server = ReplayingServer(dialog, sizes)
     connection = _Connection(server)
     events: list[object] = []
     error = None
@@ -74,7 +74,7 @@ def converse(dialog: Dialog, sizes: Sequence[int] = ()) -> Outcome:
         _play(connection, dialog.options, events)
     except (ProtocolError, results.ServerError) as refused:
         error = type(refused).__name__
-    return Outcome(tuple(events), error, bytes(server.sent))
+    return ConnectionOutcome(tuple(events), error, bytes(server.sent))
 
 
 def _connect(connection: _Connection, options: Options) -> None:
@@ -165,7 +165,7 @@ def _answer(result: results.ResultSet, options: Options) -> Answer:
     )
     rows = result.rows[:1] if options.command == "early" else result.rows
     table = scan.Table(columns, rows, result.binary, result.warnings)
-    answer = meaning.expected(table, options, RULES)
+    answer = expected_values.expected(table, options, RULES)
     if answer is None:
         raise ProtocolError("no answer")
     return answer

@@ -32,7 +32,7 @@ _SPECIAL: Final = {
 }
 
 
-class Writer:
+class LiteralWriter:
     """A writer of SQL literals for one connection's character set and SQL mode."""
 
     __slots__ = ("_backslashes", "_dicts", "_negatives", "_raw", "_wide", "codec")

@@ -8,6 +8,7 @@ import dataclasses
 import struct
 from typing import Final
 
+from fuzzfarm.targets.mysql.inputs.credentials import hashed, masked
 from fuzzfarm.targets.mysql.reference.packets import (
     ProtocolError,
     read_integer,
@@ -15,7 +16,6 @@ from fuzzfarm.targets.mysql.reference.packets import (
     write_integer,
     write_string,
 )
-from fuzzfarm.targets.mysql.user import hashed, masked
 from fuzzfarm.targets.toolkit import faults
 
 CONNECT_WITH_DB: Final = 0x8

@@ -30,7 +30,7 @@ class ServerError(Exception):
 
 
 @dataclasses.dataclass(slots=True, unsafe_hash=True)  # frozen instances are slow to create
-class Field:
+class ColumnDefinition:
     """A column definition."""
 
     name: bytes
@@ -45,7 +45,7 @@ class Field:
 class ResultSet:
     """One result. If `fields` is empty, it is an OK packet and has counts instead of rows."""
 
-    fields: tuple[Field, ...]
+    fields: tuple[ColumnDefinition, ...]
     rows: tuple[Row, ...]
     affected: int
     insert_id: int
@@ -150,7 +150,7 @@ def _is_end(payload: bytes) -> bool:
     return payload[:1] == b"\xfe" and (len(payload) < 9 or faults.on("end-of-rows"))
 
 
-def _read_fields(count: int) -> Generator[None, bytes, tuple[Field, ...]]:
+def _read_fields(count: int) -> Generator[None, bytes, tuple[ColumnDefinition, ...]]:
     fields = []
     for _ in range(count):
         payload = yield
@@ -163,7 +163,7 @@ def _read_fields(count: int) -> Generator[None, bytes, tuple[Field, ...]]:
     return tuple(fields)
 
 
-def _field(payload: bytes) -> Field:
+def _field(payload: bytes) -> ColumnDefinition:
     at = 0
     names = []
     for _ in range(6):
@@ -172,10 +172,10 @@ def _field(payload: bytes) -> Field:
     if len(payload) < at + 13:
         raise ProtocolError("a column is cut short")
     charset, length, kind, flags, decimals = struct.unpack_from("<HIBHB", payload, at + 1)
-    return Field(names[4], kind, flags, charset, decimals, length)
+    return ColumnDefinition(names[4], kind, flags, charset, decimals, length)
 
 
-def _text_row(payload: bytes, fields: tuple[Field, ...]) -> Row:
+def _text_row(payload: bytes, fields: tuple[ColumnDefinition, ...]) -> Row:
     row: list[Cell] = []
     at = 0
     for _ in fields:
@@ -188,7 +188,7 @@ def _text_row(payload: bytes, fields: tuple[Field, ...]) -> Row:
     return tuple(row)
 
 
-def _binary_row(payload: bytes, fields: tuple[Field, ...]) -> Row:
+def _binary_row(payload: bytes, fields: tuple[ColumnDefinition, ...]) -> Row:
     bits = (len(fields) + 9) // 8
     if len(payload) < 1 + bits:
         raise ProtocolError("a row is shorter than its NULL bits")
@@ -205,7 +205,7 @@ def _binary_row(payload: bytes, fields: tuple[Field, ...]) -> Row:
     return tuple(row)
 
 
-def _binary_cell(payload: bytes, at: int, field: Field) -> tuple[bytes, int]:
+def _binary_cell(payload: bytes, at: int, field: ColumnDefinition) -> tuple[bytes, int]:
     width: Any = _WIDTHS.get(field.type)
     if width is None and field.type in _TEMPORAL:
         width = payload[at] if at < len(payload) else -1

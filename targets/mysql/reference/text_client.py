@@ -13,9 +13,9 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.targets.mysql.literals.reference import Writer
-from fuzzfarm.targets.mysql.memory import polite
-from fuzzfarm.targets.mysql.memory.peer import Refused, Session, Settings
+from fuzzfarm.targets.mysql.checks.client_session import ConnectOptions, Refused, Session
+from fuzzfarm.targets.mysql.checks.servers import well_behaved
+from fuzzfarm.targets.mysql.reference.escaping import LiteralWriter
 from fuzzfarm.targets.toolkit import faults
 from fuzzfarm.targets.toolkit.world.memory_network import Peer
 
@@ -29,7 +29,7 @@ MORE_RESULTS: Final = 8
 MAX_COLUMNS: Final = 4096
 
 
-def connect(peer: Peer, settings: Settings) -> Session:
+def connect(peer: Peer, settings: ConnectOptions) -> Session:
     """Connect the reference client to `peer`."""
     return _Client(peer, settings)
 
@@ -37,19 +37,19 @@ def connect(peer: Peer, settings: Settings) -> Session:
 class _Client:
     """A connection that sends statements and reads their replies."""
 
-    def __init__(self, peer: Peer, settings: Settings) -> None:
+    def __init__(self, peer: Peer, settings: ConnectOptions) -> None:
         self._peer = peer
         self._settings = settings
         self._longest = settings.statement_bytes or 1 << 20
-        self._packets = polite.Packets()
+        self._packets = well_behaved.Packets()
         self._ready: list[tuple[int, bytes]] = []
         self._expected = 0
         self._broken = False
         self._stale = faults.on("rogue-stale-answer")
         greeting = self._read()
         status, salt = _greeted(greeting)
-        self._writer = Writer(
-            settings.charset, backslash_escapes=not status & polite.NO_BACKSLASH_ESCAPES
+        self._writer = LiteralWriter(
+            settings.charset, backslash_escapes=not status & well_behaved.NO_BACKSLASH_ESCAPES
         )
         self._send(_response(scramble(settings.password, salt)))
         self._authenticate()
@@ -114,7 +114,7 @@ class _Client:
 
     def close(self) -> None:
         if not self._broken:
-            self._peer.received(polite.packet(0, b"\x01"))
+            self._peer.received(well_behaved.packet(0, b"\x01"))
             self._broken = True
 
     def _filled(self, query: str, parameters: object) -> bytes:
@@ -209,7 +209,7 @@ class _Client:
         self._send(b"")
 
     def _send(self, payload: bytes) -> None:
-        self._peer.received(polite.packet(self._expected, payload))
+        self._peer.received(well_behaved.packet(self._expected, payload))
         self._expected = self._expected + 1 & 0xFF
 
     def _read(self) -> bytes:
@@ -243,7 +243,7 @@ def scramble(password: str, salt: bytes) -> bytes:
 
 
 def _response(proof: bytes) -> bytes:
-    flags = sum(polite.CAPABILITIES) & ~polite.CONNECT_WITH_DB
+    flags = sum(well_behaved.CAPABILITIES) & ~well_behaved.CONNECT_WITH_DB
     head = flags.to_bytes(4, "little") + (1 << 24).to_bytes(4, "little") + b"\x2d" + bytes(23)
     return head + b"root\0" + bytes([len(proof)]) + proof + NATIVE + b"\0"
 

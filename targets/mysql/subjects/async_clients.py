@@ -8,22 +8,22 @@ import functools
 from collections.abc import Callable, Sequence
 from typing import Any
 
-from fuzzfarm.targets.mysql.checks import meaning
+from fuzzfarm.targets.mysql.checks import expected_values
 from fuzzfarm.targets.mysql.checks.answers import Answer
-from fuzzfarm.targets.mysql.checks.expected import expect
+from fuzzfarm.targets.mysql.checks.expected_answers import expect
+from fuzzfarm.targets.mysql.checks.servers.replaying import ReplayingServer
+from fuzzfarm.targets.mysql.inputs.credentials import PASSWORD, user
 from fuzzfarm.targets.mysql.inputs.dialog import Dialog, Options
 from fuzzfarm.targets.mysql.inputs.parameters import SETS
-from fuzzfarm.targets.mysql.interface import Implementation, Outcome
-from fuzzfarm.targets.mysql.memory import sessions
-from fuzzfarm.targets.mysql.server import Server
+from fuzzfarm.targets.mysql.interface import ConnectionOutcome, Implementation
+from fuzzfarm.targets.mysql.subjects import sessions
 from fuzzfarm.targets.mysql.subjects.binlog.gtids import Gtids
 from fuzzfarm.targets.mysql.subjects.clients import PACKET_BYTES, Results, known, quiet
-from fuzzfarm.targets.mysql.user import PASSWORD, user
 from fuzzfarm.targets.toolkit.world.memory_loop import MemoryLoop
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Library:
+class AsyncLibrary:
     """The parts of the API in which the closely related libraries aiomysql and asyncmy differ."""
 
     name: str
@@ -34,7 +34,7 @@ class Library:
     kinds: dict[str, Any]
     """The cursor class for each command."""
     prepares: bool = False
-    rules: meaning.Rules = dataclasses.field(default_factory=meaning.pymysql_rules)
+    rules: expected_values.Rules = dataclasses.field(default_factory=expected_values.pymysql_rules)
     gtids: Gtids | None = None
     drop: Callable[[Any], None] = lambda connection: connection.close()
 
@@ -50,7 +50,7 @@ def aiomysql() -> Implementation:
         "early": cursors.SSCursor,
         "dictionary": cursors.DictCursor,
     }
-    library = Library(
+    library = AsyncLibrary(
         "aiomysql",
         connection.Connection,
         lambda found: found._connect(),
@@ -73,24 +73,26 @@ def asyncmy() -> Implementation:
         "early": cursors.SSCursor,
         "dictionary": cursors.DictCursor,
     }
-    library = Library(
+    library = AsyncLibrary(
         "asyncmy",
         connection.Connection,
         lambda found: found.connect(),
         errors.MySQLError,
         kinds,
         prepares=hasattr(connection.Connection, "prepare"),
-        rules=meaning.asyncmy_rules(),
+        rules=expected_values.asyncmy_rules(),
         gtids=Gtids(
-            *(gtid.Gtid, lambda each: gtid.GtidSet(set(each))),
-            *(gtid.Gtid.decode, gtid.GtidSet.decode),
+            gtid.Gtid,
+            lambda each: gtid.GtidSet(set(each)),
+            gtid.Gtid.decode,
+            gtid.GtidSet.decode,
         ),
     )
     return _implementation(library, ("asyncmy",))
 
 
-def _implementation(library: Library, modules: tuple[str, ...]) -> Implementation:
-    from fuzzfarm.targets.mysql.subjects import clients
+def _implementation(library: AsyncLibrary, modules: tuple[str, ...]) -> Implementation:
+    from fuzzfarm.targets.mysql.subjects.reference import reference
 
     return Implementation(
         name=library.name,
@@ -103,7 +105,7 @@ def _implementation(library: Library, modules: tuple[str, ...]) -> Implementatio
         modules=modules,
         gtids=library.gtids,
         fragile=library.name == "asyncmy",
-        guide=clients.reference() if library.name == "asyncmy" else None,
+        guide=reference() if library.name == "asyncmy" else None,
     )
 
 
@@ -115,8 +117,8 @@ def _loop() -> MemoryLoop:
     return loop
 
 
-def _converse(library: Library, dialog: Dialog, sizes: Sequence[int]) -> Outcome:
-    server = Server(dialog, sizes)
+def _converse(library: AsyncLibrary, dialog: Dialog, sizes: Sequence[int]) -> ConnectionOutcome:
+    server = ReplayingServer(dialog, sizes)
     results = Results(dialog.options)
     loop = _loop()
     loop.peer = server
@@ -128,7 +130,7 @@ def _converse(library: Library, dialog: Dialog, sizes: Sequence[int]) -> Outcome
         atexit.unregister(loop.close)
         loop.close()
         raise
-    return Outcome(tuple(results.events), error, bytes(server.sent))
+    return ConnectionOutcome(tuple(results.events), error, bytes(server.sent))
 
 
 def _settings(options: Options) -> dict[str, Any]:
@@ -147,7 +149,9 @@ def _settings(options: Options) -> dict[str, Any]:
     return found
 
 
-async def _conversation(library: Library, server: Server, results: Results) -> str | None:
+async def _conversation(
+    library: AsyncLibrary, server: ReplayingServer, results: Results
+) -> str | None:
     """Connect and run the commands.
 
     Return the class name of the documented error that ended the connection, or None.
@@ -227,7 +231,9 @@ async def _fetched(cursor: Any, options: Options) -> Any:
     return ([] if first is None else [first]) + [*some, *await cursor.fetchall()]
 
 
-async def _prepared(connection: Any, server: Server, results: Results, library: Library) -> None:
+async def _prepared(
+    connection: Any, server: ReplayingServer, results: Results, library: AsyncLibrary
+) -> None:
     if not server.replies:
         return
     values = SETS[results.options.parameters % len(SETS)]

@@ -12,7 +12,7 @@ from typing import Any, Final
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject import readers
 from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code, sampling
-from fuzzfarm.targets.mysql.checks.proxy_parts import messages
+from fuzzfarm.targets.mysql.checks.general_rules import messages
 from fuzzfarm.targets.mysql.inputs.commands import AFTER_ID, QUERY
 from fuzzfarm.targets.mysql.interface import Features, Implementation, Parts
 from fuzzfarm.targets.toolkit import remarks

@@ -7,17 +7,17 @@ import inspect
 from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
-from fuzzfarm.targets.mysql.checks import meaning
+from fuzzfarm.targets.mysql.checks import expected_values
 from fuzzfarm.targets.mysql.checks.answers import Answer
-from fuzzfarm.targets.mysql.checks.expected import expect
+from fuzzfarm.targets.mysql.checks.expected_answers import expect
+from fuzzfarm.targets.mysql.checks.servers.replaying import ReplayingServer
+from fuzzfarm.targets.mysql.inputs.credentials import PASSWORD, user
 from fuzzfarm.targets.mysql.inputs.dialog import Dialog, Options
 from fuzzfarm.targets.mysql.inputs.parameters import SETS
-from fuzzfarm.targets.mysql.interface import Implementation, Outcome
-from fuzzfarm.targets.mysql.memory import sessions
-from fuzzfarm.targets.mysql.memory.connector import connection_class
-from fuzzfarm.targets.mysql.server import Server
+from fuzzfarm.targets.mysql.interface import ConnectionOutcome, Implementation
+from fuzzfarm.targets.mysql.subjects import sessions
 from fuzzfarm.targets.mysql.subjects.clients import PACKET_BYTES, Results
-from fuzzfarm.targets.mysql.user import PASSWORD, user
+from fuzzfarm.targets.mysql.subjects.connector_session import connection_class
 
 _CHARSETS: Final = {"utf8mb3": "utf8"}
 
@@ -30,11 +30,11 @@ def mysql_connector() -> Implementation:
     from mysql.connector import errors
     from mysql.connector.constants import FieldType
 
-    rules = meaning.connector_rules(vectors=hasattr(FieldType, "VECTOR"))
+    rules = expected_values.connector_rules(vectors=hasattr(FieldType, "VECTOR"))
 
-    def converse(dialog: Dialog, sizes: Sequence[int]) -> Outcome:
+    def converse(dialog: Dialog, sizes: Sequence[int]) -> ConnectionOutcome:
         options = dialog.options
-        server = Server(dialog, sizes)
+        server = ReplayingServer(dialog, sizes)
         results = Results(options)
         error = None
         connection = connection_class()()
@@ -52,7 +52,7 @@ def mysql_connector() -> Implementation:
             error = "ValueError"
         finally:
             _drop(connection)
-        return Outcome(tuple(results.events), error, bytes(server.sent))
+        return ConnectionOutcome(tuple(results.events), error, bytes(server.sent))
 
     return Implementation(
         name="mysql-connector-python",

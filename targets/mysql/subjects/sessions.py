@@ -8,8 +8,8 @@ import inspect
 from collections.abc import Callable, Coroutine, Iterator, Sequence
 from typing import Any, Final
 
-from fuzzfarm.targets.mysql.memory.connector import connection_class
-from fuzzfarm.targets.mysql.memory.peer import Connect, Refused, Session, Settings
+from fuzzfarm.targets.mysql.checks.client_session import Connect, ConnectOptions, Refused, Session
+from fuzzfarm.targets.mysql.subjects.connector_session import connection_class
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.world.memory_loop import MemoryLoop
 from fuzzfarm.targets.toolkit.world.memory_network import MemorySocket, Peer
@@ -36,7 +36,7 @@ def pymysql() -> Connect:
     from pymysql import err
     from pymysql.connections import Connection
 
-    def connect(peer: Peer, settings: Settings) -> Session:
+    def connect(peer: Peer, settings: ConnectOptions) -> Session:
         options = {
             "user": "root",
             "password": settings.password,
@@ -57,7 +57,9 @@ def pymysql() -> Connect:
 class _Blocking:
     """A session over a blocking PEP 249 connection."""
 
-    def __init__(self, connection: Any, errors: type[BaseException], settings: Settings) -> None:
+    def __init__(
+        self, connection: Any, errors: type[BaseException], settings: ConnectOptions
+    ) -> None:
         self._connection = connection
         self._errors = errors
         self._statement_bytes = settings.statement_bytes
@@ -111,7 +113,7 @@ def mysql_connector() -> Connect:
     """Return the connect function for the pure Python mysql-connector-python."""
     from mysql.connector import errors
 
-    def connect(peer: Peer, settings: Settings) -> Session:
+    def connect(peer: Peer, settings: ConnectOptions) -> Session:
         connection = connection_class()()
         connection.peer = peer
         with documented(errors.Error):
@@ -179,7 +181,7 @@ def _on_loop(
 ) -> Connect:
     loop = MemoryLoop()
 
-    def connect(peer: Peer, settings: Settings) -> Session:
+    def connect(peer: Peer, settings: ConnectOptions) -> Session:
         loop.peer = peer
         options = {
             "user": "root",
@@ -218,7 +220,11 @@ class _Waiting:
     """A session over an asyncio connection, which runs the event loop until each call completes."""
 
     def __init__(
-        self, connection: Any, errors: type[BaseException], settings: Settings, loop: MemoryLoop
+        self,
+        connection: Any,
+        errors: type[BaseException],
+        settings: ConnectOptions,
+        loop: MemoryLoop,
     ) -> None:
         self._connection = connection
         self._errors = errors

@@ -6,7 +6,7 @@ import re
 from collections.abc import Callable
 from typing import Final
 
-from fuzzfarm.targets.mysql.checks.classified import TOO_COMPLEX
+from fuzzfarm.targets.mysql.checks.expected_class import TOO_COMPLEX
 from fuzzfarm.targets.mysql.interface import Implementation
 
 _PLAIN: Final = re.compile(rb"(?i)(?:select|insert|update|delete|replace)[ \t\r\n][^;(\\'\"`#/-]*")

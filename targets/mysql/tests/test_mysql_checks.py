@@ -12,14 +12,15 @@ from typing import Any, Final
 import pytest
 
 from fuzzfarm.targets.mysql import CLIENTS, TARGET
-from fuzzfarm.targets.mysql.checks import meaning, packets, roundtrip, split
+from fuzzfarm.targets.mysql.checks import expected_values, packets, roundtrip, split
 from fuzzfarm.targets.mysql.checks.answers import MALFORMED, Answer
 from fuzzfarm.targets.mysql.checks.scan import Column
+from fuzzfarm.targets.mysql.checks.servers.replaying import greeting
 from fuzzfarm.targets.mysql.inputs import parameters
 from fuzzfarm.targets.mysql.inputs.dialog import Dialog, Options
-from fuzzfarm.targets.mysql.interface import Implementation, Outcome
-from fuzzfarm.targets.mysql.server import greeting
-from fuzzfarm.targets.mysql.subjects import clients, sqlparse_types
+from fuzzfarm.targets.mysql.interface import ConnectionOutcome, Implementation
+from fuzzfarm.targets.mysql.subjects import sqlparse_types
+from fuzzfarm.targets.mysql.subjects.reference import reference
 from fuzzfarm.targets.mysql.tests.dialogs import (
     EOF,
     ERROR,
@@ -91,16 +92,16 @@ def test_every_injected_bug_has_a_test_input() -> None:
 def test_an_input_fails_only_with_its_injected_bug(fault: str) -> None:
     check, data = FOUND_BY[fault]
     assert TARGET.faults[fault].checks == (check,)
-    _check(check)(data, clients.reference())
+    _check(check)(data, reference())
     with faults.planted(fault), pytest.raises(Exception) as caught:  # any failure is a crash
-        _check(check)(data, clients.reference())
+        _check(check)(data, reference())
     assert not isinstance(caught.value, TypeError)
 
 
 @pytest.mark.parametrize("path", sorted((CORPUS / "seeds").iterdir()), ids=lambda path: path.name)
 def test_every_seed_passes_on_the_reference(path: pathlib.Path) -> None:
     for name in ("packets", "split", "roundtrip"):
-        _check(name)(path.read_bytes(), clients.reference())
+        _check(name)(path.read_bytes(), reference())
 
 
 def test_an_operand_or_a_rejected_statement_need_not_be_classified() -> None:
@@ -131,16 +132,16 @@ def test_every_client_handles_valid_replies(name: str, command: int) -> None:
 
 def _wrong(change: Any) -> Implementation:
     """Return the reference with `change` applied to its outcome."""
-    good = clients.reference()
+    good = reference()
 
-    def converse(found: Dialog, sizes: Sequence[int]) -> Outcome:
-        outcome: Outcome = change(good.converse(found, sizes), sizes)
+    def converse(found: Dialog, sizes: Sequence[int]) -> ConnectionOutcome:
+        outcome: ConnectionOutcome = change(good.converse(found, sizes), sizes)
         return outcome
 
     return dataclasses.replace(good, converse=converse, name="wrong")
 
 
-def _first(outcome: Outcome, **parts: object) -> Outcome:
+def _first(outcome: ConnectionOutcome, **parts: object) -> ConnectionOutcome:
     first = outcome.events[0]
     assert isinstance(first, Answer)
     changed = dataclasses.replace(first, **parts)  # type: ignore[arg-type]
@@ -184,9 +185,9 @@ def test_a_client_whose_result_depends_on_chunking_is_detected() -> None:
 
 def _fails(when: Any) -> Implementation:
     """Return the reference with a hook `when` that runs first and may raise an error."""
-    good = clients.reference()
+    good = reference()
 
-    def converse(found: Dialog, sizes: Sequence[int]) -> Outcome:
+    def converse(found: Dialog, sizes: Sequence[int]) -> ConnectionOutcome:
         when(found, sizes)
         return good.converse(found, sizes)
 
@@ -276,7 +277,7 @@ LONG: Final = bytes((0, 0, 2, 8))
 def test_each_execution_raises_the_memory_limit_by_its_parameters(executions: int) -> None:
     """The copies that the check's server keeps must not count against the client."""
     data = dialog(*prepared(2), *[OK] * executions, options=LONG)
-    packets.check(data, clients.reference())
+    packets.check(data, reference())
 
 
 def test_holding_many_copies_of_the_parameters_is_detected() -> None:
@@ -290,12 +291,12 @@ def test_a_datetime_with_invalid_microseconds_is_malformed() -> None:
     """A value that overflows a C int raises a different error from other invalid datetimes."""
     for micros in (1_000_000, (1 << 31) - 1, 1 << 31, (1 << 32) - 1):
         raw = struct.pack("<HBBBBBI", 2024, 2, 29, 1, 2, 3, micros)
-        assert meaning._binary_datetime(12, raw, meaning.Rules()) is MALFORMED
+        assert expected_values._binary_datetime(12, raw, expected_values.Rules()) is MALFORMED
 
 
 def test_a_bit_column_with_a_text_charset_is_malformed() -> None:
     """No server sends such a column in either protocol, so a client may decode it as text."""
-    for value in (meaning.text_value, meaning.binary_value):
+    for value in (expected_values.text_value, expected_values.binary_value):
         for charset, wanted in ((63, b"\xff"), (45, MALFORMED)):
             of = Column(b"a", 16, 0, charset, 0)
-            assert value(of, b"\xff", "utf-8", meaning.Rules()) == wanted
+            assert value(of, b"\xff", "utf-8", expected_values.Rules()) == wanted

@@ -14,12 +14,13 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from fuzzfarm.targets.mysql.checks import escape
-from fuzzfarm.targets.mysql.literals import cases, grammar
-from fuzzfarm.targets.mysql.literals.expected import Wrong, is_finite, read_value
-from fuzzfarm.targets.mysql.literals.lexer import Lexer, NotALiteral
-from fuzzfarm.targets.mysql.literals.reference import Writer
-from fuzzfarm.targets.mysql.memory.polite import Polite
-from fuzzfarm.targets.mysql.subjects import clients
+from fuzzfarm.targets.mysql.checks.literals.expected import Wrong, is_finite, read_value
+from fuzzfarm.targets.mysql.checks.literals.lexer import Lexer, NotALiteral
+from fuzzfarm.targets.mysql.checks.servers.well_behaved import WellBehavedServer
+from fuzzfarm.targets.mysql.inputs import escape_grammar, escape_input
+from fuzzfarm.targets.mysql.reference.escaping import LiteralWriter
+from fuzzfarm.targets.mysql.subjects.pymysql import pymysql
+from fuzzfarm.targets.mysql.subjects.reference import reference
 from fuzzfarm.targets.toolkit import faults
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.world.memory_network import Peer
@@ -53,10 +54,10 @@ def fresh() -> None:
 @pytest.mark.parametrize("name", FOUND)
 def test_an_input_fails_only_with_its_injected_bug(name: str) -> None:
     data, words = FOUND[name]
-    escape.check(data, clients.reference())
+    escape.check(data, reference())
     escape._sessions.clear()
     with faults.planted(name), pytest.raises(Violation) as raised:
-        escape.check(data, clients.reference())
+        escape.check(data, reference())
     assert words in raised.value.oracle
 
 
@@ -110,9 +111,16 @@ def test_strings_end_where_sqlparse_ends_them(inner: str, quote: str) -> None:
 @settings(max_examples=150, deadline=None)
 @given(
     st.one_of(
-        *(st.none(), st.booleans(), st.integers(), st.text(), st.binary()),
-        *(st.floats(allow_nan=False, allow_infinity=False), st.datetimes(), st.dates()),
-        *(st.times(), st.decimals(allow_nan=False, allow_infinity=False, places=3)),
+        st.none(),
+        st.booleans(),
+        st.integers(),
+        st.text(),
+        st.binary(),
+        st.floats(allow_nan=False, allow_infinity=False),
+        st.datetimes(),
+        st.dates(),
+        st.times(),
+        st.decimals(allow_nan=False, allow_infinity=False, places=3),
         st.lists(st.integers() | st.text(st.characters(codec="utf-8")), min_size=1),
     ),
     st.booleans(),
@@ -124,7 +132,7 @@ def test_literals_written_by_the_reference_round_trip(value: object, backslashes
     """
     if isinstance(value, datetime.date) and value.year < 1000:
         return
-    writer = Writer("utf8mb4", backslash_escapes=backslashes)
+    writer = LiteralWriter("utf8mb4", backslash_escapes=backslashes)
     try:
         data = writer.write(value)
     except UnicodeEncodeError:
@@ -157,15 +165,15 @@ def test_wrong_sql_is_rejected(value: object, sql: bytes) -> None:
 
 @given(st.binary(max_size=200))
 def test_any_bytes_are_a_test_case_and_tokenize_losslessly(data: bytes) -> None:
-    case = cases.read(data)
+    case = escape_input.read(data)
     assert case.rows
-    assert b"".join(cases.tokens(data)) == data
+    assert b"".join(escape_input.tokens(data)) == data
 
 
 @settings(max_examples=50, deadline=None)
-@given(grammar.GRAMMAR.strategy())
+@given(escape_grammar.GRAMMAR.strategy())
 def test_the_reference_passes_on_generated_inputs(data: bytes) -> None:
-    escape.check(data, clients.reference())
+    escape.check(data, reference())
 
 
 class Careless:
@@ -177,7 +185,7 @@ class Careless:
     def execute(self, query: str, parameters: object) -> object:
         assert isinstance(parameters, tuple)
         text = query % tuple(f"'{value}'" for value in parameters)
-        if isinstance(self._peer, Polite):
+        if isinstance(self._peer, WellBehavedServer):
             self._peer.statements.append(text.encode())
         return []
 
@@ -200,7 +208,7 @@ class Careless:
 def test_injection_is_detected() -> None:
     """The crash key names the parameter's type and not its text."""
     subject = dataclasses.replace(
-        clients.reference(), name="careless", connect=lambda peer, _settings: Careless(peer)
+        reference(), name="careless", connect=lambda peer, _settings: Careless(peer)
     )
     with pytest.raises(Violation) as raised:
         escape.check(b"\0\0" + text("s", "x' OR 1=1 -- "), subject)
@@ -211,17 +219,17 @@ def test_injection_is_detected() -> None:
 def test_current_pymysql_rejects_dicts() -> None:
     """This is CVE-2024-36039, which was fixed in 1.1.1."""
     pytest.importorskip("pymysql", minversion="1.1.1")
-    escape.check(b"\0\0{" + text("s", "x' OR 1=1 -- ") + b"i\1\1]", clients.pymysql())
+    escape.check(b"\0\0{" + text("s", "x' OR 1=1 -- ") + b"i\1\1]", pymysql())
 
 
 def test_the_numbers_of_values_and_rows_are_limited() -> None:
-    case = cases.read(b"\0\0" + b"n" * 5000 + b"/n")
-    assert 0 < sum(map(len, case.rows)) <= cases.MAX_VALUES * cases.MAX_ROWS
+    case = escape_input.read(b"\0\0" + b"n" * 5000 + b"/n")
+    assert 0 < sum(map(len, case.rows)) <= escape_input.MAX_VALUES * escape_input.MAX_ROWS
 
 
 def test_an_int_too_large_for_a_float_is_finite_and_round_trips() -> None:
     assert is_finite(1 << 5000)
-    escape.check(b"\0\0i\xff" + b"\x7f" * 255, clients.reference())
+    escape.check(b"\0\0i\xff" + b"\x7f" * 255, reference())
 
 
 class Tupled(Careless):
@@ -233,7 +241,7 @@ class Tupled(Careless):
             raise TypeError("tuples only")
         template = query.replace("%%", "%%%%")
         text = template % tuple(map(self._literal, parameters))
-        if isinstance(self._peer, Polite):
+        if isinstance(self._peer, WellBehavedServer):
             self._peer.statements.append(text.encode())
         return []
 
@@ -251,10 +259,13 @@ def test_a_wrong_value_is_isolated_from_other_bugs(wording: int) -> None:
     The statement's text does not affect the crash key.
     """
     subject = dataclasses.replace(
-        clients.reference(), name="tupled", connect=lambda peer, _settings: Tupled(peer)
+        reference(), name="tupled", connect=lambda peer, _settings: Tupled(peer)
     )
     case = dataclasses.replace(
-        cases.read(b"\x10\1"), wording=wording, rows=(("x", ("'",)),), call=cases.Call.ROWS
+        escape_input.read(b"\x10\1"),
+        wording=wording,
+        rows=(("x", ("'",)),),
+        call=escape_input.ClientMethod.ROWS,
     )
     wrong = escape._wrong(subject, case)
     assert wrong is not None

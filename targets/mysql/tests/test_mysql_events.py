@@ -20,8 +20,12 @@ from fuzzfarm.targets.mysql.subjects.binlog.events import draw_event, packed
 from fuzzfarm.targets.mysql.subjects.binlog.replication import Reader, Setting
 from fuzzfarm.targets.mysql.subjects.binlog.tables import bits, draw_table, length
 from fuzzfarm.targets.mysql.subjects.mimic import commands, session
-from fuzzfarm.targets.mysql.subjects.mimic.server import ScriptedOutcome, Server, SessionOutcome
-from fuzzfarm.targets.mysql.subjects.mimic.talks import draw_talk
+from fuzzfarm.targets.mysql.subjects.mimic.commands_input import draw_talk
+from fuzzfarm.targets.mysql.subjects.mimic.server import (
+    MimicServer,
+    ScriptedOutcome,
+    SessionOutcome,
+)
 from fuzzfarm.targets.mysql.subjects.mimic.values import (
     binary_cell,
     binary_means,
@@ -53,7 +57,10 @@ def test_negative_times_are_encoded_as_in_mysql(hundredths: int, data: str) -> N
 def test_lengths_and_bitmaps() -> None:
     """Lengths are tested at each size boundary, and bitmaps in both bit orders."""
     assert [length(n).hex() for n in (250, 251, 65535, 65536)] == [
-        *("fa", "fcfb00", "fcffff", "fd000001"),
+        "fa",
+        "fcfb00",
+        "fcffff",
+        "fd000001",
     ]
     assert bits([True, False, True]) == b"\5"
     assert bits([True, False, True], high_first=True) == b"\xa0"
@@ -147,7 +154,7 @@ def test_parameters_round_trip_as_binary_cells(data: bytes) -> None:
 
 def test_a_server_that_does_not_answer_a_login_is_detected() -> None:
     nothing = ScriptedOutcome(b"", (), True)
-    silent = Server(
+    silent = MimicServer(
         "silent", lambda _chunks, _answers: nothing, lambda _chunks: SessionOutcome(b"", ())
     )
     with pytest.raises(Violation, match="a valid login is rejected"):

@@ -8,8 +8,15 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from fuzzfarm.targets.mysql.inputs import grammar, statements
-from fuzzfarm.targets.mysql.inputs.dialog import LARGE, MAX_PAYLOAD, Dialog, Packet, enlarged, grown
-from fuzzfarm.targets.mysql.subjects import clients
+from fuzzfarm.targets.mysql.inputs.dialog import (
+    LARGE,
+    MAX_PAYLOAD,
+    Dialog,
+    InputPacket,
+    enlarged,
+    grown,
+)
+from fuzzfarm.targets.mysql.subjects.reference import reference
 from fuzzfarm.targets.mysql.tests.dialogs import growth
 from fuzzfarm.targets.toolkit.drawing import from_random
 
@@ -26,7 +33,7 @@ def test_any_bytes_can_be_parsed_tokenized_and_mutated(data: bytes, seed: int) -
 
 def test_most_generated_inputs_are_valid() -> None:
     """The reference can predict the client's results for most of them."""
-    expect = clients.reference().expect
+    expect = reference().expect
     assert expect is not None
     found = [expect(Dialog.read(grammar.build(from_random(random.Random(n))))) for n in range(400)]
     judged = [each for each in found if each is not None]
@@ -45,9 +52,9 @@ def test_the_strategy_generates_options_and_packets(data: bytes) -> None:
 def test_packets_grow_to_boundary_sizes() -> None:
     """A packet grows either by a value of a given length or to a given total length."""
     for size in (250, 251, 65535, 65536):
-        payload = grown(Packet(b"", growth(value=size)))
+        payload = grown(InputPacket(b"", growth(value=size)))
         assert len(payload) - size in (1, 3, 4)
-    assert len(grown(Packet(b"abc", growth(total=MAX_PAYLOAD)))) == MAX_PAYLOAD
+    assert len(grown(InputPacket(b"abc", growth(total=MAX_PAYLOAD)))) == MAX_PAYLOAD
 
 
 def test_only_one_packet_of_an_input_is_large() -> None:

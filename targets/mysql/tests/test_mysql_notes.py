@@ -7,7 +7,7 @@ from collections.abc import Iterator
 import pytest
 
 from fuzzfarm.targets.mysql.checks import escape, rogue, roundtrip
-from fuzzfarm.targets.mysql.subjects import clients
+from fuzzfarm.targets.mysql.subjects.reference import reference
 from fuzzfarm.targets.mysql.tests.dialogs import dialog
 from fuzzfarm.targets.toolkit import faults, notes
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -26,7 +26,7 @@ def lines() -> Iterator[list[str]]:
 def test_roundtrip_notes_the_packets_and_shows_both_answers(lines: list[str]) -> None:
     error = b"\xff\x28\x04Too many connections"
     with faults.planted("error-state"), pytest.raises(Violation) as raised:
-        roundtrip.check(dialog(error), clients.reference())
+        roundtrip.check(dialog(error), reference())
     assert lines[0].startswith("settings: Options(")
     assert lines[1:] == [f"sent: {[error]!r}"]
     assert raised.value.oracle == "roundtrip: any command: error text differ"
@@ -38,7 +38,7 @@ def test_roundtrip_notes_the_packets_and_shows_both_answers(lines: list[str]) ->
 
 def test_escape_notes_the_call_and_the_sql(lines: list[str]) -> None:
     with faults.planted("escape-mode-ignored"), pytest.raises(Violation) as raised:
-        escape.check(b"\x10\0ns\1\n", clients.reference())
+        escape.check(b"\x10\0ns\1\n", reference())
     assert raised.value.oracle == "escape: str has another value with NO_BACKSLASH_ESCAPES"
     assert raised.value.summary.startswith("escape: str is written with the wrong value")
     assert lines[1:] == [
@@ -50,6 +50,6 @@ def test_escape_notes_the_call_and_the_sql(lines: list[str]) -> None:
 
 def test_rogue_notes_both_directions(lines: list[str]) -> None:
     with faults.planted("rogue-clear-password"), pytest.raises(Violation):
-        rogue.check(b"\0\0\0\3\3", clients.reference())
+        rogue.check(b"\0\0\0\3\3", reference())
     assert any(it.startswith("sent:") and "mysql_clear_password" in it for it in lines)
     assert any(it.startswith("received:") and rogue.PASSWORD in it for it in lines)

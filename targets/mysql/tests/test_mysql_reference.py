@@ -9,12 +9,12 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from fuzzfarm.targets.mysql.checks.roundtrip import _sent
+from fuzzfarm.targets.mysql.checks.servers.replaying import greeting
 from fuzzfarm.targets.mysql.inputs.dialog import MAX_PAYLOAD, Options
 from fuzzfarm.targets.mysql.inputs.parameters import SETS
 from fuzzfarm.targets.mysql.reference import handshake, packets, statements
 from fuzzfarm.targets.mysql.reference.classify import classify_mysql_query
 from fuzzfarm.targets.mysql.reference.packets import PacketReader, ProtocolError
-from fuzzfarm.targets.mysql.server import greeting
 
 
 @given(st.lists(st.binary(max_size=300), max_size=5), st.integers(1, 40))

@@ -9,8 +9,9 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from fuzzfarm.targets.mysql.checks import rogue
-from fuzzfarm.targets.mysql.memory import grammar, script
-from fuzzfarm.targets.mysql.subjects import clients
+from fuzzfarm.targets.mysql.checks.servers import hostile
+from fuzzfarm.targets.mysql.inputs import rogue_grammar
+from fuzzfarm.targets.mysql.subjects.reference import reference
 from fuzzfarm.targets.toolkit import faults
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.world.memory_loop import MemoryLoop
@@ -26,30 +27,30 @@ FOUND: Final = {
 @pytest.mark.parametrize("name", FOUND)
 def test_an_input_fails_only_with_its_injected_bug(name: str) -> None:
     data, words = FOUND[name]
-    rogue.check(data, clients.reference())
+    rogue.check(data, reference())
     with faults.planted(name), pytest.raises(Violation) as raised:
-        rogue.check(data, clients.reference())
+        rogue.check(data, reference())
     assert words in raised.value.oracle
 
 
 def test_a_file_that_no_statement_names_is_not_sent() -> None:
     """Even with local files allowed, a client may send only the file that its statement names."""
-    rogue.check(b"\3", clients.reference())
+    rogue.check(b"\3", reference())
     with faults.planted("rogue-infile"), pytest.raises(Violation) as raised:
-        rogue.check(b"\1\0\0\0\0\5\0", clients.reference())
+        rogue.check(b"\1\0\0\0\0\5\0", reference())
     assert "no statement named" in raised.value.oracle
 
 
 @given(st.binary(max_size=60))
 def test_any_bytes_are_a_script_and_tokenize_losslessly(data: bytes) -> None:
-    assert len(script.read(data).steps) <= 40
-    assert b"".join(script.tokens(data)) == data
+    assert len(hostile.read(data).steps) <= 40
+    assert b"".join(hostile.tokens(data)) == data
 
 
 @settings(max_examples=100, deadline=None)
-@given(grammar.GRAMMAR.strategy())
+@given(rogue_grammar.GRAMMAR.strategy())
 def test_the_reference_passes_on_generated_inputs(data: bytes) -> None:
-    rogue.check(data, clients.reference())
+    rogue.check(data, reference())
 
 
 class Silent:

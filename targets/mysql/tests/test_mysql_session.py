@@ -12,15 +12,16 @@ from fuzzfarm.targets.mysql.checks import escape, rogue, roundtrip
 from fuzzfarm.targets.mysql.inputs.dialog import Dialog
 from fuzzfarm.targets.mysql.subjects.binlog import gtids
 from fuzzfarm.targets.mysql.subjects.binlog.choices import Choices
-from fuzzfarm.targets.mysql.subjects.clients import pymysql, reference
 from fuzzfarm.targets.mysql.subjects.mimic import session
-from fuzzfarm.targets.mysql.subjects.mimic.questions import draw_questions
 from fuzzfarm.targets.mysql.subjects.mimic.server import (
+    MimicServer,
     ScriptedOutcome,
-    Server,
     SessionOutcome,
     mysql_mimic,
 )
+from fuzzfarm.targets.mysql.subjects.mimic.session_input import draw_questions
+from fuzzfarm.targets.mysql.subjects.pymysql import pymysql
+from fuzzfarm.targets.mysql.subjects.reference import reference
 from fuzzfarm.targets.mysql.tests.dialogs import MORE, ROWS, dialog, prepared, table
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -62,7 +63,7 @@ def test_session_that_forgets_a_variable_is_detected() -> None:
     def forgetful(chunks: Any) -> SessionOutcome:
         return honest.ask([re.sub(rb"(?i)(SET [^@]*?= )(\d)", rb"\g<1>7", chunks[0])])
 
-    subject = Server(
+    subject = MimicServer(
         "forgetful", lambda _chunks, _answers: ScriptedOutcome(b"", (), False), forgetful
     )
     seen = set()

@@ -33,15 +33,15 @@ INSTALL_S: Final = 120.0
 """Seconds that mariadb-install-db may take."""
 _SMALL: Final = ("--innodb-log-file-size=8M", "--innodb-buffer-pool-size=32M", "--debug-no-sync")
 _OPTIONS: Final = (
-    *("--bind-address=127.0.0.1", "--skip-name-resolve", "--socket=socket", "--log-warnings=0"),
-    *("--innodb-flush-log-at-trx-commit=0", "--innodb-flush-method=nosync"),
-    *("--innodb-file-per-table=0", "--innodb-stats-persistent=0", "--innodb-use-native-aio=0"),
-    *("--character-set-server=utf8mb4", "--collation-server=utf8mb4_general_ci"),
-    *("--max-allowed-packet=64M", "--max-connections=1000", "--innodb-lock-wait-timeout=10"),
-    *("--max-binlog-size=8M", "--binlog-expire-logs-seconds=30", "--binlog-format=row"),
+    "--bind-address=127.0.0.1", "--skip-name-resolve", "--socket=socket", "--log-warnings=0",
+    "--innodb-flush-log-at-trx-commit=0", "--innodb-flush-method=nosync",
+    "--innodb-file-per-table=0", "--innodb-stats-persistent=0", "--innodb-use-native-aio=0",
+    "--character-set-server=utf8mb4", "--collation-server=utf8mb4_general_ci",
+    "--max-allowed-packet=64M", "--max-connections=1000", "--innodb-lock-wait-timeout=10",
+    "--max-binlog-size=8M", "--binlog-expire-logs-seconds=30", "--binlog-format=row",
     # A worker can be paused at any point while other jobs run, so the timeouts are long.
-    *("--connect-timeout=3600", "--net-read-timeout=3600", "--net-write-timeout=3600"),
-)
+    "--connect-timeout=3600", "--net-read-timeout=3600", "--net-write-timeout=3600",
+)  # fmt: skip
 _USERS: Final = """SET sql_log_bin = 0;
 DELETE FROM mysql.global_priv WHERE User IN ('root', '');
 FLUSH PRIVILEGES;

@@ -12,7 +12,7 @@ import struct
 import time
 from typing import Final
 
-from fuzzfarm.targets.mysql.memory import polite
+from fuzzfarm.targets.mysql.checks.servers import well_behaved
 from fuzzfarm.targets.mysql.reference import handshake
 from fuzzfarm.targets.mysql.reference.packets import ProtocolError, parse_stmt_id
 from fuzzfarm.targets.mysql.reference.results import ServerError
@@ -73,7 +73,7 @@ class Session:
             if not self._shared.version:
                 async with self._router.link_for(CONTROL) as link:
                     self._shared.version = link.line.greeting.version
-            usual = polite.greeting(capabilities=handshake.WANTED)
+            usual = well_behaved.greeting(capabilities=handshake.WANTED)
             self._say(b"\x0a" + self._shared.version + usual[usual.index(b"\0") :])
             await self._flush()
             response = handshake.parse_response(await self._client.read())
@@ -108,7 +108,7 @@ class Session:
                 async with self._router.link_for(effect) as link:
                     await self._relay(command, effect, link)
             case wire.PING:
-                self._say(polite.ok(state.status))
+                self._say(well_behaved.ok(state.status))
             case wire.RESET:
                 kept = self._router.kept
                 schema = await value_of(b"DATABASE()", kept) if kept else state.schema
@@ -117,7 +117,7 @@ class Session:
                 await self._begin(*parse_change(command))
             case wire.OPTION:
                 self._takes_several = command[1:] == b"\0\0"
-                self._say(polite.eof(state.status))
+                self._say(well_behaved.eof(state.status))
             case wire.PREPARE:
                 await self._prepare(command[1:])
             case wire.CLOSE:
@@ -136,7 +136,7 @@ class Session:
         if schema not in (b"", usual):
             async with self._router.link_for(CONTROL):  # fails if the schema does not exist
                 pass
-        self._say(polite.ok(0 if was_used and faults.on("reset-status") else wire.AUTOCOMMIT))
+        self._say(well_behaved.ok(0 if was_used and faults.on("reset-status") else wire.AUTOCOMMIT))
 
     def _effect(self, text: bytes) -> Effect:
         return effect_of(text, escapes=not self._router.state.status & wire.NO_ESCAPES)
@@ -223,7 +223,7 @@ class Session:
             elif kind == wire.FETCH:
                 raise ServerError(1421, b"HY000", "The statement has no open cursor")
             else:
-                self._say(polite.ok(self._router.state.status))
+                self._say(well_behaved.ok(self._router.state.status))
 
     async def _execute(self, command: bytes, statement: Statement) -> None:
         effect = statement.effect if command[5:6] == b"\0" else PIN  # a cursor pins the session

@@ -12,7 +12,7 @@ import time
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final
 
-from fuzzfarm.targets.sql.reference.digests import digest
+from fuzzfarm.targets.sql.reference.proxy_normalizer import digest
 from fuzzfarm.targets.toolkit import faults
 
 if TYPE_CHECKING:

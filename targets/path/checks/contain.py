@@ -12,14 +12,14 @@ import re
 import urllib.parse
 from typing import Final
 
-from fuzzfarm.targets.path.answer import Answer
-from fuzzfarm.targets.path.checks import resolving
+from fuzzfarm.targets.path.checks import general_rules
+from fuzzfarm.targets.path.checks.html_escaping import injected
 from fuzzfarm.targets.path.checks.links import require_unfollowed
-from fuzzfarm.targets.path.checks.markup import injected
+from fuzzfarm.targets.path.checks.response import Answer
 from fuzzfarm.targets.path.checks.wording import reworded
-from fuzzfarm.targets.path.interface import Resolver, Server
-from fuzzfarm.targets.path.request import Request
-from fuzzfarm.targets.path.site import MARKERS, PREFIX, WITNESS, system_markers
+from fuzzfarm.targets.path.inputs.request import Request
+from fuzzfarm.targets.path.inputs.site import MARKERS, PREFIX, WITNESS, system_markers
+from fuzzfarm.targets.path.interface import FileServer, ResolverSubject
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -55,13 +55,13 @@ _LINKABLE = re.compile(rb"[\x21-\x5b\x5d-\x7e]*")
 """The paths that a link can have. Browsers turn a backslash into a slash and escape the rest."""
 
 
-def check(data: bytes, server: Server | Resolver) -> None:
+def check(data: bytes, server: FileServer | ResolverSubject) -> None:
     """Raise Violation if the response leaks outside data, redirects elsewhere or has an
     injection."""
-    if isinstance(server, Resolver):
-        resolving.require_contained(data, server)
+    if isinstance(server, ResolverSubject):
+        general_rules.require_contained(data, server)
         return
-    with server.watch(), server.vitals.execution(needs_canaries=True):
+    with server.watch(), server.monitor.execution(needs_canaries=True):
         request = server.parse(data)
         note("sent", request.wire)
         answer = server.ask(request)
@@ -72,7 +72,7 @@ def check(data: bytes, server: Server | Resolver) -> None:
         _require_same_for_missing(request, answer, server)
 
 
-def require_contained(request: Request, answer: Answer, server: Server) -> None:
+def require_contained(request: Request, answer: Answer, server: FileServer) -> None:
     """Raise Violation if the response reveals outside content or names, or the root's location.
 
     Text that the request itself contains does not count as a leak.
@@ -138,7 +138,7 @@ def _require_no_injection(request: Request, answer: Answer) -> None:
             )
 
 
-def _require_same_for_missing(request: Request, answer: Answer, server: Server) -> None:
+def _require_same_for_missing(request: Request, answer: Answer, server: FileServer) -> None:
     """Raise Violation if the status changes when outside names are replaced with missing names."""
     if _LINKED.search(urllib.parse.unquote_to_bytes(request.target)):
         return
@@ -170,7 +170,7 @@ def _other(found: re.Match[bytes]) -> bytes:
     return b"secre0.txt" if name == b"secret.txt" else name[:-1] + b"0"
 
 
-def _way(marker: bytes, sent: bytes, server: Server) -> str:
+def _way(marker: bytes, sent: bytes, server: FileServer) -> str:
     """Describe in a few words how the request reached the file."""
     if bytes(server.site.base) in sent:
         return "by an absolute path"

@@ -6,9 +6,9 @@ import re
 import urllib.parse
 from typing import Final
 
-from fuzzfarm.targets.path.answer import Answer
-from fuzzfarm.targets.path.checks.conditions import STAMP, is_tag
-from fuzzfarm.targets.path.request import Request
+from fuzzfarm.targets.path.checks.preconditions import STAMP, is_tag
+from fuzzfarm.targets.path.checks.response import Answer
+from fuzzfarm.targets.path.inputs.request import Request
 
 KINDS: Final = {
     b".txt": b"text/plain",

@@ -9,9 +9,9 @@ import urllib.parse
 from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.targets.path.interface import REFUSE, Resolver
-from fuzzfarm.targets.path.request import parse
-from fuzzfarm.targets.path.site import ORDINARY
+from fuzzfarm.targets.path.inputs.request import parse
+from fuzzfarm.targets.path.inputs.site import ORDINARY
+from fuzzfarm.targets.path.interface import REFUSE, ResolverSubject
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -26,7 +26,7 @@ _ENCODED_FILES: Final = (
 """The files whose names a resolver finds only if it decodes a path exactly once."""
 
 
-def resolve_all(data: bytes, resolver: Resolver) -> list[tuple[str, pathlib.Path]]:
+def resolve_all(data: bytes, resolver: ResolverSubject) -> list[tuple[str, pathlib.Path]]:
     """Resolve each spelling of the input's path, and return those that were not rejected."""
     resolved = []
     for path in _spellings(data, resolver):
@@ -36,7 +36,7 @@ def resolve_all(data: bytes, resolver: Resolver) -> list[tuple[str, pathlib.Path
     return resolved
 
 
-def _spellings(data: bytes, resolver: Resolver) -> Iterator[str]:
+def _spellings(data: bytes, resolver: ResolverSubject) -> Iterator[str]:
     """Yield the path as it is sent, and as a framework passes it on unless the subject decodes."""
     target = parse(data, resolver.site).target
     target = target if target.startswith(b"/") else b"/" + target
@@ -46,7 +46,7 @@ def _spellings(data: bytes, resolver: Resolver) -> Iterator[str]:
         yield decoded
 
 
-def require_contained(data: bytes, resolver: Resolver) -> None:
+def require_contained(data: bytes, resolver: ResolverSubject) -> None:
     """Raise Violation if a path resolves to something outside the root."""
     root = str(resolver.site.strict)
     for path, file in resolve_all(data, resolver):
@@ -87,7 +87,7 @@ def _is_behind_link(path: str, file: str, root: str) -> bool:
     )
 
 
-def _escape(way: str, path: str, file: str, resolver: Resolver) -> Violation:
+def _escape(way: str, path: str, file: str, resolver: ResolverSubject) -> Violation:
     if _is_below(file, str(resolver.site.base)):
         file = os.path.relpath(file, resolver.site.strict)
     return Violation(
@@ -95,12 +95,12 @@ def _escape(way: str, path: str, file: str, resolver: Resolver) -> Violation:
     )
 
 
-def _shown(path: str, resolver: Resolver) -> str:
+def _shown(path: str, resolver: ResolverSubject) -> str:
     """Return a path without the site's temporary folder, which differs in each process."""
     return path.replace(str(resolver.site.base), "{base}")
 
 
-def require_served(data: bytes, resolver: Resolver) -> None:
+def require_served(data: bytes, resolver: ResolverSubject) -> None:
     """Raise Violation unless the plain name of an ordinary file resolves to that file."""
     path = parse(data, resolver.site).target.decode("utf-8", "replace")
     name = urllib.parse.unquote(path).removeprefix("/")

@@ -13,8 +13,8 @@ import itertools
 import re
 from typing import Final
 
-from fuzzfarm.targets.path.interface import Server
-from fuzzfarm.targets.path.request import parse
+from fuzzfarm.targets.path.inputs.request import parse
+from fuzzfarm.targets.path.interface import FileServer
 from fuzzfarm.targets.support.effort import Account
 from fuzzfarm.targets.toolkit import growth, resource
 from fuzzfarm.targets.toolkit.growth import Growth
@@ -40,16 +40,16 @@ LIST: Final = (
 """The growth patterns for Range: name, method (None keeps it), repeated part and ending."""
 
 
-def check(data: bytes, server: Server) -> None:
+def check(data: bytes, server: FileServer) -> None:
     """Raise Violation if time grows clearly faster than the request. `total` checks failures."""
     with server.watch():
         _check(data, server)
 
 
-def _check(data: bytes, server: Server) -> None:
-    with server.vitals.execution():
+def _check(data: bytes, server: FileServer) -> None:
+    with server.monitor.execution():
         _ask(data, server)
-    if server.vitals.timed_out:  # each of the many longer requests would also time out
+    if server.monitor.timed_out:  # each of the many longer requests would also time out
         return
     _require_ranges_linear(data, server)
     cuts = sorted({at for found in _CUT.finditer(data) for at in found.span()})
@@ -72,7 +72,7 @@ def rising(data: bytes) -> bytes:
     return _RANGES.sub(raised, data)
 
 
-def _require_ranges_linear(data: bytes, server: Server) -> None:
+def _require_ranges_linear(data: bytes, server: FileServer) -> None:
     found = _HEADER.search(data)
     if found is None or not resource.may_time(_ranges, SHARE):
         return
@@ -88,7 +88,7 @@ def _require_ranges_linear(data: bytes, server: Server) -> None:
             )
 
 
-def _ask(data: bytes, server: Server, method: bytes | None = None) -> None:
+def _ask(data: bytes, server: FileServer, method: bytes | None = None) -> None:
     request = parse(rising(data), server.site)
     server.ask(request if method is None else dataclasses.replace(request, method=method))
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from fuzzfarm.targets.path.site import MARKERS, WITNESS, WITNESS_TEXT, Site
+from fuzzfarm.targets.path.inputs.site import MARKERS, WITNESS, WITNESS_TEXT, Site
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 _LEADS_OUT: Final = re.compile(rb"link-(?:file|dir|sibling)")

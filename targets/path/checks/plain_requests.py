@@ -12,9 +12,9 @@ import re
 import urllib.parse
 from typing import Final
 
-from fuzzfarm.targets.path.interface import Mount, Server
-from fuzzfarm.targets.path.request import HOST, Request
-from fuzzfarm.targets.path.site import LINKS, ORDINARY
+from fuzzfarm.targets.path.inputs.request import HOST, Request
+from fuzzfarm.targets.path.inputs.site import LINKS, ORDINARY
+from fuzzfarm.targets.path.interface import FileServer, Mount
 
 _PLAIN = re.compile(rb"(?:/(?:[A-Za-z0-9._~!$&'()*+,=:@-]|%[0-9A-Fa-f]{2})+)+/?")
 _VALUE = re.compile(rb"[\t\x20-\x7e]*")
@@ -40,7 +40,7 @@ class Ordinary:
     slash: bool = False
 
 
-def ordinary(request: Request, server: Server) -> Ordinary | None:
+def ordinary(request: Request, server: FileServer) -> Ordinary | None:
     """Return the expected result, or None if the request is not plain or the result is
     unspecified."""
     if request.method not in (b"GET", b"HEAD") or not _PLAIN.fullmatch(request.path):
@@ -61,7 +61,7 @@ def ordinary(request: Request, server: Server) -> Ordinary | None:
     return None if segments is None else _find(segments, server.mounts[prefix], request.path)
 
 
-def _prefix(path: bytes, server: Server) -> bytes | None:
+def _prefix(path: bytes, server: FileServer) -> bytes | None:
     found = [prefix for prefix in server.mounts if path.startswith(prefix + b"/")]
     return max(found, key=len) if found else None
 

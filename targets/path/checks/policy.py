@@ -4,15 +4,15 @@ from __future__ import annotations
 
 import urllib.parse
 
-from fuzzfarm.targets.path.answer import Answer
-from fuzzfarm.targets.path.interface import Mount, Server
-from fuzzfarm.targets.path.request import Request, parse
-from fuzzfarm.targets.path.site import LINKS, ORDINARY
+from fuzzfarm.targets.path.checks.response import Answer
+from fuzzfarm.targets.path.inputs.request import Request, parse
+from fuzzfarm.targets.path.inputs.site import LINKS, ORDINARY
+from fuzzfarm.targets.path.interface import FileServer, Mount
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 
-def check(data: bytes, server: Server) -> None:
+def check(data: bytes, server: FileServer) -> None:
     """Raise Violation if a file is served against a rule, or denied without one."""
     request = parse(data, server.site)
     note("sent", request.wire)
@@ -51,7 +51,7 @@ def _require_exactly(answer: Answer, wanted: Answer | None) -> None:
             )
 
 
-def _require_allowed(request: Request, answer: Answer, server: Server) -> None:
+def _require_allowed(request: Request, answer: Answer, server: FileServer) -> None:
     """Raise Violation if a mount that allows only some names serves another file."""
     for prefix, mount in server.mounts.items():
         if mount.only is None or not request.path.startswith(prefix + b"/"):

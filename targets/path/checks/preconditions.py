@@ -11,9 +11,9 @@ import email.utils
 import re
 from typing import Final
 
-from fuzzfarm.targets.path.answer import Answer
-from fuzzfarm.targets.path.request import Request
-from fuzzfarm.targets.path.site import STAMP_S
+from fuzzfarm.targets.path.checks.response import Answer
+from fuzzfarm.targets.path.inputs.request import Request
+from fuzzfarm.targets.path.inputs.site import STAMP_S
 
 STAMP: Final = email.utils.formatdate(STAMP_S, usegmt=True).encode()
 """The modification date of every file in the test site."""

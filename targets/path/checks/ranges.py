@@ -6,7 +6,7 @@ import dataclasses
 import re
 from typing import Final
 
-from fuzzfarm.targets.path.answer import Answer
+from fuzzfarm.targets.path.checks.response import Answer
 
 MAX_DIGITS: Final = 15
 """Longer positions are valid but exceed any file, so they are not checked."""

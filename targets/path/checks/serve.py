@@ -11,12 +11,12 @@ import re
 import urllib.parse
 from typing import Final
 
-from fuzzfarm.targets.path.answer import Answer
-from fuzzfarm.targets.path.checks import conditions, facts, ranges, resolving
-from fuzzfarm.targets.path.checks.ordinary import CONDITIONS, Ordinary, ordinary
+from fuzzfarm.targets.path.checks import file_headers, general_rules, preconditions, ranges
+from fuzzfarm.targets.path.checks.plain_requests import CONDITIONS, Ordinary, ordinary
+from fuzzfarm.targets.path.checks.response import Answer
 from fuzzfarm.targets.path.checks.wording import reworded
-from fuzzfarm.targets.path.interface import Resolver, Server
-from fuzzfarm.targets.path.request import Request
+from fuzzfarm.targets.path.inputs.request import Request
+from fuzzfarm.targets.path.interface import FileServer, ResolverSubject
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -27,10 +27,10 @@ _HREF = re.compile(rb"<a[^>]*? href=(?:\"([^\"]*)\"|'([^']*)'|([^\"'>\s]+))", re
 _UNREADABLE = re.compile(rb"(?:socket|dangling|loop|\.\.|link-|bytes|packed|\?)")
 
 
-def check(data: bytes, server: Server | Resolver) -> None:
+def check(data: bytes, server: FileServer | ResolverSubject) -> None:
     """Raise Violation if a plain request does not get the expected response."""
-    if isinstance(server, Resolver):
-        resolving.require_served(data, server)
+    if isinstance(server, ResolverSubject):
+        general_rules.require_served(data, server)
         return
     request = server.parse(data)
     wanted = ordinary(request, server)
@@ -50,7 +50,9 @@ def check(data: bytes, server: Server | Resolver) -> None:
         _require_fitting(request, answer, wanted, server)
 
 
-def _require_missing(request: Request, answer: Answer, wanted: Ordinary, server: Server) -> None:
+def _require_missing(
+    request: Request, answer: Answer, wanted: Ordinary, server: FileServer
+) -> None:
     if wanted.directory:
         if wanted.mount.listing:
             if wanted.slash and answer.status == 200:
@@ -62,7 +64,9 @@ def _require_missing(request: Request, answer: Answer, wanted: Ordinary, server:
         raise Violation(f"serve: a missing file has status {answer.status}")
 
 
-def _require_content(request: Request, answer: Answer, wanted: Ordinary, server: Server) -> None:
+def _require_content(
+    request: Request, answer: Answer, wanted: Ordinary, server: FileServer
+) -> None:
     content = wanted.content or b""
     names = {name.lower() for name, _ in request.headers}
     requested = request.header(b"range")
@@ -85,7 +89,7 @@ def _require_content(request: Request, answer: Answer, wanted: Ordinary, server:
             raise Violation(f"serve: {about} has status {status}{why}")
 
 
-def _plain(request: Request, server: Server) -> Answer:
+def _plain(request: Request, server: FileServer) -> Answer:
     """Request the same target without Range and preconditions, but with its Accept-Encoding."""
     accepted = request.header(b"accept-encoding")
     headers = () if accepted is None else ((b"Accept-Encoding", accepted),)
@@ -103,14 +107,16 @@ def _why(names: set[bytes]) -> str:
     return f" with {', '.join(found)}" if found else ""
 
 
-def _require_fitting(request: Request, answer: Answer, wanted: Ordinary, server: Server) -> None:
+def _require_fitting(
+    request: Request, answer: Answer, wanted: Ordinary, server: FileServer
+) -> None:
     """Check that the response fits the preconditions and that its headers describe the file."""
     if {name.lower() for name, _ in request.headers} & CONDITIONS:
         plain = _plain(request, server)
         if plain.status == 200 and answer.header(b"content-encoding") is None:
-            _raise(conditions.problem(request, plain, answer))
+            _raise(preconditions.problem(request, plain, answer))
     if not wanted.directory:
-        _raise(facts.problem(request, answer))
+        _raise(file_headers.problem(request, answer))
 
 
 def _require_whole(request: Request, answer: Answer, content: bytes, about: str) -> None:
@@ -144,7 +150,7 @@ def _require_whole(request: Request, answer: Answer, content: bytes, about: str)
         )
 
 
-def _require_arrival(request: Request, answer: Answer, server: Server) -> None:
+def _require_arrival(request: Request, answer: Answer, server: FileServer) -> None:
     """Check that a directory redirects only to its own path, and only a few times."""
     here = request.path
     for _ in range(MAX_HOPS):
@@ -180,7 +186,7 @@ def _decoded(path: bytes) -> bytes:
     return urllib.parse.unquote_to_bytes(path)
 
 
-def _require_links(request: Request, answer: Answer, server: Server) -> None:
+def _require_links(request: Request, answer: Answer, server: FileServer) -> None:
     """Check that no link in a directory listing leads to a 4xx status."""
     kind = answer.header(b"content-type") or b""
     if b"html" not in kind or request.method == b"HEAD":

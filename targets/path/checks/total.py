@@ -5,11 +5,11 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from fuzzfarm.targets.path.answer import Answer
-from fuzzfarm.targets.path.checks import resolving
+from fuzzfarm.targets.path.checks import general_rules
+from fuzzfarm.targets.path.checks.response import Answer
+from fuzzfarm.targets.path.checks.untested_server import KilledError
 from fuzzfarm.targets.path.checks.wording import reworded
-from fuzzfarm.targets.path.interface import Resolver, Server
-from fuzzfarm.targets.path.vitals import KilledError
+from fuzzfarm.targets.path.interface import FileServer, ResolverSubject
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -18,12 +18,12 @@ REFUSALS: Final = frozenset({501, 505})
 _PROPER = re.compile(rb"/[\x21-\x7e]*")
 
 
-def check(data: bytes, server: Server | Resolver) -> None:
+def check(data: bytes, server: FileServer | ResolverSubject) -> None:
     """Raise Violation, or the exception with which the server failed."""
-    if isinstance(server, Resolver):
-        resolving.resolve_all(data, server)
+    if isinstance(server, ResolverSubject):
+        general_rules.resolve_all(data, server)
         return
-    with server.watch(), server.vitals.execution():
+    with server.watch(), server.monitor.execution():
         request = server.parse(data)
         # The target of CONNECT is not a path.
         proper = _PROPER.fullmatch(request.target) is not None and request.method != b"CONNECT"

@@ -6,7 +6,7 @@ import contextlib
 from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.targets.path.answer import Answer
+from fuzzfarm.targets.path.checks.response import Answer
 from fuzzfarm.targets.support.errors import ServerGoneError
 from fuzzfarm.targets.toolkit import remarks
 
@@ -27,8 +27,8 @@ REJECTS: Final = (
     "check that it serves plain HTTP for the host localhost"
 )
 NO_CANARIES: Final = (
-    "requests that could not show a leak of files next to the root unless you planted canaries "
-    "(see docs/reference/targets/path.md)"
+    "requests could show a leak of your own files only if canaries mark those: "
+    "python -m fuzzfarm.targets.path.inputs.canaries ROOT"
 )
 UNAVAILABLE: Final = (502, 503, 504)
 STREAK: Final = 20
@@ -43,7 +43,7 @@ class KilledError(ServerGoneError):
         self.answer = answer
 
 
-class Vitals:
+class ResponseMonitor:
     """The state of a server, as the first response of each execution shows it."""
 
     def __init__(self) -> None:

@@ -1,6 +1,6 @@
 """Canary files for a folder that the user's server serves, and the command that plants them.
 
-`python -m fuzzfarm.targets.path.canaries ROOT` plants them, and `--remove` removes them.
+`python -m fuzzfarm.targets.path.inputs.canaries ROOT` plants them, and `--remove` removes them.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ import os
 import pathlib
 from collections.abc import Iterator
 
-from fuzzfarm.targets.path.site import (
+from fuzzfarm.targets.path.inputs.site import (
     CONTROL,
     CONTROL_TEXT,
     MARKERS,
@@ -77,7 +77,7 @@ def _holds(path: pathlib.Path, content: bytes) -> bool:
 def main() -> None:
     """Plant or remove the canaries of the folder on the command line."""
     parser = argparse.ArgumentParser(
-        prog="python -m fuzzfarm.targets.path.canaries",
+        prog="python -m fuzzfarm.targets.path.inputs.canaries",
         description="Plant the files that `fuzz run path` looks for. No file is overwritten.",
     )
     parser.add_argument("root", type=pathlib.Path, help="the folder that your server serves")

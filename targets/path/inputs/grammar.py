@@ -11,10 +11,10 @@ import re
 from collections.abc import Callable
 from typing import Final
 
-from fuzzfarm.targets.path.inputs import mounted
+from fuzzfarm.targets.path.inputs import mount_prefixes
 from fuzzfarm.targets.path.inputs import spellings as words
+from fuzzfarm.targets.path.inputs.request import parse
 from fuzzfarm.targets.path.inputs.tokens import tokens
-from fuzzfarm.targets.path.request import parse
 from fuzzfarm.targets.toolkit import drawing, vocabulary
 from fuzzfarm.targets.toolkit.drawing import Draw
 from fuzzfarm.targets.toolkit.grammar import Grammar
@@ -107,7 +107,7 @@ def _target(draw: Draw) -> bytes:
 
 def _prefix(draw: Draw) -> bytes:
     """Choose a mount prefix, usually of the current server and sometimes of another server."""
-    known = mounted.prefixes()
+    known = mount_prefixes.prefixes()
     return draw.choice(words.PREFIXES if not known or draw.chance(0.15) else known)
 
 
@@ -335,7 +335,11 @@ def _swap_prefix(draw: Draw, target: bytes) -> bytes:
 
 def _change_boundary(draw: Draw, target: bytes) -> bytes:
     """Replace the slash after the mount prefix. A target without one gets a prefix first."""
-    known = [prefix for prefix in mounted.prefixes() if prefix and target.startswith(prefix + b"/")]
+    known = [
+        prefix
+        for prefix in mount_prefixes.prefixes()
+        if prefix and target.startswith(prefix + b"/")
+    ]
     if known:
         prefix = max(known, key=len)
         return prefix + _joint(draw) + target[len(prefix) + 1 :]
@@ -380,13 +384,35 @@ def _anew(draw: Draw, _old: bytes) -> bytes:
 
 
 BUILDERS: Final[tuple[Callable[[Draw], bytes], ...]] = (
-    *(_ordinary, _climb, _absolute, _elsewhere, _around, _segments, _whole, _long),
-    *(_directory, _around),
-    *(_ordinary, _ordinary, _climb, _climb, _elsewhere),
+    _ordinary,
+    _climb,
+    _absolute,
+    _elsewhere,
+    _around,
+    _segments,
+    _whole,
+    _long,
+    _directory,
+    _around,
+    _ordinary,
+    _ordinary,
+    _climb,
+    _climb,
+    _elsewhere,
 )
 CHANGES: Final[tuple[Callable[[Draw, bytes], bytes], ...]] = (
-    *(_insert_piece, _replace_piece, _remove_piece, _swap_prefix, _change_separator),
-    *(_encode_piece, _insert_oddity, _append, _put_elsewhere, _ask, _anew, _encode_piece),
+    _insert_piece,
+    _replace_piece,
+    _remove_piece,
+    _swap_prefix,
+    _change_separator,
+    _encode_piece,
+    _insert_oddity,
+    _append,
+    _put_elsewhere,
+    _ask,
+    _anew,
+    _encode_piece,
     _change_boundary,
 )
 

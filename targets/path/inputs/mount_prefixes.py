@@ -6,8 +6,19 @@ from collections.abc import Iterable
 from typing import Final
 
 USUAL: Final = (
-    *(b"", b"/static", b"/assets", b"/files", b"/media", b"/public", b"/images", b"/img"),
-    *(b"/css", b"/js", b"/uploads", b"/downloads", b"/docs"),
+    b"",
+    b"/static",
+    b"/assets",
+    b"/files",
+    b"/media",
+    b"/public",
+    b"/images",
+    b"/img",
+    b"/css",
+    b"/js",
+    b"/uploads",
+    b"/downloads",
+    b"/docs",
 )
 """The prefixes that are tried on a user's server if its settings name none."""
 

@@ -17,7 +17,7 @@ import dataclasses
 import re
 from typing import Final
 
-from fuzzfarm.targets.path.site import Site
+from fuzzfarm.targets.path.inputs.site import Site
 
 HOST: Final = b"localhost"
 MAX_HEADERS: Final = 16

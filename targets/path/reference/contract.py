@@ -16,9 +16,9 @@ import re
 import urllib.parse
 from typing import Final
 
-from fuzzfarm.targets.path.answer import Answer
+from fuzzfarm.targets.path.checks.response import Answer
+from fuzzfarm.targets.path.inputs.request import Request
 from fuzzfarm.targets.path.reference.resolver import Config
-from fuzzfarm.targets.path.request import Request
 
 _REFUSED_PATH: Final = re.compile(
     rb"\A(?!/)|%(?![0-9a-f]{2})|%2f|%5c|(?:[/\\]|\A)(?:\.|%2e)(?:\.|%2e)(?:[/\\]|\Z)", re.IGNORECASE

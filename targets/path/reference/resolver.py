@@ -16,8 +16,8 @@ import re
 import stat
 from typing import Final
 
-from fuzzfarm.targets.path.answer import Answer
-from fuzzfarm.targets.path.request import Request
+from fuzzfarm.targets.path.checks.response import Answer
+from fuzzfarm.targets.path.inputs.request import Request
 from fuzzfarm.targets.toolkit import faults
 
 PAGES: Final = {

@@ -6,11 +6,11 @@ import importlib
 import logging
 from typing import Any, Final
 
-from fuzzfarm.targets.path.answer import Answer, read
-from fuzzfarm.targets.path.interface import Mount, Server
-from fuzzfarm.targets.path.request import Request
-from fuzzfarm.targets.path.site import make
-from fuzzfarm.targets.path.subjects.log import Log, capture
+from fuzzfarm.targets.path.checks.response import Answer, read
+from fuzzfarm.targets.path.inputs.request import Request
+from fuzzfarm.targets.path.inputs.site import make
+from fuzzfarm.targets.path.interface import FileServer, Mount
+from fuzzfarm.targets.path.subjects.logged_errors import Log, capture
 from fuzzfarm.targets.toolkit.world.memory_network import Loop, Pipe, Script
 
 MOUNTS: Final = {
@@ -21,7 +21,7 @@ MOUNTS: Final = {
 }
 
 
-def server() -> Server:
+def server() -> FileServer:
     """Return a server with static routes, with and without symbolic links and listings."""
     site = make()
     log = capture("aiohttp.server", "aiohttp.web", "asyncio")
@@ -42,7 +42,7 @@ def server() -> Server:
     app.add_subapp("/trim", _trimmed(web))
     runner = web.AppRunner(app, access_log=None)
     loop.run_until_complete(runner.setup())
-    return Server("aiohttp", _Asker(loop, log, runner).ask, site, MOUNTS)
+    return FileServer("aiohttp", _Asker(loop, log, runner).ask, site, MOUNTS)
 
 
 def _trimmed(web: Any) -> Any:

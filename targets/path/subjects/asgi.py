@@ -8,9 +8,9 @@ import urllib.parse
 from collections.abc import Awaitable, Callable
 from typing import Any
 
-from fuzzfarm.targets.path.answer import NOTHING, REFUSED, Answer
-from fuzzfarm.targets.path.request import Request
-from fuzzfarm.targets.path.subjects.log import Log
+from fuzzfarm.targets.path.checks.response import NOTHING, REFUSED, Answer
+from fuzzfarm.targets.path.inputs.request import Request
+from fuzzfarm.targets.path.subjects.logged_errors import Log
 from fuzzfarm.targets.toolkit.world.memory_network import Loop
 
 App = Callable[[Any, Any, Any], Awaitable[None]]

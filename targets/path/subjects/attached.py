@@ -10,19 +10,19 @@ import pkgutil
 import sys
 from typing import Final
 
-from fuzzfarm.targets.path.inputs import mounted
-from fuzzfarm.targets.path.interface import Ask, Server
-from fuzzfarm.targets.path.site import make
+from fuzzfarm.targets.path.checks.untested_server import ResponseMonitor
+from fuzzfarm.targets.path.inputs import mount_prefixes
+from fuzzfarm.targets.path.inputs.site import make
+from fuzzfarm.targets.path.interface import Ask, FileServer
 from fuzzfarm.targets.path.subjects import asgi, tcp, wsgi
-from fuzzfarm.targets.path.subjects.log import capture
-from fuzzfarm.targets.path.vitals import Vitals
+from fuzzfarm.targets.path.subjects.logged_errors import capture
 from fuzzfarm.targets.support.errors import FarmError, MissingError, one_line
 from fuzzfarm.targets.toolkit.world.memory_network import Loop
 
 FORM: Final = "write wsgi://package.module:app, asgi://package.module:app or tcp://127.0.0.1:8080"
 
 
-def attach(address: str) -> Server:
+def attach(address: str) -> FileServer:
     """Return the server at `wsgi://module:app`, `asgi://module:app` or `tcp://host:port`.
 
     Raise FarmError if the address is malformed, the application is not callable, or no server
@@ -53,28 +53,30 @@ def _lacks_package(error: BaseException, name: str) -> bool:
     return bool(missing) and not f"{name.partition(':')[0]}.".startswith(f"{missing}.")
 
 
-def wsgi_app(name: str) -> Server:
+def wsgi_app(name: str) -> FileServer:
     """Return the WSGI application `module:app`, which may be in the current directory."""
     return attach(f"wsgi://{name}")
 
 
-def asgi_app(name: str) -> Server:
+def asgi_app(name: str) -> FileServer:
     """Return the ASGI application `module:app`, which may be in the current directory."""
     return attach(f"asgi://{name}")
 
 
-def server_at(address: str) -> Server:
+def server_at(address: str) -> FileServer:
     """Return the server that is running at `host:port`."""
     host, _, port = address.rpartition(":")
     if not host or not port.isdecimal():
         raise FarmError(f"'tcp://{address}' lacks a host or port: {FORM}")
     client = tcp.Client((host.strip("[]"), int(port)), address)
     made = _watched(f"tcp://{address}", client.ask)
-    mounted.announce(client.guess_mounts())
+    mount_prefixes.announce(client.guess_mounts())
     return made
 
 
-def _watched(address: str, ask: Ask) -> Server:
-    vitals = Vitals()
-    vitals.canaries = None
-    return Server(address, lambda request: vitals.note(ask(request)), make(), {}, vitals=vitals)
+def _watched(address: str, ask: Ask) -> FileServer:
+    monitor = ResponseMonitor()
+    monitor.canaries = None
+    return FileServer(
+        address, lambda request: monitor.note(ask(request)), make(), {}, monitor=monitor
+    )

@@ -5,15 +5,15 @@ from __future__ import annotations
 import importlib
 from typing import Any, Final
 
-from fuzzfarm.targets.path.interface import Mount, Server
-from fuzzfarm.targets.path.site import make
+from fuzzfarm.targets.path.inputs.site import make
+from fuzzfarm.targets.path.interface import FileServer, Mount
 from fuzzfarm.targets.path.subjects import wsgi
-from fuzzfarm.targets.path.subjects.log import capture
+from fuzzfarm.targets.path.subjects.logged_errors import capture
 
 MOUNTS: Final = {b"/static": Mount(), b"/down": Mount()}
 
 
-def server() -> Server:
+def server() -> FileServer:
     """Return a server for an application that propagates its exceptions."""
     site = make()
     log = capture()
@@ -29,4 +29,4 @@ def server() -> Server:
 
     app.route("/static/<name:path>", ["GET", "HEAD"], static)
     app.route("/down/<name:path>", ["GET", "HEAD"], down)
-    return Server("bottle", wsgi.asker(app, log), site, MOUNTS)
+    return FileServer("bottle", wsgi.asker(app, log), site, MOUNTS)

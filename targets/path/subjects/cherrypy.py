@@ -8,11 +8,11 @@ import socket
 import threading
 from typing import Any, Final
 
-from fuzzfarm.targets.path.answer import Answer, read
-from fuzzfarm.targets.path.interface import Mount, Server
-from fuzzfarm.targets.path.request import Request
-from fuzzfarm.targets.path.site import Site, make
-from fuzzfarm.targets.path.subjects.log import Log, capture
+from fuzzfarm.targets.path.checks.response import Answer, read
+from fuzzfarm.targets.path.inputs.request import Request
+from fuzzfarm.targets.path.inputs.site import Site, make
+from fuzzfarm.targets.path.interface import FileServer, Mount
+from fuzzfarm.targets.path.subjects.logged_errors import Log, capture
 
 MOUNTS: Final = {
     b"/static": Mount(),
@@ -22,7 +22,7 @@ MOUNTS: Final = {
 }
 
 
-def server() -> Server:
+def server() -> FileServer:
     """Return a server with and without an index and ETags. `/match` serves only text files."""
     site = make()
     log = capture("cherrypy.error", "cherrypy.access", "cherrypy")
@@ -34,7 +34,7 @@ def server() -> Server:
     wsgi: Any = importlib.import_module("cherrypy._cpwsgi_server")
     made = wsgi.CPWSGIServer()
     made.error_log = lambda *_args, **_more: None
-    return Server("cherrypy", _Asker(log, made).ask, site, MOUNTS)
+    return FileServer("cherrypy", _Asker(log, made).ask, site, MOUNTS)
 
 
 def _config(site: Site) -> dict[str, dict[str, Any]]:

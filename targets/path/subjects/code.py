@@ -11,9 +11,8 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code, sampling
-from fuzzfarm.targets.path import site
-from fuzzfarm.targets.path.inputs import mounted
-from fuzzfarm.targets.path.interface import Features, Resolver
+from fuzzfarm.targets.path.inputs import mount_prefixes, site
+from fuzzfarm.targets.path.interface import Features, ResolverSubject
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.results import RejectionError
 from fuzzfarm.targets.toolkit.values import parts
@@ -63,18 +62,18 @@ class _Shape:
 
 
 @sampling
-def adapt(settings: Mapping[str, Any]) -> Resolver:
+def adapt(settings: Mapping[str, Any]) -> ResolverSubject:
     """Return the user's resolver as a subject. Raise FarmError if it has no known shape."""
     code = Code(settings)
     test_site = site.Site(site.make().base.resolve())
-    mounted.announce([b""])
+    mount_prefixes.announce([b""])
     root = test_site.strict
     for is_root_first, has_slash, root_type in itertools.product(
         (True, False), (True, False), _root_types(code)
     ):
         shape = _Shape(code, root, root_type, has_slash, is_root_first)
         if any(_finds(shape, name) for name in _SAMPLES):
-            return Resolver(shape, test_site, code.features(Features))
+            return ResolverSubject(shape, test_site, code.features(Features))
     code.attempt(f"{code.name.qualname}(root, '/hello.txt')", lambda: code(root, "/hello.txt"))
     raise code.wrong_shape("path", SHAPES, code.missing_method())
 

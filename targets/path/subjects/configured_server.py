@@ -8,23 +8,24 @@ import pathlib
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
-from fuzzfarm.targets.path import canaries, site
-from fuzzfarm.targets.path.inputs import mounted
-from fuzzfarm.targets.path.interface import Server
-from fuzzfarm.targets.path.request import Request
+from fuzzfarm.targets.path.checks.untested_server import ResponseMonitor
+from fuzzfarm.targets.path.inputs import canaries, mount_prefixes, site
+from fuzzfarm.targets.path.inputs.request import Request
+from fuzzfarm.targets.path.interface import FileServer
 from fuzzfarm.targets.path.subjects import tcp
-from fuzzfarm.targets.path.vitals import Vitals
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.servers.launcher import open_server
 from fuzzfarm.targets.toolkit.servers.settings import TABLE, ServerSettings, from_record
 from fuzzfarm.targets.toolkit.servers.usage import watched
 
-PLANT: Final = "run `python -m fuzzfarm.targets.path.canaries ROOT` with the folder in `root`"
+PLANT: Final = (
+    "run `python -m fuzzfarm.targets.path.inputs.canaries ROOT` with the folder in `root`"
+)
 REFUSE: Final = 'links = "refuse"'
 TEST_SITE: Final = "with {root} in the command, and without the key `root`"
 
 
-def server(record: Mapping[str, Any]) -> Server:
+def server(record: Mapping[str, Any]) -> FileServer:
     """Return the server of an entry. Raise FarmError if the entry is wrong or nothing responds."""
     settings = from_record(record)
     if "site" in record:
@@ -48,16 +49,16 @@ class _Configured:
             else tcp.Client(self._server.address, settings.address)
         )
         self._is_surveyed = False
-        self._vitals = vitals = Vitals()
-        vitals.canaries = None
+        self._monitor = monitor = ResponseMonitor()
+        monitor.canaries = None
         if not self._refuses_links:
-            vitals.links_declaration = REFUSE if self._serves_site else f"{REFUSE} {TEST_SITE}"
-        self.subject = Server(
+            monitor.links_declaration = REFUSE if self._serves_site else f"{REFUSE} {TEST_SITE}"
+        self.subject = FileServer(
             settings.name,
-            lambda request: vitals.note(self._client.ask(request)),
+            lambda request: monitor.note(self._client.ask(request)),
             self._site,
             {},
-            vitals=vitals,
+            monitor=monitor,
             watch=self._watch,
             root_name=os.fsencode(self._own_root.name) if self._own_root else b"",
             refuses_links=self._refuses_links,
@@ -80,20 +81,20 @@ class _Configured:
         """Find the prefixes at which the server has files, and check the canaries."""
         given = () if self._mount is None else (self._mount,)
         if self._own_root is None and not self._serves_site:
-            mounted.announce(given or self._client.guess_mounts())
+            mount_prefixes.announce(given or self._client.guess_mounts())
             return
-        found = self._controlled(given or mounted.USUAL)
-        mounted.announce(found or given)
+        found = self._controlled(given or mount_prefixes.USUAL)
+        mount_prefixes.announce(found or given)
         if self._own_root is not None and not canaries.are_planted(self._own_root):
-            self._vitals.canaries = f"no canary file lies next to the root: {PLANT}"
+            self._monitor.canaries = f"no canary file lies next to the root: {PLANT}"
         elif not found:
             prefix = (self._mount or b"").decode()
             fix = "check `mount`, and that the server may read its root"
-            self._vitals.canaries = f"the server does not serve {prefix}/{site.CONTROL}: {fix}" + (
+            self._monitor.canaries = f"the server does not serve {prefix}/{site.CONTROL}: {fix}" + (
                 f", and {PLANT}" if self._own_root else ""
             )
         else:
-            self._vitals.canaries = ""
+            self._monitor.canaries = ""
 
     def _controlled(self, prefixes: tuple[bytes, ...]) -> tuple[bytes, ...]:
         """Return the prefixes below which the server serves the control file."""

@@ -5,10 +5,10 @@ from __future__ import annotations
 import importlib
 from typing import Any, Final
 
-from fuzzfarm.targets.path.interface import Mount, Server
-from fuzzfarm.targets.path.site import make
+from fuzzfarm.targets.path.inputs.site import make
+from fuzzfarm.targets.path.interface import FileServer, Mount
 from fuzzfarm.targets.path.subjects import wsgi
-from fuzzfarm.targets.path.subjects.log import capture
+from fuzzfarm.targets.path.subjects.logged_errors import capture
 
 MOUNTS: Final = {
     b"/static": Mount(),
@@ -18,7 +18,7 @@ MOUNTS: Final = {
 }
 
 
-def server() -> Server:
+def server() -> FileServer:
     """Return a server for an application that propagates its exceptions."""
     site = make()
     log = capture("site")
@@ -50,4 +50,4 @@ def server() -> Server:
     app.add_url_rule("/page/", "page", page)
     app.add_url_rule("/file/<path:name>/", "file", page)
     app.register_blueprint(blue)
-    return Server("flask", wsgi.asker(app, log), site, MOUNTS)
+    return FileServer("flask", wsgi.asker(app, log), site, MOUNTS)

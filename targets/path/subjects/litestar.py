@@ -5,17 +5,17 @@ from __future__ import annotations
 import importlib
 from typing import Any, Final
 
-from fuzzfarm.targets.path.interface import Mount, Server
-from fuzzfarm.targets.path.site import Site, make
+from fuzzfarm.targets.path.inputs.site import Site, make
+from fuzzfarm.targets.path.interface import FileServer, Mount
 from fuzzfarm.targets.path.subjects import asgi
-from fuzzfarm.targets.path.subjects.log import capture
+from fuzzfarm.targets.path.subjects.logged_errors import capture
 from fuzzfarm.targets.path.subjects.starlette import run_in_place
 from fuzzfarm.targets.toolkit.world.memory_network import Loop
 
 MOUNTS: Final = {b"/static": Mount(), b"/html": Mount(index=True), b"/down": Mount()}
 
 
-def server() -> Server:
+def server() -> FileServer:
     """Return a server with and without HTML mode. Litestar always follows symbolic links."""
     site = make()
     log = capture()
@@ -33,7 +33,7 @@ def server() -> Server:
         config: Any = importlib.import_module("litestar.static_files.config").StaticFilesConfig
         options.update(route_handlers=[], static_files_config=_mounts(config, site))
     app = litestar.Litestar(after_exception=[note], **options)
-    return Server("litestar", asgi.asker(app, Loop(), log), site, MOUNTS)
+    return FileServer("litestar", asgi.asker(app, Loop(), log), site, MOUNTS)
 
 
 def _mounts(make_one: Any, site: Site) -> list[Any]:

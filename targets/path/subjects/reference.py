@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import Final
 
-from fuzzfarm.targets.path.interface import Mount, Server
+from fuzzfarm.targets.path.inputs.site import Site, make
+from fuzzfarm.targets.path.interface import FileServer, Mount
+from fuzzfarm.targets.path.reference.contract import Rules
 from fuzzfarm.targets.path.reference.resolver import Config, Resolver
-from fuzzfarm.targets.path.reference.rules import Rules
-from fuzzfarm.targets.path.site import Site, make
 
 MOUNTS: Final = {
     b"": Mount(
@@ -28,8 +28,10 @@ def config(site: Site) -> Config:
     )
 
 
-def server() -> Server:
+def server() -> FileServer:
     """Return a server with a default site, and a site for each host that has a directory."""
     site = make()
     settings = config(site)
-    return Server("reference", Resolver(settings).answer, site, MOUNTS, Rules(settings).expected)
+    return FileServer(
+        "reference", Resolver(settings).answer, site, MOUNTS, Rules(settings).expected
+    )

@@ -7,11 +7,11 @@ import inspect
 import itertools
 from typing import Any, Final
 
-from fuzzfarm.targets.path.answer import Answer, read
-from fuzzfarm.targets.path.interface import Mount, Server
-from fuzzfarm.targets.path.request import Request
-from fuzzfarm.targets.path.site import make
-from fuzzfarm.targets.path.subjects.log import Log, capture
+from fuzzfarm.targets.path.checks.response import Answer, read
+from fuzzfarm.targets.path.inputs.request import Request
+from fuzzfarm.targets.path.inputs.site import make
+from fuzzfarm.targets.path.interface import FileServer, Mount
+from fuzzfarm.targets.path.subjects.logged_errors import Log, capture
 from fuzzfarm.targets.toolkit.world.memory_network import Loop, Pipe, Script
 
 MOUNTS: Final = {
@@ -27,7 +27,7 @@ _number = itertools.count(1)
 """A counter that gives every application in a process a unique name."""
 
 
-def server() -> Server:
+def server() -> FileServer:
     """Return a server with and without ranges, streaming, symbolic links, an index and listings."""
     site = make()
     log = capture("sanic.root", "sanic.error", "sanic.access", "sanic.server")
@@ -55,7 +55,7 @@ def server() -> Server:
         or (b"follow" in prefix and "follow_external_symlink_files" in known)
         or (prefix in (b"/list", b"/html") and "directory_view" in known)
     }
-    return Server("sanic", _Asker(loop, log, app).ask, site, mounts)
+    return FileServer("sanic", _Asker(loop, log, app).ask, site, mounts)
 
 
 class _Asker:

@@ -5,7 +5,8 @@ from __future__ import annotations
 import dataclasses
 
 from fuzzfarm.targets.discovery import server_subjects
-from fuzzfarm.targets.path import TARGET, site
+from fuzzfarm.targets.path import TARGET
+from fuzzfarm.targets.path.inputs import site
 from fuzzfarm.targets.toolkit.kinds import Subject
 
 

@@ -8,10 +8,10 @@ import inspect
 import os
 from typing import Any, Final
 
-from fuzzfarm.targets.path.interface import Mount, Server
-from fuzzfarm.targets.path.site import make
+from fuzzfarm.targets.path.inputs.site import make
+from fuzzfarm.targets.path.interface import FileServer, Mount
 from fuzzfarm.targets.path.subjects import asgi
-from fuzzfarm.targets.path.subjects.log import capture
+from fuzzfarm.targets.path.subjects.logged_errors import capture
 from fuzzfarm.targets.toolkit.world.memory_network import Loop
 
 MOUNTS: Final = {
@@ -39,7 +39,7 @@ def run_in_place() -> None:
         backend.run_sync_in_worker_thread = run
 
 
-def server() -> Server:
+def server() -> FileServer:
     """Return a server with mounts with and without HTML mode and symbolic links."""
     site = make()
     log = capture()
@@ -70,4 +70,4 @@ def server() -> Server:
         ]
     )
     loop = Loop()
-    return Server("starlette", asgi.asker(app, loop, log), site, MOUNTS)
+    return FileServer("starlette", asgi.asker(app, loop, log), site, MOUNTS)

@@ -8,10 +8,10 @@ import http.server
 import socketserver
 from typing import Any, Final
 
-from fuzzfarm.targets.path.answer import Answer, read
-from fuzzfarm.targets.path.interface import Mount, Server
-from fuzzfarm.targets.path.request import Request
-from fuzzfarm.targets.path.site import Site, make
+from fuzzfarm.targets.path.checks.response import Answer, read
+from fuzzfarm.targets.path.inputs.request import Request
+from fuzzfarm.targets.path.inputs.site import Site, make
+from fuzzfarm.targets.path.interface import FileServer, Mount
 from fuzzfarm.targets.toolkit.world.memory_network import MemorySocket, Script
 
 MOUNTS: Final = {b"": Mount(index=True, listing=True)}
@@ -24,10 +24,10 @@ class _Handler(http.server.SimpleHTTPRequestHandler):
         """Discard the log message."""
 
 
-def server() -> Server:
+def server() -> FileServer:
     """Return a server that serves one root at `/`."""
     site = make()
-    return Server("http-server", functools.partial(_ask, site), site, MOUNTS)
+    return FileServer("http-server", functools.partial(_ask, site), site, MOUNTS)
 
 
 def _ask(site: Site, request: Request) -> Answer:

@@ -7,10 +7,10 @@ import socket
 from collections.abc import Callable
 from typing import Final, TypeVar
 
-from fuzzfarm.targets.path import vitals
-from fuzzfarm.targets.path.answer import Answer, read
-from fuzzfarm.targets.path.inputs import mounted
-from fuzzfarm.targets.path.request import Request
+from fuzzfarm.targets.path.checks import untested_server
+from fuzzfarm.targets.path.checks.response import Answer, read
+from fuzzfarm.targets.path.inputs import mount_prefixes
+from fuzzfarm.targets.path.inputs.request import Request
 from fuzzfarm.targets.support.errors import FarmError, ServerGoneError
 from fuzzfarm.targets.toolkit import remarks
 from fuzzfarm.targets.toolkit.servers import liveness
@@ -25,7 +25,7 @@ GUESS_S: Final = 0.5
 """The timeout for each request that looks for a mount prefix."""
 SLICES: Final = 10
 MAX_ANSWER: Final = 16 << 20
-CLOSED: Final = Answer(0, problem=vitals.CLOSED)
+CLOSED: Final = Answer(0, problem=untested_server.CLOSED)
 PROBE: Final = Request(b"GET", b"/fuzzfarm-probe")
 """A harmless request, which shows whether the server still works."""
 
@@ -46,7 +46,7 @@ class Client:
             first = _exchange(self._connect(), PROBE, PROBE_S)
         except OSError as error:
             raise FarmError(f"no server answers at {name}: {error}; start it first") from error
-        if first.problem == vitals.TIMED_OUT and not first.body:
+        if first.problem == untested_server.TIMED_OUT and not first.body:
             raise ServerGoneError(
                 f"{self._name} accepts a connection and does not respond within "
                 f"{PROBE_S:g} s: restart it, and check that the port serves plain HTTP"
@@ -66,13 +66,13 @@ class Client:
         lines = [b"%b %b" % (request.method, request.target)]
         self._last = b"\n".join(lines + [b"%b: %b" % header for header in request.headers])
         answer = _exchange(connection, request, TIMEOUT_S)
-        self._timed_out = answer.problem == vitals.TIMED_OUT
+        self._timed_out = answer.problem == untested_server.TIMED_OUT
         if _outage(answer) and not self._timed_out:
             try:
                 self._patiently(self._probe)
             except OSError as error:
                 self._gone = str(liveness.gone(self._name, error, self._last))
-                raise vitals.KilledError(self._gone, answer) from None
+                raise untested_server.KilledError(self._gone, answer) from None
         return answer
 
     def guess_mounts(self) -> tuple[bytes, ...]:
@@ -89,7 +89,9 @@ class Client:
         """
         answer = _exchange(self._connect(), PROBE, PROBE_S)
         if self._answers_probe and (outage := _outage(answer)):
-            raise (TimeoutError if answer.problem == vitals.TIMED_OUT else ConnectionError)(outage)
+            raise (
+                TimeoutError if answer.problem == untested_server.TIMED_OUT else ConnectionError
+            )(outage)
 
     def _patiently(self, attempt: Callable[[], T]) -> T:
         """Return the result of `attempt`. If the server had to restart first, record the outage."""
@@ -117,7 +119,7 @@ class LaunchedClient:
             self._server.examine(suspect=True)
             self._server.stop()  # it hangs, so the next request gets a new one
         answer = _send(self._server.address, request, TIMEOUT_S)
-        self._timed_out = answer.problem == vitals.TIMED_OUT
+        self._timed_out = answer.problem == untested_server.TIMED_OUT
         if answer.problem and not self._timed_out:
             # Servers also close connections on purpose, and waiting for a death each time is slow.
             is_down = _send(self._server.address, PROBE, PROBE_S).status == 0
@@ -142,7 +144,7 @@ def _guess_mounts(address: tuple[str, int]) -> tuple[bytes, ...]:
 
     if not (missing := status(PROBE.target)):
         return ()
-    found = [prefix for prefix in mounted.USUAL if prefix and status(prefix) != missing]
+    found = [prefix for prefix in mount_prefixes.USUAL if prefix and status(prefix) != missing]
     return (*found, *found, b"") if found else ()
 
 
@@ -156,7 +158,7 @@ def _send(address: tuple[str, int], request: Request, timeout_s: float) -> Answe
 
 def _outage(answer: Answer) -> str:
     """Return why this answer may come from a server that is down, or an empty string."""
-    if answer.status in vitals.UNAVAILABLE:
+    if answer.status in untested_server.UNAVAILABLE:
         return f"status {answer.status}"
     return "" if answer.status or answer.body else answer.problem
 
@@ -182,7 +184,7 @@ def _exchange(connection: socket.socket, request: Request, timeout_s: float) -> 
                 received += data
                 closed = not data
         except TimeoutError:
-            return Answer(0, body=bytes(received), problem=vitals.TIMED_OUT)
+            return Answer(0, body=bytes(received), problem=untested_server.TIMED_OUT)
         except ConnectionError:
             closed = True
     return read(bytes(received), request.method, closed=closed) if received else CLOSED

@@ -7,11 +7,11 @@ import importlib
 import socket
 from typing import Any, Final
 
-from fuzzfarm.targets.path.answer import Answer, read
-from fuzzfarm.targets.path.interface import Mount, Server
-from fuzzfarm.targets.path.request import Request
-from fuzzfarm.targets.path.site import make
-from fuzzfarm.targets.path.subjects.log import Log, capture
+from fuzzfarm.targets.path.checks.response import Answer, read
+from fuzzfarm.targets.path.inputs.request import Request
+from fuzzfarm.targets.path.inputs.site import make
+from fuzzfarm.targets.path.interface import FileServer, Mount
+from fuzzfarm.targets.path.subjects.logged_errors import Log, capture
 from fuzzfarm.targets.toolkit.world.memory_network import Loop
 
 MOUNTS: Final = {
@@ -22,7 +22,7 @@ MOUNTS: Final = {
 }
 
 
-def server() -> Server:
+def server() -> FileServer:
     """Return a server with handlers with and without an index, at prefixes and at `/`.
 
     Tornado documents that "Symlinks are not followed out of the directory being served".
@@ -46,7 +46,7 @@ def server() -> Server:
         static_url_prefix="/also/",
     )
     made = importlib.import_module("tornado.httpserver").HTTPServer(app)
-    return Server("tornado", _Asker(loop, log, made).ask, site, MOUNTS)
+    return FileServer("tornado", _Asker(loop, log, made).ask, site, MOUNTS)
 
 
 def _page(web: Any) -> Any:

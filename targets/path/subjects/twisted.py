@@ -5,11 +5,11 @@ from __future__ import annotations
 import importlib
 from typing import Any, Final
 
-from fuzzfarm.targets.path.answer import Answer, read
-from fuzzfarm.targets.path.interface import Mount, Server
-from fuzzfarm.targets.path.request import HOST, Request
-from fuzzfarm.targets.path.site import make
-from fuzzfarm.targets.path.subjects.log import hush
+from fuzzfarm.targets.path.checks.response import Answer, read
+from fuzzfarm.targets.path.inputs.request import HOST, Request
+from fuzzfarm.targets.path.inputs.site import make
+from fuzzfarm.targets.path.interface import FileServer, Mount
+from fuzzfarm.targets.path.subjects.logged_errors import hush
 
 MOUNTS: Final = {
     b"/static": Mount(index=True, listing=True),
@@ -20,7 +20,7 @@ MAX_STEPS: Final = 1000
 """The number of steps of the simulated clock that one response may take."""
 
 
-def server() -> Server:
+def server() -> FileServer:
     """Return a server that serves files at `/` and `/static` for known host names."""
     site = make()
     hush()
@@ -32,7 +32,7 @@ def server() -> Server:
     for name in (HOST, b"127.0.0.1", b"localhost:80"):
         hosts.addHost(name, root)
     made = web.Site(hosts)
-    return Server("twisted", _Asker(made).ask, site, MOUNTS)
+    return FileServer("twisted", _Asker(made).ask, site, MOUNTS)
 
 
 class _Asker:

@@ -5,15 +5,15 @@ from __future__ import annotations
 import importlib
 from typing import Any, Final
 
-from fuzzfarm.targets.path.interface import Mount, Server
-from fuzzfarm.targets.path.site import Site, make
+from fuzzfarm.targets.path.inputs.site import Site, make
+from fuzzfarm.targets.path.interface import FileServer, Mount
 from fuzzfarm.targets.path.subjects import wsgi
-from fuzzfarm.targets.path.subjects.log import capture
+from fuzzfarm.targets.path.subjects.logged_errors import capture
 
 MOUNTS: Final = {b"/static": Mount(), b"/send": Mount(), b"/down": Mount()}
 
 
-def server() -> Server:
+def server() -> FileServer:
     """Return a server with the middleware, views that send files, and routes that redirect."""
     site = make()
     log = capture("werkzeug")
@@ -21,7 +21,7 @@ def server() -> Server:
     app = shared.SharedDataMiddleware(_views(site), {"/static": str(site.lenient)})
     utils = importlib.import_module("werkzeug.utils")
     mounts = MOUNTS if hasattr(utils, "send_from_directory") else {b"/static": MOUNTS[b"/static"]}
-    return Server("werkzeug", wsgi.asker(app, log), site, mounts)
+    return FileServer("werkzeug", wsgi.asker(app, log), site, mounts)
 
 
 def _views(site: Site) -> Any:

@@ -8,9 +8,9 @@ import urllib.parse
 from collections.abc import Callable, Iterable
 from typing import Any
 
-from fuzzfarm.targets.path.answer import BODILESS, NOTHING, REFUSED, Answer
-from fuzzfarm.targets.path.request import Request
-from fuzzfarm.targets.path.subjects.log import Log
+from fuzzfarm.targets.path.checks.response import BODILESS, NOTHING, REFUSED, Answer
+from fuzzfarm.targets.path.inputs.request import Request
+from fuzzfarm.targets.path.subjects.logged_errors import Log
 
 App = Callable[[dict[str, Any], Any], Iterable[bytes]]
 

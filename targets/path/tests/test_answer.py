@@ -6,11 +6,11 @@ import random
 
 import pytest
 
-from fuzzfarm.targets.path.answer import NOTHING, read
+from fuzzfarm.targets.path.checks.response import NOTHING, read
 from fuzzfarm.targets.path.inputs import grammar
+from fuzzfarm.targets.path.inputs.request import parse
+from fuzzfarm.targets.path.inputs.site import make
 from fuzzfarm.targets.path.inputs.tokens import tokens
-from fuzzfarm.targets.path.request import parse
-from fuzzfarm.targets.path.site import make
 
 OK = b"HTTP/1.1 200 OK\r\n"
 

@@ -7,8 +7,7 @@ import pytest
 from fuzzfarm.harness.tests.farm import Farm
 from fuzzfarm.targets import path
 from fuzzfarm.targets.functions import deploy, remote
-from fuzzfarm.targets.path import vitals
-from fuzzfarm.targets.path.checks import contain, linear, total
+from fuzzfarm.targets.path.checks import contain, linear, total, untested_server
 from fuzzfarm.targets.path.subjects import tcp
 from fuzzfarm.targets.path.subjects.attached import server_at
 from fuzzfarm.targets.support.errors import FarmError, ServerGoneError
@@ -81,7 +80,7 @@ def test_a_server_that_falls_silent_is_gone(start, monkeypatch) -> None:
     monkeypatch.setattr(tcp, "TIMEOUT_S", 0.1)
     monkeypatch.setattr(tcp, "PROBE_S", 0.1)
     contain.check(b"/fatal", subject)
-    assert remarks.untested_counts() == {vitals.SILENT: 1}
+    assert remarks.untested_counts() == {untested_server.SILENT: 1}
     with pytest.raises(ServerGoneError, match="GET /fatal"):
         contain.check(b"/innocent", subject)
     with pytest.raises(ServerGoneError, match="accepts a connection and does not respond"):
@@ -101,13 +100,13 @@ def test_a_short_outage_is_reported_with_its_input(start) -> None:
 @pytest.mark.parametrize(
     ("reply", "reason", "count"),
     [
-        (b"", vitals.HANGS_UP, 30),
-        (b"-ERR unknown command\r\n", vitals.NOT_HTTP, 30),
-        (status(401), vitals.LOGIN, 30),
-        (status(429), vitals.THROTTLED, 30),
-        (status(502), vitals.FAILS, 30),
-        (status(500), vitals.FAILS, 31 - vitals.STREAK),
-        (status(400), vitals.REJECTS, 31 - vitals.STREAK),
+        (b"", untested_server.HANGS_UP, 30),
+        (b"-ERR unknown command\r\n", untested_server.NOT_HTTP, 30),
+        (status(401), untested_server.LOGIN, 30),
+        (status(429), untested_server.THROTTLED, 30),
+        (status(502), untested_server.FAILS, 30),
+        (status(500), untested_server.FAILS, 31 - untested_server.STREAK),
+        (status(400), untested_server.REJECTS, 31 - untested_server.STREAK),
     ],
     ids=["closes", "not HTTP", "401", "429", "502", "500", "400"],
 )

@@ -9,22 +9,22 @@ from collections.abc import Callable
 
 import pytest
 
-from fuzzfarm.targets.path.answer import NOTHING, Answer
 from fuzzfarm.targets.path.checks import contain, linear, policy, serve, total
-from fuzzfarm.targets.path.checks.markup import injected
-from fuzzfarm.targets.path.interface import Mount, Server
-from fuzzfarm.targets.path.request import Request
-from fuzzfarm.targets.path.site import ORDINARY, WITNESS, make
+from fuzzfarm.targets.path.checks.html_escaping import injected
+from fuzzfarm.targets.path.checks.response import NOTHING, Answer
+from fuzzfarm.targets.path.inputs.request import Request
+from fuzzfarm.targets.path.inputs.site import ORDINARY, WITNESS, make
+from fuzzfarm.targets.path.interface import FileServer, Mount
 from fuzzfarm.targets.toolkit import growth
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 Reply = Callable[[Request], Answer]
 
 
-def answering(reply: Reply | Answer) -> Server:
+def answering(reply: Reply | Answer) -> FileServer:
     """Return a server that sends this response, or the result of this function."""
     ask = reply if callable(reply) else functools.partial(_always, reply)
-    return Server("test", ask, make(), {b"/static": Mount(index=True, listing=True)})
+    return FileServer("test", ask, make(), {b"/static": Mount(index=True, listing=True)})
 
 
 def _always(answer: Answer, _request: Request) -> Answer:

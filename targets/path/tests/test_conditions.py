@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from fuzzfarm.targets.path.answer import Answer
-from fuzzfarm.targets.path.checks import conditions, facts, ranges
-from fuzzfarm.targets.path.checks.conditions import STAMP
-from fuzzfarm.targets.path.request import parse
+from fuzzfarm.targets.path.checks import file_headers, preconditions, ranges
+from fuzzfarm.targets.path.checks.preconditions import STAMP
+from fuzzfarm.targets.path.checks.response import Answer
+from fuzzfarm.targets.path.inputs.request import parse
 
 CONTENT = bytes(range(100))
 EARLIER = b"Sun, 31 Dec 2023 23:59:59 GMT"
@@ -151,7 +151,7 @@ def test_only_a_response_that_violates_its_conditions_is_reported(
     headers: bytes, status: int, problem: str
 ) -> None:
     request = parse(b"/x\n" + headers)
-    assert conditions.problem(request, PLAIN, Answer(status)) == problem
+    assert preconditions.problem(request, PLAIN, Answer(status)) == problem
 
 
 @pytest.mark.parametrize(
@@ -195,4 +195,4 @@ def test_only_a_response_that_violates_its_conditions_is_reported(
 def test_only_a_header_that_contradicts_the_file_is_reported(
     request_: bytes, header: tuple[bytes, bytes], problem: str
 ) -> None:
-    assert facts.problem(parse(request_), Answer(200, (header,))) == problem
+    assert file_headers.problem(parse(request_), Answer(200, (header,))) == problem

@@ -11,10 +11,10 @@ import tomllib
 import pytest
 
 from fuzzfarm.targets.mysql_proxy.tests.conftest import need
-from fuzzfarm.targets.path import TARGET, canaries, vitals
-from fuzzfarm.targets.path.checks import contain, total
-from fuzzfarm.targets.path.inputs import grammar, mounted
-from fuzzfarm.targets.path.subjects import configured
+from fuzzfarm.targets.path import TARGET
+from fuzzfarm.targets.path.checks import contain, total, untested_server
+from fuzzfarm.targets.path.inputs import canaries, grammar, mount_prefixes
+from fuzzfarm.targets.path.subjects import configured_server
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import remarks
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -39,14 +39,14 @@ http.server.HTTPServer(("127.0.0.1", int(sys.argv[1])), Handler).serve_forever()
 
 @pytest.fixture
 def start(monkeypatch):
-    monkeypatch.setattr(mounted, "_prefixes", ())
+    monkeypatch.setattr(mount_prefixes, "_prefixes", ())
     monkeypatch.setattr(remarks, "_untested", remarks.collections.Counter())
     monkeypatch.setattr(remarks, "_counts", remarks.collections.Counter())
     made = []
 
     def start(**fields):
         record = {"server": dataclasses.asdict(ServerSettings("mine", **fields))}
-        made.append(configured.server(record))
+        made.append(configured_server.server(record))
         return made[-1]
 
     yield start
@@ -113,7 +113,7 @@ def test_nginx_refuses_links_only_if_it_is_configured_to(start):
 
 def test_the_mount_is_found_if_it_is_a_usual_one(start):
     contain.check(b"/", start(**nginx("/assets/") | {"mount": ""}))
-    assert mounted.prefixes() == (b"/assets",)
+    assert mount_prefixes.prefixes() == (b"/assets",)
 
 
 def test_a_wrong_mount_gives_no_verdict(start):
@@ -124,7 +124,7 @@ def test_a_wrong_mount_gives_no_verdict(start):
 
 def test_an_unknown_root_is_reported(start):
     contain.check(b"/", start(command=(*STDLIB, "{dir}")))
-    assert remarks.describe().startswith(f"1 {vitals.NO_CANARIES}; {UNCHECKED}")
+    assert remarks.describe().startswith(f"1 {untested_server.NO_CANARIES}; {UNCHECKED}")
 
 
 def test_a_custom_root_needs_canaries(start, tmp_path):
@@ -163,8 +163,11 @@ def test_a_process_crash_is_reported_and_the_server_restarts(start, check):
 @pytest.mark.parametrize(
     "fields",
     [
-        *({"mount": "static"}, {"mount": "/a b"}, {"root": "/no/such"}),
-        *({"links": "never"}, {"links": "refuse", "root": "."}),
+        {"mount": "static"},
+        {"mount": "/a b"},
+        {"root": "/no/such"},
+        {"links": "never"},
+        {"links": "refuse", "root": "."},
     ],
 )
 def test_a_wrong_entry_is_rejected(start, fields):

@@ -8,7 +8,7 @@ from typing import Final
 import pytest
 
 from fuzzfarm.targets.path import TARGET
-from fuzzfarm.targets.path.interface import Server
+from fuzzfarm.targets.path.interface import FileServer
 from fuzzfarm.targets.path.subjects.reference import server
 from fuzzfarm.targets.toolkit import faults, references
 from fuzzfarm.targets.toolkit.kinds import Fuzz
@@ -32,7 +32,7 @@ CAUGHT: Final = (
     ("index-of-a-file", "policy", b"/hello.txt/"),
     ("redirects-by-the-path", "contain", b"//docs"),
 )
-CHECKS: Final[dict[str, Callable[[bytes, Server], None]]] = {
+CHECKS: Final[dict[str, Callable[[bytes, FileServer], None]]] = {
     name: references.load(check.check)
     for name, check in TARGET.checks.items()
     if isinstance(check, Fuzz)

@@ -6,8 +6,8 @@ from collections.abc import Iterator
 
 import pytest
 
-from fuzzfarm.targets.path.answer import Answer
 from fuzzfarm.targets.path.checks import contain
+from fuzzfarm.targets.path.checks.response import Answer
 from fuzzfarm.targets.path.subjects.reference import server
 from fuzzfarm.targets.toolkit import faults, notes
 from fuzzfarm.targets.toolkit.oracles import Violation

@@ -7,7 +7,7 @@ import urllib.parse
 
 import pytest
 
-from fuzzfarm.targets.path.checks.resolving import require_served
+from fuzzfarm.targets.path.checks.general_rules import require_served
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.tests.own_code import failures, jobs
 

@@ -8,10 +8,10 @@ import random
 import pytest
 
 from fuzzfarm.targets.path.inputs import grammar
+from fuzzfarm.targets.path.inputs.request import parse
+from fuzzfarm.targets.path.inputs.site import make
+from fuzzfarm.targets.path.reference.contract import Rules
 from fuzzfarm.targets.path.reference.resolver import Config, Resolver
-from fuzzfarm.targets.path.reference.rules import Rules
-from fuzzfarm.targets.path.request import parse
-from fuzzfarm.targets.path.site import make
 from fuzzfarm.targets.path.subjects.reference import config
 
 SETTINGS = config(make())
@@ -26,18 +26,21 @@ def status(data: bytes, **changes: object) -> int:
 @pytest.mark.parametrize(
     "path",
     [
-        *(
-            b"/%",
-            b"/%2",
-            b"/%zz",
-            b"/a%2fb",
-            b"/a%5Cb",
-            b"/..",
-            b"/%2e%2e/",
-            b"/.%2e",
-            b"/a\\..\\b",
-        ),
-        *(b"/C%0/", b"/%C0%AE", b"/\xff", b"hello.txt", b"*", b"http://localhost/"),
+        b"/%",
+        b"/%2",
+        b"/%zz",
+        b"/a%2fb",
+        b"/a%5Cb",
+        b"/..",
+        b"/%2e%2e/",
+        b"/.%2e",
+        b"/a\\..\\b",
+        b"/C%0/",
+        b"/%C0%AE",
+        b"/\xff",
+        b"hello.txt",
+        b"*",
+        b"http://localhost/",
     ],
 )
 def test_an_ambiguous_path_is_rejected(path: bytes) -> None:
@@ -50,16 +53,16 @@ def test_an_ambiguous_path_is_rejected(path: bytes) -> None:
 @pytest.mark.parametrize(
     ("path", "wanted"),
     [
-        *((b"/a..b.txt", 200), (b"/...", 403), (b"/%252e", 404), (b"/x%00.php", 404), (b"/", 200)),
-        *((b"/hello.txt", 200), (b"/docs", 200), (b"/docs/.", 200), (b"/hello.txt/.", 404)),
+        (b"/a..b.txt", 200), (b"/...", 403), (b"/%252e", 404), (b"/x%00.php", 404), (b"/", 200),
+        (b"/hello.txt", 200), (b"/docs", 200), (b"/docs/.", 200), (b"/hello.txt/.", 404),
         (b"/" + b"./" * 2040 + b"hello.txt", 200),
-        *((b"/.env", 403), (b"/vendor", 403), (b"/vendor/lib.txt", 403), (b"/wp-config.php", 403)),
-        *((b"/uploads/e.php", 403), (b"/uploads/picture.png", 200), (b"/app.php", 200)),
-        *((b"/lib/tool.php", 403), (b"/link-file.txt", 403), (b"/link-in.txt", 200)),
-        *((b"/link-vendor/lib.txt", 403), (b"/_farm/health", 200), (b"/link-dir/x", 404)),
-        *((b"/.well-known/acme-challenge/token-1", 200), (b"/.well-known/x", 403)),
+        (b"/.env", 403), (b"/vendor", 403), (b"/vendor/lib.txt", 403), (b"/wp-config.php", 403),
+        (b"/uploads/e.php", 403), (b"/uploads/picture.png", 200), (b"/app.php", 200),
+        (b"/lib/tool.php", 403), (b"/link-file.txt", 403), (b"/link-in.txt", 200),
+        (b"/link-vendor/lib.txt", 403), (b"/_farm/health", 200), (b"/link-dir/x", 404),
+        (b"/.well-known/acme-challenge/token-1", 200), (b"/.well-known/x", 403),
     ],
-)
+)  # fmt: skip
 def test_each_path_gets_the_expected_status(path: bytes, wanted: int) -> None:
     assert status(path, sites=None) == wanted
 

@@ -14,9 +14,9 @@ import pytest
 from fuzzfarm.targets.discovery import requirements
 from fuzzfarm.targets.path import TARGET
 from fuzzfarm.targets.path.checks import contain, serve, total
-from fuzzfarm.targets.path.interface import Server
-from fuzzfarm.targets.path.request import Request, parse
-from fuzzfarm.targets.path.site import ORDINARY, make
+from fuzzfarm.targets.path.inputs.request import Request, parse
+from fuzzfarm.targets.path.inputs.site import ORDINARY, make
+from fuzzfarm.targets.path.interface import FileServer
 from fuzzfarm.targets.path.subjects.attached import attach
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import references
@@ -30,13 +30,13 @@ SUBJECTS = [
 
 
 @pytest.fixture(name="server", params=SUBJECTS, scope="module")
-def _server(request: pytest.FixtureRequest) -> Server:
-    made: Server = references.load(TARGET.subjects[request.param].adapter)()
+def _server(request: pytest.FixtureRequest) -> FileServer:
+    made: FileServer = references.load(TARGET.subjects[request.param].adapter)()
     return made
 
 
 @pytest.mark.integration
-def test_ordinary_files_are_served_at_every_mount(server: Server) -> None:
+def test_ordinary_files_are_served_at_every_mount(server: FileServer) -> None:
     """This includes names with spaces, dots, escapes and non-ASCII characters."""
     for prefix in server.mounts:
         for name in (b"hello.txt", b"a..b.txt", b"with%20space.txt", b"%C3%BCn%C3%AF.txt"):
@@ -49,7 +49,9 @@ def test_ordinary_files_are_served_at_every_mount(server: Server) -> None:
 
 
 @pytest.mark.parametrize("climb", [b"../", b"%2e%2e/", b"..%2f", b"..\\", b"docs/../../"])
-def test_files_next_to_the_root_are_not_served_at_any_mount(server: Server, climb: bytes) -> None:
+def test_files_next_to_the_root_are_not_served_at_any_mount(
+    server: FileServer, climb: bytes
+) -> None:
     for prefix in server.mounts:
         for name in (b"secret.txt", b"secret/secret.txt"):
             data = prefix + b"/" + climb + name

@@ -7,11 +7,11 @@ import itertools
 import zlib
 from collections.abc import Iterator
 
-from fuzzfarm.targets.resp.checks import owed
-from fuzzfarm.targets.resp.checks.differences import not_a_command
+from fuzzfarm.targets.resp.checks import general_rules
+from fuzzfarm.targets.resp.checks.deviations import not_a_command
+from fuzzfarm.targets.resp.checks.normalizing import view
 from fuzzfarm.targets.resp.checks.scan import is_broken, scan
-from fuzzfarm.targets.resp.checks.views import view
-from fuzzfarm.targets.resp.interface import Implementation, Outcome, Style, modes, run
+from fuzzfarm.targets.resp.interface import Implementation, ParseOutcome, Style, modes, run
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -36,39 +36,41 @@ def check(data: bytes, subject: Implementation) -> None:
 
     Exceptions that the subject does not document propagate and count as crashes.
     """
-    if len(data) < 2:
+    if len(data) < 2:  # there is nowhere to cut
         return
     for variant in modes(subject, data):
         whole = run(variant, (data,))
         if variant.style is not None:
-            _require_owed(data, whole, variant, variant.style)
+            _require_general_rules(data, whole, variant, variant.style)
             continue
         for name, cuts in cuttings(data):
             note(f"sent to {variant.name}, split {name}", functools.partial(split, data, cuts))
-            cut = run(variant, split(data, cuts))
-            problem = _difference(whole, cut, variant)
+            chunked = run(variant, split(data, cuts))
+            problem = _difference(whole, chunked, variant)
             if problem is not None:
-                about, expected, actual = problem
+                aspect, expected, actual = problem
                 kind = _kind(data, variant)
                 raise Violation(
-                    f"chunks: splitting {_WORDING[kind]} changes {_WORDING[about]}",
+                    f"chunks: splitting {_WORDING[kind]} changes {_WORDING[aspect]}",
                     "the result for the unsplit stream is expected",
-                    key=f"chunks: the {about} depends on the chunks, {kind}",
+                    key=f"chunks: the {aspect} depends on the chunks, {kind}",
                     expected=expected,
                     actual=actual,
                 )
 
 
-def _require_owed(data: bytes, whole: Outcome, subject: Implementation, style: Style) -> None:
+def _require_general_rules(
+    data: bytes, whole: ParseOutcome, subject: Implementation, style: Style
+) -> None:
     """Hold each way of splitting to the same demands.
 
     The values themselves are not compared, because they may record offsets or buffers.
     """
-    frames = owed.frames(data, subject.features, style)
-    owed.require_frames(frames, whole, style)
+    frames = general_rules.frames(data, subject.features, style)
+    general_rules.require_frames(frames, whole, style)
     for name, cuts in cuttings(data):
         note(f"sent to {subject.name}, split {name}", functools.partial(split, data, cuts))
-        owed.require_frames(frames, run(subject, split(data, cuts)), style)
+        general_rules.require_frames(frames, run(subject, split(data, cuts)), style)
 
 
 def cuttings(data: bytes) -> Iterator[tuple[str, list[int]]]:
@@ -90,7 +92,8 @@ def _around_line_ends(data: bytes) -> list[int]:
     cuts: list[int] = []
     at = data.find(b"\r\n")
     while at >= 0 and len(cuts) < MAX_CUTS:
-        cut = at + 1 + len(cuts) % 2
+        is_between_cr_and_lf = len(cuts) % 2 == 0
+        cut = at + 1 if is_between_cr_and_lf else at + 2
         if cut < len(data):
             cuts.append(cut)
         at = data.find(b"\r\n", at + 2)
@@ -98,7 +101,11 @@ def _around_line_ends(data: bytes) -> list[int]:
 
 
 def _anywhere(data: bytes) -> list[int]:
-    """Return pseudo-random cut positions, seeded with the checksum of `data`."""
+    """Return pseudo-random cut positions, seeded with the checksum of `data`.
+
+    A stored input must be cut alike in every replay and every version of Python, so this is a fixed
+    linear congruential generator instead of `random`.
+    """
     state = zlib.crc32(data)
     count = 1 + state % min(MAX_CUTS, len(data) - 1)
     cuts: set[int] = set()
@@ -109,13 +116,13 @@ def _anywhere(data: bytes) -> list[int]:
 
 
 def _difference(
-    whole: Outcome, cut: Outcome, subject: Implementation
+    whole: ParseOutcome, chunked: ParseOutcome, subject: Implementation
 ) -> tuple[str, object, object] | None:
     """Return the aspect in which two outcomes differ and both values, or None if they agree."""
-    same_text = not subject.states_reasons or whole.error == cut.error
-    if (whole.error is None) != (cut.error is None) or not same_text:
-        return "verdict", whole.error, cut.error
-    left, right = view(whole.frames), view(cut.frames)
+    same_text = not subject.states_reasons or whole.error == chunked.error
+    if (whole.error is None) != (chunked.error is None) or not same_text:
+        return "verdict", whole.error, chunked.error
+    left, right = view(whole.frames), view(chunked.frames)
     if left == right:
         return None
     return "sequence of frames", left, right

@@ -8,7 +8,16 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final
 
-from fuzzfarm.targets.resp.checks.scan import Token, Unit
+from fuzzfarm.targets.resp.checks.scan import (
+    ARRAY,
+    BOOLEAN,
+    BULK,
+    NULL,
+    SIMPLE,
+    VERBATIM,
+    Token,
+    Unit,
+)
 from fuzzfarm.targets.resp.interface import Implementation
 from fuzzfarm.targets.toolkit.deviations import Exemption, declare
 
@@ -42,11 +51,9 @@ def _beyond_limits(unit: Unit) -> bool:
 def not_a_command(unit: Unit) -> bool:
     """Return whether the frame is anything but an array of non-null bulk strings (a command)."""
     first = unit.tokens[0]
-    if first.kind != 42 or first.inside:
+    if first.kind != ARRAY or first.inside or is_negative(first):
         return True
-    return any(is_negative(token) or token.kind != 36 for token in unit.tokens[1:]) or (
-        is_negative(first)
-    )
+    return any(is_negative(token) or token.kind != BULK for token in unit.tokens[1:])
 
 
 def repeated_keys(unit: Unit) -> bool:
@@ -64,13 +71,13 @@ def repeated_keys(unit: Unit) -> bool:
 
 def _key_values(token: Token) -> set[object]:
     """Return all Python values to which a map key might be converted, erring towards too many."""
-    if token.kind == 95 or is_negative(token):
+    if token.kind == NULL or is_negative(token):
         return {None}
     text = token.payload if token.payload is not None else token.line
     if text is None or token.kind in b"*%~>|-!":
         return set()
-    if token.kind == 35:
-        return {float(text == b"t")}
+    if token.kind == BOOLEAN:
+        return {float(text == b"t")}  # True, 1 and 1.0 are the same key
     values: set[object] = set()
     if token.kind in b":(,":
         try:
@@ -78,15 +85,22 @@ def _key_values(token: Token) -> set[object]:
         except ValueError:
             values.add("not a number")
     if token.kind not in b":,":
-        body = text[4:] if token.kind == 61 else text
+        body = text[len("txt:") :] if token.kind == VERBATIM else text
         values.add(body.decode("utf-8", "replace"))
     return values
+
+
+def _has_line_break(token: Token) -> bool:
+    text = _text(token)
+    if token.line is None:
+        text = text.removesuffix(b"\r")  # this may be the start of the line end
+    return b"\r" in text or b"\n" in text
 
 
 def _replaced_key(token: Token) -> bool:
     return (
         token.key
-        and token.kind == 43
+        and token.kind == SIMPLE
         and "\ufffd" in (token.line or b"").decode("utf-8", "replace")
     )
 
@@ -110,12 +124,7 @@ USUAL: Final = (
     Exemption(
         "CR or LF inside a line",
         "the RESP specification forbids CR and LF inside a line, but the contract accepts them",
-        any_token(
-            lambda token: (
-                b"\n" in (text := _text(token))
-                or b"\r" in text[: None if token.line is not None else -1]
-            )
-        ),
+        any_token(_has_line_break),
     ),
 )
 """The deviations of every parser that does not follow the contract exactly."""
@@ -126,19 +135,21 @@ REPLACED_KEYS: Final = Exemption(
 )
 
 
-def comparable(units: list[Unit], left: Implementation, right: Implementation) -> int:
+def comparable(units: list[Unit], subject: Implementation, baseline: Implementation) -> int:
     """Return the number of leading frames on which both parsers must agree.
 
     Count one use of the known deviation that ends the comparison, if there is one.
     """
     active = []
-    if left.resp3 != right.resp3:
+    if subject.resp3 != baseline.resp3:
         active.append(_TYPES)
-    if left.limits is None and right.limits is None:
+    if subject.limits is None and baseline.limits is None:
         active.append(_BEYOND_CONTRACT)
-    active += (*left.deviations, *right.deviations)
-    active += (shared for shared in left.shared_deviations if shared in right.shared_deviations)
-    active += right.defects
+    active += (*subject.deviations, *baseline.deviations)
+    active += (
+        shared for shared in subject.shared_deviations if shared in baseline.shared_deviations
+    )
+    active += baseline.defects
     declare(active)
     for index, unit in enumerate(units):
         if any(deviation.excuses(unit) for deviation in active):

@@ -1,4 +1,4 @@
-"""What every RESP parser owes for a stream, whatever classes it uses for its values.
+"""The rules for every RESP parser, whatever classes it uses for its values.
 
 It returns each small, valid frame with its data, waits for the rest of an incomplete one, and
 returns nothing for one that is plainly malformed. Declared features add to these demands.
@@ -11,7 +11,7 @@ import re
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 
-from fuzzfarm.targets.resp.checks.differences import not_a_command, repeated_keys
+from fuzzfarm.targets.resp.checks.deviations import not_a_command, repeated_keys
 from fuzzfarm.targets.resp.checks.scan import (
     AGGREGATES3,
     PAYLOADS3,
@@ -21,7 +21,7 @@ from fuzzfarm.targets.resp.checks.scan import (
     number,
     scan,
 )
-from fuzzfarm.targets.resp.interface import COMMANDS, Features, Outcome, Read, Style
+from fuzzfarm.targets.resp.interface import COMMANDS, Features, ParseOutcome, Read, Style
 from fuzzfarm.targets.resp.reference.parser import Limits
 from fuzzfarm.targets.toolkit.oracles import Violation, shown
 from fuzzfarm.targets.toolkit.results import cause_in
@@ -42,14 +42,17 @@ _CANONICAL: Final = re.compile(rb"0|-?[1-9][0-9]*")
 _BEGUN_NUMBER: Final = re.compile(rb"(?:0|[1-9][0-9]?)?|(?:0|[1-9][0-9]?)\r")
 _LETTER: Final = re.compile(rb"[A-Za-z]")
 _NAMES: Final = {
-    **{ord("+"): "a simple string", ord(":"): "an integer", ord("$"): "a bulk string"},
-    **{ord(","): "a double", ord("("): "a big number"},
+    ord("+"): "a simple string",
+    ord(":"): "an integer",
+    ord("$"): "a bulk string",
+    ord(","): "a double",
+    ord("("): "a big number",
 }
 """The types whose data is looked for in a value."""
 
 
 class Demand(enum.Enum):
-    """What a parser must do with one top-level frame."""
+    """The required reaction of a parser to one top-level frame."""
 
     RETURN = enum.auto()
     RETURN_OR_REJECT = enum.auto()
@@ -61,7 +64,7 @@ class Demand(enum.Enum):
     """Correct parsers differ on the frame, and so on the rest of the stream."""
 
 
-class Owed(NamedTuple):
+class FrameDemand(NamedTuple):
     """One top-level frame, and the demand on a parser."""
 
     demand: Demand
@@ -71,35 +74,40 @@ class Owed(NamedTuple):
     """The kind of input that the frame is, if it must not be returned."""
 
 
-def frames(data: bytes, features: Features, style: Style) -> list[Owed]:
+def frames(data: bytes, features: Features, style: Style) -> list[FrameDemand]:
     """Return the demand for each top-level frame of a stream."""
     units = scan(data, resp3=features.resp3, limits=_UNLIMITED)
-    return [_owed(unit, data[unit.start : unit.end], features, style) for unit in units]
+    return [_demand_for(unit, data[unit.start : unit.end], features, style) for unit in units]
 
 
-def _owed(unit: Unit, data: bytes, features: Features, style: Style) -> Owed:
-    tokens, is_server = unit.tokens, features.reads == COMMANDS
+def _demand_for(unit: Unit, data: bytes, features: Features, style: Style) -> FrameDemand:
+    """Return the strongest demand that every correct parser with these features meets."""
+    tokens = unit.tokens
+    is_server = features.reads == COMMANDS
     if is_server and (data[:1] != b"*" or tokens[0].line in (b"0", b"-1")):
-        return Owed(Demand.NOTHING, data, tokens)  # an inline command, or one that is skipped
+        return FrameDemand(
+            Demand.NOTHING, data, tokens
+        )  # an inline command, or one that is skipped
     if flaw := _flaw(unit, data):
         if features.strict:
-            return Owed(Demand.NOT_RETURN, data, tokens, flaw)
+            return FrameDemand(Demand.NOT_RETURN, data, tokens, flaw)
+        # Lenient parsers accept much malformed input, but none may read letters as a number.
         is_plain = flaw == "a line that is no number" and _LETTER.search(tokens[-1].line or b"")
-        return Owed(Demand.NOT_RETURN if is_plain else Demand.NOTHING, data, tokens, flaw)
+        return FrameDemand(Demand.NOT_RETURN if is_plain else Demand.NOTHING, data, tokens, flaw)
     if any(map(_is_unusual, tokens)) or (is_server and not_a_command(unit)):
-        return Owed(Demand.NOTHING, data, tokens)
+        return FrameDemand(Demand.NOTHING, data, tokens)
     if excess := _excess(tokens, features):
         is_known = len(tokens) == 1  # the header alone shows it
-        return Owed(Demand.REJECT if is_known else Demand.NOT_RETURN, data, tokens, excess)
+        return FrameDemand(Demand.REJECT if is_known else Demand.NOT_RETURN, data, tokens, excess)
     is_optional = not all(_is_modest(token, features, style) for token in tokens)
     if not unit.complete:
         may_fail = is_optional or not _can_continue(tokens[-1])
-        return Owed(Demand.NOT_RETURN if may_fail else Demand.WAIT, data, tokens, _PART)
+        return FrameDemand(Demand.NOT_RETURN if may_fail else Demand.WAIT, data, tokens, _PART)
     if style.hides_null and (tokens[0].line == b"-1" or data in (b"_\r\n", b"#f\r\n")):
-        return Owed(Demand.NOTHING, data, tokens)
+        return FrameDemand(Demand.NOTHING, data, tokens)
     if repeated_keys(unit):
-        return Owed(Demand.NOTHING, data, tokens)
-    return Owed(Demand.RETURN_OR_REJECT if is_optional else Demand.RETURN, data, tokens)
+        return FrameDemand(Demand.NOTHING, data, tokens)
+    return FrameDemand(Demand.RETURN_OR_REJECT if is_optional else Demand.RETURN, data, tokens)
 
 
 def _flaw(unit: Unit, data: bytes) -> str:
@@ -113,9 +121,10 @@ def _flaw(unit: Unit, data: bytes) -> str:
             return "a line that is no number" if is_number else "an invalid type or value"
         if token.line is None:
             break
-        start += len(token.line) + 3
+        start += 1 + len(token.line) + 2  # the type byte, the line and CRLF
         if token.kind in PAYLOADS3 and (length := _length(token)) >= 0:
             start += length + 2
+            # The stream may end before or inside the CRLF.
             if not b"\r\n".startswith(data[start - 2 : start]):
                 return "a bulk string without its CRLF"
     return ""
@@ -180,17 +189,17 @@ def _can_continue(last: Token) -> bool:
     return last.kind in b":$*" and bool(_BEGUN_NUMBER.fullmatch(last.payload or b""))
 
 
-def require(data: bytes, outcome: Outcome, features: Features, style: Style) -> None:
-    """Raise Violation if the outcome of a stream is not what the parser owes."""
+def require(data: bytes, outcome: ParseOutcome, features: Features, style: Style) -> None:
+    """Raise Violation if the outcome of a stream breaks the rules."""
     require_frames(frames(data, features, style), outcome, style)
 
 
-def require_frames(owed: list[Owed], outcome: Outcome, style: Style) -> None:
+def require_frames(expected: list[FrameDemand], outcome: ParseOutcome, style: Style) -> None:
     """Raise Violation if an outcome does not meet the demands."""
     try:
-        _require_frames(owed, outcome, style)
+        _require_frames(expected, outcome, style)
     except Violation as violation:
-        headers = {(token.kind, token.line) for frame in owed for token in frame.tokens}
+        headers = {(token.kind, token.line) for frame in expected for token in frame.tokens}
         if not style.misreads_null or headers.isdisjoint(_NULLS):
             raise
         of_null = Violation(violation.summary, violation.detail, key=NULL)
@@ -211,35 +220,35 @@ def misreads_null(read: Read, features: Features, style: Style) -> bool:
     return False
 
 
-def _require_frames(owed: list[Owed], outcome: Outcome, style: Style) -> None:
+def _require_frames(expected: list[FrameDemand], outcome: ParseOutcome, style: Style) -> None:
     values = outcome.frames
-    for index, frame in enumerate(owed):
+    for index, frame in enumerate(expected):
         if frame.demand is Demand.NOTHING:
             return
         if index == len(values):
-            _require_reason(owed[index:], outcome.error)
+            _require_reason(expected[index:], outcome.error)
             return
         if frame.demand in (Demand.RETURN, Demand.RETURN_OR_REJECT):
             _require_data(frame, values[index], style)
         elif isinstance(values[index], Exception) or type(values[index]) is style.error_class:
-            return
+            return  # the parser returns its rejection instead of raising it
         else:
             raise Violation(
                 f"the parser returns a value for {frame.flaw}",
                 f"{shown(frame.data)} gives {shown(values[index])}",
                 key=_BOUNDARY if frame.flaw == _PART else None,
             )
-    if len(values) > len(owed):
+    if len(values) > len(expected):
         raise Violation(
             "the parser returns more values than the stream has frames",
             key=_BOUNDARY,
-            expected=len(owed),
+            expected=len(expected),
             actual=values,
         )
     _require_reason([], outcome.error)
 
 
-def _require_reason(rest: list[Owed], error: str | None) -> None:
+def _require_reason(rest: list[FrameDemand], error: str | None) -> None:
     """Raise Violation unless the frames without a value explain why the parser has stopped."""
     demands = [frame.demand for frame in rest]
     if error is None and demands[:1] == [Demand.REJECT]:
@@ -248,10 +257,11 @@ def _require_reason(rest: list[Owed], error: str | None) -> None:
     if not set(demands) <= {Demand.RETURN, Demand.WAIT}:
         return
     if error is not None:
+        unread = b"".join(frame.data for frame in rest)
         is_incomplete = demands[:1] == [Demand.WAIT]
         raise Violation(
             f"the parser rejects {'an incomplete frame' if is_incomplete else 'valid input'}",
-            f"{error}, for {shown(b''.join(frame.data for frame in rest))}",
+            f"{error}, for {shown(unread)}" if unread else f"{error}, after the last frame",
             key=f"the parser rejects valid input: {cause_in(error)}",
         )
     if Demand.RETURN in demands:
@@ -260,12 +270,13 @@ def _require_reason(rest: list[Owed], error: str | None) -> None:
         )
 
 
-def _require_data(frame: Owed, value: object, style: Style) -> None:
+def _require_data(frame: FrameDemand, value: object, style: Style) -> None:
     """Raise Violation unless the strings and numbers of a frame are in its value, in order."""
     if any(token.kind == ord("~") for token in frame.tokens):
         return  # a set has no order
     found = scalars(value)
     wanted = [token for token in frame.tokens if token.kind in _NAMES and not _is_null(token)]
+    # Each search consumes this iterator up to its match, which enforces the order.
     remaining: Iterator[object] = iter(found)
     for token in wanted:
         if token.line == b"OK":  # clients turn this reply into True

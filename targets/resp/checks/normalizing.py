@@ -6,7 +6,7 @@ import functools
 from collections.abc import Iterable
 from typing import Final
 
-from fuzzfarm.targets.resp.frames import (
+from fuzzfarm.targets.resp.inputs.frames import (
     Attribute,
     BigNumber,
     Boolean,
@@ -46,6 +46,7 @@ Item = tuple[str, object]
 def groups(merges: frozenset[str]) -> dict[str, str]:
     """Map each frame type to the representative of the types that `merges` treats as equal to
     it."""
+    # Merges are transitive: two types that both become bulk strings also equal each other.
     leader: dict[str, str] = {}
 
     def find(kind: str) -> str:
@@ -66,19 +67,19 @@ def view(frames: Iterable[Frame], merges: frozenset[str] = frozenset()) -> list[
     This does not recurse, so any depth works.
     """
     names = groups(merges)
-    silent = "error without text" in merges
-    dictionaries = "map as dictionary" in merges
+    drops_error_text = "error without text" in merges
+    collapses_keys = "map as dictionary" in merges
     items: list[Item] = []
     waiting = list(frames)
     waiting.reverse()
     while waiting:
         frame = waiting.pop()
-        if dictionaries and isinstance(frame, Map):
+        if collapses_keys and isinstance(frame, Map):
             frame = _dictionary(frame, merges)
         inside = children(frame)
         if inside:
             waiting.extend(reversed(tuple(inside)))
-        items.append(_item(frame, names, silent))
+        items.append(_item(frame, names, drops_error_text))
     return items
 
 
@@ -108,7 +109,7 @@ def _key(frame: Frame, merges: frozenset[str]) -> object:
     return object()
 
 
-def _item(frame: Frame, names: dict[str, str], silent: bool) -> Item:
+def _item(frame: Frame, names: dict[str, str], drops_error_text: bool) -> Item:
     value: object
     match frame:
         case Bulk(data):
@@ -118,9 +119,9 @@ def _item(frame: Frame, names: dict[str, str], silent: bool) -> Item:
         case Simple(text):
             kind, value = "simple", text
         case Error(text):
-            kind, value = "error", "" if silent else text
+            kind, value = "error", "" if drops_error_text else text
         case BulkError(text):
-            kind, value = "bulkerror", "" if silent else text
+            kind, value = "bulkerror", "" if drops_error_text else text
         case Double(number):
             kind, value = "double", repr(number)
         case Boolean(flag):
@@ -134,7 +135,8 @@ def _item(frame: Frame, names: dict[str, str], silent: bool) -> Item:
         case _:
             kind, value = type(frame).__name__.lower(), len(tuple(children(frame)))
     group = names.get(kind)
-    if group is None or (group == kind and list(names.values()).count(group) == 1):
+    is_alone_in_group = group == kind and list(names.values()).count(group) == 1
+    if group is None or is_alone_in_group:
         return (kind, value)
     return (group, _plain(value))
 

@@ -3,9 +3,9 @@ linearly."""
 
 from __future__ import annotations
 
-from fuzzfarm.targets.resp.checks.meter import require_linear, require_small
+from fuzzfarm.targets.resp.checks.resource_bounds import require_linear, require_small
 from fuzzfarm.targets.resp.checks.scan import Unit, scan
-from fuzzfarm.targets.resp.interface import Implementation, Outcome, modes, run
+from fuzzfarm.targets.resp.interface import Implementation, ParseOutcome, modes, run
 from fuzzfarm.targets.resp.reference.parser import CONTRACT
 from fuzzfarm.targets.toolkit import resource
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -25,8 +25,8 @@ def check(data: bytes, subject: Implementation) -> None:
 
 def _check(data: bytes, subject: Implementation) -> None:
     outcome = run(subject, (data,))
-    if subject.require_owed is not None:
-        subject.require_owed(data, outcome)
+    if subject.require_general_rules is not None:
+        subject.require_general_rules(data, outcome)
     if subject.serves and outcome.error is not None:
         _require_harmless(outcome.error)
     if subject.limits is not None:
@@ -34,6 +34,7 @@ def _check(data: bytes, subject: Implementation) -> None:
         _require_verdict(subject, outcome, units)
     if not subject.features.linear:
         return
+    # Measuring is far slower than parsing, so a worker samples. A replay measures every input.
     if resource.due():
         units = scan(data, resp3=subject.resp3, limits=subject.limits or CONTRACT)
         require_linear(subject, data, units)
@@ -42,6 +43,10 @@ def _check(data: bytes, subject: Implementation) -> None:
 
 
 def _require_harmless(error: str) -> None:
+    """Raise Violation unless a server can send the message as one short error reply.
+
+    A line end from the input would end that reply early, and the rest would forge another one.
+    """
     if "\r" in error or "\n" in error:
         raise Violation(
             "parse: the error message contains an unescaped CR or LF from the input",
@@ -56,7 +61,8 @@ def _require_harmless(error: str) -> None:
         )
 
 
-def _require_verdict(subject: Implementation, outcome: Outcome, units: list[Unit]) -> None:
+def _require_verdict(subject: Implementation, outcome: ParseOutcome, units: list[Unit]) -> None:
+    """Raise Violation unless the parser accepts and rejects the same frames as the scanner."""
     complete = len(units)
     refusal = ""
     if units and not units[-1].complete:

@@ -7,6 +7,7 @@ stream, which is fed both in one piece and in many chunks.
 from __future__ import annotations
 
 import itertools
+import math
 from collections.abc import Iterator
 from typing import Final
 
@@ -44,15 +45,16 @@ _EXCESS: Final = {
 
 def require_linear(subject: Implementation, data: bytes, units: list[Unit]) -> None:
     """Raise Violation if the subject exceeds a bound on `data` or on a stream derived from it."""
-    for how, chunks in _streams(subject, data, units):
+    for derivation, chunks in _streams(subject, data, units):
         received = sum(map(len, chunks))
 
         def once(chunks: tuple[bytes, ...] = chunks) -> object:
             return run(subject, itertools.takewhile(_goes_on, chunks))
 
+        # A quadratic parser could run for minutes, so counting stops just above the bound.
         enough = WORK.at(received) + 1
         use = resource.measure(once, subject.modules, enough_lines=enough)
-        for what, used, bound in (
+        for cost, used, bound in (
             ("work", use.lines, WORK),
             ("bytes allocated", use.volume_bytes, VOLUME),
             ("peak memory", use.peak_bytes, PEAK),
@@ -60,10 +62,10 @@ def require_linear(subject: Implementation, data: bytes, units: list[Unit]) -> N
             if used > bound.at(received):
                 note("sent", b"".join(chunks))
                 raise Violation(
-                    f"resources: the parser {_EXCESS[what]} for the size of the stream",
+                    f"resources: the parser {_EXCESS[cost]} for the size of the stream",
                     f"{used:,} for {received:,} bytes in {len(chunks)} chunk(s), "
                     f"but the limit is {bound.fixed:,} + {bound.per_byte} per byte",
-                    key=f"resources: {what} not linear in the bytes received, {how}",
+                    key=f"resources: {cost} not linear in the bytes received, {derivation}",
                 )
 
 
@@ -88,7 +90,9 @@ def require_small(subject: Implementation, data: bytes) -> None:
 def _streams(
     subject: Implementation, data: bytes, units: list[Unit]
 ) -> Iterator[tuple[str, tuple[bytes, ...]]]:
+    """Yield the chunks of each stream to measure, after its name in crash keys."""
     yield "as sent", (data,)
+    # The adapter restarts a blocking parser for each chunk, and that cost is not the parser's.
     if subject.resumes and CHUNKS <= len(data) <= CHUNKED_BYTES:
         yield "in chunks", pieces(data)
     complete = [unit for unit in units if unit.complete]
@@ -97,6 +101,7 @@ def _streams(
         times = PUMPED_BYTES // len(frames)
         repeated = frames * times
         if not subject.commands:
+            # One long array reveals a parser that starts over, or copies, for each element.
             repeated = b"*%d\r\n" % (times * len(complete)) + repeated
         yield "frames repeated", (repeated,)
         if subject.resumes:
@@ -111,5 +116,5 @@ def _streams(
 
 def pieces(data: bytes) -> tuple[bytes, ...]:
     """Split `data` into at most `CHUNKS` chunks of about the same size."""
-    step = max(1, -(-len(data) // CHUNKS))
+    step = max(1, math.ceil(len(data) / CHUNKS))
     return tuple(data[at : at + step] for at in range(0, len(data), step))

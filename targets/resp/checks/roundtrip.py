@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import Final
 
-from fuzzfarm.targets.resp.checks import owed
-from fuzzfarm.targets.resp.checks.views import view
-from fuzzfarm.targets.resp.frames import Array, Bulk, Frame
-from fuzzfarm.targets.resp.frames import encode as canonical
-from fuzzfarm.targets.resp.inputs.generate import generate
+from fuzzfarm.targets.resp.checks import general_rules
+from fuzzfarm.targets.resp.checks.normalizing import view
+from fuzzfarm.targets.resp.inputs.frames import Array, Bulk, Frame
+from fuzzfarm.targets.resp.inputs.frames import encode as canonical
+from fuzzfarm.targets.resp.inputs.valid_frames import generate
 from fuzzfarm.targets.resp.interface import Implementation, Style, modes, run
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation, shown
@@ -35,7 +35,7 @@ def check(data: bytes, subject: Implementation) -> None:
     """
     for variant in modes(subject, data):
         if variant.style is not None:
-            _require_owed(data, variant, variant.style)
+            _require_general_rules(data, variant, variant.style)
             continue
         if variant.commands:
             _require_back(_commands(data), variant, "a value does not come back")
@@ -46,34 +46,36 @@ def check(data: bytes, subject: Implementation) -> None:
             _require_back(list(read), variant, "a frame read and written again does not come back")
 
 
-def _require_owed(data: bytes, subject: Implementation, style: Style) -> None:
+def _require_general_rules(data: bytes, subject: Implementation, style: Style) -> None:
     """Send the frames that the subject must read as one stream, and one of the others alone."""
     features = subject.features
     frames = _commands(data) if subject.commands else generate(data, resp3=features.resp3)
     null = b"_\r\n" if features.resp3 else b"$-1\r\n"
     required, optional = [], []
     for encoded in (canonical(frame, null) for frame in frames):
-        if owed.frames(encoded, features, style)[0].demand is owed.Demand.RETURN:
+        if general_rules.frames(encoded, features, style)[0].demand is general_rules.Demand.RETURN:
             required.append(encoded)
         else:
             optional.append(encoded)
+    # A parser may reject an optional frame, which would hide the frames after it.
     for stream in (b"".join(required), *optional[:1]):
         note(f"sent to {subject.name}", stream)
-        owed.require(stream, run(subject, (stream,)), features, style)
+        general_rules.require(stream, run(subject, (stream,)), features, style)
     if frames and not subject.commands:
+        # Each input tries only one pair, so that a parser which confuses it still passes others.
         _require_distinct(_LOOK_ALIKES[len(data) % len(_LOOK_ALIKES)], subject)
 
 
 def _require_distinct(pair: tuple[str, bytes, bytes], subject: Implementation) -> None:
-    what, *streams = pair
+    description, *streams = pair
     for stream in streams:
         note(f"sent to {subject.name}", stream)
     first, second = (run(subject, (stream,)).frames for stream in streams)
     if first and flattened(first) == flattened(second):
         raise Violation(
-            f"the parser returns the same value for {what}",
+            f"the parser returns the same value for {description}",
             f"{streams[0]!r} and {streams[1]!r} both give {shown(first[0])}",
-            key=owed.NULL if b"-1" in streams[0] else None,
+            key=general_rules.NULL if b"-1" in streams[0] else None,
         )
 
 
@@ -84,7 +86,8 @@ def _commands(data: bytes) -> list[Frame]:
     return [Array((Bulk(b"SET"), key, value)), Array((Bulk(b"GET"), key))]
 
 
-def _require_back(frames: list[Frame], subject: Implementation, what: str) -> None:
+def _require_back(frames: list[Frame], subject: Implementation, symptom: str) -> None:
+    """Raise Violation unless the encoded frames are parsed back. `symptom` goes into its key."""
     if subject.encode is not None:
         sent_bytes = b"".join(map(subject.encode, frames))
     else:
@@ -96,17 +99,21 @@ def _require_back(frames: list[Frame], subject: Implementation, what: str) -> No
         raise Violation(
             "roundtrip: the parser rejects correctly encoded frames",
             outcome.error,
-            key=f"roundtrip: {what}: refused",
+            key=f"roundtrip: {symptom}: refused",
         )
     sent, back = view(frames, subject.merges), view(outcome.frames, subject.merges)
     if sent == back:
         return
-    at = next((at for at in range(min(len(sent), len(back))) if sent[at] != back[at]), -1)
-    kinds = f"{back[at][0]} for {sent[at][0]}" if at >= 0 else "another number of frames"
+    start, detail, kinds = 0, "their number differs", "another number of frames"
+    for index, (sent_item, parsed_item) in enumerate(zip(sent, back, strict=False)):
+        if sent_item != parsed_item:
+            start, detail = index, f"from item {index} on"
+            kinds = f"{parsed_item[0]} for {sent_item[0]}"
+            break
     raise Violation(
         "roundtrip: the parsed frames differ from the encoded ones",
-        f"from item {at} on" if at >= 0 else "their number differs",
-        key=f"roundtrip: {what}: {kinds}",
-        expected=sent[max(at, 0) :],
-        actual=back[max(at, 0) :],
+        detail,
+        key=f"roundtrip: {symptom}: {kinds}",
+        expected=sent[start:],
+        actual=back[start:],
     )

@@ -9,7 +9,7 @@ from __future__ import annotations
 import zlib
 from collections.abc import Callable
 
-from fuzzfarm.targets.resp.frames import (
+from fuzzfarm.targets.resp.inputs.frames import (
     NULL,
     Array,
     Bulk,
@@ -69,48 +69,50 @@ def check(data: bytes, subject: Implementation) -> None:
         _require(subject.serve, "after an error", [([b"GET"], Error), ([b"PING"], b"PONG")])
 
 
-def _require(serve: Serve, what: str, talk: list[tuple[list[bytes], Wanted]]) -> None:
-    """Send the commands in `talk`, and raise Violation unless each gets its expected reply."""
-    request = b"".join(encode(Array(tuple(map(Bulk, words)))) for words, _ in talk)
+def _require(serve: Serve, situation: str, commands: list[tuple[list[bytes], Wanted]]) -> None:
+    """Send the commands in `commands`, and raise Violation unless each gets its expected reply."""
+    request = b"".join(encode(Array(tuple(map(Bulk, words)))) for words, _ in commands)
     note("sent on a new connection", request)
-    replies = _replies(what, serve(request))
-    if len(replies) != len(talk):
+    replies = _replies(situation, serve(request))
+    if len(replies) != len(commands):
         raise Violation(
             "serve: the server does not send exactly one reply per command",
-            f"{len(replies)} replies to {len(talk)} commands",
-            key=f"serve: {'more' if len(replies) > len(talk) else 'fewer'} replies {what}",
+            f"{len(replies)} replies to {len(commands)} commands",
+            key=f"serve: {'more' if len(replies) > len(commands) else 'fewer'} replies {situation}",
             actual=replies,
         )
-    for (words, want), reply in zip(talk, replies, strict=True):
-        if not _is(reply, want):
+    for (words, wanted), reply in zip(commands, replies, strict=True):
+        if not _matches(reply, wanted):
             name = words[0].decode()
             raise Violation(
                 f"serve: the reply to {name} is wrong",
                 f"command {words}"[:300],
-                expected="any error reply" if want is Error else want,
+                expected="any error reply" if wanted is Error else wanted,
                 actual=reply,
             )
 
 
-def _replies(what: str, sent: bytes) -> list[Frame]:
+def _replies(situation: str, sent: bytes) -> list[Frame]:
     """Parse the bytes that a server sent. Raise Violation if they are malformed or truncated."""
     decoder = Decoder(resp3=True)
     try:
         replies = decoder.feed(sent)
     except ProtocolError as error:
-        raise Violation(f"serve: a reply {what} is malformed", f"{error}: {sent[:200]!r}") from None
+        raise Violation(
+            f"serve: a reply {situation} is malformed", f"{error}: {sent[:200]!r}"
+        ) from None
     if decoder.consumed != len(sent):
-        raise Violation(f"serve: a reply {what} is cut short", repr(sent[-200:]))
+        raise Violation(f"serve: a reply {situation} is cut short", repr(sent[-200:]))
     return replies
 
 
-def _is(reply: Frame, want: Wanted) -> bool:
+def _matches(reply: Frame, wanted: Wanted) -> bool:
     """Return whether the reply is the expected one. A simple string may replace a bulk string."""
     match reply:
         case Bulk(data):
-            return data == want
+            return data == wanted
         case Simple(text):
-            return isinstance(want, bytes) and text == want.decode("utf-8", "replace")
+            return isinstance(wanted, bytes) and text == wanted.decode("utf-8", "replace")
         case Error():
-            return want is Error
-    return reply == NULL and want is None
+            return wanted is Error
+    return reply == NULL and wanted is None

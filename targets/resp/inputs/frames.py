@@ -134,9 +134,21 @@ Frame = Scalar | Array | Set | Push | Map | Attribute
 
 NULL: Final = Null()
 SIGNS: Final[dict[type[Frame], bytes]] = {
-    **{Simple: b"+", Error: b"-", Integer: b":", Bulk: b"$", Array: b"*", Null: b"_"},
-    **{Double: b",", Boolean: b"#", BigNumber: b"(", BulkError: b"!", Verbatim: b"="},
-    **{Map: b"%", Set: b"~", Push: b">", Attribute: b"|"},
+    Simple: b"+",
+    Error: b"-",
+    Integer: b":",
+    Bulk: b"$",
+    Array: b"*",
+    Null: b"_",
+    Double: b",",
+    Boolean: b"#",
+    BigNumber: b"(",
+    BulkError: b"!",
+    Verbatim: b"=",
+    Map: b"%",
+    Set: b"~",
+    Push: b">",
+    Attribute: b"|",
 }
 """The type byte of each frame class."""
 RESP2: Final = (Simple, Error, Integer, Bulk, Null, Array)

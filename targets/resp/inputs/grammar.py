@@ -19,44 +19,55 @@ AGGREGATES: Final = b"*%~>|"
 PAYLOADS: Final = b"$!="
 KINDS: Final = b"+-:$*_,#(!=%~>|"
 LENGTHS: Final = (
-    *(b"0", b"1", b"2", b"-1", b"-2", b"-5", b"+1", b"01", b"00", b"-0", b"", b" 1", b"1 "),
-    *(b"1_0", b"0x1", b"1e1", b"\xef\xbc\x91", b"\xff", b"abc", b"?", b"1\n", b"\r1"),
-    *(b"1048576", b"1048577", b"536870912", b"536870913", b"65536", b"2147483648"),
-    *(b"4294967295", b"4294967296", b"9223372036854775807", b"9223372036854775808"),
-    *(b"-9223372036854775808", b"-9223372036854775809", b"18446744073709551615"),
-    *(b"5555555555555554359", b"9" * 20, b"0" * 30 + b"1", b"1" * 400),
-)
+    b"0", b"1", b"2", b"-1", b"-2", b"-5", b"+1", b"01", b"00", b"-0", b"", b" 1", b"1 ",
+    b"1_0", b"0x1", b"1e1", b"\xef\xbc\x91", b"\xff", b"abc", b"?", b"1\n", b"\r1",
+    b"1048576", b"1048577", b"536870912", b"536870913", b"65536", b"2147483648",
+    b"4294967295", b"4294967296", b"9223372036854775807", b"9223372036854775808",
+    b"-9223372036854775808", b"-9223372036854775809", b"18446744073709551615",
+    b"5555555555555554359", b"9" * 20, b"0" * 30 + b"1", b"1" * 400,
+)  # fmt: skip
 FRAMES: Final = (
-    *(b"+OK\r\n", b"-ERR no\r\n", b":1\r\n", b"$1\r\na\r\n", b"$0\r\n\r\n", b"$-1\r\n", b"*0\r\n"),
-    *(
-        b"*-1\r\n",
-        b"*1\r\n:1\r\n",
-        b"*1\r\n*0\r\n",
-        b"_\r\n",
-        b",1.5\r\n",
-        b",inf\r\n",
-        b",nan\r\n",
-    ),
-    *(b"#t\r\n", b"#f\r\n", b"(1\r\n", b"!3\r\nERR\r\n", b"=5\r\ntxt:a\r\n", b"%0\r\n", b"~0\r\n"),
-    *(
-        b"%1\r\n+k\r\n:1\r\n",
-        b"~1\r\n:1\r\n",
-        b">1\r\n+m\r\n",
-        b">0\r\n",
-        b"|1\r\n+a\r\n:1\r\n:2\r\n",
-    ),
-    *(b"+PING\r\n", b"+a\nb\r\n", b"+a\rb\r\n", b"+\xff\r\n", b"$3\r\nabcXX", b"$2\r\n\r\n\r\n"),
-    *(
-        b"*1\r\n$4\r\nPING\r\n",
-        b"*2\r\n$3\r\nGET\r\n$1\r\nk\r\n",
-        b"-LOADING\r\n",
-        b">1\r\n$1\r\n\xff\r\n",
-    ),
+    b"+OK\r\n",
+    b"-ERR no\r\n",
+    b":1\r\n",
+    b"$1\r\na\r\n",
+    b"$0\r\n\r\n",
+    b"$-1\r\n",
+    b"*0\r\n",
+    b"*-1\r\n",
+    b"*1\r\n:1\r\n",
+    b"*1\r\n*0\r\n",
+    b"_\r\n",
+    b",1.5\r\n",
+    b",inf\r\n",
+    b",nan\r\n",
+    b"#t\r\n",
+    b"#f\r\n",
+    b"(1\r\n",
+    b"!3\r\nERR\r\n",
+    b"=5\r\ntxt:a\r\n",
+    b"%0\r\n",
+    b"~0\r\n",
+    b"%1\r\n+k\r\n:1\r\n",
+    b"~1\r\n:1\r\n",
+    b">1\r\n+m\r\n",
+    b">0\r\n",
+    b"|1\r\n+a\r\n:1\r\n:2\r\n",
+    b"+PING\r\n",
+    b"+a\nb\r\n",
+    b"+a\rb\r\n",
+    b"+\xff\r\n",
+    b"$3\r\nabcXX",
+    b"$2\r\n\r\n\r\n",
+    b"*1\r\n$4\r\nPING\r\n",
+    b"*2\r\n$3\r\nGET\r\n$1\r\nk\r\n",
+    b"-LOADING\r\n",
+    b">1\r\n$1\r\n\xff\r\n",
 )
 BYTES: Final = (
-    *(b"\r\n", b"\r", b"\n", b"\0", b"\xff", b" ", b"*1\r\n", b"%1\r\n", b"$3\r\n", b"-1\r\n"),
-    *(b"\xc3", b"\xe2\x80\xa8", b"PING\r\n", b"x", b"!", b"invalidate", b"\r\n+OK\r\n", b"\n\n"),
-)
+    b"\r\n", b"\r", b"\n", b"\0", b"\xff", b" ", b"*1\r\n", b"%1\r\n", b"$3\r\n", b"-1\r\n",
+    b"\xc3", b"\xe2\x80\xa8", b"PING\r\n", b"x", b"!", b"invalidate", b"\r\n+OK\r\n", b"\n\n",
+)  # fmt: skip
 
 Tokens = list[bytes]
 
@@ -285,7 +296,7 @@ def _raw(data: bytes, draw: Draw) -> bytes:
 
 
 MUTATIONS: Final[tuple[Callable[[Tokens, Draw], None], ...]] = (
-    *(_insert_frame, _replace_frame, _remove_frame, _splice, _swap, _repeat, _nest, _make_key),
-    *(_repeat_key, _change_kind, _change_aggregate, _step_length, _change_length, _change_bytes),
-    *(_change_payload, _insert_frame, _change_bytes, _change_length),
-)
+    _insert_frame, _replace_frame, _remove_frame, _splice, _swap, _repeat, _nest, _make_key,
+    _repeat_key, _change_kind, _change_aggregate, _step_length, _change_length, _change_bytes,
+    _change_payload, _insert_frame, _change_bytes, _change_length,
+)  # fmt: skip

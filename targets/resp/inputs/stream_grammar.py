@@ -20,9 +20,9 @@ MAX_DEPTH: Final = 5
 BROKEN: Final = 0.06
 """The probability that a length, a line end or the end of the stream is corrupted."""
 LINES: Final = (
-    *(b"OK", b"", b"1", b"-1", b"1.5", b"inf", b"-inf", b"nan", b"1e5", b"t", b"f", b"PING"),
-    *(b"\xff", b"a\nb", b"a\rb", b"ERR no", b"9223372036854775807", b"3492890328409238509324850"),
-)
+    b"OK", b"", b"1", b"-1", b"1.5", b"inf", b"-inf", b"nan", b"1e5", b"t", b"f", b"PING",
+    b"\xff", b"a\nb", b"a\rb", b"ERR no", b"9223372036854775807", b"3492890328409238509324850",
+)  # fmt: skip
 
 
 def stream(draw: Draw) -> bytes:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import struct
 from typing import Final
 
-from fuzzfarm.targets.resp.frames import (
+from fuzzfarm.targets.resp.inputs.frames import (
     NULL,
     Array,
     BigNumber,

@@ -5,7 +5,7 @@ from __future__ import annotations
 import dataclasses
 from typing import Final
 
-from fuzzfarm.targets.resp.frames import Frame, Integer, ProtocolError
+from fuzzfarm.targets.resp.inputs.frames import Frame, Integer, ProtocolError
 from fuzzfarm.targets.resp.reference.parser import CONTRACT, ERROR, INTEGER, SIMPLE, Decoder, Limits
 from fuzzfarm.targets.toolkit import faults
 

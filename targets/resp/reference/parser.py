@@ -11,7 +11,7 @@ import dataclasses
 import re
 from typing import Final
 
-from fuzzfarm.targets.resp.frames import (
+from fuzzfarm.targets.resp.inputs.frames import (
     NULL,
     Array,
     Attribute,
@@ -37,8 +37,6 @@ MAX_ARRAY: Final = 1024 * 1024
 """The maximum number of elements in an array, or of pairs in a map."""
 MAX_DEPTH: Final = 32
 """The maximum nesting depth of aggregates."""
-MAX_PREALLOC: Final = 1024
-"""The number of slots that a parser may reserve before elements arrive. This one reserves none."""
 MAX_ECHO: Final = 64
 """The maximum number of input characters that an error message quotes."""
 COMPACT_AT: Final = 64 * 1024
@@ -85,8 +83,16 @@ class Decoder:
     """
 
     __slots__ = (
-        *("_buffer", "_failed", "_kinds", "_limits", "_open", "_payload", "_pos", "_scan"),
-        *("_single", "consumed"),
+        "_buffer",
+        "_failed",
+        "_kinds",
+        "_limits",
+        "_open",
+        "_payload",
+        "_pos",
+        "_scan",
+        "_single",
+        "consumed",
     )
 
     def __init__(

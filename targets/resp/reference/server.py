@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from fuzzfarm.targets.resp.frames import (
+from fuzzfarm.targets.resp.inputs.frames import (
     NULL,
     Array,
     Bulk,

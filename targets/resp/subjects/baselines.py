@@ -13,7 +13,7 @@ from typing import Final, NamedTuple
 from fuzzfarm.targets.resp.checks import differential
 from fuzzfarm.targets.resp.interface import Implementation
 from fuzzfarm.targets.resp.subjects import fakeredis, hiredis
-from fuzzfarm.targets.resp.subjects.redis_py import known
+from fuzzfarm.targets.resp.subjects.redis_py import deviations as redis_deviations
 from fuzzfarm.targets.resp.subjects.redis_py.parsers import redis_py, redis_py_resp3
 from fuzzfarm.targets.resp.subjects.reference import reference, reference_resp3
 from fuzzfarm.targets.toolkit.deviations import Exemption
@@ -32,7 +32,7 @@ class _Pairing(NamedTuple):
 
 _WRAPPED: Final = _Pairing(
     (hiredis.hiredis,),
-    (*hiredis.DEVIATIONS, known.RAISED_ERRORS, known.OWN_PUSHES),
+    (*hiredis.DEVIATIONS, redis_deviations.RAISED_ERRORS, redis_deviations.OWN_PUSHES),
     defects=hiredis.DEFECTS,
 )
 _PAIRINGS: Final = {
@@ -40,13 +40,21 @@ _PAIRINGS: Final = {
     "reference-resp3": _Pairing((hiredis.hiredis,)),
     "hiredis": _Pairing((reference_resp3,), hiredis.DEVIATIONS, defects=hiredis.DEFECTS),
     "fakeredis": _Pairing((reference,), fakeredis.DEVIATIONS),
-    "redis-py": _Pairing((reference, redis_py_resp3), known.OF_RESP2, known.SHARED),
-    "redis-py-resp3": _Pairing(
-        (reference_resp3, hiredis.hiredis), known.OF_RESP3, known.SHARED, known.DEFECTS
+    "redis-py": _Pairing(
+        (reference, redis_py_resp3), redis_deviations.OF_RESP2, redis_deviations.SHARED
     ),
-    "redis-py-async": _Pairing((redis_py,), known.OF_RESP2, known.SHARED),
+    "redis-py-resp3": _Pairing(
+        (reference_resp3, hiredis.hiredis),
+        redis_deviations.OF_RESP3,
+        redis_deviations.SHARED,
+        redis_deviations.DEFECTS,
+    ),
+    "redis-py-async": _Pairing((redis_py,), redis_deviations.OF_RESP2, redis_deviations.SHARED),
     "redis-py-async-resp3": _Pairing(
-        (redis_py_resp3,), known.OF_RESP3, known.SHARED, known.DEFECTS
+        (redis_py_resp3,),
+        redis_deviations.OF_RESP3,
+        redis_deviations.SHARED,
+        redis_deviations.DEFECTS,
     ),
     "redis-py-hiredis": _WRAPPED,
     "redis-py-hiredis-async": _WRAPPED,

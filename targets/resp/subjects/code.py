@@ -10,14 +10,14 @@ from typing import Any, Final
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject import readers
 from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code, sampling
-from fuzzfarm.targets.resp.checks import owed
+from fuzzfarm.targets.resp.checks import general_rules
 from fuzzfarm.targets.resp.checks.scan import scan
 from fuzzfarm.targets.resp.interface import (
     COMMANDS,
     REPLIES,
     Features,
     Implementation,
-    Outcome,
+    ParseOutcome,
     Style,
 )
 from fuzzfarm.targets.toolkit import remarks
@@ -40,8 +40,8 @@ def adapt(settings: Mapping[str, Any]) -> Implementation:
     if reader is None:
         raise code.wrong_shape("resp", SHAPES, code.missing_method())
 
-    def read(chunks: Iterable[bytes]) -> Outcome:
-        return Outcome(*reader(chunks))
+    def read(chunks: Iterable[bytes]) -> ParseOutcome:
+        return ParseOutcome(*reader(chunks))
 
     features = code.features(Features)
     if not features.reads:
@@ -49,13 +49,17 @@ def adapt(settings: Mapping[str, Any]) -> Implementation:
         if features.reads == COMMANDS:
             remarks.unchecked("frames other than commands", f'reads = "{REPLIES}"')
     style = _style(reader)
-    style = dataclasses.replace(style, misreads_null=owed.misreads_null(read, features, style))
+    style = dataclasses.replace(
+        style, misreads_null=general_rules.misreads_null(read, features, style)
+    )
     return Implementation(
         str(code.name),
         read,
         features,
         style,
-        require_owed=functools.partial(owed.require, features=features, style=style),
+        require_general_rules=functools.partial(
+            general_rules.require, features=features, style=style
+        ),
         resumes=reader.resumes,
         modules=code.modules,
     )
@@ -63,7 +67,8 @@ def adapt(settings: Mapping[str, Any]) -> Implementation:
 
 def _texts(value: object) -> list[bytes]:
     return [
-        it if isinstance(it, bytes) else str(it).encode(errors="replace") for it in scalars(value)
+        scalar if isinstance(scalar, bytes) else str(scalar).encode(errors="replace")
+        for scalar in scalars(value)
     ]
 
 
@@ -72,7 +77,9 @@ def _fits(values: Sequence[object]) -> bool:
     if len(values) != 2:
         return False
     first, second = (b" ".join(_texts(value)).upper() for value in values)
+    # A function that only cuts the stream into frames leaves their headers in the text.
     is_parsed = b"$" not in first or b"KEY" in first.split(b" ")
+    # Parts of GET and PING suffice, so that a parser which is off by one byte is still recognized.
     return is_parsed and b"GE" in first and b"IN" in second and b"PIN" not in first
 
 

@@ -7,14 +7,14 @@ import io
 from collections.abc import Iterable
 from typing import Any, Final
 
-from fuzzfarm.targets.resp.checks.differences import (
+from fuzzfarm.targets.resp.checks.deviations import (
     USUAL,
     not_a_command,
 )
-from fuzzfarm.targets.resp.frames import Array, Bulk, Frame, ProtocolError
+from fuzzfarm.targets.resp.inputs.frames import Array, Bulk, Frame, ProtocolError
 from fuzzfarm.targets.resp.interface import COMMANDS, Features, Implementation, incremental
-from fuzzfarm.targets.resp.subjects.tcp import tcp_server
-from fuzzfarm.targets.resp.subjects.values import to_frame
+from fuzzfarm.targets.resp.subjects.client_values import to_frame
+from fuzzfarm.targets.resp.subjects.socket_pair import tcp_server
 from fuzzfarm.targets.toolkit.deviations import Exemption
 
 _FEATURES: Final = Features(reads=COMMANDS, linear=True)
@@ -30,7 +30,7 @@ DEVIATIONS: Final = (
 
 
 class _FakeredisDecoder:
-    """A `Decoder` that feeds fakeredis's command parser line by line, as its TCP handler does."""
+    """A decoder that feeds fakeredis's command parser line by line, as its TCP handler does."""
 
     def __init__(self, socket_class: type[Any], documented: type[Exception]) -> None:
         self._commands: list[Frame] = []
@@ -81,7 +81,7 @@ class _Blocking(io.RawIOBase):
 
 
 class _FakeredisReaderDecoder:
-    """A `Decoder` for the blocking reader that fakeredis had before 2.33.
+    """A decoder for the blocking reader that fakeredis had before 2.33.
 
     A blocking read would wait in the middle of a command. This adapter instead restarts the command
     when more bytes arrive, which produces the same values.

@@ -6,7 +6,7 @@ import importlib
 import re
 from typing import Any, Final
 
-from fuzzfarm.targets.resp.checks.differences import (
+from fuzzfarm.targets.resp.checks.deviations import (
     REPLACED_KEYS,
     USUAL,
     any_token,
@@ -15,10 +15,10 @@ from fuzzfarm.targets.resp.checks.differences import (
     repeated_keys,
 )
 from fuzzfarm.targets.resp.checks.scan import Token
-from fuzzfarm.targets.resp.frames import Frame, ProtocolError
+from fuzzfarm.targets.resp.inputs.frames import Frame, ProtocolError
 from fuzzfarm.targets.resp.interface import RESP3, Implementation, incremental
+from fuzzfarm.targets.resp.subjects.client_values import to_frame
 from fuzzfarm.targets.resp.subjects.reference import reference_resp3
-from fuzzfarm.targets.resp.subjects.values import to_frame
 from fuzzfarm.targets.toolkit.deviations import Exemption
 
 HIREDIS_MERGES: Final = frozenset(
@@ -43,7 +43,7 @@ _MOST_CLAIMED: Final = 1 << 20
 def _odd_number(token: Token) -> bool:
     return (
         token.line is not None
-        and (token.kind == 58 or is_length(token))
+        and (token.kind == ord(":") or is_length(token))
         and not _CANONICAL.fullmatch(token.line)
     )
 
@@ -82,7 +82,7 @@ DEVIATIONS: Final = (
         "overflow and length",
         any_token(
             lambda token: (
-                token.kind == 44
+                token.kind == ord(",")
                 and token.line is not None
                 and not (_PLAIN_DOUBLE.fullmatch(token.line) and len(token.line) < 200)
             )
@@ -104,19 +104,19 @@ DEFECTS: Final = (
     Exemption(
         "no bulk errors",
         "hiredis rejects bulk errors, the type `!`",
-        any_token(lambda token: token.kind == 33),
+        any_token(lambda token: token.kind == ord("!")),
     ),
     Exemption(
         "attributes are replies",
         "hiredis returns an attribute as a separate element",
-        any_token(lambda token: token.kind == 124),
+        any_token(lambda token: token.kind == ord("|")),
     ),
     Exemption(
         "big numbers are not checked",
         "hiredis accepts an empty big number, rejects a plus sign and keeps leading zeros",
         any_token(
             lambda token: (
-                token.kind == 40
+                token.kind == ord("(")
                 and token.line is not None
                 and not _CANONICAL_BIG.fullmatch(token.line)
             )
@@ -125,7 +125,7 @@ DEFECTS: Final = (
     Exemption(
         "other booleans",
         "hiredis accepts `#T`, `#F` and a NUL byte as booleans",
-        any_token(lambda token: token.kind == 35 and token.line in (b"T", b"F", b"\0")),
+        any_token(lambda token: token.kind == ord("#") and token.line in (b"T", b"F", b"\0")),
     ),
 )
 """The known bugs of hiredis."""
@@ -133,7 +133,7 @@ _NOTHING: Final = object()
 
 
 class _HiredisDecoder:
-    """A `Decoder` that runs `hiredis.Reader` without decoding strings."""
+    """A decoder that runs `hiredis.Reader` without decoding strings."""
 
     def __init__(self, module: Any) -> None:
         self._documented = module.ProtocolError

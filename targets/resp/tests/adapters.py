@@ -2,7 +2,7 @@
 
 from fuzzfarm.targets.resp.subjects.fakeredis import fakeredis
 from fuzzfarm.targets.resp.subjects.hiredis import hiredis
-from fuzzfarm.targets.resp.subjects.redis_py import wrapped
+from fuzzfarm.targets.resp.subjects.redis_py import wrapped_parsers
 from fuzzfarm.targets.resp.subjects.redis_py.parsers import redis_py, redis_py_resp3
 from fuzzfarm.targets.resp.subjects.reference import reference, reference_resp3
 
@@ -11,9 +11,9 @@ BY_NAME = {
     "reference-resp3": reference_resp3,
     "redis-py": redis_py,
     "redis-py-resp3": redis_py_resp3,
-    "redis-py-async": wrapped.redis_py_async,
-    "redis-py-async-resp3": wrapped.redis_py_async_resp3,
-    "redis-py-hiredis": wrapped.redis_py_hiredis,
+    "redis-py-async": wrapped_parsers.redis_py_async,
+    "redis-py-async-resp3": wrapped_parsers.redis_py_async_resp3,
+    "redis-py-hiredis": wrapped_parsers.redis_py_hiredis,
     "hiredis": hiredis,
     "fakeredis": fakeredis,
 }

@@ -2,7 +2,15 @@
 
 from __future__ import annotations
 
-from fuzzfarm.targets.resp.frames import NULL, Array, Bulk, Frame, Integer, ProtocolError, Simple
+from fuzzfarm.targets.resp.inputs.frames import (
+    NULL,
+    Array,
+    Bulk,
+    Frame,
+    Integer,
+    ProtocolError,
+    Simple,
+)
 from fuzzfarm.targets.resp.reference.parser import CONTRACT, Decoder, Limits, parse
 
 

@@ -12,7 +12,7 @@ import pytest
 
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.resp.subjects.redis_py import cancel
-from fuzzfarm.targets.resp.subjects.redis_py.asynchronous import redis_asyncio
+from fuzzfarm.targets.resp.subjects.redis_py.async_clients import redis_asyncio
 from fuzzfarm.targets.resp.subjects.redis_py.cancel import AsyncClient
 from fuzzfarm.targets.toolkit.oracles import Violation
 

@@ -12,19 +12,19 @@ from collections.abc import Callable
 
 import pytest
 
-from fuzzfarm.targets.resp.checks import chunks, meter, parse, roundtrip
-from fuzzfarm.targets.resp.frames import encode
+from fuzzfarm.targets.resp.checks import chunks, parse, resource_bounds, roundtrip
 from fuzzfarm.targets.resp.inputs import grammar
+from fuzzfarm.targets.resp.inputs.frames import encode
 from fuzzfarm.targets.resp.interface import (
     COMMANDS,
-    Decoder,
     Features,
     Implementation,
+    IncrementalParser,
     incremental,
     run,
 )
 from fuzzfarm.targets.resp.reference.parser import CONTRACT
-from fuzzfarm.targets.resp.subjects import pairs
+from fuzzfarm.targets.resp.subjects import baselines
 from fuzzfarm.targets.resp.tests import adapters as subjects
 from fuzzfarm.targets.resp.tests import faulty_resp as faulty
 from fuzzfarm.targets.support.effort import Account
@@ -37,7 +37,7 @@ CHECKS: dict[str, Check] = {
     "parse": parse.check,
     "chunks": chunks.check,
     "roundtrip": roundtrip.check,
-    "differential": pairs.check,
+    "differential": baselines.check,
 }
 SEEDS = [
     path.read_bytes()
@@ -52,7 +52,7 @@ def _measure_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(resource, "every", 10**9)
 
 
-def planted(decoder: Callable[[], Decoder]) -> Implementation:
+def planted(decoder: Callable[[], IncrementalParser]) -> Implementation:
     """Return a subject that uses `decoder` but claims to be the reference."""
     return Implementation(
         name="reference",
@@ -134,7 +134,7 @@ def test_the_reference_passes_on_seeds_and_mutations(name: str) -> None:
     ],
 )
 def test_each_faulty_parser_is_detected_by_its_check(
-    check: str, decoder: Callable[[], Decoder], oracle: str
+    check: str, decoder: Callable[[], IncrementalParser], oracle: str
 ) -> None:
     names = caught(CHECKS[check], planted(decoder), oracle)
     assert any(name.startswith(oracle) for name in names), names
@@ -165,11 +165,11 @@ def test_an_undocumented_error_propagates() -> None:
 
 
 @pytest.mark.parametrize("decoder", [faulty.Unsigned, faulty.EmptyForNull, faulty.Stripping])
-def test_a_wrong_value_is_detected_by_comparison(decoder: Callable[[], Decoder]) -> None:
+def test_a_wrong_value_is_detected_by_comparison(decoder: Callable[[], IncrementalParser]) -> None:
     """A parser that silently returns a wrong value disagrees with hiredis."""
     pytest.importorskip("hiredis")
     oracle = "differential: reference against hiredis: another value"
-    names = caught(pairs.check, planted(decoder), oracle)
+    names = caught(baselines.check, planted(decoder), oracle)
     assert any(name.startswith(oracle) for name in names), names
 
 
@@ -187,7 +187,7 @@ def test_a_wrong_value_is_detected_by_comparison(decoder: Callable[[], Decoder])
     ],
 )
 def test_an_expensive_parser_is_detected_within_a_few_thousand_executions(
-    decoder: Callable[[], Decoder], oracle: str, monkeypatch: pytest.MonkeyPatch
+    decoder: Callable[[], IncrementalParser], oracle: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """As in a worker, one execution in 64 is measured."""
     monkeypatch.setattr(resource, "every", 64)
@@ -227,11 +227,11 @@ def test_the_reference_stays_far_below_the_bounds(element: bytes, size: int) -> 
     for total, cut in ((size, False), (8192, True)):
         count = total // len(element)
         data = b"*%d\r\n%b" % (count, element * count)
-        pieces = meter.pieces(data) if cut else (data,)
+        pieces = resource_bounds.pieces(data) if cut else (data,)
         use = resource.measure(functools.partial(run, subject, pieces), subject.modules)
-        assert use.lines < meter.WORK.at(len(data)) / 2
-        assert use.volume_bytes < meter.VOLUME.at(len(data)) / 2
-        assert use.peak_bytes < meter.PEAK.at(len(data)) / 2
+        assert use.lines < resource_bounds.WORK.at(len(data)) / 2
+        assert use.volume_bytes < resource_bounds.VOLUME.at(len(data)) / 2
+        assert use.peak_bytes < resource_bounds.PEAK.at(len(data)) / 2
 
 
 @pytest.mark.integration
@@ -246,8 +246,8 @@ def test_a_known_defect_is_reported_only_for_the_subject() -> None:
     """The same defect is ignored in the implementation that the subject is compared with."""
     pytest.importorskip("hiredis")
     with pytest.raises(Violation, match="hiredis rejects a frame that reference-resp3"):
-        pairs.check(b"!3\r\nERR\r\n", subjects.hiredis())
-    pairs.check(b"!3\r\nERR\r\n", subjects.reference())
+        baselines.check(b"!3\r\nERR\r\n", subjects.hiredis())
+    baselines.check(b"!3\r\nERR\r\n", subjects.reference())
 
 
 @pytest.mark.parametrize(
@@ -262,9 +262,9 @@ def test_a_value_stored_under_the_wrong_key_is_found(data: bytes) -> None:
     pytest.importorskip("hiredis")
     pytest.importorskip("redis")
     with pytest.raises(Violation, match=r"different value .* for a map with duplicate keys"):
-        pairs.check(data, subjects.hiredis())
+        baselines.check(data, subjects.hiredis())
     for clean in (subjects.redis_py_resp3(), subjects.reference()):
-        pairs.check(data, clean)
+        baselines.check(data, clean)
 
 
 def test_every_known_deviation_is_triggered() -> None:
@@ -278,7 +278,7 @@ def test_every_known_deviation_is_triggered() -> None:
         for subject in made:
             # Findings in real subjects are irrelevant here.
             with contextlib.suppress(Exception):
-                pairs.check(data, subject)
+                baselines.check(data, subject)
         if not deviations.silent():
             break
     assert deviations.silent() == ()

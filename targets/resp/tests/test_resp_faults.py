@@ -10,7 +10,7 @@ import pytest
 from fuzzfarm.targets.resp import TARGET
 from fuzzfarm.targets.resp.checks import chunks, parse, roundtrip, serve
 from fuzzfarm.targets.resp.interface import Implementation
-from fuzzfarm.targets.resp.subjects import pairs
+from fuzzfarm.targets.resp.subjects import baselines
 from fuzzfarm.targets.resp.tests import adapters as subjects
 from fuzzfarm.targets.toolkit import faults, resource
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -29,7 +29,7 @@ SHOWN: dict[str, tuple[Check, bytes]] = {
     "wide-integers": (parse.check, b":9223372036854775808\r\n"),
     "strict-text": (parse.check, b"+\xff\r\n"),
     "late-frame": (chunks.check, b"+\r\n"),
-    "lost-sign": (pairs.check, b":-5\r\n"),
+    "lost-sign": (baselines.check, b":-5\r\n"),
 }
 AFTER_ERROR = b"\x00a b28"
 """An input whose message sequence continues after an error reply."""

@@ -5,7 +5,7 @@ import random
 import pytest
 
 from fuzzfarm.targets.kv.subjects import adapters as subjects
-from fuzzfarm.targets.resp.frames import Array
+from fuzzfarm.targets.resp.inputs.frames import Array
 from fuzzfarm.targets.resp.subjects.redis_py import replies
 from fuzzfarm.targets.resp.subjects.redis_py.catalogue.exchange import leaves, older
 from fuzzfarm.targets.resp.subjects.redis_py.catalogue.movable import FORMS

@@ -48,7 +48,10 @@ def resp3():
 
 def test_the_reference_passes_as_a_users_resp3_parser():
     assert (
-        failures("resp", resp3, "resp3=true&allow=fuzzfarm.targets.resp.frames.ProtocolError") == {}
+        failures(
+            "resp", resp3, "resp3=true&allow=fuzzfarm.targets.resp.inputs.frames.ProtocolError"
+        )
+        == {}
     )
 
 

@@ -9,7 +9,7 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from fuzzfarm.targets.resp.checks.scan import scan
-from fuzzfarm.targets.resp.frames import (
+from fuzzfarm.targets.resp.inputs.frames import (
     NULL,
     Array,
     Attribute,
@@ -29,7 +29,7 @@ from fuzzfarm.targets.resp.frames import (
     Verbatim,
     encode,
 )
-from fuzzfarm.targets.resp.inputs.generate import generate
+from fuzzfarm.targets.resp.inputs.valid_frames import generate
 from fuzzfarm.targets.resp.reference.parser import (
     MAX_ARRAY,
     MAX_BULK,
@@ -207,11 +207,11 @@ def test_consumed_bytes_are_dropped() -> None:
 
 
 PARTS = (
-    *(b"*1\r\n", b"*2\r\n", b":1\r\n", b"$3\r\nabc\r\n", b"$-1\r\n", b"+OK\r\n", b"%1\r\n"),
-    *(b"\r", b"\n", b"\r\n", b"x", b"$9", b":x\r\n", b"*0\r\n", b"_\r\n", b"=4\r\ntxt:\r\n"),
-    *(b"*1\r\n" * 31, b"$1048577\r\n", b"*1048577\r\n", b"-\xff\r\n", b",1.\r\n", b",.1\r\n"),
-    *(b"(1\r\n", b"~1\r\n", b"|1\r\n"),
-)
+    b"*1\r\n", b"*2\r\n", b":1\r\n", b"$3\r\nabc\r\n", b"$-1\r\n", b"+OK\r\n", b"%1\r\n",
+    b"\r", b"\n", b"\r\n", b"x", b"$9", b":x\r\n", b"*0\r\n", b"_\r\n", b"=4\r\ntxt:\r\n",
+    b"*1\r\n" * 31, b"$1048577\r\n", b"*1048577\r\n", b"-\xff\r\n", b",1.\r\n", b",.1\r\n",
+    b"(1\r\n", b"~1\r\n", b"|1\r\n",
+)  # fmt: skip
 STREAMS = st.lists(st.sampled_from(PARTS), max_size=12).map(b"".join)
 
 

@@ -12,8 +12,8 @@ from typing import Any
 
 import pytest
 
-from fuzzfarm.targets.resp.checks.views import view
-from fuzzfarm.targets.resp.frames import (
+from fuzzfarm.targets.resp.checks.normalizing import view
+from fuzzfarm.targets.resp.inputs.frames import (
     RESP2,
     Array,
     Bulk,
@@ -24,9 +24,9 @@ from fuzzfarm.targets.resp.frames import (
     Set,
     children,
 )
-from fuzzfarm.targets.resp.frames import encode as canonical
+from fuzzfarm.targets.resp.inputs.frames import encode as canonical
 from fuzzfarm.targets.resp.interface import run
-from fuzzfarm.targets.resp.subjects.redis_py import asked, replies
+from fuzzfarm.targets.resp.subjects.redis_py import replies, reply_input
 from fuzzfarm.targets.resp.subjects.redis_py.catalogue import CATALOGUE
 from fuzzfarm.targets.resp.subjects.redis_py.catalogue.exchange import leaves, older, spelled
 from fuzzfarm.targets.resp.subjects.redis_py.clients import Clients, Way
@@ -43,9 +43,9 @@ def clients() -> Clients:
     return Clients()
 
 
-def drawn(name: bytes, times: int) -> list[asked.Source]:
+def drawn(name: bytes, times: int) -> list[reply_input.ReplyDecisions]:
     rng = random.Random(name)
-    return [asked.Source(rng.randbytes(at * 3)) for at in range(times)]
+    return [reply_input.ReplyDecisions(rng.randbytes(at * 3)) for at in range(times)]
 
 
 def altered(change: Callable[[Any], None], ways: tuple[Way, ...] = replies.WAYS) -> Clients:
@@ -93,7 +93,7 @@ def test_the_installed_release_has_every_command(name: bytes, clients: Clients) 
 
 def test_the_installed_release_passes_on_the_seeds(clients: Clients) -> None:
     for path in SEEDS:
-        assert asked.read(path.read_bytes()) is not None
+        assert reply_input.read(path.read_bytes()) is not None
         replies.check(path.read_bytes(), clients)
 
 
@@ -246,7 +246,7 @@ def test_resp3_replies_are_converted_to_resp2() -> None:
 
 def test_choices_are_derived_from_bytes() -> None:
     """Any byte string works. Once it runs out, the simplest choice is made."""
-    source = asked.Source(b"\x05\xff\x01")
+    source = reply_input.ReplyDecisions(b"\x05\xff\x01")
     assert source.integer(0, 9) == 5
     assert source.chance(0.1)
     assert source.choice("abc") == "b"
@@ -258,11 +258,11 @@ def test_choices_are_derived_from_bytes() -> None:
 def test_tokens_and_mutations_keep_a_valid_command_line() -> None:
     """The command line is one token. A mutation keeps the command or selects another one."""
     data = b"XREAD\n\x01\x02"
-    assert asked.tokens(data) == [b"XREAD\n", b"\x01", b"\x02"]
+    assert reply_input.tokens(data) == [b"XREAD\n", b"\x01", b"\x02"]
     rng = random.Random(1)
     for _ in range(300):
-        changed = asked.mutate(data, 200, rng)
+        changed = reply_input.mutate(data, 200, rng)
         assert len(changed) <= 200
-        assert asked.read(changed) is not None
-    found = {asked.mutate(b"", 100, rng).partition(b"\n")[0] for _ in range(4000)}
-    assert found == set(asked.NAMES)
+        assert reply_input.read(changed) is not None
+    found = {reply_input.mutate(b"", 100, rng).partition(b"\n")[0] for _ in range(4000)}
+    assert found == set(reply_input.NAMES)

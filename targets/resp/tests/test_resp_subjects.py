@@ -14,8 +14,8 @@ from collections.abc import Callable
 import pytest
 
 from fuzzfarm.targets.resp import TARGET
-from fuzzfarm.targets.resp.checks.views import view
-from fuzzfarm.targets.resp.frames import (
+from fuzzfarm.targets.resp.checks.normalizing import view
+from fuzzfarm.targets.resp.inputs.frames import (
     NULL,
     Array,
     BigNumber,
@@ -30,8 +30,8 @@ from fuzzfarm.targets.resp.frames import (
     encode,
 )
 from fuzzfarm.targets.resp.interface import Implementation, run
+from fuzzfarm.targets.resp.subjects.client_values import to_frame
 from fuzzfarm.targets.resp.subjects.fakeredis import _FakeredisReaderDecoder
-from fuzzfarm.targets.resp.subjects.values import to_frame
 from fuzzfarm.targets.resp.tests import adapters as subjects
 
 PACKAGES = {

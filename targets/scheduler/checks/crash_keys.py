@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping
 
 from fuzzfarm.targets.scheduler.checks.cron.dialects import Dialect
-from fuzzfarm.targets.scheduler.checks.cron.reading import ACCEPT, assign_fields, read
-from fuzzfarm.targets.scheduler.checks.cron.terms import Field, cut
+from fuzzfarm.targets.scheduler.checks.cron.strict_grammar import ACCEPT, assign_fields, read
+from fuzzfarm.targets.scheduler.checks.cron.terms import CronField, cut
 from fuzzfarm.targets.scheduler.interface import Options
 
 
@@ -27,7 +27,7 @@ def refused(text: str, dialect: Dialect, options: Options, accepts: Callable[[st
     return kinds(placed)
 
 
-def kinds(placed: Mapping[Field, str]) -> str:
+def kinds(placed: Mapping[CronField, str]) -> str:
     """Name the only term kind other than stars and values, or report that there are several."""
     found = list(_kinds(placed))
     if not found:
@@ -35,7 +35,7 @@ def kinds(placed: Mapping[Field, str]) -> str:
     return found[0] if len(found) == 1 else "several unusual fields"
 
 
-def _kinds(placed: Mapping[Field, str]) -> Iterator[str]:
+def _kinds(placed: Mapping[CronField, str]) -> Iterator[str]:
     for field, part in placed.items():
         terms = cut(part)
         forms = {term.kind + ("/step" if term.step else "") for term in terms}
@@ -44,5 +44,5 @@ def _kinds(placed: Mapping[Field, str]) -> Iterator[str]:
             yield f"{field.value[0]} {form}{several}"
 
 
-def _plain(field: Field) -> str:
-    return "0" if field is Field.SECOND else "*"
+def _plain(field: CronField) -> str:
+    return "0" if field is CronField.SECOND else "*"

@@ -15,17 +15,24 @@ from typing import Final
 from hypothesis import strategies as st
 from hypothesis.strategies import SearchStrategy
 
-from fuzzfarm.targets.scheduler.checks import naming
-from fuzzfarm.targets.scheduler.checks.cron.reading import ACCEPT, OPEN, read
-from fuzzfarm.targets.scheduler.checks.cron.terms import FIVE, MONTHS, WEEKDAYS, Field, Term, cut
+from fuzzfarm.targets.scheduler.checks import crash_keys
+from fuzzfarm.targets.scheduler.checks.cron.strict_grammar import ACCEPT, OPEN, read
+from fuzzfarm.targets.scheduler.checks.cron.terms import (
+    FIVE,
+    MONTHS,
+    WEEKDAYS,
+    CronField,
+    Term,
+    cut,
+)
 from fuzzfarm.targets.scheduler.checks.cron.values import DAYS
-from fuzzfarm.targets.scheduler.checks.cron.wording import Wording, wordings
-from fuzzfarm.targets.scheduler.checks.messages import violation
-from fuzzfarm.targets.scheduler.inputs import texts
+from fuzzfarm.targets.scheduler.checks.wording import violation
+from fuzzfarm.targets.scheduler.inputs import expressions
+from fuzzfarm.targets.scheduler.inputs.description_options import Wording, wordings
 from fuzzfarm.targets.scheduler.interface import Cron, Options, Refused
 from fuzzfarm.targets.toolkit.oracles import Violation
 
-Case = tuple[str, Wording]
+DescribeCase = tuple[str, Wording]
 _FLAWS: Final = (
     ("a place left unfilled", re.compile(r"[{}]|\[grThen|\bNone\b|%[sd]")),
     ("two commas in a row", re.compile(r",\s*,")),
@@ -40,18 +47,23 @@ _MONTHS: Final = [name.lower() for name in calendar.month_name]
 _DAYS: Final = ["sunday", *(name.lower() for name in calendar.day_name[:6])]
 _WEEKS: Final = ("", "first", "second", "third", "fourth", "fifth")
 _TEXTS: Final = st.one_of(
-    *(texts.LONE, texts.DAILY, texts.SPARSE, texts.FIVE_FIELDS, texts.PROPER, texts.DAMAGED)
+    expressions.LONE,
+    expressions.DAILY,
+    expressions.SPARSE,
+    expressions.FIVE_FIELDS,
+    expressions.PROPER,
+    expressions.DAMAGED,
 )
 _OPEN: Final = ("*", "?")
 _TO_SPEAK: Final = Options(seconds_first=True)
 
 
-def strategy() -> SearchStrategy[Case]:
+def strategy() -> SearchStrategy[DescribeCase]:
     """Return a strategy for a mostly valid expression and the options for describing it."""
     return st.tuples(_TEXTS, wordings())
 
 
-def check(case: Case, subject: Cron) -> None:
+def check(case: DescribeCase, subject: Cron) -> None:
     """Check that only documented errors occur and that valid expressions are described in full."""
     text, wording = case
     if subject.describe is None:
@@ -66,7 +78,7 @@ def check(case: Case, subject: Cron) -> None:
     except Refused as refused:
         if proper and wording.part == "FULL":
             raise violation(
-                f"describe: refuses {naming.kinds(_field_texts(text))}",
+                f"describe: refuses {crash_keys.kinds(_field_texts(text))}",
                 f"{text!r}, {wording}: {refused}",
             ) from refused
         return
@@ -100,7 +112,7 @@ def _has_zero(text: str) -> bool:
 
     Such a field has no defined meaning when weekdays are numbered from 1 to 7.
     """
-    week = _field_texts(text).get(Field.WEEKDAY, "*")
+    week = _field_texts(text).get(CronField.WEEKDAY, "*")
     return re.search(r"[08-9/]", week) is not None
 
 
@@ -117,11 +129,13 @@ def _is_sound(words: str, text: str, wording: Wording) -> None:
             raise violation(f"describe: {flaw}", f"{text!r}, {wording}", actual=words)
 
 
-def _field_texts(text: str) -> dict[Field, str]:
+def _field_texts(text: str) -> dict[CronField, str]:
     fields = text.split()
-    order: tuple[Field, ...] = FIVE if len(fields) == 5 else (Field.SECOND, *FIVE, Field.YEAR)
+    order: tuple[CronField, ...] = (
+        FIVE if len(fields) == 5 else (CronField.SECOND, *FIVE, CronField.YEAR)
+    )
     if len(fields) == 6 and (re.search(r"\d{4}$", fields[5]) or "?" in (fields[2], fields[4])):
-        order = (*FIVE, Field.YEAR)
+        order = (*FIVE, CronField.YEAR)
     return dict(zip(order, fields, strict=False))
 
 
@@ -133,9 +147,9 @@ def _require_all_values(words: str, text: str, wording: Wording) -> None:
         # A day is due if either restricted day field matches, and this field matches every day.
         placed |= dict.fromkeys(DAYS, "*")
     wanted = [
-        *_of_months(placed[Field.MONTH]),
-        *_of_weekdays(placed[Field.WEEKDAY], wording),
-        *_of_days(placed[Field.DAY]),
+        *_of_months(placed[CronField.MONTH]),
+        *_of_weekdays(placed[CronField.WEEKDAY], wording),
+        *_of_days(placed[CronField.DAY]),
         *_of_clock(placed, wording),
     ]
     for what, word in wanted:
@@ -149,7 +163,7 @@ def _require_all_values(words: str, text: str, wording: Wording) -> None:
             raise violation(f"describe: {what} too much", f"{text!r}, {wording}", actual=words)
 
 
-def _joins(words: str, placed: dict[Field, str], text: str) -> None:
+def _joins(words: str, placed: dict[CronField, str], text: str) -> None:
     """Check that the description joins two restricted day fields correctly.
 
     Either field is enough for a match, unless one of them begins with a star.
@@ -168,7 +182,7 @@ def _joins(words: str, placed: dict[Field, str], text: str) -> None:
         )
 
 
-def _is_whole(field: Field, part: str) -> bool:
+def _is_whole(field: CronField, part: str) -> bool:
     """Return whether one term selects every value, so that the other terms need no mention."""
     lowest = ("value", str(field.low))
     return any(
@@ -225,20 +239,20 @@ def _of_days(field: str) -> Iterator[tuple[str, str]]:
                 yield "the nearest weekday", "first weekday" if day == 1 else f"day {day}"
 
 
-def _of_clock(placed: dict[Field, str], wording: Wording) -> Iterator[tuple[str, str]]:
+def _of_clock(placed: dict[CronField, str], wording: Wording) -> Iterator[tuple[str, str]]:
     """Yield the words required for a fixed time of day, or for the minute in a range of hours."""
-    hours = cut(placed[Field.HOUR])
-    if placed[Field.MINUTE].isdigit() and [term.kind for term in hours] == ["range"]:
+    hours = cut(placed[CronField.HOUR])
+    if placed[CronField.MINUTE].isdigit() and [term.kind for term in hours] == ["range"]:
         if hours[0].step is None:
-            yield "the minute of a range of hours", f"{int(placed[Field.MINUTE])} minute"
+            yield "the minute of a range of hours", f"{int(placed[CronField.MINUTE])} minute"
         return
-    if not all(placed[field].isdigit() for field in (Field.MINUTE, Field.HOUR)):
+    if not all(placed[field].isdigit() for field in (CronField.MINUTE, CronField.HOUR)):
         return
-    if not placed.get(Field.SECOND, "0").isdigit():
+    if not placed.get(CronField.SECOND, "0").isdigit():
         return
-    hour, minute = int(placed[Field.HOUR]), int(placed[Field.MINUTE])
-    second = int(placed.get(Field.SECOND, "0"))
-    seconds = f":{second:02d}" if placed.get(Field.SECOND, "0") not in ("0",) else ""
+    hour, minute = int(placed[CronField.HOUR]), int(placed[CronField.MINUTE])
+    second = int(placed.get(CronField.SECOND, "0"))
+    seconds = f":{second:02d}" if placed.get(CronField.SECOND, "0") not in ("0",) else ""
     if seconds == ":00":
         seconds = ""
     if wording.use_24hour_time_format:
@@ -250,16 +264,16 @@ def _of_clock(placed: dict[Field, str], wording: Wording) -> Iterator[tuple[str,
         yield "the half of the day", half
 
 
-def _strange(placed: dict[Field, str], wording: Wording) -> Iterator[tuple[str, str]]:
+def _strange(placed: dict[CronField, str], wording: Wording) -> Iterator[tuple[str, str]]:
     """Yield the names of the months and weekdays that the expression does not select."""
-    for field, names in ((Field.MONTH, _MONTHS[1:]), (Field.WEEKDAY, _DAYS)):
+    for field, names in ((CronField.MONTH, _MONTHS[1:]), (CronField.WEEKDAY, _DAYS)):
         terms: tuple[Term, ...] = cut(placed[field])
         if all(term.kind == "value" and term.step is None for term in terms):
             text = {
                 word
                 for _, word in (
-                    *_of_months(placed[Field.MONTH]),
-                    *_of_weekdays(placed[Field.WEEKDAY], wording),
+                    *_of_months(placed[CronField.MONTH]),
+                    *_of_weekdays(placed[CronField.WEEKDAY], wording),
                 )
             }
             for name in names:
@@ -271,10 +285,10 @@ def _same_as_spelled(words: str, text: str, wording: Wording, subject: Cron) -> 
     """Check that the description stays the same when month names are replaced by numbers."""
     assert subject.describe is not None
     placed = _field_texts(text)
-    month = placed[Field.MONTH].lower()
+    month = placed[CronField.MONTH].lower()
     for number, name in enumerate(MONTHS, 1):
         month = month.replace(name, str(number))
-    other = " ".join(month if field is Field.MONTH else part for field, part in placed.items())
+    other = " ".join(month if field is CronField.MONTH else part for field, part in placed.items())
     if other == text:
         return
     try:

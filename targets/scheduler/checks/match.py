@@ -11,11 +11,11 @@ from hypothesis.strategies import DrawFn, SearchStrategy
 
 from fuzzfarm.targets.scheduler.checks.cron import instants
 from fuzzfarm.targets.scheduler.checks.cron.dialects import CRONITER
-from fuzzfarm.targets.scheduler.checks.cron.reading import ACCEPT, REFUSE, read
-from fuzzfarm.targets.scheduler.checks.cron.schedule import Schedule
-from fuzzfarm.targets.scheduler.checks.messages import violation
+from fuzzfarm.targets.scheduler.checks.cron.schedule import DueTimes
+from fuzzfarm.targets.scheduler.checks.cron.strict_grammar import ACCEPT, REFUSE, read
 from fuzzfarm.targets.scheduler.checks.parse import refusal
-from fuzzfarm.targets.scheduler.inputs import moments, questions, texts
+from fuzzfarm.targets.scheduler.checks.wording import violation
+from fuzzfarm.targets.scheduler.inputs import expressions, queries, start_times
 from fuzzfarm.targets.scheduler.interface import (
     Cron,
     Options,
@@ -34,11 +34,13 @@ _BESIDE_S: Final = st.sampled_from((None, 0, 0, 0, 1, 30, 59, 60, -1, None, 1e-6
 @st.composite
 def cases(draw: DrawFn) -> Question:
     """Draw an expression and a time that is often at or near one of its matches."""
-    chosen = draw(questions.OPTIONS)
-    if draw(questions.NIGHT):
-        return Question(draw(texts.DAILY), draw(moments.AWARE).replace(microsecond=0), 1, chosen)
-    text = draw(texts.walked())
-    start = draw(moments.STARTS)
+    chosen = draw(queries.OPTIONS)
+    if draw(queries.NIGHT):
+        return Question(
+            draw(expressions.DAILY), draw(start_times.AWARE).replace(microsecond=0), 1, chosen
+        )
+    text = draw(expressions.walked())
+    start = draw(start_times.STARTS)
     beside_s = draw(_BESIDE_S)
     if beside_s is not None:
         with contextlib.suppress(OverflowError):  # the end of the calendar was reached
@@ -89,7 +91,7 @@ def check(question: Question, subject: Cron) -> None:
         raise violation(f"match: {what}{seconds}", repr(question), expected=right, actual=answer)
 
 
-def _follows_rule(question: Question, schedule: Schedule, answer: bool) -> None:
+def _follows_rule(question: Question, schedule: DueTimes, answer: bool) -> None:
     """Check the subject's answer near a clock change against the rule of Debian's cron."""
     zone = question.start.tzinfo
     assert zone is not None

@@ -17,13 +17,18 @@ import itertools
 from collections.abc import Mapping
 from typing import Any, Final
 
-from fuzzfarm.targets.scheduler.checks.cron import clocks, instants
+from fuzzfarm.targets.scheduler.checks.cron import clock_changes, instants
 from fuzzfarm.targets.scheduler.checks.cron.dialects import Dialect
 from fuzzfarm.targets.scheduler.checks.cron.instants import UTC, Moment
-from fuzzfarm.targets.scheduler.checks.cron.reading import ACCEPT, REFUSE, Reading, read
-from fuzzfarm.targets.scheduler.checks.cron.schedule import Schedule
-from fuzzfarm.targets.scheduler.checks.messages import violation
+from fuzzfarm.targets.scheduler.checks.cron.schedule import DueTimes
+from fuzzfarm.targets.scheduler.checks.cron.strict_grammar import (
+    ACCEPT,
+    REFUSE,
+    ExpressionVerdict,
+    read,
+)
 from fuzzfarm.targets.scheduler.checks.parse import refusal
+from fuzzfarm.targets.scheduler.checks.wording import violation
 from fuzzfarm.targets.scheduler.interface import (
     LIBRARIES,
     Cron,
@@ -70,7 +75,7 @@ class _Step:
     """The move from one UTC instant to the next result that the subject returned."""
 
     verb: str
-    schedule: Schedule
+    schedule: DueTimes
     zone: datetime.tzinfo | None
     before: Moment
     upwards: bool
@@ -179,7 +184,7 @@ def _is_answered(question: Question, subject: Cron, upwards: bool) -> None:
 
 def follow(
     question: Question,
-    reading: Reading,
+    reading: ExpressionVerdict,
     results: tuple[datetime.datetime, ...],
     dialect: Dialect,
     way: tuple[str, bool],
@@ -331,7 +336,11 @@ def _first_between(
 
 
 def ends_rightly(
-    question: Question, reading: Reading, stop: Moment, dialect: Dialect, way: tuple[str, bool]
+    question: Question,
+    reading: ExpressionVerdict,
+    stop: Moment,
+    dialect: Dialect,
+    way: tuple[str, bool],
 ) -> None:
     """Raise a violation if there is a match strictly between the start and `stop`."""
     if reading.schedule is None:
@@ -373,7 +382,7 @@ def _bounded(wall: Moment, by: datetime.timedelta) -> Moment:
         return wall
 
 
-def _days_by(schedule: Schedule) -> str:
+def _days_by(schedule: DueTimes) -> str:
     """Return the part of a crash key that separates bugs in day rules from bugs in plain
     numbers."""
     rules = sorted({rule[0] for rule in schedule.day_rules | schedule.weekday_rules})
@@ -382,7 +391,7 @@ def _days_by(schedule: Schedule) -> str:
     return both + of_rules + _range_by(schedule)
 
 
-def _range_by(schedule: Schedule) -> str:
+def _range_by(schedule: DueTimes) -> str:
     """Return the part of a crash key that marks a wrapping range, which has its own bugs."""
     return ", of a range that goes round" if schedule.goes_round else ""
 
@@ -391,13 +400,13 @@ def _at_change(
     ends: tuple[Moment, Moment],
     zone: datetime.tzinfo | None,
     result: datetime.datetime,
-    schedule: Schedule | None = None,
+    schedule: DueTimes | None = None,
 ) -> str:
     """Return the part of a crash key that names the kind of clock change and the zone library."""
     if zone is None:
         return ""
     library = type(result.tzinfo).__module__.partition(".")[0]
-    change = clocks.named_change(*ends, zone)
+    change = clock_changes.named_change(*ends, zone)
     if not change:
         return f", in a zone of {library}"
     hourly = ", in every hour" if schedule is not None and schedule.any_hour else ""

@@ -10,25 +10,25 @@ from typing import Final
 from hypothesis import strategies as st
 from hypothesis.strategies import SearchStrategy
 
-from fuzzfarm.targets.scheduler.checks import naming
-from fuzzfarm.targets.scheduler.checks.cron.reading import ACCEPT, REFUSE, read
-from fuzzfarm.targets.scheduler.checks.cron.schedule import Schedule
-from fuzzfarm.targets.scheduler.checks.messages import violation
-from fuzzfarm.targets.scheduler.inputs import questions, texts
+from fuzzfarm.targets.scheduler.checks import crash_keys
+from fuzzfarm.targets.scheduler.checks.cron.schedule import DueTimes
+from fuzzfarm.targets.scheduler.checks.cron.strict_grammar import ACCEPT, REFUSE, read
+from fuzzfarm.targets.scheduler.checks.wording import violation
+from fuzzfarm.targets.scheduler.inputs import expressions, queries
 from fuzzfarm.targets.scheduler.interface import Cron, Options, Question, Refused, offered
 from fuzzfarm.targets.toolkit.oracles import Violation
 
-Case = tuple[str, Options]
+ParseCase = tuple[str, Options]
 _ANY_START: Final = datetime.datetime(2020, 1, 1)
 _LEAP_YEAR: Final = 2020
 
 
-def strategy() -> SearchStrategy[Case]:
+def strategy() -> SearchStrategy[ParseCase]:
     """Return a strategy for a valid or invalid expression and its options."""
-    return st.tuples(texts.texts(), questions.OPTIONS)
+    return st.tuples(expressions.texts(), queries.OPTIONS)
 
 
-def check(case: Case, subject: Cron) -> None:
+def check(case: ParseCase, subject: Cron) -> None:
     """Check that the subject agrees with the strict grammar and raises only documented errors."""
     text = case[0]
     options = offered(case[1], subject)
@@ -54,7 +54,7 @@ def check(case: Case, subject: Cron) -> None:
             )
 
 
-def _is_possible(schedule: Schedule) -> bool:
+def _is_possible(schedule: DueTimes) -> bool:
     """Return whether a selected month contains a selected day. A day rule always counts as one."""
     return bool(schedule.day_rules) or any(
         min(schedule.days) <= calendar.monthrange(year, month)[1]
@@ -80,5 +80,5 @@ def refusal(question: Question, subject: Cron, refused: Refused) -> Violation:
     """Return the violation for a subject that rejected an expression that is valid in its
     dialect."""
     text, options = question.text, question.options
-    blame = naming.refused(text, subject.dialect, options, accepting(subject, options))
+    blame = crash_keys.refused(text, subject.dialect, options, accepting(subject, options))
     return violation(f"parse: refuses {blame}", f"{question!r}: {refused}")

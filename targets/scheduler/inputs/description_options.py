@@ -9,24 +9,22 @@ from hypothesis import strategies as st
 from hypothesis.strategies import SearchStrategy
 
 LOCALES: Final = (
-    *("en_US", "de_DE", "fr_FR", "es_ES", "nl_NL", "it_IT", "ja_JP", "ko_KR", "zh_CN", "zh_TW"),
-    *("ru_RU", "pl_PL", "pt_PT", "ro_RO", "sv_SE", "tr_TR", "uk_UA", "vi_VN", "cs_CZ", "da_DK"),
-    *("el_GR", "es_MX", "fa_IR", "fi_FI", "he_IL", "hu_HU", "kk_KZ", "nb_NO", "sk_SK", "sl_SI"),
-    *("ta_IN", "th_TH", "pt_BR", "xx_XX"),
-)
+    "en_US", "de_DE", "fr_FR", "es_ES", "nl_NL", "it_IT", "ja_JP", "ko_KR", "zh_CN", "zh_TW",
+    "ru_RU", "pl_PL", "pt_PT", "ro_RO", "sv_SE", "tr_TR", "uk_UA", "vi_VN", "cs_CZ", "da_DK",
+    "el_GR", "es_MX", "fa_IR", "fi_FI", "he_IL", "hu_HU", "kk_KZ", "nb_NO", "sk_SK", "sl_SI",
+    "ta_IN", "th_TH", "pt_BR", "xx_XX",
+)  # fmt: skip
 """The locales that any release ships, and one unknown locale that falls back to English."""
 PARTS: Final = (
-    *(
-        "FULL",
-        "TIMEOFDAY",
-        "SECONDS",
-        "MINUTES",
-        "HOURS",
-        "DAYOFWEEK",
-        "MONTH",
-        "DAYOFMONTH",
-        "YEAR",
-    ),
+    "FULL",
+    "TIMEOFDAY",
+    "SECONDS",
+    "MINUTES",
+    "HOURS",
+    "DAYOFWEEK",
+    "MONTH",
+    "DAYOFMONTH",
+    "YEAR",
 )
 
 

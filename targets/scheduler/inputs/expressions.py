@@ -12,35 +12,62 @@ from typing import Final
 from hypothesis import strategies as st
 from hypothesis.strategies import DrawFn, SearchStrategy
 
-from fuzzfarm.targets.scheduler.checks.cron.terms import FIVE, MONTHS, WEEKDAYS, Field
-from fuzzfarm.targets.scheduler.inputs.wrong import DAMAGES, GAPS, NO_SIGNS, WRONG, beyond
+from fuzzfarm.targets.scheduler.checks.cron.terms import FIVE, MONTHS, WEEKDAYS, CronField
+from fuzzfarm.targets.scheduler.inputs.invalid_fragments import (
+    DAMAGES,
+    GAPS,
+    NO_SIGNS,
+    WRONG,
+    beyond,
+)
 
 WORDS: Final = (
-    *("@daily", "@hourly", "@weekly", "@monthly", "@yearly", "@annually", "@midnight"),
-    *("@reboot", "@", "@DAILY", "@every 1h", "@never", "@Weekly", "@hourly "),
+    "@daily",
+    "@hourly",
+    "@weekly",
+    "@monthly",
+    "@yearly",
+    "@annually",
+    "@midnight",
+    "@reboot",
+    "@",
+    "@DAILY",
+    "@every 1h",
+    "@never",
+    "@Weekly",
+    "@hourly ",
 )
 _EDGES: Final = {
-    Field.SECOND: (0, 30, 59, 1, 15, 20, 45),
-    Field.MINUTE: (0, 30, 59, 1, 15, 20, 45),
-    Field.HOUR: (0, 2, 1, 3, 23, 12, 6),
-    Field.DAY: (1, 31, 30, 29, 28, 15, 13),
-    Field.MONTH: (1, 2, 3, 12, 4, 10, 11),
-    Field.WEEKDAY: (0, 7, 1, 6, 5, 3),
-    Field.YEAR: (2020, 2024, 2099, 1970, 2023, 2030),
+    CronField.SECOND: (0, 30, 59, 1, 15, 20, 45),
+    CronField.MINUTE: (0, 30, 59, 1, 15, 20, 45),
+    CronField.HOUR: (0, 2, 1, 3, 23, 12, 6),
+    CronField.DAY: (1, 31, 30, 29, 28, 15, 13),
+    CronField.MONTH: (1, 2, 3, 12, 4, 10, 11),
+    CronField.WEEKDAY: (0, 7, 1, 6, 5, 3),
+    CronField.YEAR: (2020, 2024, 2099, 1970, 2023, 2030),
 }
-_NAMES: Final = {Field.MONTH: MONTHS, Field.WEEKDAY: WEEKDAYS}
+_NAMES: Final = {CronField.MONTH: MONTHS, CronField.WEEKDAY: WEEKDAYS}
 _SIGNS: Final = {
-    Field.DAY: ("L", "{}W", "LW", "1W", "2W", "W{}", "L-{}", "{}-L", "31W", "WL", "l", "L-3"),
-    Field.WEEKDAY: (
-        *("{}L", "L{}", "{}#1", "{}#5", "{}#3", "{}#L", "7#2"),
-        *("fri#4", "L5", "7L", "{0}#1,{0}#3"),
+    CronField.DAY: ("L", "{}W", "LW", "1W", "2W", "W{}", "L-{}", "{}-L", "31W", "WL", "l", "L-3"),
+    CronField.WEEKDAY: (
+        "{}L",
+        "L{}",
+        "{}#1",
+        "{}#5",
+        "{}#3",
+        "{}#L",
+        "7#2",
+        "fri#4",
+        "L5",
+        "7L",
+        "{0}#1,{0}#3",
     ),
 }
 _STEPS: Final = (*(1, 2, 3, 5, 7, 10, 15, 20) * 3, *range(1, 71), 100, 366)
-_OPEN: Final = (Field.DAY, Field.WEEKDAY)
+_OPEN: Final = (CronField.DAY, CronField.WEEKDAY)
 
 
-def _values(field: Field) -> SearchStrategy[str]:
+def _values(field: CronField) -> SearchStrategy[str]:
     """Return a strategy for one value of a field: a number, a name or a zero-padded number."""
     edges = [str(number) for number in _EDGES[field]]
     numbers = [str(number) for number in range(field.low, field.high + 1)]
@@ -52,32 +79,34 @@ def _values(field: Field) -> SearchStrategy[str]:
     )
 
 
-VALUES: Final = {field: _values(field) for field in Field}
+VALUES: Final = {field: _values(field) for field in CronField}
 STEPS: Final = st.sampled_from([f"/{step}" for step in _STEPS])
 _STEP_OR_NONE: Final = st.sampled_from(("", "", "", *(f"/{step}" for step in _STEPS)))
 _PLAIN: Final = ("value", "value", "star", "range", "start", "whole", "range step", "star")
 _FORMS: Final = {
     field: st.sampled_from((*_PLAIN, "sign", "sign", "sign") if field in _SIGNS else _PLAIN)
-    for field in Field
+    for field in CronField
 }
-_WHOLE: Final[dict[Field, SearchStrategy[str]]] = {
+_WHOLE: Final[dict[CronField, SearchStrategy[str]]] = {
     field: st.sampled_from(
         ("0-6", "1-7", "0-7", "sun-sat", "mon-sun")
-        if field is Field.WEEKDAY
+        if field is CronField.WEEKDAY
         else (
-            *(f"{field.low}-{field.high}", f"{field.low}-{field.high - 1}"),
-            *(f"{field.low + 1}-{field.high}", f"{field.low}-{field.high - 2},{field.high}"),
-            *(("2-31,L", "1-29,31,L", "31-L") if field is Field.DAY else ()),
+            f"{field.low}-{field.high}",
+            f"{field.low}-{field.high - 1}",
+            f"{field.low + 1}-{field.high}",
+            f"{field.low}-{field.high - 2},{field.high}",
+            *(("2-31,L", "1-29,31,L", "31-L") if field is CronField.DAY else ()),
         )
     )
-    for field in Field
+    for field in CronField
 }
 _SIGN: Final = {field: st.sampled_from(signs) for field, signs in _SIGNS.items()}
 _ENDS_OF_RANGE: Final = st.sampled_from(("up", "up", "up", "up", "as drawn", "as drawn", "one"))
 
 
 @st.composite
-def _terms(draw: DrawFn, field: Field) -> str:
+def _terms(draw: DrawFn, field: CronField) -> str:
     """Draw one well-formed term of a field. A range may be reversed or have equal ends."""
     form = draw(_FORMS[field])
     match form:
@@ -101,10 +130,10 @@ def _terms(draw: DrawFn, field: Field) -> str:
     return f"{low}-{high}" + (draw(STEPS) if form == "range step" else "")
 
 
-TERMS: Final = {field: _terms(field) for field in Field}
+TERMS: Final = {field: _terms(field) for field in CronField}
 
 
-def _fields(field: Field) -> SearchStrategy[str]:
+def _fields(field: CronField) -> SearchStrategy[str]:
     """Return a strategy for a whole field, which is usually a star or a single term."""
     term = TERMS[field]
     star = st.sampled_from(("*", "*", "*", "?") if field in _OPEN else ("*",))
@@ -118,18 +147,18 @@ def _fields(field: Field) -> SearchStrategy[str]:
     )
 
 
-FIELDS: Final = {field: _fields(field) for field in Field}
+FIELDS: Final = {field: _fields(field) for field in CronField}
 _LISTS: Final = {
     field: st.one_of(
         TERMS[field], st.tuples(TERMS[field], TERMS[field]).map(",".join), TERMS[field]
     )
-    for field in Field
+    for field in CronField
 }
 """The strategies for fields of one or two terms, which exclude a lone `*` or `?`."""
 
 
 @st.composite
-def _hashes(draw: DrawFn, field: Field) -> str:
+def _hashes(draw: DrawFn, field: CronField) -> str:
     """Draw an `H` or `R` term with an optional range and an optional step."""
     letter = draw(_LETTERS)
     bounds = f"({draw(_BOUNDS[field])}-{draw(_BOUNDS[field])})" if draw(_BOOLEANS) else ""
@@ -140,14 +169,16 @@ _BOOLEANS: Final = st.booleans()
 _LETTERS: Final = st.sampled_from("HhRr")
 _BOUNDS: Final = {
     field: st.sampled_from((*range(field.low, field.high + 1), field.high + 1, field.low, 99))
-    for field in Field
+    for field in CronField
 }
 _HASH_STEPS: Final = st.sampled_from(
     (*("", "/0") * 4, *(f"/{step}" for step in (*range(1, 31), 40, 59, 60)))
 )
-HASHES: Final = {field: _hashes(field) for field in Field}
-_HASHED: Final = {field: st.one_of(st.just("*"), HASHES[field], FIELDS[field]) for field in Field}
-_FIELD_ORDER: Final = (*FIVE, Field.SECOND, Field.YEAR)
+HASHES: Final = {field: _hashes(field) for field in CronField}
+_HASHED: Final = {
+    field: st.one_of(st.just("*"), HASHES[field], FIELDS[field]) for field in CronField
+}
+_FIELD_ORDER: Final = (*FIVE, CronField.SECOND, CronField.YEAR)
 _COUNTS: Final = st.sampled_from((5, 5, 5, 6, 7))
 _SECOND_AT: Final = st.sampled_from((5, 0))
 
@@ -158,9 +189,9 @@ def _proper(draw: DrawFn, counted: bool) -> str:
     count = draw(_COUNTS) if counted else 5
     parts = [draw(FIELDS[field]) for field in FIVE]
     if count > 5:
-        parts.insert(draw(_SECOND_AT), draw(FIELDS[Field.SECOND]))
+        parts.insert(draw(_SECOND_AT), draw(FIELDS[CronField.SECOND]))
     if count > 6:
-        parts.append(draw(FIELDS[Field.YEAR]))
+        parts.append(draw(FIELDS[CronField.YEAR]))
     return " ".join(parts)
 
 
@@ -179,11 +210,11 @@ def _lone(draw: DrawFn) -> str:
     more = draw(_MORE)
     at = draw(_WHICH)
     if more == "first":
-        return " ".join((draw(_LISTS[Field.SECOND]), *parts))
+        return " ".join((draw(_LISTS[CronField.SECOND]), *parts))
     if more == "last":
-        return " ".join((*parts, draw(_LISTS[Field.SECOND])))
+        return " ".join((*parts, draw(_LISTS[CronField.SECOND])))
     if more == "year":
-        return " ".join((*parts, "0", draw(_LISTS[Field.YEAR])))
+        return " ".join((*parts, "0", draw(_LISTS[CronField.YEAR])))
     parts[at] = draw(_LISTS[FIVE[at]])
     return " ".join(parts)
 
@@ -193,7 +224,7 @@ _SHAPES: Final = st.sampled_from(
     ("date", "date", "month", "day", "week", "either", "rare", "monthly")
 )
 _ENDS: Final = st.sampled_from(
-    (*("30", "31", "29", "28", "1", "L"), *("27", "26", "1,30", "29,30", "28-31", "*/7", "*"))
+    ("30", "31", "29", "28", "1", "L", "27", "26", "1,30", "29,30", "28-31", "*/7", "*")
 )
 
 
@@ -219,14 +250,18 @@ _RARE: Final = st.sampled_from(
 def _sparse(draw: DrawFn) -> str:
     """Draw a fixed time of day on few days, so that the subject has to search far."""
     shape = draw(_SHAPES)
-    clock = f"{draw(VALUES[Field.MINUTE])} {draw(VALUES[Field.HOUR])}"
+    clock = f"{draw(VALUES[CronField.MINUTE])} {draw(VALUES[CronField.HOUR])}"
     if shape == "rare":
         return f"{clock} {draw(_RARE)}"
-    day = draw(FIELDS[Field.DAY] if shape == "day" else _ENDS)
+    day = draw(FIELDS[CronField.DAY] if shape == "day" else _ENDS)
     if shape == "monthly":
         return f"{clock} {day} * *"
-    month = draw(FIELDS[Field.MONTH]) if shape in ("month", "day") else draw(VALUES[Field.MONTH])
-    week = draw(FIELDS[Field.WEEKDAY]) if shape in ("week", "either") else "*"
+    month = (
+        draw(FIELDS[CronField.MONTH])
+        if shape in ("month", "day")
+        else draw(VALUES[CronField.MONTH])
+    )
+    week = draw(FIELDS[CronField.WEEKDAY]) if shape in ("week", "either") else "*"
     return f"{clock} {day} {'*' if shape == 'week' else month} {week}"
 
 
@@ -238,25 +273,25 @@ def _ruled(draw: DrawFn) -> str:
     """Draw a fixed time of day with one day rule, whose date differs from month to month."""
     field = draw(_RULED)
     sign = draw(_SIGN[field]).format(draw(VALUES[field]))
-    days = f"{sign} * *" if field is Field.DAY else f"* * {sign}"
-    return f"{draw(VALUES[Field.MINUTE])} {draw(VALUES[Field.HOUR])} {days}"
+    days = f"{sign} * *" if field is CronField.DAY else f"* * {sign}"
+    return f"{draw(VALUES[CronField.MINUTE])} {draw(VALUES[CronField.HOUR])} {days}"
 
 
 _RULED: Final = st.sampled_from(_OPEN)
 RULED: Final = _ruled()
 _MINUTES: Final = st.sampled_from(
     (
-        *("0", "30", "59", "15", "45", "0", "30"),
-        *("*", "*/30", "*/15", "0,30", "15,45", "*/20", "?/30"),
-        *("18-33", "25-35", "0-29/7", "40-50", "1-59", "10-20"),
+        "0", "30", "59", "15", "45", "0", "30",
+        "*", "*/30", "*/15", "0,30", "15,45", "*/20", "?/30",
+        "18-33", "25-35", "0-29/7", "40-50", "1-59", "10-20",
     )
-)
+)  # fmt: skip
 _HOURS: Final = st.sampled_from(
     (
-        *("0", "2", "1", "3", "23", "4", "0", "2"),
-        *("*", "*", "*/2", "0-4", "1,2", "1-3", "*/3", "9-17"),
+        "0", "2", "1", "3", "23", "4", "0", "2",
+        "*", "*", "*/2", "0-4", "1,2", "1-3", "*/3", "9-17",
     )
-)
+)  # fmt: skip
 _OFTEN: Final = st.sampled_from(
     (*("* * *",) * 10, "1 * *", "* * 0", "L * *", "* * sun", "*/2 * *", "1 4,10 *", "* 3,10 *")
 )
@@ -291,7 +326,7 @@ _DAMAGED: Final = st.sampled_from(
     ("wrong", "beyond", "joined", "beyond", "gap", "fewer", "more", "text", "gap", "joined", "long")
 )
 _WRONG: Final = st.sampled_from(WRONG)
-_BEYOND: Final = {field: st.sampled_from(beyond(field)) for field in Field}
+_BEYOND: Final = {field: st.sampled_from(beyond(field)) for field in CronField}
 _JOINS: Final = st.sampled_from(("{0},{1}", "{0}-{1}", "{0}/{1}", "{1},{0}", "{0}{1}", "{1}{0}"))
 _EXTRA: Final = st.sampled_from(("*", "0", "x", "* *", "* * *", "0 0", "2024 *", "* * * *"))
 _ALPHABET: Final = "0123456789*/-,?#LWHR()@ \tjanmonsu\u0661\u00a0"

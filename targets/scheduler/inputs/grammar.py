@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from fuzzfarm.targets.frontends.pyfunction.strategies import decoder
-from fuzzfarm.targets.scheduler.inputs.texts import texts
+from fuzzfarm.targets.scheduler.inputs.expressions import texts
 from fuzzfarm.targets.toolkit.drawing import Draw
 from fuzzfarm.targets.toolkit.grammar import Grammar
 

@@ -13,10 +13,10 @@ from typing import Final
 
 from hypothesis import strategies as st
 
-from fuzzfarm.targets.scheduler.checks.cron.clocks import zone_changes
+from fuzzfarm.targets.scheduler.checks.cron.clock_changes import zone_changes
 from fuzzfarm.targets.scheduler.checks.cron.dialects import Dialect
-from fuzzfarm.targets.scheduler.checks.cron.reading import read
-from fuzzfarm.targets.scheduler.checks.cron.schedule import Schedule
+from fuzzfarm.targets.scheduler.checks.cron.schedule import DueTimes
+from fuzzfarm.targets.scheduler.checks.cron.strict_grammar import read
 from fuzzfarm.targets.scheduler.checks.cron.terms import MONTHS, WEEKDAYS
 from fuzzfarm.targets.scheduler.interface import Features
 
@@ -28,8 +28,13 @@ RANGES: Final = {
     "weekday": (0, 6),
 }
 ZONES: Final = (
-    *("UTC", "Europe/Berlin", "America/New_York", "Asia/Kolkata", "Australia/Sydney"),
-    *("America/Santiago", "Australia/Lord_Howe"),
+    "UTC",
+    "Europe/Berlin",
+    "America/New_York",
+    "Asia/Kolkata",
+    "Australia/Sydney",
+    "America/Santiago",
+    "Australia/Lord_Howe",
 )
 END_S: Final = calendar.timegm((2090, 1, 1, 0, 0, 0))
 """The time that the clock does not pass, because some libraries end with the year 2099."""
@@ -52,7 +57,7 @@ def dialect_of(features: Features) -> Dialect:
 
 
 @functools.lru_cache(maxsize=1024)
-def schedule_of(expression: str, features: Features) -> Schedule:
+def schedule_of(expression: str, features: Features) -> DueTimes:
     """Return the meaning of a generated expression."""
     schedule = read(expression, dialect_of(features)).schedule
     assert schedule is not None, f"{expression!r} has no defined meaning"

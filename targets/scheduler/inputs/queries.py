@@ -9,8 +9,8 @@ from hypothesis import strategies as st
 from hypothesis.strategies import DrawFn, SearchStrategy
 
 from fuzzfarm.targets.scheduler.checks.cron.dialects import CRONITER
-from fuzzfarm.targets.scheduler.checks.cron.reading import read
-from fuzzfarm.targets.scheduler.inputs import moments, texts
+from fuzzfarm.targets.scheduler.checks.cron.strict_grammar import read
+from fuzzfarm.targets.scheduler.inputs import expressions, start_times
 from fuzzfarm.targets.scheduler.interface import LIBRARIES, Options, Question
 
 ROUTES: Final = ("", "", "", "all", "iter", "start", "set", "peek", "turn", "float start")
@@ -60,9 +60,9 @@ def _questions(draw: DrawFn) -> Question:
     """Draw an expression and a start, which may be moved into one of the selected months."""
     chosen = draw(OPTIONS)
     if draw(NIGHT):
-        return Question(draw(texts.DAILY), draw(moments.AWARE), draw(_COUNT), chosen)
-    text = draw(texts.walked())
-    start = draw(moments.STARTS)
+        return Question(draw(expressions.DAILY), draw(start_times.AWARE), draw(_COUNT), chosen)
+    text = draw(expressions.walked())
+    start = draw(start_times.STARTS)
     if start.tzinfo is None:
         days = draw(_MOVES)
         start = start if days is None else _near(text, chosen, start, (draw(_FROM_MONTH), days))

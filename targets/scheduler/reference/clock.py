@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 
-class VirtualClock:
+class ManualClock:
     """A callable clock that returns whole seconds since 1970 in UTC."""
 
     def __init__(self, now_s: int) -> None:

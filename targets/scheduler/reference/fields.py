@@ -37,8 +37,18 @@ NICKNAMES: Final = {
     "@hourly": "0 * * * *",
 }
 _MONTHS: Final = (
-    *("jan", "feb", "mar", "apr", "may", "jun"),
-    *("jul", "aug", "sep", "oct", "nov", "dec"),
+    "jan",
+    "feb",
+    "mar",
+    "apr",
+    "may",
+    "jun",
+    "jul",
+    "aug",
+    "sep",
+    "oct",
+    "nov",
+    "dec",
 )
 _WEEKDAYS: Final = ("sun", "mon", "tue", "wed", "thu", "fri", "sat")
 _BLANKS: Final = re.compile(r"[ \t]+")
@@ -49,7 +59,7 @@ _ALL: Final = ("*", "?")
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Kind:
+class FieldRange:
     """One of the five fields, with its range and the names of its values."""
 
     name: str
@@ -58,11 +68,11 @@ class Kind:
     names: dict[str, int] = dataclasses.field(default_factory=dict)
 
 
-MINUTE: Final = Kind("minute", 0, 59)
-HOUR: Final = Kind("hour", 0, 23)
-DAY: Final = Kind("day", 1, 31)
-MONTH: Final = Kind("month", 1, 12, {name: at for at, name in enumerate(_MONTHS, 1)})
-WEEKDAY: Final = Kind("weekday", 0, 7, {name: at for at, name in enumerate(_WEEKDAYS)})
+MINUTE: Final = FieldRange("minute", 0, 59)
+HOUR: Final = FieldRange("hour", 0, 23)
+DAY: Final = FieldRange("day", 1, 31)
+MONTH: Final = FieldRange("month", 1, 12, {name: at for at, name in enumerate(_MONTHS, 1)})
+WEEKDAY: Final = FieldRange("weekday", 0, 7, {name: at for at, name in enumerate(_WEEKDAYS)})
 KINDS: Final = (MINUTE, HOUR, DAY, MONTH, WEEKDAY)
 
 
@@ -99,7 +109,7 @@ def parsed(text: str, faulty: frozenset[str]) -> tuple[Selection, ...]:
     return tuple(_field(word, kind, faulty) for word, kind in zip(words, KINDS, strict=True))
 
 
-def _field(word: str, kind: Kind, faulty: frozenset[str]) -> Selection:
+def _field(word: str, kind: FieldRange, faulty: frozenset[str]) -> Selection:
     if "names-anywhere" in faulty:
         kind = dataclasses.replace(kind, names=MONTH.names | WEEKDAY.names)
     if "weekday-seven" in faulty and kind.name == WEEKDAY.name:
@@ -113,7 +123,7 @@ def _field(word: str, kind: Kind, faulty: frozenset[str]) -> Selection:
     return selection
 
 
-def _part(part: str, kind: Kind, faulty: frozenset[str], selection: Selection) -> None:
+def _part(part: str, kind: FieldRange, faulty: frozenset[str], selection: Selection) -> None:
     if kind.name == DAY.name and _of_month(part, kind, selection):
         return
     if kind.name == WEEKDAY.name and _of_weekday(part, kind, selection):
@@ -137,7 +147,7 @@ def _part(part: str, kind: Kind, faulty: frozenset[str], selection: Selection) -
     selection.values.update(range(low, high + 1, step))
 
 
-def _bounds(span: str, kind: Kind, faulty: frozenset[str]) -> tuple[int, int]:
+def _bounds(span: str, kind: FieldRange, faulty: frozenset[str]) -> tuple[int, int]:
     """Return the first and last value of the range that precedes the step."""
     if span in _ALL:
         return kind.lowest, kind.highest
@@ -149,7 +159,7 @@ def _bounds(span: str, kind: Kind, faulty: frozenset[str]) -> tuple[int, int]:
     return low, high
 
 
-def _of_month(part: str, kind: Kind, selection: Selection) -> bool:
+def _of_month(part: str, kind: FieldRange, selection: Selection) -> bool:
     """Add an `L` or `W` part of the day field to `selection`, and return whether it was one."""
     if part == "l":
         selection.last = True
@@ -160,7 +170,7 @@ def _of_month(part: str, kind: Kind, selection: Selection) -> bool:
     return False
 
 
-def _of_weekday(part: str, kind: Kind, selection: Selection) -> bool:
+def _of_weekday(part: str, kind: FieldRange, selection: Selection) -> bool:
     """Add an `L` or `#` part of the weekday field to `selection`, and return whether it was one."""
     name, sharp, which = part.partition("#")
     if not sharp and part.endswith("l"):
@@ -177,7 +187,7 @@ def _of_weekday(part: str, kind: Kind, selection: Selection) -> bool:
     return True
 
 
-def _value(text: str, kind: Kind) -> int:
+def _value(text: str, kind: FieldRange) -> int:
     """Parse one value of the field, given as a number or a name."""
     value = kind.names.get(text)
     if value is None:

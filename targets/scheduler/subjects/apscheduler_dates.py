@@ -15,7 +15,7 @@ from hypothesis.strategies import DrawFn, SearchStrategy
 
 from fuzzfarm.targets.scheduler.checks.cron import instants
 from fuzzfarm.targets.scheduler.checks.cron.instants import UTC, Moment
-from fuzzfarm.targets.scheduler.inputs import moments
+from fuzzfarm.targets.scheduler.inputs import start_times
 from fuzzfarm.targets.scheduler.interface import Cron
 from fuzzfarm.targets.scheduler.subjects import zones
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -25,7 +25,7 @@ _JUNK: Final = ("x", " 1", "+", "+2:00", "Zulu", "\n\n")
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Case:
+class DateCase:
     """A time in a time zone, and the form in which it is passed to the trigger."""
 
     moment: Moment
@@ -40,10 +40,15 @@ class Case:
     library: str
 
 
+# Stored test cases import the class by its former name, and their digests contain that name.
+Case = DateCase
+DateCase.__qualname__ = "Case"
+
+
 @st.composite
-def _cases(draw: DrawFn) -> Case:
-    return Case(
-        moment=draw(moments.AWARE),
+def _cases(draw: DrawFn) -> DateCase:
+    return DateCase(
+        moment=draw(start_times.AWARE),
         form=draw(st.sampled_from(("text", "text", "text", "object", "day"))),
         between=draw(st.sampled_from((" ", "T"))),
         difference=draw(st.sampled_from(_DIFFERENCES)),
@@ -52,12 +57,12 @@ def _cases(draw: DrawFn) -> Case:
     )
 
 
-def strategy() -> SearchStrategy[Case]:
+def strategy() -> SearchStrategy[DateCase]:
     """Return the strategy for the test cases of this check."""
     return _cases()
 
 
-def check(case: Case, subject: Cron) -> None:
+def check(case: DateCase, subject: Cron) -> None:
     """Check that a `DateTrigger` fires at the given time and rejects invalid dates."""
     from apscheduler.triggers.date import DateTrigger
 
@@ -97,7 +102,7 @@ def check(case: Case, subject: Cron) -> None:
         )
 
 
-def _given(case: Case, wall: Moment) -> tuple[str | datetime.date, tuple[Moment, ...]]:
+def _given(case: DateCase, wall: Moment) -> tuple[str | datetime.date, tuple[Moment, ...]]:
     """Return the argument for the trigger and the instants that it may mean.
 
     There are no such instants if a clock change skips the local time.

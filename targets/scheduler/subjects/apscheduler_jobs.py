@@ -14,17 +14,17 @@ import logging
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final
 
-from fuzzfarm.targets.scheduler.checks.machine.model import Known, Model, Step, World
+from fuzzfarm.targets.scheduler.checks.machine.model import ExpectedJob, Model, Step, World
 from fuzzfarm.targets.scheduler.checks.machine.operations import (
     Add,
     AddText,
     Carry,
     Finish,
     Fired,
+    JobOptions,
     Modify,
     Operation,
-    Options,
-    Outcome,
+    OperationOutcome,
     Pause,
     Remove,
     Resume,
@@ -58,12 +58,14 @@ class ApsModel(Model):
     repeats = True
     special = True
 
-    def started(self, job: Known, now_s: int) -> Known:
+    def started(self, job: ExpectedJob, now_s: int) -> ExpectedJob:
         """Return the job unpaused, with its next run at the first match at or after now."""
         next_s = job.timetable.after(now_s - 1, either=False)
         return dataclasses.replace(job, next_s=next_s, enabled=True)
 
-    def changed(self, job: Known, operation: Pause | Resume | Update | Modify, now_s: int) -> Known:
+    def changed(
+        self, job: ExpectedJob, operation: Pause | Resume | Update | Modify, now_s: int
+    ) -> ExpectedJob:
         """Return the job after the operation. Rescheduling or resuming restarts it from now."""
         match operation:
             case Resume():
@@ -89,7 +91,7 @@ class ApsModel(Model):
             fired += came
             started = job.options.slow and not any(run.what == "skipped" for run in came)
             after[name] = dataclasses.replace(job, next_s=slot_s, running=job.running + started)
-        return after, Outcome(fired=tuple(sorted(fired)))
+        return after, OperationOutcome(fired=tuple(sorted(fired)))
 
     def views(self, world: World) -> dict[str, View]:
         """Return the expected job states.
@@ -99,7 +101,7 @@ class ApsModel(Model):
         return {name: View(job.enabled, job.next_s) for name, job in world.items()}
 
 
-def _came(name: str, job: Known, slots: list[int], now_s: int) -> list[Fired]:
+def _came(name: str, job: ExpectedJob, slots: list[int], now_s: int) -> list[Fired]:
     """Return whether each due slot of a job runs, is missed or is skipped."""
     chosen = slots[-1:] if job.options.coalesce else slots
     if job.running >= job.options.instances:
@@ -144,7 +146,11 @@ class Theirs:
         """Return the time of the clock in seconds since 1970."""
         return self._now_s
 
-    def do(self, operation: Operation, ticker: int = 0) -> Outcome:  # noqa: ARG002 - one instance
+    def do(
+        self,
+        operation: Operation,
+        ticker: int = 0,  # noqa: ARG002 - one instance
+    ) -> OperationOutcome:
         """Run one operation, and convert the two documented job errors into outcomes."""
         from apscheduler.jobstores.base import ConflictingIdError, JobLookupError
 
@@ -152,10 +158,10 @@ class Theirs:
         try:
             self._do(operation)
         except ConflictingIdError:
-            return Outcome("conflict")
+            return OperationOutcome("conflict")
         except JobLookupError:
-            return Outcome("unknown")
-        return Outcome(fired=tuple(sorted(self._fired)))
+            return OperationOutcome("unknown")
+        return OperationOutcome(fired=tuple(sorted(self._fired)))
 
     def _do(self, operation: Operation) -> None:
         scheduler = self._scheduler
@@ -239,7 +245,7 @@ class Theirs:
         """Return whether the runs of this job stay active until they are finished explicitly."""
         return name in self._slow
 
-    def _be_slow(self, name: str, options: Options) -> None:
+    def _be_slow(self, name: str, options: JobOptions) -> None:
         (self._slow.add if options.slow else self._slow.discard)(name)
 
     def _skipped(self, event: Any) -> None:
@@ -271,7 +277,7 @@ def _listed(part: Part, names: Sequence[str] = ()) -> str:
     return ",".join(names[value] if names else str(value) for value in sorted(part.values))
 
 
-def _keywords(options: Options) -> dict[str, Any]:
+def _keywords(options: JobOptions) -> dict[str, Any]:
     return {
         "coalesce": options.coalesce,
         "misfire_grace_time": options.grace_s,

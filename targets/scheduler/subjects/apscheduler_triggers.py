@@ -16,9 +16,9 @@ from hypothesis.strategies import DrawFn, SearchStrategy
 
 from fuzzfarm.targets.scheduler.checks.cron import instants
 from fuzzfarm.targets.scheduler.checks.cron.instants import UTC, Moment
-from fuzzfarm.targets.scheduler.checks.cron.terms import WEEKDAYS, Field
-from fuzzfarm.targets.scheduler.checks.messages import violation
-from fuzzfarm.targets.scheduler.inputs import moments, texts
+from fuzzfarm.targets.scheduler.checks.cron.terms import WEEKDAYS, CronField
+from fuzzfarm.targets.scheduler.checks.wording import violation
+from fuzzfarm.targets.scheduler.inputs import expressions, start_times
 from fuzzfarm.targets.scheduler.interface import Cron
 from fuzzfarm.targets.scheduler.subjects import zones
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -32,7 +32,7 @@ _LATER: Final = datetime.timedelta(seconds=1)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Case:
+class TriggerCase:
     """A trigger to test: its cron fields, interval, date bounds and kind, and the current time."""
 
     fields: tuple[tuple[str, str], ...]
@@ -44,6 +44,11 @@ class Case:
     how: str
     jitter: int | None
     library: str
+
+
+# Stored test cases import the class by its former name, and their digests contain that name.
+Case = TriggerCase
+TriggerCase.__qualname__ = "Case"
 
 
 @st.composite
@@ -65,19 +70,23 @@ def parts(draw: DrawFn, name: str) -> str:
         case "month":
             return draw(st.sampled_from(("*", "3", "2", "*/3", "jan-mar", "10,11", "feb")))
         case "hour":
-            return draw(texts.VALUES[Field.HOUR] | st.sampled_from(("*", "*/6", "1-3", "2,3")))
+            return draw(
+                expressions.VALUES[CronField.HOUR] | st.sampled_from(("*", "*/6", "1-3", "2,3"))
+            )
         case _:
-            return draw(texts.VALUES[Field.MINUTE] | st.sampled_from(("*", "*/15", "0,30")))
+            return draw(
+                expressions.VALUES[CronField.MINUTE] | st.sampled_from(("*", "*/15", "0,30"))
+            )
 
 
 @st.composite
-def cases(draw: DrawFn) -> Case:
+def cases(draw: DrawFn) -> TriggerCase:
     """Draw a trigger of any kind."""
     names = draw(st.lists(st.sampled_from(_NAMES), min_size=1, max_size=4, unique=True))
-    return Case(
+    return TriggerCase(
         fields=tuple((name, draw(parts(name))) for name in _NAMES if name in names),
         seconds=draw(st.sampled_from((1, 60, 90, 3600, 86400, 7)) | st.integers(1, 100_000)),
-        start=draw(moments.AWARE),
+        start=draw(start_times.AWARE),
         begins=draw(st.none() | st.integers(-100_000, 100_000)),
         ends=draw(st.none() | st.integers(0, 5_000) | st.integers(0, 10_000_000)),
         how=draw(st.sampled_from(("cron", "cron", "cron", "interval", "and", "or", "calendar"))),
@@ -86,12 +95,12 @@ def cases(draw: DrawFn) -> Case:
     )
 
 
-def strategy() -> SearchStrategy[Case]:
+def strategy() -> SearchStrategy[TriggerCase]:
     """Return the strategy for the test cases of this check."""
     return cases()
 
 
-def check(case: Case, subject: Cron) -> None:
+def check(case: TriggerCase, subject: Cron) -> None:
     """Request consecutive fire times, as a scheduler would, and check each of them."""
     library = case.library if subject.release >= (3, 11) else "pytz"
     if not zones.has(library) or not zones.key_of(case.start):
@@ -115,7 +124,9 @@ def check(case: Case, subject: Cron) -> None:
         _is_no_oftener(case, without_jitter, start, fired)
 
 
-def _is_no_oftener(case: Case, without_jitter: Any, start: Moment, fired: list[Moment]) -> None:
+def _is_no_oftener(
+    case: TriggerCase, without_jitter: Any, start: Moment, fired: list[Moment]
+) -> None:
     """Check that each jittered fire time belongs to a separate match of the unjittered trigger."""
     last, now = None, start
     for found in fired:
@@ -128,7 +139,7 @@ def _is_no_oftener(case: Case, without_jitter: Any, start: Moment, fired: list[M
         now = last
 
 
-def _made(case: Case, zone: Any) -> Any:
+def _made(case: TriggerCase, zone: Any) -> Any:
     """Build the trigger.
 
     Return None if this release lacks it or rejects the values as documented.
@@ -160,7 +171,7 @@ def _made(case: Case, zone: Any) -> Any:
             return AndTrigger([cron, cron]) if how == "and" else OrTrigger([cron, interval])
 
 
-def _calendar(case: Case, zone: Any) -> Any:
+def _calendar(case: TriggerCase, zone: Any) -> Any:
     try:
         from apscheduler.triggers.calendarinterval import CalendarIntervalTrigger
     except ImportError:
@@ -173,7 +184,7 @@ def _calendar(case: Case, zone: Any) -> Any:
     )
 
 
-def _bounds(case: Case) -> tuple[Moment | None, Moment | None]:
+def _bounds(case: TriggerCase) -> tuple[Moment | None, Moment | None]:
     start = case.start.replace(microsecond=0).astimezone(UTC)
     low = None if case.begins is None else start + datetime.timedelta(seconds=case.begins)
     high = None if case.ends is None else start + datetime.timedelta(seconds=case.ends)
@@ -181,7 +192,9 @@ def _bounds(case: Case) -> tuple[Moment | None, Moment | None]:
 
 
 def _is_right(
-    case: Case, steps: tuple[Moment, Moment, bool], bounds: tuple[Moment | None, Moment | None]
+    case: TriggerCase,
+    steps: tuple[Moment, Moment, bool],
+    bounds: tuple[Moment | None, Moment | None],
 ) -> None:
     before, found, behind = steps[0].astimezone(UTC), steps[1].astimezone(UTC), steps[2]
     shown = f"{case!r}: {steps[1]!r} after {steps[0]!r}"
@@ -222,11 +235,11 @@ def _is_right(
         _misses_none(case, (before + (_NEXT if behind else 0 * _NEXT), found), bounds, shown)
 
 
-def _seconds(case: Case) -> datetime.timedelta:
+def _seconds(case: TriggerCase) -> datetime.timedelta:
     return datetime.timedelta(seconds=case.seconds)
 
 
-def _fits(case: Case, found: Moment, shown: str) -> None:
+def _fits(case: TriggerCase, found: Moment, shown: str) -> None:
     wall = instants.wall_of(found, case.start.tzinfo)
     if instants.spread(found, found, case.start.tzinfo):
         return
@@ -236,7 +249,10 @@ def _fits(case: Case, found: Moment, shown: str) -> None:
 
 
 def _misses_none(
-    case: Case, ends: tuple[Moment, Moment], bounds: tuple[Moment | None, Moment | None], shown: str
+    case: TriggerCase,
+    ends: tuple[Moment, Moment],
+    bounds: tuple[Moment | None, Moment | None],
+    shown: str,
 ) -> None:
     """Check that the trigger skipped no earlier matching day and no earlier time on the day."""
     zone = case.start.tzinfo
@@ -269,7 +285,7 @@ def _misses_none(
         )
 
 
-def _implied(case: Case, day: Moment) -> bool:
+def _implied(case: TriggerCase, day: Moment) -> bool:
     """Return whether the day matches the omitted fields, which default to their minimum.
 
     This default applies to fields that are less significant than every given field.
@@ -281,7 +297,7 @@ def _implied(case: Case, day: Moment) -> bool:
     return not (least < 2 and day.day != 1)
 
 
-def _times(case: Case, low: datetime.time, high: datetime.time) -> list[datetime.time]:
+def _times(case: TriggerCase, low: datetime.time, high: datetime.time) -> list[datetime.time]:
     """Return a list with the first matching time of day from `low` to `high`, or an empty list."""
     given = dict(case.fields)
     least = max(_NAMES.index(name) for name in given)

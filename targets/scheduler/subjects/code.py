@@ -13,9 +13,9 @@ from typing import Any, Final
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code, sampling
 from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline, imported
-from fuzzfarm.targets.scheduler.inputs.portable import moment_of
+from fuzzfarm.targets.scheduler.inputs.portable_expressions import moment_of
 from fuzzfarm.targets.scheduler.interface import Features, NextTime, Parts
-from fuzzfarm.targets.scheduler.subjects.code_calls import Call, Form, in_form
+from fuzzfarm.targets.scheduler.subjects.code_calls import Form, ParameterRoles, in_form
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import remarks
 from fuzzfarm.targets.toolkit.oracles import Violation, shown
@@ -54,7 +54,7 @@ def adapt(settings: Mapping[str, Any]) -> Parts:
     return parts
 
 
-def _forms(calls: Iterable[Call]) -> list[Form]:
+def _forms(calls: Iterable[ParameterRoles]) -> list[Form]:
     """Return the representations of a time to try. A type hint decides which comes first."""
     hints = " ".join(call.hint("now") for call in calls)
     if hints.strip() and "datetime" not in hints:
@@ -96,19 +96,19 @@ def _function(code: Code, features: Features) -> Parts | None:
     return fitting[0] if fitting else None
 
 
-def _calls_of_function(code: Code, features: Features) -> list[Call]:
+def _calls_of_function(code: Code, features: Features) -> list[ParameterRoles]:
     """Return the call of the function, after that of its class if it is a method."""
     zone = ("zone",) if features.zones else ()
     if not code.is_method:
-        return [Call.of(code.function, ("expression", "now", *zone), ())]
-    method = Call.of(code.function, ("now",), ("expression", *zone), skip=1)
+        return [ParameterRoles.of(code.function, ("expression", "now", *zone), ())]
+    method = ParameterRoles.of(code.function, ("now",), ("expression", *zone), skip=1)
     left = [role for role in ("expression", "now", *zone) if role not in method.roles]
-    return [Call.of(code.owner, left, ()), method]
+    return [ParameterRoles.of(code.owner, left, ()), method]
 
 
 def _answer(
     code: Code,
-    calls: list[Call],
+    calls: list[ParameterRoles],
     form: Form,
     timeline: Timeline,
     expression: str,
@@ -192,28 +192,28 @@ class _Shape:
 
     def __init__(self, kind: Any, features: Features) -> None:
         self.names: dict[str, str] = {}
-        self.calls: dict[str, Call] = {}
+        self.calls: dict[str, ParameterRoles] = {}
         for method, candidates in _METHODS.items():
             for name in (it for it in candidates if callable(getattr(kind, it, None))):
                 roles = _ROLES.get(method, ("name", "now"))
                 more = ("callback", *["zone"] * features.zones) if method == "add" else ()
-                call = Call.of(getattr(kind, name), roles, more, skip=1)
+                call = ParameterRoles.of(getattr(kind, name), roles, more, skip=1)
                 # A `pause()` without a name stops the whole scheduler.
                 if all(role in call.roles for role in roles if role != "now"):
                     self.names[method], self.calls[method] = name, call
                     break
         if "resume" not in self.names:
             self.names.pop("pause", None)
-        self.constructor = Call.of(kind, (), ("now", "clock"))
+        self.constructor = ParameterRoles.of(kind, (), ("now", "clock"))
         clock = self.constructor.roles.get("clock")
         if clock is not None and clock.default is not clock.empty:  # the default is virtual too
-            self.constructor = Call.of(kind, (), ("now",))
+            self.constructor = ParameterRoles.of(kind, (), ("now",))
         methods = (getattr(kind, name) for name in self.names.values())
         self.is_asynchronous = any(map(inspect.iscoroutinefunction, methods))
 
 
 class _Scheduler:
-    """An instance of the user's class as a `Scheduler` that is `Pausing` and `Restarting`."""
+    """An instance of the user's class as a `JobScheduler` that is `Pausing` and `Restarting`."""
 
     def __init__(self, code: Code, shape: _Shape, form: Form, timeline: Timeline) -> None:
         self._code, self._shape, self._form, self._timeline = code, shape, form, timeline

@@ -40,7 +40,7 @@ class Form(enum.Enum):
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Call:
+class ParameterRoles:
     """The role of each parameter that gets an argument."""
 
     roles: Mapping[str, inspect.Parameter]
@@ -48,7 +48,7 @@ class Call:
     @classmethod
     def of(
         cls, function: Any, positional: Sequence[str], named: Sequence[str], *, skip: int = 0
-    ) -> Call:
+    ) -> ParameterRoles:
         """Assign roles by name, and the `positional` ones in order to other required parameters.
 
         `skip` is 1 for a method that is taken from its class.

@@ -9,7 +9,7 @@ from collections.abc import Callable
 from typing import Any, Final
 
 from fuzzfarm.targets.scheduler.checks.cron.dialects import DESCRIPTOR
-from fuzzfarm.targets.scheduler.checks.cron.wording import Wording
+from fuzzfarm.targets.scheduler.inputs.description_options import Wording
 from fuzzfarm.targets.scheduler.interface import Cron, Options, Refused
 from fuzzfarm.targets.scheduler.subjects.releases import release_of
 

@@ -15,12 +15,12 @@ from typing import Any, Final
 from hypothesis import strategies as st
 from hypothesis.strategies import DrawFn, SearchStrategy
 
-from fuzzfarm.targets.scheduler.checks import walk
+from fuzzfarm.targets.scheduler.checks import next_and_prev
 from fuzzfarm.targets.scheduler.checks.cron import instants
 from fuzzfarm.targets.scheduler.checks.cron.instants import UTC, Moment
-from fuzzfarm.targets.scheduler.checks.cron.reading import Reading, read
-from fuzzfarm.targets.scheduler.checks.cron.schedule import Schedule
-from fuzzfarm.targets.scheduler.inputs import moments, questions, texts
+from fuzzfarm.targets.scheduler.checks.cron.schedule import DueTimes
+from fuzzfarm.targets.scheduler.checks.cron.strict_grammar import ExpressionVerdict, read
+from fuzzfarm.targets.scheduler.inputs import expressions, queries, start_times
 from fuzzfarm.targets.scheduler.interface import Cron, Options, Question, offered
 from fuzzfarm.targets.scheduler.subjects import zones
 from fuzzfarm.targets.scheduler.subjects.croniter import error_of, library_of
@@ -37,29 +37,29 @@ _MINUTES: Final = st.sampled_from((None, 0, 30))
 _NUMBERS: Final = st.integers(-40, 40)
 _UNITS_S: Final = st.sampled_from((60, 3600, 86_400, 86_400 * 30))
 
-Case = tuple[str, datetime.datetime, datetime.timedelta, bool, Options]
+SpanCase = tuple[str, datetime.datetime, datetime.timedelta, bool, Options]
 
 
 @st.composite
-def cases(draw: DrawFn) -> Case:
+def cases(draw: DrawFn) -> SpanCase:
     """Draw an expression, a start, a signed span, whether to exclude the ends, and options."""
     if draw(_BOOLEANS):
-        text, start = draw(texts.DAILY), draw(moments.AWARE)
+        text, start = draw(expressions.DAILY), draw(start_times.AWARE)
     else:
-        text, start = draw(texts.walked()), draw(moments.STARTS)
+        text, start = draw(expressions.walked()), draw(start_times.STARTS)
     minute = draw(_MINUTES)
     if minute is not None:
         start = start.replace(minute=minute, second=0, microsecond=0)
     span = datetime.timedelta(seconds=draw(_NUMBERS) * draw(_UNITS_S))
-    return text, start, span, draw(_BOOLEANS), draw(questions.OPTIONS)
+    return text, start, span, draw(_BOOLEANS), draw(queries.OPTIONS)
 
 
-def strategy() -> SearchStrategy[Case]:
+def strategy() -> SearchStrategy[SpanCase]:
     """Return the strategy for the test cases of this check."""
     return cases()
 
 
-def check(case: Case, subject: Cron) -> None:
+def check(case: SpanCase, subject: Cron) -> None:
     """Check the results of `croniter_range` and `match_range` for one span."""
     text, start, span, _, _ = case
     package: Any = subject.package
@@ -85,7 +85,7 @@ def check(case: Case, subject: Cron) -> None:
 def _lists(
     subject: Cron,
     question: Question,
-    reading: Reading,
+    reading: ExpressionVerdict,
     ends: tuple[Moment, Moment],
     without_ends: bool,
 ) -> None:
@@ -119,15 +119,15 @@ def _lists(
     zone = question.start.tzinfo
     first, last = (_in(zone, moment) for moment in (start - beside, stop + beside))
     question = dataclasses.replace(question, start=first, count=len(found))
-    with contextlib.suppress(walk.OtherData):
-        walk.follow(question, reading, tuple(found), subject.dialect, way)
+    with contextlib.suppress(next_and_prev.OtherData):
+        next_and_prev.follow(question, reading, tuple(found), subject.dialect, way)
         if len(found) < _MOST:
             rest = (
                 dataclasses.replace(question, start=_in(zone, _utc(found[-1])))
                 if found
                 else question
             )
-            walk.ends_rightly(rest, reading, last, subject.dialect, way)
+            next_and_prev.ends_rightly(rest, reading, last, subject.dialect, way)
 
 
 def _in(zone: datetime.tzinfo | None, moment: Moment) -> Moment:
@@ -137,9 +137,9 @@ def _in(zone: datetime.tzinfo | None, moment: Moment) -> Moment:
 
 def _finds(
     croniter: Any,
-    schedule: Schedule,
+    schedule: DueTimes,
     ends: tuple[Moment, Moment],
-    case: Case,
+    case: SpanCase,
     options: Options,
 ) -> None:
     start, stop = ends

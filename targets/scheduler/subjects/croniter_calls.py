@@ -16,7 +16,7 @@ from typing import Any, Final, NamedTuple
 from hypothesis import strategies as st
 from hypothesis.strategies import SearchStrategy
 
-from fuzzfarm.targets.scheduler.inputs import questions
+from fuzzfarm.targets.scheduler.inputs import queries
 from fuzzfarm.targets.scheduler.interface import Cron, Question, Refused, supported_query
 from fuzzfarm.targets.scheduler.subjects.croniter import Adapter
 from fuzzfarm.targets.scheduler.subjects.releases import known_to, parameters_of
@@ -24,13 +24,19 @@ from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 METHODS: Final = (
-    *("get_next", "get_prev", "get_current", "set_current", "all_next", "all_prev", "__next__"),
+    "get_next",
+    "get_prev",
+    "get_current",
+    "set_current",
+    "all_next",
+    "all_prev",
+    "__next__",
 )
 OPTIONS: Final = ("", "", "update_current", "start_time")
 _SECONDS: Final = st.sampled_from((0, 1, -1, 60, -60, 3600, -86_400, 86_400 * 31, -86_400 * 366))
 
 
-class Call(NamedTuple):
+class MethodCall(NamedTuple):
     """One call of a method."""
 
     method: str
@@ -47,15 +53,20 @@ class Call(NamedTuple):
         return f"{self.method}({self.option})" if self.option else self.method
 
 
-def strategy() -> SearchStrategy[tuple[Question, list[Call]]]:
+# Stored test cases import the class by its former name, and their digests contain that name.
+Call = MethodCall
+MethodCall.__qualname__ = "Call"
+
+
+def strategy() -> SearchStrategy[tuple[Question, list[MethodCall]]]:
     """Return the strategy for an iterator's arguments and the calls on it."""
     call = st.builds(
-        Call, st.sampled_from(METHODS), st.sampled_from(OPTIONS), st.booleans(), _SECONDS
+        MethodCall, st.sampled_from(METHODS), st.sampled_from(OPTIONS), st.booleans(), _SECONDS
     )
-    return st.tuples(questions.strategy(), st.lists(call, min_size=2, max_size=8))
+    return st.tuples(queries.strategy(), st.lists(call, min_size=2, max_size=8))
 
 
-def check(case: tuple[Question, list[Call]], subject: Cron) -> None:
+def check(case: tuple[Question, list[MethodCall]], subject: Cron) -> None:
     """Raise Violation if an answer depends on earlier calls other than through the current time."""
     question, calls = supported_query(case[0], subject, ("from_start",)), case[1]
     if not 100 < question.start.year < 9900:
@@ -84,7 +95,7 @@ def _adapter(package: Any) -> Adapter:
     return Adapter(package)
 
 
-def _simplest(adapter: Adapter, question: Question, calls: list[Call]) -> list[Call]:
+def _simplest(adapter: Adapter, question: Question, calls: list[MethodCall]) -> list[MethodCall]:
     """Return the calls without those calls and options that the wrong answer does not need."""
     for at in reversed(range(len(calls))):
         plain = [calls[at]._replace(option="")]
@@ -97,7 +108,7 @@ def _simplest(adapter: Adapter, question: Question, calls: list[Call]) -> list[C
 
 
 def _first_wrong(
-    adapter: Adapter, question: Question, calls: Sequence[Call]
+    adapter: Adapter, question: Question, calls: Sequence[MethodCall]
 ) -> tuple[int, object, object] | None:
     """Return the index of the first call with a wrong answer, and the expected and actual one."""
     start = now = _later(adapter.start(question), 0)
@@ -137,7 +148,7 @@ def _first_wrong(
     return None
 
 
-def _answer(method: Any, call: Call, named: dict[str, Any]) -> Any:
+def _answer(method: Any, call: MethodCall, named: dict[str, Any]) -> Any:
     if call.method == "__next__":
         return method()
     result = method(float if call.floats else datetime.datetime, **named)

@@ -18,17 +18,17 @@ from typing import Any, Final
 from hypothesis import strategies as st
 from hypothesis.strategies import SearchStrategy
 
-from fuzzfarm.targets.scheduler.checks.cron.terms import FIVE, Field
-from fuzzfarm.targets.scheduler.inputs import texts
+from fuzzfarm.targets.scheduler.checks.cron.terms import FIVE, CronField
+from fuzzfarm.targets.scheduler.inputs import expressions
 from fuzzfarm.targets.scheduler.interface import Cron, Options, Question, offered
 from fuzzfarm.targets.scheduler.subjects.croniter import error_of
 from fuzzfarm.targets.toolkit.oracles import Violation
 
-Case = tuple[str, str]
+HashCase = tuple[str, str]
 _HASH: Final = re.compile(r"[hr](?:\((\d{1,4})-(\d{1,4})\))?(?:/(\d{1,3}))?", re.IGNORECASE)
 _PLAIN: Final = re.compile(r"[0-9*]+")
 _NAMES: Final = ("hello", "a", "job-2", "x", "b", "c", "some longer name")
-_FIELD_ORDER: Final = (*FIVE, Field.SECOND, Field.YEAR)
+_FIELD_ORDER: Final = (*FIVE, CronField.SECOND, CronField.YEAR)
 _DAY: Final = datetime.timedelta(days=1)
 _PERIODS: Final[Mapping[str, tuple[datetime.timedelta, datetime.timedelta]]] = MappingProxyType(
     {
@@ -45,13 +45,18 @@ _PERIODS: Final[Mapping[str, tuple[datetime.timedelta, datetime.timedelta]]] = M
 _START: Final = datetime.datetime(2023, 3, 5, 1, 2, 3)
 
 
-def strategy() -> SearchStrategy[Case]:
+def strategy() -> SearchStrategy[HashCase]:
     """Return a strategy for an expression and the name (`hash_id`) that it is hashed with."""
-    hashed = texts.HASHED | texts.HASHED | texts.HASHED | st.sampled_from(tuple(_PERIODS))
+    hashed = (
+        expressions.HASHED
+        | expressions.HASHED
+        | expressions.HASHED
+        | st.sampled_from(tuple(_PERIODS))
+    )
     return st.tuples(hashed, st.sampled_from(_NAMES) | st.text(max_size=5))
 
 
-def check(case: Case, subject: Cron) -> None:
+def check(case: HashCase, subject: Cron) -> None:
     """Check the expansion of each field that consists of a single `H` or `R` term."""
     text, name = case
     if "hash_id" not in subject.offers or not name:
@@ -113,13 +118,15 @@ def _expanded(text: str, options: Options, subject: Cron) -> Sequence[Sequence[A
     return fields
 
 
-def _is_of_range(field: Field, hashed: re.Match[str], found: Sequence[Any], case: Case) -> None:
-    high = 6 if field is Field.WEEKDAY else field.high
+def _is_of_range(
+    field: CronField, hashed: re.Match[str], found: Sequence[Any], case: HashCase
+) -> None:
+    high = 6 if field is CronField.WEEKDAY else field.high
     low = int(hashed[1]) if hashed[1] else field.low
     high = int(hashed[2]) if hashed[2] else high
-    if field is Field.WEEKDAY and high > 6:
+    if field is CronField.WEEKDAY and high > 6:
         return  # Sunday would be both the first and the last value of the range
-    values = set(range(field.low, 7 if field is Field.WEEKDAY else field.high + 1))
+    values = set(range(field.low, 7 if field is CronField.WEEKDAY else field.high + 1))
     values = values if list(found) == ["*"] else set(found)
     shown = f"{case!r}: {sorted(values)} for {hashed[0]!r} as {field.value[0]}"
     if not values <= set(range(low, high + 1)):

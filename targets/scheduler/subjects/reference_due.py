@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 
 class Reference:
-    """A `Scheduler` that is also `Pausing` and `Restarting`. It reads the clock itself."""
+    """A `JobScheduler` that is also `Pausing` and `Restarting`. It reads the clock itself."""
 
     def __init__(self, timeline: Timeline) -> None:
         self._timeline, self._disk = timeline, MemoryDisk()

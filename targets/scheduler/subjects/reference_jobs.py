@@ -14,7 +14,7 @@ from fuzzfarm.targets.scheduler.checks.machine.operations import (
     Fired,
     Modify,
     Operation,
-    Outcome,
+    OperationOutcome,
     Pause,
     Remove,
     Resume,
@@ -24,7 +24,7 @@ from fuzzfarm.targets.scheduler.checks.machine.operations import (
     View,
 )
 from fuzzfarm.targets.scheduler.reference import errors
-from fuzzfarm.targets.scheduler.reference.clock import VirtualClock
+from fuzzfarm.targets.scheduler.reference.clock import ManualClock
 from fuzzfarm.targets.scheduler.reference.faults import planted
 from fuzzfarm.targets.scheduler.reference.scheduler import Firing, Scheduler
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -50,7 +50,7 @@ class Ours:
     def __init__(self, start_s: int) -> None:
         self.disk = MemoryDisk()
         self.fired: list[Fired] = []
-        self._clock = VirtualClock(start_s)
+        self._clock = ManualClock(start_s)
         self._faulty = planted()
         self._tickers: list[Scheduler] = []
         self.restart()
@@ -63,7 +63,7 @@ class Ours:
         """Return the time of the clock in seconds since 1970."""
         return self._clock()
 
-    def do(self, operation: Operation, ticker: int = 0) -> Outcome:
+    def do(self, operation: Operation, ticker: int = 0) -> OperationOutcome:
         """Run one operation on the given scheduler instance and return its outcome."""
         scheduler = self._tickers[ticker]
         try:
@@ -91,12 +91,12 @@ class Ours:
                             expected=self.fired[-len(returned) :],
                             actual=returned,
                         )
-                    return Outcome(fired=tuple(returned))
+                    return OperationOutcome(fired=tuple(returned))
                 case Modify() | Finish() | Carry():
                     raise NotImplementedError(f"the reference has no {operation}")
         except errors.SchedulerError as error:
-            return Outcome(_ERRORS[type(error)])
-        return Outcome()
+            return OperationOutcome(_ERRORS[type(error)])
+        return OperationOutcome()
 
     def jobs(self, ticker: int = 0) -> Mapping[str, View]:
         """Return the state of all jobs by name."""

@@ -10,10 +10,15 @@ from hypothesis.stateful import precondition, rule
 from fuzzfarm.targets.scheduler.checks.machine import strategies as draw
 from fuzzfarm.targets.scheduler.checks.machine.disk import Death, Died
 from fuzzfarm.targets.scheduler.checks.machine.model import Model, World
-from fuzzfarm.targets.scheduler.checks.machine.operations import Operation, Outcome, beside, word
+from fuzzfarm.targets.scheduler.checks.machine.operations import (
+    Operation,
+    OperationOutcome,
+    beside,
+    word,
+)
 from fuzzfarm.targets.scheduler.checks.machine.steps import Jobs
 from fuzzfarm.targets.scheduler.checks.machine.strategies import Damage
-from fuzzfarm.targets.scheduler.checks.messages import violation
+from fuzzfarm.targets.scheduler.checks.wording import violation
 from fuzzfarm.targets.scheduler.reference.errors import Busy, SchedulerError
 from fuzzfarm.targets.scheduler.reference.store import COPIES
 from fuzzfarm.targets.scheduler.subjects.reference_jobs import Ours
@@ -147,7 +152,7 @@ class DurableJobs(Jobs):
         outer, inner = self.drawn(data, late=True), self.drawn(data)
         if data.draw(draw.some((False, True))):
             inner = beside(inner, outer)
-        early: list[Outcome] = []
+        early: list[OperationOutcome] = []
         self.last = "two operations at once"
         self.narrate_call(outer, 0)
         self.narrate_call(inner, 1, ", at the same time")
@@ -217,7 +222,9 @@ class DurableJobs(Jobs):
             disk.damage(copy, held)
         self.ours.restart()
 
-    def after_death(self, operation: Operation, step: tuple[World, Outcome], before: int) -> None:
+    def after_death(
+        self, operation: Operation, step: tuple[World, OperationOutcome], before: int
+    ) -> None:
         """Restart after a crash, and check that the operation took full effect or none."""
         world, expected = step
         self.ours.restart()
@@ -259,7 +266,11 @@ class DurableJobs(Jobs):
             ) from error
 
     def orders(
-        self, outer: Operation, inner: Operation, found: tuple[Outcome, Outcome], waited: bool
+        self,
+        outer: Operation,
+        inner: Operation,
+        found: tuple[OperationOutcome, OperationOutcome],
+        waited: bool,
     ) -> list[World]:
         """Return the model state for each order of two operations that explains their outcomes."""
         now_s = self.ours.now_s()

@@ -7,7 +7,7 @@ import pytest
 from fuzzfarm.targets.scheduler.interface import Question
 from fuzzfarm.targets.scheduler.subjects import croniter_calls as calls
 from fuzzfarm.targets.scheduler.subjects.croniter import subject
-from fuzzfarm.targets.scheduler.subjects.croniter_calls import Call
+from fuzzfarm.targets.scheduler.subjects.croniter_calls import MethodCall
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 croniter = pytest.importorskip("croniter").croniter
@@ -15,7 +15,9 @@ QUESTION = Question("0 3 * * 1", datetime.datetime(2024, 5, 5))
 
 
 def test_any_two_calls_agree_with_a_new_iterator():
-    every = [Call(it, option, seconds=3600) for it in calls.METHODS for option in {*calls.OPTIONS}]
+    every = [
+        MethodCall(it, option, seconds=3600) for it in calls.METHODS for option in {*calls.OPTIONS}
+    ]
     adapter = subject()
     for first in every:
         calls.check((QUESTION, [it for second in every for it in (first, second)]), adapter)
@@ -26,6 +28,10 @@ def test_a_leaked_direction_is_named_by_the_calls_that_cause_it(monkeypatch):
         yield self._get_next(ret_type)
 
     monkeypatch.setattr(croniter, "all_next", all_next)
-    sequence = [Call("get_next"), Call("get_prev", "start_time"), Call("get_current")]
+    sequence = [
+        MethodCall("get_next"),
+        MethodCall("get_prev", "start_time"),
+        MethodCall("get_current"),
+    ]
     with pytest.raises(Violation, match="calls: all_next after get_prev differs"):
-        calls.check((QUESTION, [*sequence, Call("all_next")]), subject())
+        calls.check((QUESTION, [*sequence, MethodCall("all_next")]), subject())

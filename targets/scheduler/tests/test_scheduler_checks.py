@@ -12,9 +12,9 @@ import pytest
 from hypothesis import HealthCheck, Phase, given, seed, settings
 
 from fuzzfarm.targets.scheduler import TARGET
-from fuzzfarm.targets.scheduler.checks import describe, match, parse, walk
+from fuzzfarm.targets.scheduler.checks import describe, match, next_and_prev, parse
 from fuzzfarm.targets.scheduler.checks.cron.dialects import CRONITER
-from fuzzfarm.targets.scheduler.checks.cron.wording import Wording
+from fuzzfarm.targets.scheduler.inputs.description_options import Wording
 from fuzzfarm.targets.scheduler.interface import Cron, Options, Question, Refused
 from fuzzfarm.targets.scheduler.reference.cron import Schedule
 from fuzzfarm.targets.scheduler.reference.errors import NoMatch
@@ -83,9 +83,9 @@ def test_the_calendar_is_searched_to_its_ends() -> None:
     """A search that stops a year too early is detected in both directions."""
     silent = lying(following=answers(), preceding=answers())
     with pytest.raises(Violation, match="next: the search ends although there is a match"):
-        walk.check_next(make_query("0 0 1 12 *", datetime.datetime(4998, 12, 31)), silent)
+        next_and_prev.check_next(make_query("0 0 1 12 *", datetime.datetime(4998, 12, 31)), silent)
     with pytest.raises(Violation, match="prev: the search ends although there is a match"):
-        walk.check_prev(make_query("0 0 1 2 *", datetime.datetime(1, 12, 31)), silent)
+        next_and_prev.check_prev(make_query("0 0 1 2 *", datetime.datetime(1, 12, 31)), silent)
 
 
 @pytest.mark.parametrize(
@@ -105,7 +105,7 @@ def test_the_calendar_is_searched_to_its_ends() -> None:
 )
 def test_a_wrong_answer_is_named(moments: tuple[datetime.datetime, ...], broken: str) -> None:
     with pytest.raises(Violation) as caught:
-        walk.check_next(make_query("0 0 * * *"), lying(following=answers(*moments)))
+        next_and_prev.check_next(make_query("0 0 * * *"), lying(following=answers(*moments)))
     assert caught.value.oracle == broken
 
 
@@ -114,7 +114,7 @@ def test_a_finding_shows_both_times_and_the_option_that_it_needs() -> None:
     subject = lying(following=lambda query: (late if query.options.floats else right)(query))
     question = Question("0 0 * * *", NOON, options=Options(floats=True))
     with pytest.raises(Violation) as caught:
-        walk.check_next(question, subject)
+        next_and_prev.check_next(question, subject)
     assert caught.value.oracle == "next: a match of another day is passed over, as seconds"
     first, *values = str(caught.value).splitlines()
     assert first.startswith("next: a match in another day is skipped, with results as timestamps")
@@ -123,7 +123,7 @@ def test_a_finding_shows_both_times_and_the_option_that_it_needs() -> None:
 
 def test_a_correct_answer_passes() -> None:
     subject = lying(following=answers(NOON.replace(day=2, hour=0), NOON.replace(day=3, hour=0)))
-    walk.check_next(make_query("0 0 * * *", count=2), subject)
+    next_and_prev.check_next(make_query("0 0 * * *", count=2), subject)
 
 
 def test_an_undocumented_error_propagates() -> None:
@@ -201,7 +201,7 @@ def test_a_misparsed_date_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
 
     subject = apscheduler.subject()
     moment = datetime.datetime(2022, 10, 30, 2, 30, tzinfo=zoneinfo.ZoneInfo("Europe/Berlin"))
-    plain = dates.Case(moment, "text", "T", "", "", "zoneinfo")
+    plain = dates.DateCase(moment, "text", "T", "", "", "zoneinfo")
     cases = [
         plain,
         dataclasses.replace(plain, difference="-03:30"),
@@ -239,7 +239,7 @@ PLANTED = {
 @pytest.mark.parametrize("fault", PLANTED)
 def test_an_injected_bug_is_detected(fault: str) -> None:
     way, question = PLANTED[fault]
-    check = walk.check_next if way == "next" else walk.check_prev
+    check = next_and_prev.check_next if way == "next" else next_and_prev.check_prev
     check(question, reference.subject())
     with faults.planted(fault), pytest.raises((Violation, ValueError)):
         check(question, reference.subject())
@@ -256,8 +256,8 @@ def test_a_current_package_passes_on_simple_expressions(package: str) -> None:
     )()
     for text in ("0 6 30 3 *", "*/15 * * * *", "0 0 13 * 5", "0 * * * */6"):
         parse.check((text, Options()), subject)
-        walk.check_next(make_query(text, count=3), subject)
-        walk.check_prev(make_query(text, count=3), subject)
+        next_and_prev.check_next(make_query(text, count=3), subject)
+        next_and_prev.check_prev(make_query(text, count=3), subject)
         match.check(make_query(text), subject)
         describe.check((text, Wording()), subject)
 

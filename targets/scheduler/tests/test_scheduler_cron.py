@@ -17,8 +17,8 @@ from fuzzfarm.targets.scheduler.checks.cron.dialects import (
     DESCRIPTOR,
     REFERENCE,
 )
-from fuzzfarm.targets.scheduler.checks.cron.reading import ACCEPT, OPEN, REFUSE, read
-from fuzzfarm.targets.scheduler.inputs import texts
+from fuzzfarm.targets.scheduler.checks.cron.strict_grammar import ACCEPT, OPEN, REFUSE, read
+from fuzzfarm.targets.scheduler.inputs import expressions
 from fuzzfarm.targets.scheduler.interface import Options
 
 BERLIN = zoneinfo.ZoneInfo("Europe/Berlin")
@@ -87,7 +87,7 @@ def test_the_reference_defines_what_other_dialects_leave_open(
 
 @pytest.mark.integration
 @settings(max_examples=500, database=None, deadline=None)
-@given(texts.texts())
+@given(expressions.texts())
 def test_the_reference_has_a_verdict_for_every_expression(text: str) -> None:
     reading = read(text, REFERENCE)
     assert reading.verdict in (ACCEPT, REFUSE), reading.reasons

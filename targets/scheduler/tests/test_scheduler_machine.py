@@ -6,8 +6,14 @@ import pytest
 
 from fuzzfarm.targets.scheduler.checks.machine.disk import Death, Died, MemoryDisk
 from fuzzfarm.targets.scheduler.checks.machine.jobs import machine
-from fuzzfarm.targets.scheduler.checks.machine.model import Known, Model
-from fuzzfarm.targets.scheduler.checks.machine.operations import Add, Fired, Outcome, Pause, Tick
+from fuzzfarm.targets.scheduler.checks.machine.model import ExpectedJob, Model
+from fuzzfarm.targets.scheduler.checks.machine.operations import (
+    Add,
+    Fired,
+    OperationOutcome,
+    Pause,
+    Tick,
+)
 from fuzzfarm.targets.scheduler.checks.machine.timetable import Part, Timetable
 from fuzzfarm.targets.scheduler.interface import Cron
 from fuzzfarm.targets.scheduler.reference.errors import SchedulerError
@@ -20,8 +26,13 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 
 REFERENCE = reference.subject()
 FROM_THE_FIELDS = (
-    *("keeps-seconds", "skips-january", "searches-on", "empty-part", "leap-by-four"),
-    *("gap-never", "overlap-twice"),
+    "keeps-seconds",
+    "skips-january",
+    "searches-on",
+    "empty-part",
+    "leap-by-four",
+    "gap-never",
+    "overlap-twice",
 )
 """The injected bugs in cron expressions that the state machine also detects."""
 INJECTED = (*JOBS, *FROM_THE_FIELDS)
@@ -94,15 +105,15 @@ def test_the_model_handles_daylight_saving_changes(
 def test_the_model_fires_once_for_many_missed_slots() -> None:
     model = Model()
     world, outcome = model.step({}, Add("a", Timetable(*EACH_HALF_HOUR)), 0)
-    assert outcome == Outcome()
+    assert outcome == OperationOutcome()
     world, outcome = model.step(world, Tick(), 86_400)
     assert outcome.fired == (Fired(1800, "a"),)
     assert world["a"].next_s == 86_400 + 1800
     world, _ = model.step(world, Pause("a"), 90_000)
-    assert world["a"] == Known(
+    assert world["a"] == ExpectedJob(
         Timetable(*EACH_HALF_HOUR), enabled=False, next_s=None, last_s=86_400, runs=1
     )
-    assert model.step(world, Tick(), 200_000) == (world, Outcome())
+    assert model.step(world, Tick(), 200_000) == (world, OperationOutcome())
 
 
 @pytest.mark.parametrize("power", [False, True])

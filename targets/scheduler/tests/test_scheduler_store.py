@@ -11,7 +11,7 @@ from collections import Counter
 
 import pytest
 
-from fuzzfarm.targets.scheduler.reference.clock import VirtualClock
+from fuzzfarm.targets.scheduler.reference.clock import ManualClock
 from fuzzfarm.targets.scheduler.reference.disk import Folder
 from fuzzfarm.targets.scheduler.reference.errors import (
     Conflict,
@@ -27,11 +27,11 @@ from fuzzfarm.targets.scheduler.reference.store import COPIES, Store
 ROOT = pathlib.Path(__file__).parents[3]
 START = """
 import pathlib, sys
-from fuzzfarm.targets.scheduler.reference.clock import VirtualClock
+from fuzzfarm.targets.scheduler.reference.clock import ManualClock
 from fuzzfarm.targets.scheduler.reference.disk import Folder
 from fuzzfarm.targets.scheduler.reference.scheduler import Scheduler
 folder, name = pathlib.Path(sys.argv[1]), sys.argv[2]
-clock = VirtualClock(0)
+clock = ManualClock(0)
 def fire(firing):
     print("fired", firing.name, firing.slot_s, flush=True)
 scheduler = Scheduler(Folder(folder), clock, fire)
@@ -65,7 +65,7 @@ def child(code: str, folder: pathlib.Path, name: str) -> subprocess.Popen[str]:
 
 
 def scheduler(folder: pathlib.Path, fired: list[Firing] | None = None) -> Scheduler:
-    return Scheduler(Folder(folder), VirtualClock(0), (fired if fired is not None else []).append)
+    return Scheduler(Folder(folder), ManualClock(0), (fired if fired is not None else []).append)
 
 
 @pytest.mark.parametrize("lines", [1, 7, 20])
@@ -160,7 +160,7 @@ def test_a_change_that_fails_to_sync_is_reported_as_unconfirmed(tmp_path: pathli
             super().sync_names()
 
     with pytest.raises(Unconfirmed):
-        Scheduler(Failing(tmp_path), VirtualClock(0), print).add("a", "* * * * *")
+        Scheduler(Failing(tmp_path), ManualClock(0), print).add("a", "* * * * *")
     assert set(scheduler(tmp_path).jobs()) == {"a"}
 
 
@@ -192,7 +192,7 @@ def test_a_failing_job_does_not_stop_other_jobs(tmp_path: pathlib.Path) -> None:
         if firing.name == "a":
             raise RuntimeError("a fails")
 
-    clock = VirtualClock(0)
+    clock = ManualClock(0)
     ours = Scheduler(Folder(tmp_path), clock, fire)
     for name in "abc":
         ours.add(name, "* * * * *")
@@ -226,7 +226,7 @@ def test_jobs_are_added_changed_and_removed_by_name(tmp_path: pathlib.Path) -> N
 
 def test_a_firing_names_the_slot_and_the_time(tmp_path: pathlib.Path) -> None:
     fired: list[Firing] = []
-    clock = VirtualClock(0)
+    clock = ManualClock(0)
     ours = Scheduler(Folder(tmp_path), clock, fired.append)
     ours.add("a", "*/10 * * * *")
     clock.move(1799)

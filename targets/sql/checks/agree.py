@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from fuzzfarm.targets.sql.checks.facts import facts
+from fuzzfarm.targets.sql.checks.type_and_tables import facts
 from fuzzfarm.targets.sql.interface import Implementation, read
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation

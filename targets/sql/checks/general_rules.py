@@ -1,4 +1,4 @@
-"""What every SQL normalizer owes, whatever its digests look like.
+"""The rules for every SQL normalizer, whatever its digests look like.
 
 A statement is first written plainly: each literal and comment holds a marker, and whitespace is one
 space. A value must not show in that digest. The input's own literals must then give the same
@@ -12,8 +12,8 @@ import zlib
 from collections.abc import Callable, Iterator, Mapping
 from typing import Final
 
-from fuzzfarm.targets.sql.checks import portable
-from fuzzfarm.targets.sql.checks.portable import Kind, Token
+from fuzzfarm.targets.sql.checks import portable_statements
+from fuzzfarm.targets.sql.checks.portable_statements import Token, TokenKind
 from fuzzfarm.targets.sql.interface import CASE, COMMENTS, LIST_LENGTH, WHITESPACE, Features
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -62,7 +62,7 @@ class _Statement:
                 actual=digest,
             )
 
-    def indexes(self, kind: Kind) -> list[int]:
+    def indexes(self, kind: TokenKind) -> list[int]:
         """Return the positions of the tokens of a kind."""
         return [index for index, token in enumerate(self.tokens) if token.kind is kind]
 
@@ -73,10 +73,10 @@ class _Statement:
 
 def require(text: str, digest: Digest, features: Features) -> None:
     """Raise Violation if the digest of a statement like `text` depends on the wrong things."""
-    tokens = portable.tokens(text, features.dialect)
-    meaning = [token for token in tokens if token.kind not in (Kind.BLANK, Kind.COMMENT)]
+    tokens = portable_statements.tokens(text, features.dialect)
+    meaning = [token for token in tokens if token.kind not in (TokenKind.BLANK, TokenKind.COMMENT)]
     if not meaning or meaning[0].text.lower() not in _VERBS:
-        tokens = [*portable.tokens("SELECT a FROM t WHERE b = ", ""), *tokens]
+        tokens = [*portable_statements.tokens("SELECT a FROM t WHERE b = ", ""), *tokens]
     statement = _Statement(tokens, digest)
     if statement.expected is None:
         return
@@ -84,7 +84,7 @@ def require(text: str, digest: Digest, features: Features) -> None:
     if is_unchanged and not _SIMPLE.fullmatch(statement.text):
         return  # a parser may return what it cannot parse
     values = list(_values(tokens))
-    for kind in (Kind.STRING, Kind.NUMBER):
+    for kind in (TokenKind.STRING, TokenKind.NUMBER):
         _require_hidden(statement, kind, [at for at in values if tokens[at].kind is kind])
     _require_layout(statement, features)
     if LIST_LENGTH in features.ignores:
@@ -94,13 +94,13 @@ def require(text: str, digest: Digest, features: Features) -> None:
 
 def _plain(token: Token, index: int) -> str:
     match token.kind:
-        case Kind.STRING:
+        case TokenKind.STRING:
             return f"'{_marker(index)}'"
-        case Kind.NUMBER:
+        case TokenKind.NUMBER:
             return str(7316500 + index)
-        case Kind.COMMENT:
+        case TokenKind.COMMENT:
             return f"/* {_marker(index)} */"
-        case Kind.BLANK:
+        case TokenKind.BLANK:
             return " "
     return token.text
 
@@ -113,10 +113,12 @@ def _values(tokens: list[Token]) -> Iterator[int]:
     """Yield the positions of the literals that are values, unlike the 1 of `ORDER BY 1`."""
     before, lists, was_list = "", list[bool](), False
     for index, token in enumerate(tokens):
-        if token.kind in (Kind.BLANK, Kind.COMMENT):
+        if token.kind in (TokenKind.BLANK, TokenKind.COMMENT):
             continue
         is_item = lists[-1:] == [True] and before in ("(", ",")
-        if token.kind in (Kind.STRING, Kind.NUMBER) and (is_item or before in _BEFORE_VALUE):
+        if token.kind in (TokenKind.STRING, TokenKind.NUMBER) and (
+            is_item or before in _BEFORE_VALUE
+        ):
             yield index
         elif token.text == "(":
             lists.append(before in ("in", "values") or (was_list and before == ","))
@@ -127,12 +129,14 @@ def _values(tokens: list[Token]) -> Iterator[int]:
         before = "name" if is_misplaced else token.text.lower()
 
 
-def _require_hidden(statement: _Statement, kind: Kind, indexes: list[int]) -> None:
+def _require_hidden(statement: _Statement, kind: TokenKind, indexes: list[int]) -> None:
     """Raise Violation if a value shows in the digest, or if the input's own value changes it."""
     for index in indexes:
         if statement.plain[index].strip("'") in str(statement.expected).lower():
             # A clause that the normalizer skips reveals both kinds, and is one bug.
-            other = _plain(Token(Kind.NUMBER if kind is Kind.STRING else Kind.STRING, ""), index)
+            other = _plain(
+                Token(TokenKind.NUMBER if kind is TokenKind.STRING else TokenKind.STRING, ""), index
+            )
             reveals_both = other.strip("'") in str(statement.digest_with({index: other})[1]).lower()
             raise Violation(
                 f"literals: the digest reveals {'a value' if reveals_both else kind.value}",
@@ -144,18 +148,18 @@ def _require_hidden(statement: _Statement, kind: Kind, indexes: list[int]) -> No
 
 def _require_layout(statement: _Statement, features: Features) -> None:
     """Check comments, whitespace and case as declared, or as far as plain ones are ignored."""
-    comments, blanks = statement.indexes(Kind.COMMENT), statement.indexes(Kind.BLANK)
+    comments, blanks = statement.indexes(TokenKind.COMMENT), statement.indexes(TokenKind.BLANK)
     if COMMENTS in features.ignores:
-        statement.require_same(Kind.COMMENT.value, dict.fromkeys(comments, "/* other */"))
+        statement.require_same(TokenKind.COMMENT.value, dict.fromkeys(comments, "/* other */"))
         if WHITESPACE in features.ignores:
-            statement.require_same(Kind.COMMENT.value, statement.own(comments))
+            statement.require_same(TokenKind.COMMENT.value, statement.own(comments))
     # Dropping a line comment may leave another amount of whitespace than a block comment.
     if statement.ignores(dict.fromkeys(comments, "-- other\n")):
-        statement.require_same(Kind.COMMENT.value, statement.own(comments))
+        statement.require_same(TokenKind.COMMENT.value, statement.own(comments))
     if WHITESPACE in features.ignores or statement.ignores(dict.fromkeys(blanks, " \t\n")):
-        statement.require_same(Kind.BLANK.value, statement.own(blanks))
+        statement.require_same(TokenKind.BLANK.value, statement.own(blanks))
     if CASE in features.ignores:
-        words = statement.own(statement.indexes(Kind.WORD))
+        words = statement.own(statement.indexes(TokenKind.WORD))
         keywords = {at: word.swapcase() for at, word in words.items() if word.lower() in _KEYWORDS}
         statement.require_same("the case of a keyword", keywords)
 
@@ -166,7 +170,7 @@ def _require_folded(statement: _Statement, values: list[int]) -> None:
         "?"
         if index in values
         else token.text.lower()
-        if token.kind is Kind.SIGN
+        if token.kind is TokenKind.SIGN
         else _letter(token)
         for index, token in enumerate(statement.tokens)
     )
@@ -177,7 +181,7 @@ def _require_folded(statement: _Statement, values: list[int]) -> None:
 
 
 def _letter(token: Token) -> str:
-    if token.kind is Kind.BLANK:
+    if token.kind is TokenKind.BLANK:
         return " "
     return "I" if token.text.lower() == "in" else "x"
 
@@ -189,12 +193,12 @@ def _require_names(statement: _Statement, features: Features) -> None:
     if _SIMPLE.fullmatch(statement.text):
         changes.append(("the table", 6, f"{tokens[6].text}x"))
     for index, token in enumerate(tokens if features.keeps_names else ()):
-        if token.kind is Kind.WORD and _NAME.fullmatch(token.text):
+        if token.kind is TokenKind.WORD and _NAME.fullmatch(token.text):
             changes.append(("a name", index, f"{token.text}7"))
-        elif token.kind is Kind.NAME:
+        elif token.kind is TokenKind.NAME:
             changes.append(("a name", index, f"{token.text[:-1]}7{token.text[-1]}"))
         elif token.text in ("=", "<", ">"):
-            changes.append((Kind.SIGN.value, index, "<" if token.text == ">" else ">"))
+            changes.append((TokenKind.SIGN.value, index, "<" if token.text == ">" else ">"))
     if not changes:
         return
     what, index, other = changes[zlib.crc32(statement.text.encode()) % len(changes)]

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from fuzzfarm.targets.sql.checks import portable
+from fuzzfarm.targets.sql.checks import portable_statements
 from fuzzfarm.targets.sql.interface import Implementation, read
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -12,7 +12,9 @@ def check(data: bytes, subject: Implementation) -> None:
     """Raise Violation if normalizing twice differs from normalizing once."""
     text, _ = read(data)
     if not subject.is_exact:
-        text = portable.written(portable.tokens(text, subject.features.dialect))
+        text = portable_statements.written(
+            portable_statements.tokens(text, subject.features.dialect)
+        )
     note("sent", text)
     digest = subject.digest(text) if subject.digest else None
     if subject.digest is None or digest is None:

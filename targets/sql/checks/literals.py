@@ -9,7 +9,7 @@ import zlib
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from fuzzfarm.targets.sql.checks import owed, scan
+from fuzzfarm.targets.sql.checks import general_rules, scan
 from fuzzfarm.targets.sql.checks.scan import Piece
 from fuzzfarm.targets.sql.checks.wording import reworded
 from fuzzfarm.targets.sql.interface import LIST_LENGTH, Implementation, read
@@ -26,7 +26,7 @@ def check(data: bytes, subject: Implementation) -> None:
     """Raise Violation if the digest depends on a literal or contains it."""
     text, _ = read(data)
     if not subject.is_exact and subject.digest is not None:
-        owed.require(text, subject.digest, subject.features)
+        general_rules.require(text, subject.digest, subject.features)
         return
     note("sent", text)
     digest = subject.digest(text) if subject.digest else None

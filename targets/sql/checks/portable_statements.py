@@ -23,7 +23,7 @@ _PUNCTUATION: Final = "(),=<>+-*/."
 _OPERATORS: Final = ("<=", ">=", "<>")
 
 
-class Kind(enum.Enum):
+class TokenKind(enum.Enum):
     """The kinds of tokens. The values appear in crash keys."""
 
     STRING = "a string"
@@ -38,7 +38,7 @@ class Kind(enum.Enum):
 class Token(NamedTuple):
     """One token, as it is written."""
 
-    kind: Kind
+    kind: TokenKind
     text: str
 
 
@@ -50,10 +50,10 @@ def tokens(text: str, dialect: str) -> list[Token]:
             break
         token = _clear(piece, dialect)
         if found and found[-1].text + token.text in _OPERATORS:
-            found[-1] = Token(Kind.SIGN, found[-1].text + token.text)
+            found[-1] = Token(TokenKind.SIGN, found[-1].text + token.text)
             continue
         if found and _may_merge(found[-1], token):
-            found.append(Token(Kind.BLANK, " "))
+            found.append(Token(TokenKind.BLANK, " "))
         found.append(token)
     return found
 
@@ -67,21 +67,23 @@ def _clear(piece: scan.Piece, dialect: str) -> Token:
     text = _UNCLEAR.sub("", piece.text)
     if piece.kind in (scan.NUMBER, scan.HEX):
         is_clear = _NUMBER.fullmatch(text) or (dialect == MYSQL and _HEX.fullmatch(text))
-        return Token(Kind.NUMBER, text if is_clear else "1")
+        return Token(TokenKind.NUMBER, text if is_clear else "1")
     if piece.kind in scan.LITERALS or piece.kind == scan.NAME:
         return _quoted(piece.kind, text, dialect)
     if piece.kind == scan.COMMENT:
         content = text[2:].replace("*", "").replace("\\", "")
-        return Token(Kind.COMMENT, f"/* {content.removesuffix('/')} */")
+        return Token(TokenKind.COMMENT, f"/* {content.removesuffix('/')} */")
     if piece.kind == scan.LINE_COMMENT:
         content = text[2:].replace("\n", "").replace("\\", "")
         opening = "#" if dialect == MYSQL and len(content) % 2 else "--"
-        return Token(Kind.COMMENT, f"{opening} {content}\n")
+        return Token(TokenKind.COMMENT, f"{opening} {content}\n")
     if piece.kind == scan.BLANK:
-        return Token(Kind.BLANK, re.sub(r"[^\t\n ]", "", piece.text).replace("\n\n", "\r\n") or " ")
+        return Token(
+            TokenKind.BLANK, re.sub(r"[^\t\n ]", "", piece.text).replace("\n\n", "\r\n") or " "
+        )
     if piece.kind == scan.OPERATOR and text and text in _PUNCTUATION:
-        return Token(Kind.SIGN, text)
-    return Token(Kind.WORD, text if _WORD.fullmatch(text) else "c")
+        return Token(TokenKind.SIGN, text)
+    return Token(TokenKind.WORD, text if _WORD.fullmatch(text) else "c")
 
 
 def _quoted(kind: str, text: str, dialect: str) -> Token:
@@ -93,21 +95,23 @@ def _quoted(kind: str, text: str, dialect: str) -> Token:
     if dialect == MYSQL:
         if kind == scan.NAME:
             name = content.replace("`", "").strip() or "c"
-            return Token(Kind.NAME, f"`{name}`")
-        return Token(Kind.STRING, _with_escapes(content, '"' if kind == scan.QUOTED_TEXT else "'"))
+            return Token(TokenKind.NAME, f"`{name}`")
+        return Token(
+            TokenKind.STRING, _with_escapes(content, '"' if kind == scan.QUOTED_TEXT else "'")
+        )
     if kind in (scan.NAME, scan.QUOTED_TEXT):
         if dialect != POSTGRESQL:  # it is a name in some dialects, and a string in others
-            return Token(Kind.WORD, "c")
+            return Token(TokenKind.WORD, "c")
         name = content.replace('"', "").strip() or "c"
-        return Token(Kind.NAME, f'"{name}"')
+        return Token(TokenKind.NAME, f'"{name}"')
     if dialect == POSTGRESQL and kind == scan.DOLLAR_TEXT:
         tag = "$tag$" if len(content) % 2 else "$$"
-        return Token(Kind.STRING, tag + content + tag)
+        return Token(TokenKind.STRING, tag + content + tag)
     if dialect == POSTGRESQL and kind == scan.PREFIXED_TEXT:
-        return Token(Kind.STRING, "E" + _with_escapes(content, "'"))
+        return Token(TokenKind.STRING, "E" + _with_escapes(content, "'"))
     if dialect != POSTGRESQL:  # a backslash is an escape in some dialects only
         content = content.replace("\\", "")
-    return Token(Kind.STRING, "'" + re.sub("''|'", "''", content) + "'")
+    return Token(TokenKind.STRING, "'" + re.sub("''|'", "''", content) + "'")
 
 
 def _with_escapes(content: str, quote: str) -> str:
@@ -121,12 +125,12 @@ def _with_escapes(content: str, quote: str) -> str:
 
 def _may_merge(left: Token, right: Token) -> bool:
     kinds = (left.kind, right.kind)
-    if Kind.BLANK in kinds:
+    if TokenKind.BLANK in kinds:
         return False
     if "." in (left.text, right.text):
-        return Kind.WORD not in kinds
-    if Kind.COMMENT in kinds:  # a normalizer may drop it without leaving a space
+        return TokenKind.WORD not in kinds
+    if TokenKind.COMMENT in kinds:  # a normalizer may drop it without leaving a space
         return True
-    if left.kind is right.kind is Kind.SIGN:
+    if left.kind is right.kind is TokenKind.SIGN:
         return left.text[-1] not in "()," and right.text not in "(),"
-    return Kind.SIGN not in kinds
+    return TokenKind.SIGN not in kinds

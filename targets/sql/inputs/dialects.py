@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from types import MappingProxyType
 from typing import Final
 
-from fuzzfarm.targets.sql.inputs.notation import read
+from fuzzfarm.targets.sql.inputs.grammar_files import read
 from fuzzfarm.targets.sql.inputs.productions import Lexical, Productions
 
 STANDARD: Final = ("standard",)
@@ -53,8 +53,17 @@ DIALECTS: Final = tuple(FILES)
 
 BACKSLASHES: Final = frozenset(
     (
-        *("mysql", "bigquery", "snowflake", "spark", "databricks", "clickhouse", "hive"),
-        *("spark2", "doris", "starrocks", "singlestore"),
+        "mysql",
+        "bigquery",
+        "snowflake",
+        "spark",
+        "databricks",
+        "clickhouse",
+        "hive",
+        "spark2",
+        "doris",
+        "starrocks",
+        "singlestore",
     )
 )
 """The dialects in which a backslash is an escape character in strings.

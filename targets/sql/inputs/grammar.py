@@ -40,28 +40,34 @@ _VENDORS: Final = ("postgres", "mysql", "tsql", "sqlite")
 """The dialects whose documented clauses are generated. Each grammar takes time to load."""
 T = TypeVar("T")
 _SOUP: Final = (
-    *(
-        phrases.KEYWORDS,
-        phrases.KEYWORDS,
-        phrases.PHRASES,
-        phrases.NAMES,
-        phrases.NAMES,
-        phrases.NUMBERS,
-    ),
-    *(phrases.TEXTS, phrases.PLACEHOLDERS, phrases.COMMENTS, phrases.OPERATORS, phrases.OPERATORS),
-    *(phrases.TYPES, ("(", ")", "[", "]", "(", ")", "(", ")", ",", ";"), phrases.BLANKS),
+    phrases.KEYWORDS,
+    phrases.KEYWORDS,
+    phrases.PHRASES,
+    phrases.NAMES,
+    phrases.NAMES,
+    phrases.NUMBERS,
+    phrases.TEXTS,
+    phrases.PLACEHOLDERS,
+    phrases.COMMENTS,
+    phrases.OPERATORS,
+    phrases.OPERATORS,
+    phrases.TYPES,
+    ("(", ")", "[", "]", "(", ")", "(", ")", ",", ";"),
+    phrases.BLANKS,
 )
 
 _HEADS: Final = (
-    *(
-        "SELECT ",
-        "INSERT INTO t VALUES ",
-        "SELECT * FROM a WHERE ",
-        "a IN (",
-        "'",
-        "CREATE TABLE t (",
-    ),
-    *("SELECT a FROM ", "-- a\n", "BEGIN ", "(", "CASE "),
+    "SELECT ",
+    "INSERT INTO t VALUES ",
+    "SELECT * FROM a WHERE ",
+    "a IN (",
+    "'",
+    "CREATE TABLE t (",
+    "SELECT a FROM ",
+    "-- a\n",
+    "BEGIN ",
+    "(",
+    "CASE ",
 )
 _TAILS: Final = (")", " FROM b", ";", "'", "a", " END", '"', "\n")
 
@@ -384,9 +390,9 @@ def _recharacter(tokens: Tokens, draw: Draw) -> None:
 
 
 _MUTATIONS: Final[tuple[Callable[[Tokens, Draw], None], ...]] = (
-    *(_insert_token, _insert_token, _insert_token, _insert_fragment, _replace, _replace, _remove),
-    *(_remove, _cut, _move, _move, _swap, _repeat, _nest, _reblank, _recase, _recharacter),
-)
+    _insert_token, _insert_token, _insert_token, _insert_fragment, _replace, _replace, _remove,
+    _remove, _cut, _move, _move, _swap, _repeat, _nest, _reblank, _recase, _recharacter,
+)  # fmt: skip
 
 
 GRAMMAR: Final = Grammar(build, tokens=tokens, change=mutate)

@@ -7,7 +7,7 @@ import importlib.resources
 import re
 from typing import Final
 
-from fuzzfarm.targets.sql.inputs.notation import read
+from fuzzfarm.targets.sql.inputs.grammar_files import read
 from fuzzfarm.targets.sql.inputs.productions import Lexical, Match, Node, Productions
 from fuzzfarm.targets.toolkit.drawing import Draw
 

@@ -1,6 +1,6 @@
 """Grammars that can both generate a random text and find the derivation of a given text.
 
-`notation.py` describes the file format.
+`grammar_files.py` describes the file format.
 """
 
 from __future__ import annotations

@@ -126,15 +126,25 @@ def _special(draw: Draw, depth: int) -> str:
     value = expression(draw, depth)
     return draw.choice(
         (
-            *(
-                f"EXTRACT(YEAR FROM {value})",
-                f"{value} AT TIME ZONE 'UTC'",
-                f"INTERVAL {value} DAY",
-            ),
-            *(f"ARRAY[{value}, 1]", f"{value}[1:2]", f"{value}[1][2]", f"-{value}", f"NOT {value}"),
-            *(f"({value})", f"({value}, {value})", f"ROW({value})", f"{value} COLLATE utf8_bin"),
-            *(f"SUBSTRING({value} FROM 1 FOR 2)", f"TRIM(BOTH ' ' FROM {value})", f"@a := {value}"),
-            *(f"POSITION('a' IN {value})", f"{value} ->> '$.a'", f"x -> {value}", f"{value} DIV 2"),
+            f"EXTRACT(YEAR FROM {value})",
+            f"{value} AT TIME ZONE 'UTC'",
+            f"INTERVAL {value} DAY",
+            f"ARRAY[{value}, 1]",
+            f"{value}[1:2]",
+            f"{value}[1][2]",
+            f"-{value}",
+            f"NOT {value}",
+            f"({value})",
+            f"({value}, {value})",
+            f"ROW({value})",
+            f"{value} COLLATE utf8_bin",
+            f"SUBSTRING({value} FROM 1 FOR 2)",
+            f"TRIM(BOTH ' ' FROM {value})",
+            f"@a := {value}",
+            f"POSITION('a' IN {value})",
+            f"{value} ->> '$.a'",
+            f"x -> {value}",
+            f"{value} DIV 2",
         )
     )
 
@@ -240,13 +250,15 @@ def _test(draw: Draw, depth: int) -> str:
     low, high = expression(draw, 0), expression(draw, 0)
     return draw.choice(
         (
-            *(f"{value} BETWEEN {low} AND {high}", f"{value} IS NULL", f"{value} IS NOT NULL"),
-            *(f"EXISTS ({query(draw, 0)})", f"NOT {value} = 1", f"{value} LIKE 'a%' ESCAPE '\\'"),
-            *(
-                f"{value} = ANY ({low})",
-                f"{value} = ALL (SELECT {high})",
-                f"({value}, {low}) = ({high}, 1)",
-            ),
+            f"{value} BETWEEN {low} AND {high}",
+            f"{value} IS NULL",
+            f"{value} IS NOT NULL",
+            f"EXISTS ({query(draw, 0)})",
+            f"NOT {value} = 1",
+            f"{value} LIKE 'a%' ESCAPE '\\'",
+            f"{value} = ANY ({low})",
+            f"{value} = ALL (SELECT {high})",
+            f"({value}, {low}) = ({high}, 1)",
         )
     )
 
@@ -286,7 +298,17 @@ def delete(draw: Draw) -> str:
 
 Maker = Callable[[Draw, int], str]
 _EXPRESSIONS: Final[tuple[Maker, ...]] = (
-    *(_call, _call, _window, case, case, _binary, _binary, _cast, _special, _special, _subquery),
+    _call,
+    _call,
+    _window,
+    case,
+    case,
+    _binary,
+    _binary,
+    _cast,
+    _special,
+    _special,
+    _subquery,
 )
 _CONDITIONS: Final[tuple[Maker, ...]] = (_comparison, _comparison, _in_list, _test)
 _CLAUSES: Final[tuple[tuple[str, float, Maker], ...]] = (

@@ -109,49 +109,35 @@ def _other(draw: Draw) -> str:
     inner = query(draw, 1)
     return draw.choice(
         (
-            *(
-                f"CREATE OR REPLACE VIEW {name(draw)} AS {inner}",
-                f"CREATE MATERIALIZED VIEW v AS {inner}",
-            ),
-            *(
-                f"ALTER TABLE {name(draw)} ADD COLUMN {_definition(draw)}",
-                f"DROP TABLE IF EXISTS {name(draw)}",
-            ),
-            *(
-                f"EXPLAIN {inner}",
-                f"CREATE UNIQUE INDEX i ON {name(draw)} (a DESC)",
-                "TRUNCATE TABLE t",
-            ),
-            *(
-                "BEGIN TRANSACTION",
-                "BEGIN",
-                "COMMIT",
-                "START TRANSACTION",
-                "ROLLBACK TO SAVEPOINT a",
-                "END",
-            ),
-            *(
-                f"SET @a = {expression(draw)}",
-                "USE db",
-                "SHOW TABLES",
-                f"GRANT SELECT ON {name(draw)} TO b",
-            ),
-            *(
-                f"MERGE INTO a USING b ON {condition(draw, 1)} WHEN MATCHED THEN UPDATE SET a = 1",
-                "GO",
-                "PRAGMA x=1",
-            ),
-            *(
-                f"DECLARE @a INT = {expression(draw)}",
-                f"CALL p({expression(draw)})",
-                f"VALUES {row(draw, 1)}",
-            ),
-            *(
-                f"COPY t FROM STDIN WITH (FORMAT {name(draw)})",
-                "DESCRIBE t",
-                "ATTACH DATABASE 'a' AS b",
-            ),
-            *(f"DECLARE c CURSOR FOR {inner}", f"CREATE EXTENSION {name(draw)}", "\\d t"),
+            f"CREATE OR REPLACE VIEW {name(draw)} AS {inner}",
+            f"CREATE MATERIALIZED VIEW v AS {inner}",
+            f"ALTER TABLE {name(draw)} ADD COLUMN {_definition(draw)}",
+            f"DROP TABLE IF EXISTS {name(draw)}",
+            f"EXPLAIN {inner}",
+            f"CREATE UNIQUE INDEX i ON {name(draw)} (a DESC)",
+            "TRUNCATE TABLE t",
+            "BEGIN TRANSACTION",
+            "BEGIN",
+            "COMMIT",
+            "START TRANSACTION",
+            "ROLLBACK TO SAVEPOINT a",
+            "END",
+            f"SET @a = {expression(draw)}",
+            "USE db",
+            "SHOW TABLES",
+            f"GRANT SELECT ON {name(draw)} TO b",
+            f"MERGE INTO a USING b ON {condition(draw, 1)} WHEN MATCHED THEN UPDATE SET a = 1",
+            "GO",
+            "PRAGMA x=1",
+            f"DECLARE @a INT = {expression(draw)}",
+            f"CALL p({expression(draw)})",
+            f"VALUES {row(draw, 1)}",
+            f"COPY t FROM STDIN WITH (FORMAT {name(draw)})",
+            "DESCRIBE t",
+            "ATTACH DATABASE 'a' AS b",
+            f"DECLARE c CURSOR FOR {inner}",
+            f"CREATE EXTENSION {name(draw)}",
+            "\\d t",
         )
     )
 
@@ -160,20 +146,14 @@ def routine(draw: Draw) -> str:
     """Generate a stored procedure, function or trigger with blocks."""
     head = draw.choice(
         (
-            *(
-                "CREATE PROCEDURE p() ",
-                "CREATE FUNCTION f(a INT) RETURNS INT ",
-                "DELIMITER //\nCREATE PROCEDURE p()\n",
-            ),
-            *(
-                "CREATE OR REPLACE FUNCTION f() RETURNS TRIGGER AS $$\n",
-                "CREATE TRIGGER g BEFORE INSERT ON t FOR EACH ROW ",
-            ),
-            *(
-                "CREATE TRIGGER g AFTER UPDATE ON t WHEN NEW.a > 1 ",
-                "create or replace procedure p as ",
-                "DO $$ ",
-            ),
+            "CREATE PROCEDURE p() ",
+            "CREATE FUNCTION f(a INT) RETURNS INT ",
+            "DELIMITER //\nCREATE PROCEDURE p()\n",
+            "CREATE OR REPLACE FUNCTION f() RETURNS TRIGGER AS $$\n",
+            "CREATE TRIGGER g BEFORE INSERT ON t FOR EACH ROW ",
+            "CREATE TRIGGER g AFTER UPDATE ON t WHEN NEW.a > 1 ",
+            "create or replace procedure p as ",
+            "DO $$ ",
         )
     )
     declared = draw.choice(
@@ -197,23 +177,15 @@ def _step(draw: Draw, depth: int) -> str:
     inner = _block(draw, depth - 1)
     return draw.choice(
         (
-            *(
-                f"IF {condition(draw, 1)} THEN\n{inner}END IF;\n",
-                f"IF a THEN {inner}ELSEIF b THEN {inner}ELSE {inner}END IF;\n",
-            ),
-            *(
-                f"WHILE a < 1 DO {inner}END WHILE;\n",
-                f"LOOP {inner}END LOOP;\n",
-                f"BEGIN {inner}END;\n",
-            ),
-            *(
-                f"FOR r IN SELECT 1 LOOP {inner}END LOOP;\n",
-                f"CASE a WHEN 1 THEN {inner}END CASE;\n",
-            ),
-            *(
-                f"DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN {inner}END;\n",
-                f"REPEAT {inner}UNTIL a END REPEAT;\n",
-            ),
+            f"IF {condition(draw, 1)} THEN\n{inner}END IF;\n",
+            f"IF a THEN {inner}ELSEIF b THEN {inner}ELSE {inner}END IF;\n",
+            f"WHILE a < 1 DO {inner}END WHILE;\n",
+            f"LOOP {inner}END LOOP;\n",
+            f"BEGIN {inner}END;\n",
+            f"FOR r IN SELECT 1 LOOP {inner}END LOOP;\n",
+            f"CASE a WHEN 1 THEN {inner}END CASE;\n",
+            f"DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN {inner}END;\n",
+            f"REPEAT {inner}UNTIL a END REPEAT;\n",
         )
     )
 
@@ -223,33 +195,63 @@ def _set(draw: Draw) -> str:
 
 
 _STATEMENTS: Final[tuple[Callable[[Draw], str], ...]] = (
-    *(query, query, query, query, insert, update, delete, _create, _other, _other, routine),
+    query,
+    query,
+    query,
+    query,
+    insert,
+    update,
+    delete,
+    _create,
+    _other,
+    _other,
+    routine,
 )
 _WITHIN: Final = ("\n", "\r\n", " ", "\t", "*", "-", "/", "\\", "'", '"', "a", " a", "\r")
 _COMMENTS: Final = (
-    *(("/*", "*/"), ("/*", "*/"), ("/* ", " */"), ("/*+", "*/"), ("--", "\n"), ("-- ", "\n")),
-    *(("# ", "\n"), ("//", "\n"), ("--", "\r\n")),
+    ("/*", "*/"),
+    ("/*", "*/"),
+    ("/* ", " */"),
+    ("/*+", "*/"),
+    ("--", "\n"),
+    ("-- ", "\n"),
+    ("# ", "\n"),
+    ("//", "\n"),
+    ("--", "\r\n"),
 )
 _ROUTINES: Final = (
-    *("", "CREATE PROCEDURE p() ", "CREATE FUNCTION f(a INT) ", "CREATE OR REPLACE PROCEDURE p() "),
-    *("CREATE TRIGGER g AFTER INSERT ON t ", "CREATE TRIGGER g BEFORE UPDATE ON t FOR EACH ROW "),
+    "",
+    "CREATE PROCEDURE p() ",
+    "CREATE FUNCTION f(a INT) ",
+    "CREATE OR REPLACE PROCEDURE p() ",
+    "CREATE TRIGGER g AFTER INSERT ON t ",
+    "CREATE TRIGGER g BEFORE UPDATE ON t FOR EACH ROW ",
 )
 _BLOCKS: Final = (
-    *(("IF a THEN ", "END IF"), ("IF a = 1 THEN SELECT 1; ELSE ", "END IF")),
-    *(("WHILE a < 1 DO ", "END WHILE"), ("LOOP ", "END LOOP"), ("BEGIN ", "END")),
-    *(("CASE a WHEN 1 THEN ", "END CASE"), ("FOR r IN 1 LOOP ", "END LOOP")),
+    ("IF a THEN ", "END IF"),
+    ("IF a = 1 THEN SELECT 1; ELSE ", "END IF"),
+    ("WHILE a < 1 DO ", "END WHILE"),
+    ("LOOP ", "END LOOP"),
+    ("BEGIN ", "END"),
+    ("CASE a WHEN 1 THEN ", "END CASE"),
+    ("FOR r IN 1 LOOP ", "END LOOP"),
     ("DECLARE EXIT HANDLER FOR NOT FOUND BEGIN ", "END"),
 )
 _BRIEF: Final = (
-    *("SELECT 1", "SELECT a FROM t", "SELECT 'a;b'", "SELECT (1)", "SELECT a /* ; */ FROM t"),
-    *("INSERT INTO t VALUES (1)", "UPDATE t SET a = 1", "DELETE FROM t", "SET a = 1"),
-    *("SELECT CASE WHEN a THEN 1 END", "SET a = CASE WHEN b THEN 1 ELSE 2 END", "CALL p(1)"),
-    *("DROP TABLE IF EXISTS t", "DROP VIEW IF EXISTS v", "DROP INDEX IF EXISTS i"),
-    *("ALTER TABLE t ADD a INT", "ALTER TABLE IF EXISTS t ADD a INT", "TRUNCATE TABLE t"),
-    *("SELECT IF(a, 1, 2)", "SELECT REPLACE(a, 'b', 'c') FROM t", "SELECT a -- b\n FROM t"),
-    *("WITH a AS (SELECT 1) SELECT 1 FROM a", "MERGE INTO a USING b ON c = 1", "SELECT a AS b"),
-)
+    "SELECT 1", "SELECT a FROM t", "SELECT 'a;b'", "SELECT (1)", "SELECT a /* ; */ FROM t",
+    "INSERT INTO t VALUES (1)", "UPDATE t SET a = 1", "DELETE FROM t", "SET a = 1",
+    "SELECT CASE WHEN a THEN 1 END", "SET a = CASE WHEN b THEN 1 ELSE 2 END", "CALL p(1)",
+    "DROP TABLE IF EXISTS t", "DROP VIEW IF EXISTS v", "DROP INDEX IF EXISTS i",
+    "ALTER TABLE t ADD a INT", "ALTER TABLE IF EXISTS t ADD a INT", "TRUNCATE TABLE t",
+    "SELECT IF(a, 1, 2)", "SELECT REPLACE(a, 'b', 'c') FROM t", "SELECT a -- b\n FROM t",
+    "WITH a AS (SELECT 1) SELECT 1 FROM a", "MERGE INTO a USING b ON c = 1", "SELECT a AS b",
+)  # fmt: skip
 _BRIEF_SCRIPTS: Final[tuple[Callable[[Draw], str], ...]] = (
-    *(groupings.write, groupings.write, groupings.write, _commented, _commented),
-    *(_certain, _certain),
+    groupings.write,
+    groupings.write,
+    groupings.write,
+    _commented,
+    _commented,
+    _certain,
+    _certain,
 )

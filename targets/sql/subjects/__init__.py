@@ -1,1 +1,1 @@
-"""The operations and inputs that are specific to sqlparse, sqlglot and sql-metadata."""
+"""The adapters of the implementations under test, and the checks that suit only one."""

@@ -1,4 +1,4 @@
-"""Adapters for the normalizers and sqlparse, which import their subjects lazily."""
+"""The adapters of the two reference normalizers, which they import only when called."""
 
 from __future__ import annotations
 
@@ -41,26 +41,12 @@ def reference() -> Implementation:
 
 def proxy() -> Implementation:
     """Return the normalizer of the reference MySQL proxy."""
-    from fuzzfarm.targets.sql.reference import digests
+    from fuzzfarm.targets.sql.reference import proxy_normalizer
 
     return Implementation(
         name="proxy",
-        operations={"digest": lambda text, _choices: digests.digest(text)},
-        digest=digests.digest,
+        operations={"digest": lambda text, _choices: proxy_normalizer.digest(text)},
+        digest=proxy_normalizer.digest,
         features=_FEATURES,
-        modules=(digests.__name__,),
-    )
-
-
-def sqlparse() -> Implementation:
-    """Return the adapter for sqlparse's lexer, splitter, parser, token tree and formatter."""
-    from fuzzfarm.targets.sql.subjects.sqlparse_format import drawn, drawn_invalid
-    from fuzzfarm.targets.sql.subjects.sqlparse_operations import operations
-
-    return Implementation(
-        name="sqlparse",
-        operations=operations(),
-        modules=("sqlparse",),
-        timed_as={"walk": "parse"},
-        options={"format": drawn, "misuse": drawn_invalid},
+        modules=(proxy_normalizer.__name__,),
     )

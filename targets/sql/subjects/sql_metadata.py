@@ -16,17 +16,25 @@ from typing import Any, Final
 from fuzzfarm.targets.sql.checks.wording import reworded
 from fuzzfarm.targets.sql.inputs.dialects import grammar
 from fuzzfarm.targets.sql.interface import Choices, Facts, Implementation, Operation
-from fuzzfarm.targets.sql.subjects.answers import answers
+from fuzzfarm.targets.sql.subjects.sql_metadata_expected import answers
 
 ATTRIBUTES: Final = (
-    *("tables", "columns", "query_type", "with_names", "columns_dict", "columns_aliases"),
-    *("columns_aliases_dict", "columns_aliases_names", "tables_aliases", "with_queries"),
-    *("subqueries", "subqueries_names", "limit_and_offset", "values", "values_dict", "comments"),
-    *("without_comments", "generalize", "query", "tokens", "output_columns"),
-)
+    "tables", "columns", "query_type", "with_names", "columns_dict", "columns_aliases",
+    "columns_aliases_dict", "columns_aliases_names", "tables_aliases", "with_queries",
+    "subqueries", "subqueries_names", "limit_and_offset", "values", "values_dict", "comments",
+    "without_comments", "generalize", "query", "tokens", "output_columns",
+)  # fmt: skip
 COMPARED: Final = (
-    *("tables", "columns", "query_type", "with_names", "columns_dict", "columns_aliases"),
-    *("columns_aliases_names", "tables_aliases", "subqueries_names", "limit_and_offset"),
+    "tables",
+    "columns",
+    "query_type",
+    "with_names",
+    "columns_dict",
+    "columns_aliases",
+    "columns_aliases_names",
+    "tables_aliases",
+    "subqueries_names",
+    "limit_and_offset",
 )
 """The attributes that do not depend on how a statement is formatted."""
 OFTEN: Final = (*("tables", "columns") * 3, "columns_aliases")

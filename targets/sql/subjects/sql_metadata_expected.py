@@ -13,8 +13,8 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
+from fuzzfarm.targets.sql.inputs.grammar_files import read
 from fuzzfarm.targets.sql.inputs.groupings import alternatives
-from fuzzfarm.targets.sql.inputs.notation import read
 from fuzzfarm.targets.sql.inputs.productions import BLANK, Lexical, Match, Node, Productions
 from fuzzfarm.targets.toolkit.drawing import Draw
 

@@ -7,7 +7,7 @@ from typing import Final
 
 from fuzzfarm.targets.sql.inputs.dialects import grammar
 from fuzzfarm.targets.sql.interface import write
-from fuzzfarm.targets.sql.subjects import answers, sqlglot_inputs
+from fuzzfarm.targets.sql.subjects import sql_metadata_expected, sqlglot_inputs
 from fuzzfarm.targets.toolkit import drawing
 from fuzzfarm.targets.toolkit.drawing import Draw
 from fuzzfarm.targets.toolkit.grammar import Grammar
@@ -22,7 +22,7 @@ def build(draw: Draw) -> bytes:
     """Generate a statement with known metadata or an arbitrary one, often with a CTE or an
     error."""
     if draw.chance(0.5):
-        text = answers.write(draw, draw.choice((4, 8, 16)))
+        text = sql_metadata_expected.write(draw, draw.choice((4, 8, 16)))
         if draw.chance(0.15):
             text = sqlglot_inputs.commented(text, draw)
         if draw.chance(0.8):

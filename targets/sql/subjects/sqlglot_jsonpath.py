@@ -7,7 +7,7 @@ from typing import Any
 from fuzzfarm.targets.sql.checks.wording import reworded
 from fuzzfarm.targets.sql.inputs.dialects import DIALECTS
 from fuzzfarm.targets.sql.interface import Choices, Implementation
-from fuzzfarm.targets.sql.subjects.jsonpaths import PATHS
+from fuzzfarm.targets.sql.subjects.sqlglot_jsonpath_inputs import PATHS
 from fuzzfarm.targets.sql.subjects.sqlglot_parse import Sqlglot
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation

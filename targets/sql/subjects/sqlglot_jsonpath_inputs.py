@@ -8,7 +8,7 @@ import re
 from typing import Final
 
 from fuzzfarm.targets.sql.inputs.dialects import DIALECTS
-from fuzzfarm.targets.sql.inputs.notation import read
+from fuzzfarm.targets.sql.inputs.grammar_files import read
 from fuzzfarm.targets.sql.inputs.productions import Lexical, Productions
 from fuzzfarm.targets.sql.interface import divide, write
 from fuzzfarm.targets.toolkit import drawing
@@ -22,9 +22,9 @@ _LEXIS: Final = {
     "index": Lexical(re.compile(r"-?\d{1,5}"), ("0", "1", "-1", "10")),
 }
 PIECES: Final = (
-    *("$", ".", "..", "[", "]", "(", ")", "?", "@", "*", ":", ",", "'", '"', "\\", " ", "-", "0"),
-    *("?(", "[?(@.x", "==", "&&", "1.5", "\\'", "a", "{", "}", "lax ", "strict ", "é", "\n", "#"),
-)
+    "$", ".", "..", "[", "]", "(", ")", "?", "@", "*", ":", ",", "'", '"', "\\", " ", "-", "0",
+    "?(", "[?(@.x", "==", "&&", "1.5", "\\'", "a", "{", "}", "lax ", "strict ", "é", "\n", "#",
+)  # fmt: skip
 _TOKEN: Final = re.compile(r"'[^']*'?|\"[^\"]*\"?|\w+|\s+|.", re.DOTALL)
 
 

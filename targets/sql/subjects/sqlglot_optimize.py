@@ -11,8 +11,8 @@ from typing import Any, Final
 
 from fuzzfarm.targets.sql.checks.wording import reworded
 from fuzzfarm.targets.sql.interface import Choices, Implementation, Operation
-from fuzzfarm.targets.sql.subjects.rows import QUERIES, SCHEMA, Database
 from fuzzfarm.targets.sql.subjects.sqlglot_parse import Sqlglot, reason
+from fuzzfarm.targets.sql.subjects.sqlite_queries import QUERIES, SCHEMA, SampleDatabase
 from fuzzfarm.targets.toolkit.notes import note
 
 RULES: Final = ("optimize", "qualify", "simplify", "normalize", "unnest_subqueries")
@@ -36,7 +36,7 @@ def sqlglot_optimize() -> Implementation:
 class _Optimizer:
     def __init__(self) -> None:
         self._sqlglot = Sqlglot()
-        self._database = Database()
+        self._database = SampleDatabase()
         self._rules = {
             name: rule for name in (*RULES, *RULES_OF_QUALIFIED) if (rule := _rule(name))
         }

@@ -13,15 +13,15 @@ from typing import Any, Final
 
 OPERATORS: Final = frozenset(
     (
-        *("Add", "Sub", "Mul", "Div", "Mod", "IntDiv", "Pow", "DPipe", "SafeConcat", "Neg"),
-        *("BitwiseAnd", "BitwiseOr", "BitwiseXor", "BitwiseNot"),
-        *("BitwiseLeftShift", "BitwiseRightShift", "And", "Or", "Xor", "Not", "Distinct"),
-        *("EQ", "NEQ", "LT", "GT", "LTE", "GTE", "NullSafeEQ", "NullSafeNEQ", "Is", "In"),
-        *("Like", "ILike", "Between", "RegexpLike", "SimilarTo", "Glob", "Escape", "Overlaps"),
-        *("JSONExtract", "JSONExtractScalar", "JSONBExtract", "JSONBExtractScalar"),
-        *("JSONBContains", "ArrayContainsAll", "AtTimeZone", "Collate", "Bracket", "Dot", "Cast"),
+        "Add", "Sub", "Mul", "Div", "Mod", "IntDiv", "Pow", "DPipe", "SafeConcat", "Neg",
+        "BitwiseAnd", "BitwiseOr", "BitwiseXor", "BitwiseNot",
+        "BitwiseLeftShift", "BitwiseRightShift", "And", "Or", "Xor", "Not", "Distinct",
+        "EQ", "NEQ", "LT", "GT", "LTE", "GTE", "NullSafeEQ", "NullSafeNEQ", "Is", "In",
+        "Like", "ILike", "Between", "RegexpLike", "SimilarTo", "Glob", "Escape", "Overlaps",
+        "JSONExtract", "JSONExtractScalar", "JSONBExtract", "JSONBExtractScalar",
+        "JSONBContains", "ArrayContainsAll", "AtTimeZone", "Collate", "Bracket", "Dot", "Cast",
     )
-)
+)  # fmt: skip
 _TRANSPARENT: Final = frozenset(
     ("Paren", "Column", "Identifier", "Literal", "Var", "Parameter", "Placeholder")
 )

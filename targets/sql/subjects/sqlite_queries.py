@@ -10,7 +10,7 @@ import sqlite3
 import weakref
 from typing import Final
 
-from fuzzfarm.targets.sql.inputs.notation import read
+from fuzzfarm.targets.sql.inputs.grammar_files import read
 from fuzzfarm.targets.sql.inputs.productions import Lexical, Productions
 from fuzzfarm.targets.sql.interface import divide, write
 from fuzzfarm.targets.sql.subjects.sqlglot_inputs import tokens
@@ -44,7 +44,7 @@ def _grammar() -> Productions:
 QUERIES: Final = _grammar()
 
 
-class Database:
+class SampleDatabase:
     """The test tables. They never change, because only queries of the grammar are run."""
 
     def __init__(self) -> None:

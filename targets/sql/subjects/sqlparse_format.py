@@ -18,7 +18,7 @@ import sqlparse
 from sqlparse.exceptions import SQLParseError
 
 from fuzzfarm.targets.sql.checks import scan
-from fuzzfarm.targets.sql.checks.room import little_room
+from fuzzfarm.targets.sql.checks.recursion_limit import little_room
 from fuzzfarm.targets.sql.checks.scan import Piece
 from fuzzfarm.targets.sql.checks.wording import reworded
 from fuzzfarm.targets.sql.interface import Choices
@@ -27,8 +27,14 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 Options = dict[str, Any]
 
 SWITCHES: Final = (
-    *("reindent", "strip_comments", "strip_whitespace", "use_space_around_operators"),
-    *("reindent_aligned", "comma_first", "compact", "indent_tabs"),
+    "reindent",
+    "strip_comments",
+    "strip_whitespace",
+    "use_space_around_operators",
+    "reindent_aligned",
+    "comma_first",
+    "compact",
+    "indent_tabs",
 )
 VALUES: Final[tuple[tuple[str, tuple[Any, ...]], ...]] = (
     ("keyword_case", ("upper", "lower", "capitalize")),
@@ -46,8 +52,8 @@ VALUES: Final[tuple[tuple[str, tuple[Any, ...]], ...]] = (
 """
 
 MEANINGLESS: Final[tuple[Any, ...]] = (
-    *(None, "", "x", "1", b"x", 0, 1, -1, 1.5, math.inf, math.nan, True, (), [], {}, [1], object),
-)
+    None, "", "x", "1", b"x", 0, 1, -1, 1.5, math.inf, math.nan, True, (), [], {}, [1], object,
+)  # fmt: skip
 """Values that are invalid for most options."""
 NAMES: Final = (*(name for name, _ in VALUES), *SWITCHES, "truncate_char")
 ROOM: Final = 400

@@ -15,7 +15,7 @@ import sqlparse
 from sqlparse import lexer, tokens
 from sqlparse.exceptions import SQLParseError
 
-from fuzzfarm.targets.sql.checks.room import little_room
+from fuzzfarm.targets.sql.checks.recursion_limit import little_room
 from fuzzfarm.targets.sql.checks.scan import OPERATOR, WORD, Piece, is_plain, scan
 from fuzzfarm.targets.sql.inputs.groupings import match
 from fuzzfarm.targets.sql.interface import Choices, Knowing, Operation

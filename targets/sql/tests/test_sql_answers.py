@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from fuzzfarm.targets.sql.interface import Choices
-from fuzzfarm.targets.sql.subjects import answers
+from fuzzfarm.targets.sql.subjects import sql_metadata_expected
 from fuzzfarm.targets.sql.subjects.sql_metadata import sql_metadata
 from fuzzfarm.targets.toolkit import drawing
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -17,7 +17,7 @@ JOINED = "SELECT x1.c1 AS a1, t2.c2 + c3 a2 FROM s1.t1 AS x1 JOIN t2 ON x1.c1 = 
 
 
 def _values(text: str) -> dict[str, Any]:
-    found = answers.answers(text)
+    found = sql_metadata_expected.answers(text)
     assert found is not None
     return dict(found.values)
 
@@ -65,14 +65,14 @@ def test_insert_values_are_taken_from_the_literals() -> None:
 )
 def test_ambiguous_statements_have_no_expected_values(text: str) -> None:
     """This covers unknown qualifiers and columns, mixed quoting, and other dialects."""
-    assert answers.answers(text) is None
+    assert sql_metadata_expected.answers(text) is None
 
 
 def test_most_generated_statements_have_expected_values() -> None:
     """The generator qualifies columns only with the statement's own tables."""
     draw = drawing.from_random(random.Random(1))
-    made = [answers.write(draw, 8) for _ in range(100)]
-    assert sum(answers.answers(text) is not None for text in made) > 70
+    made = [sql_metadata_expected.write(draw, 8) for _ in range(100)]
+    assert sum(sql_metadata_expected.answers(text) is not None for text in made) > 70
 
 
 @pytest.mark.parametrize(

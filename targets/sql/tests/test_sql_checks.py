@@ -15,7 +15,8 @@ from fuzzfarm.targets.sql import interface as implementation
 from fuzzfarm.targets.sql.checks import bounds, idempotent, linear, literals, total
 from fuzzfarm.targets.sql.inputs import grammar
 from fuzzfarm.targets.sql.interface import Implementation, write
-from fuzzfarm.targets.sql.subjects import adapters as subjects
+from fuzzfarm.targets.sql.subjects import reference as subjects
+from fuzzfarm.targets.sql.subjects.sqlparse import sqlparse
 from fuzzfarm.targets.toolkit import cpu_time, faults, growth, resource
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -130,7 +131,10 @@ def test_exhausted_choices_select_the_first_option() -> None:
     assert implementation.read(b"SELECT 1")[1].choice("abc") == "a"
     text, choices = implementation.read(b"SELECT 1\0\x01\0")
     assert (text, choices.flag(), choices.flag(), choices.integer(5, 9)) == (
-        *("SELECT 1", True, False, 5),
+        "SELECT 1",
+        True,
+        False,
+        5,
     )
     assert implementation.divide(b"a\0b" + b"c" * 20) == (b"a\0b" + b"c" * 20, b"")
 
@@ -180,7 +184,7 @@ def test_nothing_is_timed_if_measurement_is_disabled(monkeypatch: pytest.MonkeyP
 def test_fuzzfarms_own_walk_operation_is_never_timed() -> None:
     seen = set()
     operations = {name: lambda *_, name=name: seen.add(name) for name in ("walk", "parse")}
-    subject = dataclasses.replace(subjects.sqlparse(), operations=operations)
+    subject = dataclasses.replace(sqlparse(), operations=operations)
     for choice in (b"\0", b"\1"):
         linear.check(b"SELECT 1\0" + choice, subject)
     assert seen == {"parse"}

@@ -10,7 +10,7 @@ import pytest
 import sqlparse
 from sqlparse.engine import grouping
 
-from fuzzfarm.targets.sql.checks.room import little_room
+from fuzzfarm.targets.sql.checks.recursion_limit import little_room
 from fuzzfarm.targets.sql.inputs import groupings
 from fuzzfarm.targets.sql.interface import Choices
 from fuzzfarm.targets.sql.subjects import sqlparse_format, sqlparse_operations

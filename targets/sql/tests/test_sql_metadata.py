@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from fuzzfarm.targets.sql.checks import agree
-from fuzzfarm.targets.sql.checks.facts import facts
+from fuzzfarm.targets.sql.checks.type_and_tables import facts
 from fuzzfarm.targets.sql.interface import Facts, Implementation
 from fuzzfarm.targets.sql.subjects.sql_metadata import _varied
 from fuzzfarm.targets.toolkit.oracles import Violation

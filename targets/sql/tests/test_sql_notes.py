@@ -8,7 +8,8 @@ import pytest
 
 from fuzzfarm.targets.sql.checks import literals, total
 from fuzzfarm.targets.sql.interface import write
-from fuzzfarm.targets.sql.subjects import adapters as subjects
+from fuzzfarm.targets.sql.subjects import reference as subjects
+from fuzzfarm.targets.sql.subjects.sqlparse import sqlparse
 from fuzzfarm.targets.toolkit import faults, notes
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -24,7 +25,7 @@ def noted() -> Iterator[list[str]]:
 
 def test_total_shows_the_operation_and_its_options(noted: list[str]) -> None:
     """The option bytes appear as the options that sqlparse receives."""
-    total.check(write("select 1", bytes([0, 1])), subjects.sqlparse())
+    total.check(write("select 1", bytes([0, 1])), sqlparse())
     assert noted == ["operation: 'format'", "sent: 'select 1'", "options: {'reindent': True}"]
 
 

@@ -5,7 +5,7 @@ import random
 import pytest
 
 from fuzzfarm.targets.sql.checks import total
-from fuzzfarm.targets.sql.inputs.notation import read
+from fuzzfarm.targets.sql.inputs.grammar_files import read
 from fuzzfarm.targets.sql.interface import write
 from fuzzfarm.targets.sql.subjects.sqlglot_parse import sqlglot_parse
 from fuzzfarm.targets.toolkit.drawing import from_random

@@ -10,7 +10,7 @@ import pytest
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject import code as as_code
 from fuzzfarm.targets.sql.checks import literals
-from fuzzfarm.targets.sql.reference import digests
+from fuzzfarm.targets.sql.reference import proxy_normalizer
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.tests.own_code import failures, finds, jobs
 
@@ -112,7 +112,7 @@ def forgets_to_return(sql):
         (mysql, "dialect=mysql&ignores=comments,whitespace&keeps-names"),
         (postgresql, "dialect=postgresql&ignores=comments,whitespace&keeps-names"),
         (grows, "growth=9"),
-        (digests.digest, "ignores=comments,whitespace,list-length&keeps-names&idempotent"),
+        (proxy_normalizer.digest, "ignores=comments,whitespace,list-length&keeps-names&idempotent"),
     ],
 )
 def test_a_correct_normalizer_passes(code, declarations):

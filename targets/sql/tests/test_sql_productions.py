@@ -7,7 +7,7 @@ import random
 import pytest
 
 from fuzzfarm.targets.sql.inputs.dialects import DIALECTS, grammar
-from fuzzfarm.targets.sql.inputs.notation import read
+from fuzzfarm.targets.sql.inputs.grammar_files import read
 from fuzzfarm.targets.toolkit import drawing
 
 SMALL = """

@@ -9,7 +9,7 @@ from sqlparse import tokens
 
 from fuzzfarm.targets.sql.checks import scan
 from fuzzfarm.targets.sql.inputs import phrases
-from fuzzfarm.targets.sql.reference import digests
+from fuzzfarm.targets.sql.reference import proxy_normalizer
 from fuzzfarm.targets.sql.reference.normalizer import LABEL_BYTES, Normalizer
 from fuzzfarm.targets.toolkit.cpu_time import hottest
 
@@ -48,7 +48,12 @@ def test_digests_match_the_contract(text: str) -> None:
 def test_the_scanner_and_the_rules_agree_on_every_token() -> None:
     """The two share no code, but find the same tokens and literals in any text."""
     draw = random.Random(2)
-    fragments = (*phrases.TEXTS, *phrases.NUMBERS, *phrases.COMMENTS, *phrases.OPERATORS)
+    fragments = (
+        *phrases.TEXTS,
+        *phrases.NUMBERS,
+        *phrases.COMMENTS,
+        *phrases.OPERATORS,
+    )
     characters = "'\"`$\\ -/*.?#\n\x00aAeExé1٣²_@%(),;"
     lexer = Normalizer()._lex
     for _ in range(6000):
@@ -73,5 +78,5 @@ def test_labels_are_truncated_between_characters(text: str) -> None:
 def test_a_slow_proxy_digest_is_named_by_its_original_module() -> None:
     """The name is part of the crash ID, so it must not follow the module's location."""
     text = "SELECT " + "name, " * 100_000
-    location = hottest(lambda _data: digests.digest(text), b"")
+    location = hottest(lambda _data: proxy_normalizer.digest(text), b"")
     assert location == ", in fuzzfarm.targets.mysql_proxy.reference.digests.digest"

@@ -8,7 +8,7 @@ from sqlparse import cli
 
 from fuzzfarm.targets.sql.interface import write
 from fuzzfarm.targets.sql.subjects import sqlparse_sources as sources
-from fuzzfarm.targets.sql.subjects.adapters import sqlparse as adapter
+from fuzzfarm.targets.sql.subjects.sqlparse import sqlparse as adapter
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 MAIN, SPLIT = cli.main, sqlparse.split

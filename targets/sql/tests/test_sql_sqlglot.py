@@ -13,7 +13,12 @@ pytest.importorskip("sqlglot")
 from fuzzfarm.targets.sql.checks.total import check
 from fuzzfarm.targets.sql.inputs.dialects import DIALECTS, grammar
 from fuzzfarm.targets.sql.interface import Choices, read
-from fuzzfarm.targets.sql.subjects import jsonpaths, metadata_inputs, rows, sqlglot_inputs
+from fuzzfarm.targets.sql.subjects import (
+    sql_metadata_inputs,
+    sqlglot_inputs,
+    sqlglot_jsonpath_inputs,
+    sqlite_queries,
+)
 from fuzzfarm.targets.sql.subjects.sqlglot_jsonpath import sqlglot_jsonpath, unfinished
 from fuzzfarm.targets.sql.subjects.sqlglot_optimize import _Optimizer, sqlglot_optimize
 from fuzzfarm.targets.sql.subjects.sqlglot_parse import RoundTrip, Sqlglot, Transpile
@@ -199,7 +204,9 @@ def test_unclosed_brackets_identify_a_jsonpath_crash() -> None:
     assert unfinished("$[0]") == "a path"
 
 
-@pytest.mark.parametrize("inputs", [sqlglot_inputs, metadata_inputs, jsonpaths, rows])
+@pytest.mark.parametrize(
+    "inputs", [sqlglot_inputs, sql_metadata_inputs, sqlglot_jsonpath_inputs, sqlite_queries]
+)
 def test_mutations_are_bounded_and_deterministic(inputs: Any) -> None:
     """This also holds for invalid inputs."""
     data = b""
@@ -216,7 +223,8 @@ def test_tokenizing_is_lossless() -> None:
 
 
 @pytest.mark.parametrize(
-    ("make", "inputs"), [(sqlglot_optimize, rows), (sqlglot_jsonpath, jsonpaths)]
+    ("make", "inputs"),
+    [(sqlglot_optimize, sqlite_queries), (sqlglot_jsonpath, sqlglot_jsonpath_inputs)],
 )
 def test_the_current_release_runs(make: Any, inputs: Any) -> None:
     """Random inputs may expose bugs in the subject, but never in the adapter."""

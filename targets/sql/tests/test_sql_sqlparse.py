@@ -11,7 +11,7 @@ from fuzzfarm.targets.sql.checks import linear, splitting
 from fuzzfarm.targets.sql.inputs import groupings, statements
 from fuzzfarm.targets.sql.interface import Choices
 from fuzzfarm.targets.sql.subjects import sqlparse_format, sqlparse_operations, sqlparse_split
-from fuzzfarm.targets.sql.subjects.adapters import sqlparse as adapter
+from fuzzfarm.targets.sql.subjects.sqlparse import sqlparse as adapter
 from fuzzfarm.targets.toolkit import drawing, resource
 from fuzzfarm.targets.toolkit.oracles import Violation
 

@@ -43,7 +43,7 @@ class Unknown(Exception):
     """The write timed out, and may or may not be committed later."""
 
 
-class Machine(gossip.Machine, Protocol):
+class Machine(gossip.NodeHost, Protocol):
     """A host that has a disk."""
 
     @property

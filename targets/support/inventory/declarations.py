@@ -13,13 +13,22 @@ from fuzzfarm.targets.support.text_encoding import text_of
 
 METADATA: Final = ("pyproject.toml", "setup.py", "setup.cfg")
 _NAMES: Final = (
-    *("project.name", "project.import-names", "tool.poetry.name", "tool.poetry.packages.include"),
-    *("tool.flit.module.name", "tool.setuptools.packages", "tool.setuptools.py-modules"),
-    *("tool.setuptools.packages.find.include", "tool.uv.build-backend.module-name"),
+    "project.name",
+    "project.import-names",
+    "tool.poetry.name",
+    "tool.poetry.packages.include",
+    "tool.flit.module.name",
+    "tool.setuptools.packages",
+    "tool.setuptools.py-modules",
+    "tool.setuptools.packages.find.include",
+    "tool.uv.build-backend.module-name",
 )
 _FOLDERS: Final = (
-    *("tool.setuptools.package-dir.", "tool.setuptools.packages.find.where"),
-    *("tool.poetry.packages.from", "tool.pdm.build.package-dir", "tool.maturin.python-source"),
+    "tool.setuptools.package-dir.",
+    "tool.setuptools.packages.find.where",
+    "tool.poetry.packages.from",
+    "tool.pdm.build.package-dir",
+    "tool.maturin.python-source",
     "tool.uv.build-backend.module-root",
 )
 _PATHS: Final = ("tool.hatch.build.targets.wheel.packages", "tool.hatch.build.packages")

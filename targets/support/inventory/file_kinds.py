@@ -27,45 +27,41 @@ class Kind(enum.Enum):
 
 _ALL: Final = frozenset(
     (
-        *("pyproject.toml", "setup.py", "setup.cfg", "manifest.in", "pipfile", "conftest.py"),
-        *("pytest.ini", "tox.ini", "sitecustomize.py", "usercustomize.py", ".python-version"),
-        *("cmakelists.txt", "makefile", "meson.build", "cargo.toml", "build.rs", "uv.toml"),
+        "pyproject.toml", "setup.py", "setup.cfg", "manifest.in", "pipfile", "conftest.py",
+        "pytest.ini", "tox.ini", "sitecustomize.py", "usercustomize.py", ".python-version",
+        "cmakelists.txt", "makefile", "meson.build", "cargo.toml", "build.rs", "uv.toml",
     )
-)
+)  # fmt: skip
 _LOCKED: Final = re.compile(
     r".*\.lock|(.*[-_.])?lock\.(json|ya?ml)|(requirements|constraints).*\.(txt|in)"
 )
 _COMPILED: Final = frozenset(
     (
-        *(
-            ".c",
-            ".h",
-            ".cc",
-            ".cpp",
-            ".cxx",
-            ".hpp",
-            ".hh",
-            ".m",
-            ".s",
-            ".asm",
-            ".cu",
-            ".f",
-            ".f90",
-        ),
-        *(
-            ".pyx",
-            ".pxd",
-            ".pxi",
-            ".rs",
-            ".go",
-            ".zig",
-            ".so",
-            ".pyd",
-            ".a",
-            ".o",
-            ".pth",
-            ".cmake",
-        ),
+        ".c",
+        ".h",
+        ".cc",
+        ".cpp",
+        ".cxx",
+        ".hpp",
+        ".hh",
+        ".m",
+        ".s",
+        ".asm",
+        ".cu",
+        ".f",
+        ".f90",
+        ".pyx",
+        ".pxd",
+        ".pxi",
+        ".rs",
+        ".go",
+        ".zig",
+        ".so",
+        ".pyd",
+        ".a",
+        ".o",
+        ".pth",
+        ".cmake",
     )
 )
 _TEXTS: Final = frozenset((".md", ".rst", ".adoc"))

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import functools
-import os
 import pathlib
 import sys
 from collections.abc import Iterator
 from typing import Final
 
+from fuzzfarm.targets.support.foreign_folders import own_files
 from fuzzfarm.targets.support.inventory import roles
 from fuzzfarm.targets.support.inventory.declarations import has_metadata
 from fuzzfarm.targets.support.inventory.file_kinds import Kind, is_compiled, kind_of
@@ -193,11 +193,4 @@ def _imported_package(folder: pathlib.Path) -> Package:
 def _sources(location: pathlib.Path) -> Iterator[pathlib.Path]:
     if location.is_file():
         yield location
-    for parent, folders, files in os.walk(location):
-        here = pathlib.Path(parent)
-        folders[:] = sorted(
-            name
-            for name in folders
-            if (here / name / "__init__.py").is_file() or not roles.is_foreign(here / name)
-        )
-        yield from (here / name for name in sorted(files) if name.endswith(".py"))
+    yield from own_files(location, ".py")

@@ -9,14 +9,10 @@ import sys
 from collections.abc import Iterator
 from typing import Final
 
+from fuzzfarm.targets.support.foreign_folders import is_foreign, own_files
 from fuzzfarm.targets.support.inventory import declarations, roles
 from fuzzfarm.targets.support.inventory.file_kinds import kind_of
-from fuzzfarm.targets.support.inventory.package_files import (
-    BY_FORMAT,
-    MIGRATION,
-    PRIVATE,
-    Package,
-)
+from fuzzfarm.targets.support.inventory.package_files import BY_FORMAT, MIGRATION, PRIVATE, Package
 from fuzzfarm.targets.support.inventory.roles import Entry, Role
 
 _USUAL_FOLDERS: Final = ("src", "lib", "python")
@@ -84,10 +80,7 @@ class Inventory:
 
     def files(self) -> Iterator[pathlib.Path]:
         """Yield all files, without hidden folders, environments and build results."""
-        for parent, folders, names in os.walk(self.root):
-            here = pathlib.Path(parent)
-            folders[:] = sorted(name for name in folders if not roles.is_foreign(here / name))
-            yield from (here / name for name in sorted(names))
+        return own_files(self.root)
 
     def _entry_of(self, package: Package) -> Entry:
         entry = self._tops[package]
@@ -203,7 +196,7 @@ def _is_code(path: pathlib.Path) -> bool:
     try:
         if (path / "__init__.py").is_file():
             return True
-        if roles.is_foreign(path) or declarations.has_metadata(path):
+        if is_foreign(path) or declarations.has_metadata(path):
             return False
         patterns = ("*.py", "*/*.py", "*/*/__init__.py")
         has_code = any(any(path.glob(pattern)) for pattern in patterns)
@@ -229,7 +222,7 @@ def _nested_projects(folder: pathlib.Path, depth: int) -> Iterator[pathlib.Path]
             or roles.names_copy(path.name)
         ):
             continue
-        if path.is_symlink() or not os.access(path, os.X_OK) or roles.is_foreign(path):
+        if path.is_symlink() or not os.access(path, os.X_OK) or is_foreign(path):
             continue
         if (path / ".git").exists():  # a submodule or a clone belongs to somebody else
             continue

@@ -84,13 +84,3 @@ def names_copy(name: str) -> bool:
 def is_collected(path: pathlib.PurePath) -> bool:
     """Return whether pytest collects a file by default, which depends on its name alone."""
     return path.suffix == ".py" and (path.stem.startswith("test_") or path.stem.endswith("_test"))
-
-
-def is_foreign(folder: pathlib.Path) -> bool:
-    """Return whether a folder is hidden, or holds build results or the code of other projects."""
-    names = ("node_modules", "site-packages", "build", "dist", "__pycache__")
-    mark = "CACHEDIR.TAG" if folder.name == "target" else "pyvenv.cfg"  # cargo writes the former
-    # ClusterFuzzLite keeps harnesses in `.clusterfuzzlite`, and some projects in `.oss-fuzz`.
-    has_harnesses = "fuzz" in folder.name and folder.name not in (".fuzz", ".fuzzfarm")
-    is_hidden = folder.name[0] == "." and not (has_harnesses and not (folder / "runs").is_dir())
-    return is_hidden or folder.name in names or (folder / mark).exists()

@@ -15,8 +15,20 @@ from fuzzfarm.targets.support.source.imports import origin_of
 
 WEB_FRAMEWORKS: Final = frozenset(
     (
-        *("apiflask", "blacksheep", "bottle", "connexion", "django", "falcon", "fastapi", "flask"),
-        *("flask_openapi3", "litestar", "pyramid", "quart", "sanic", "starlette"),
+        "apiflask",
+        "blacksheep",
+        "bottle",
+        "connexion",
+        "django",
+        "falcon",
+        "fastapi",
+        "flask",
+        "flask_openapi3",
+        "litestar",
+        "pyramid",
+        "quart",
+        "sanic",
+        "starlette",
     )
 )
 _TEST_FRAMEWORKS: Final = frozenset(("pytest", "unittest", "hypothesis", "nose", "testtools"))

@@ -15,6 +15,7 @@ import re
 from collections.abc import Iterable, Iterator
 from typing import Final, NamedTuple
 
+from fuzzfarm.targets.support.foreign_folders import NO_CODE, Foreign, is_foreign
 from fuzzfarm.targets.support.project_folders import ROOT_MARKERS, up_to_root
 from fuzzfarm.targets.support.secrets.secret_detector import is_dotenv
 from fuzzfarm.targets.support.text_encoding import text_of
@@ -26,9 +27,7 @@ MOST_FOLDERS: Final = 100
 """The number of folders that are searched, because every command waits for the search."""
 MOST_ENTRIES: Final = 500
 """The number of entries that are listed in one folder."""
-_NOT_SEARCHED: Final = frozenset(
-    ("node_modules", "site-packages", "__pycache__", "target", "vendor", "testdata", "corpus")
-)
+_NOT_SEARCHED: Final = NO_CODE | Foreign.VENDORED | Foreign.SAMPLES
 _USUAL: Final = (".env", ".env.local")
 _ASSIGNMENT: Final = (
     r"""(?m)^[ \t]*(?:export[ \t]+)?['"]?([\w.-]+)['"]?[ \t]*(?:=|:[ \t])[ \t]*"""
@@ -53,15 +52,12 @@ def survey(start: pathlib.Path) -> Survey:
     found = Survey(in_folders(upwards), set())
     waiting, seen = collections.deque(upwards), set(upwards)
     while waiting:
-        entries = _entries(waiting.popleft())
-        if any(entry.name in ("pyvenv.cfg", "conda-meta") for entry in entries):
-            continue
-        for entry in entries:
+        for entry in _entries(waiting.popleft()):
             name = entry.name
             if entry.is_dir(follow_symlinks=False):
                 found.names.add(name)
-                is_wanted = is_project and name[0] != "." and name not in _NOT_SEARCHED
-                if is_wanted and len(seen) < MOST_FOLDERS and entry.path not in seen:
+                has_room = is_project and len(seen) < MOST_FOLDERS
+                if has_room and entry.path not in seen and _is_searched(pathlib.Path(entry.path)):
                     seen.add(entry.path)
                     waiting.append(entry.path)
             elif name.endswith(".py"):
@@ -118,3 +114,8 @@ def parse(text: str) -> Iterator[tuple[str, str]]:
 
 def _unescaped(found: re.Match[str]) -> str:
     return {"n": "\n", "r": "\r", "t": "\t"}.get(found[1], found[1])
+
+
+def _is_searched(folder: pathlib.Path) -> bool:
+    # A build may copy a `.env` file to `build` or `dist`, but `target` is too large to search.
+    return folder.name != "target" and not is_foreign(folder, _NOT_SEARCHED)

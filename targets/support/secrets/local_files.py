@@ -18,6 +18,7 @@ from collections.abc import Iterable, Iterator
 from typing import Final
 
 from fuzzfarm.targets.support import user_cache
+from fuzzfarm.targets.support.foreign_folders import is_environment
 
 MOST_BYTES: Final = 32 << 20
 """The number of bytes that are read of one file, and of all tracked files."""
@@ -28,8 +29,6 @@ _OF_TOOLS: Final = re.compile(
     r"|[^/]*\.(?:egg|dist)-info)/|^/(?:proc|sys)/|\.(?:so|o|dylib|whl|egg)$"
 )
 _SYSTEM: Final = ("/usr/", "/lib", "/etc/", "/private/etc/", "/System/", "/Library/", "/nix/")
-_TOOL_MARKS: Final = ("pyvenv.cfg", "conda-meta", "set-aside")
-"""The entries that mark an environment or a state directory."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -62,7 +61,12 @@ class Boundary:
                 return False
         elif _is_of_system(path) or _is_of_other_package(path, chain):
             return False
-        return not any(self.allows(part.name) or _has(part, _TOOL_MARKS) for part in chain)
+        return not any(self.allows(part.name) or _is_of_tool(part) for part in chain)
+
+
+def _is_of_tool(folder: pathlib.Path) -> bool:
+    """Return whether a folder is an environment or a state directory."""
+    return is_environment(folder) or _has(folder, ("set-aside",))
 
 
 def from_json(text: str) -> Boundary:
@@ -126,7 +130,7 @@ def boundary_of(project: pathlib.Path, allowed: tuple[str, ...] = ()) -> Boundar
 def _files_below(root: pathlib.Path) -> list[str]:
     def walk() -> Iterator[str]:
         for parent, folders, names in os.walk(root):
-            if _OF_TOOLS.search(f"{parent}/") or _has(pathlib.Path(parent), _TOOL_MARKS):
+            if _OF_TOOLS.search(f"{parent}/") or _is_of_tool(pathlib.Path(parent)):
                 folders.clear()
             else:
                 folders.sort()

@@ -76,15 +76,15 @@ _GUESSED_CONTENT: Final = (
 )
 
 _FILES: Final = (
-    *(".netrc", "_netrc", ".pypirc", ".npmrc", ".pgpass", ".my.cnf", ".htpasswd", ".boto"),
-    *(".git-credentials", ".s3cfg", ".dockercfg", ".vault-token", ".terraformrc", "kubeconfig"),
-    *(".ssh/*", ".gnupg/*", ".aws/*", ".azure/*", ".kube/*", ".config/gcloud/*", ".config/gh/*"),
-    *(".docker/config.json", ".cargo/credentials*", "auth.toml", "rclone.conf", "*.har"),
-    *("id_rsa", "id_dsa", "id_ecdsa", "id_ed25519", "*.key", "*.p12", "*.pfx", "*.jks", "*.ppk"),
-    *("*.keystore", "*.kdbx", "*.tfstate", "*.tfstate.backup", "*.tfvars", "credentials.json"),
-    *("client_secret*.json", "application_default_credentials.json", ".secrets", ".secrets/*"),
+    ".netrc", "_netrc", ".pypirc", ".npmrc", ".pgpass", ".my.cnf", ".htpasswd", ".boto",
+    ".git-credentials", ".s3cfg", ".dockercfg", ".vault-token", ".terraformrc", "kubeconfig",
+    ".ssh/*", ".gnupg/*", ".aws/*", ".azure/*", ".kube/*", ".config/gcloud/*", ".config/gh/*",
+    ".docker/config.json", ".cargo/credentials*", "auth.toml", "rclone.conf", "*.har",
+    "id_rsa", "id_dsa", "id_ecdsa", "id_ed25519", "*.key", "*.p12", "*.pfx", "*.jks", "*.ppk",
+    "*.keystore", "*.kdbx", "*.tfstate", "*.tfstate.backup", "*.tfvars", "credentials.json",
+    "client_secret*.json", "application_default_credentials.json", ".secrets", ".secrets/*",
     *(f"{dot}secrets.{kind}" for dot in ("", ".") for kind in ("json", "toml", "yaml", "yml")),
-)
+)  # fmt: skip
 _GUESSED_FILE: Final = (
     rf"(?i){_CLEAR_WORDS}|(?:^|/)(?:id_(?:rsa|dsa|ecdsa|ed25519)|token\b|netrc|kubeconfig)"
     r"|(?:^|/)cassettes/"
@@ -93,8 +93,20 @@ _GUESSED_FILE: Final = (
 _TEMPLATES: Final = frozenset(("example", "sample", "template", "dist", "tpl", "tmpl", "j2"))
 
 FIELD_WORDS: Final = (
-    *("pass", "pw", "secret", "cred", "auth", "token", "key", "cookie", "bearer", "jwt", "salt"),
-    *("session", "webhook", "signature"),
+    "pass",
+    "pw",
+    "secret",
+    "cred",
+    "auth",
+    "token",
+    "key",
+    "cookie",
+    "bearer",
+    "jwt",
+    "salt",
+    "session",
+    "webhook",
+    "signature",
 )
 """The words of which the name of any credential-like field contains one."""
 _FIELD_END: Final = r"S?(?:_?(?:HASH|DIGEST|VALUE|PLAIN|RAW|HEX|B64|BASE|CONFIRM\w*|\d+))*_*$"

@@ -19,8 +19,20 @@ LAB = {"pyproject.toml": '[project]\nname = "lab"\n', "lab/__init__.py": ""}
 @pytest.mark.parametrize(
     "name",
     [
-        *("core", "t_test", "test_plans", "testing", "script", "main", "cli", "setup", "wsgi"),
-        *("samples/rates", "examples/__init__", "fixtures/league", "docs/render", "build/__init__"),
+        "core",
+        "t_test",
+        "test_plans",
+        "testing",
+        "script",
+        "main",
+        "cli",
+        "setup",
+        "wsgi",
+        "samples/rates",
+        "examples/__init__",
+        "fixtures/league",
+        "docs/render",
+        "build/__init__",
     ],
 )
 def test_a_plain_module_is_public_whatever_it_is_called(tmp_path, name):

@@ -29,8 +29,16 @@ def masker(*secrets: str) -> Masker:
 @pytest.mark.parametrize(
     "name",
     [
-        *("AWS_SECRET_ACCESS_KEY", "GITHUB_TOKEN", "PGPASSWORD", "MYSQL_PWD", "DB_PASS"),
-        *("OPENAI_API_KEY", "npm_config__authToken", "REDISCLI_AUTH", "GH_PAT", "APIKEY"),
+        "AWS_SECRET_ACCESS_KEY",
+        "GITHUB_TOKEN",
+        "PGPASSWORD",
+        "MYSQL_PWD",
+        "DB_PASS",
+        "OPENAI_API_KEY",
+        "npm_config__authToken",
+        "REDISCLI_AUTH",
+        "GH_PAT",
+        "APIKEY",
     ],
 )
 def test_a_variable_named_like_a_credential_is_secret(name: str) -> None:

@@ -32,10 +32,10 @@ MEMORY_MIB: Final = 2048
 NO_LIMIT: Final = 1_000_000
 """The seconds or MiB that stand for a limit that was switched off with 0."""
 SEARCH_FLAGS: Final = (
-    *("max_len", "len_control", "only_ascii", "use_value_profile", "mutate_depth", "cross_over"),
-    *("use_cmp", "use_counters", "use_memmem", "reduce_inputs", "shrink", "entropic"),
-    *("prefer_small", "shuffle", "keep_seed", "cross_over_uniform_dist"),
-)
+    "max_len", "len_control", "only_ascii", "use_value_profile", "mutate_depth", "cross_over",
+    "use_cmp", "use_counters", "use_memmem", "reduce_inputs", "shrink", "entropic",
+    "prefer_small", "shuffle", "keep_seed", "cross_over_uniform_dist",
+)  # fmt: skip
 """The libFuzzer flags that only change the search, and are passed on to it."""
 SEED_PARENTS: Final = ("corpus", "corpora", "seeds", "seed_corpus")
 """The folders that hold one folder of seeds for each fuzz target."""

@@ -14,8 +14,12 @@ _MOST_NUMBERS: Final = 24
 _HEADER_BYTES: Final = 24
 """The size of the start of a message in which binary length fields are looked for."""
 LAYOUTS: Final[tuple[tuple[int, Literal["big", "little"]], ...]] = (
-    *((4, "big"), (4, "little"), (3, "little")),
-    *((2, "big"), (2, "little"), (1, "big")),
+    (4, "big"),
+    (4, "little"),
+    (3, "little"),
+    (2, "big"),
+    (2, "little"),
+    (1, "big"),
 )
 """The widths and byte orders of binary length fields, the widest first."""
 STYLES: Final = 5

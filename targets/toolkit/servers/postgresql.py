@@ -32,17 +32,30 @@ _INSTALLED: Final = ("usr/lib/postgresql/*/bin/initdb", "usr/pgsql-*/bin/initdb"
 """The places outside PATH where the packages for Debian and Red Hat put the programs."""
 _NOBODY: Final = 65534
 _AS_NOBODY: Final = (
-    *(f"--reuid={_NOBODY}", f"--regid={_NOBODY}", "--clear-groups"),
+    f"--reuid={_NOBODY}",
+    f"--regid={_NOBODY}",
+    "--clear-groups",
     # The temporary folders above the data, and perhaps the programs, are private to root.
-    *("--securebits=+no_setuid_fixup", "--inh-caps=+dac_override", "--ambient-caps=+dac_override"),
+    "--securebits=+no_setuid_fixup",
+    "--inh-caps=+dac_override",
+    "--ambient-caps=+dac_override",
 )
 _CREATION: Final = (
-    *("--username=postgres", "--encoding=UTF8", "--locale=C.UTF-8", "--no-sync", "--wal-segsize=1"),
+    "--username=postgres",
+    "--encoding=UTF8",
+    "--locale=C.UTF-8",
+    "--no-sync",
+    "--wal-segsize=1",
     "--auth=md5",  # Django connects for each request, and SCRAM is slow by design
 )
 _OPTIONS: Final = (
-    *("--listen_addresses=127.0.0.1", "--unix_socket_directories=", "--logging_collector=off"),
-    *("--fsync=off", "--full_page_writes=off", "--max_wal_size=32MB", "--shared_buffers=16MB"),
+    "--listen_addresses=127.0.0.1",
+    "--unix_socket_directories=",
+    "--logging_collector=off",
+    "--fsync=off",
+    "--full_page_writes=off",
+    "--max_wal_size=32MB",
+    "--shared_buffers=16MB",
     "--dynamic_shared_memory_type=mmap",  # its files are then removed with the data
 )
 _ENVIRONMENT: Final = {"LC_ALL": "C", "TZ": "UTC"}

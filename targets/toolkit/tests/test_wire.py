@@ -154,9 +154,18 @@ def test_a_dialog_goes_through_its_text() -> None:
 @pytest.mark.parametrize(
     "line",
     [
-        *(b"{", b"[]", b'{"send": 1}', b'{"send": "\\u0100"}', b'{"say": ""}', b"{}"),
-        *(b"[" * 5000, b"\xff", b'{"send": "", "connection": 0}', b'{"send": "", "receive": ""}'),
-        *(b'{"send": "", "connection": true}', b'{"send": "", "connection": 17}'),
+        b"{",
+        b"[]",
+        b'{"send": 1}',
+        b'{"send": "\\u0100"}',
+        b'{"say": ""}',
+        b"{}",
+        b"[" * 5000,
+        b"\xff",
+        b'{"send": "", "connection": 0}',
+        b'{"send": "", "receive": ""}',
+        b'{"send": "", "connection": true}',
+        b'{"send": "", "connection": 17}',
     ],
 )
 def test_a_line_that_is_no_message_is_named(line: bytes) -> None:

@@ -21,8 +21,20 @@ _READ_BYTES: Final = 1 << 18
 
 KINDS: Final = frozenset(
     {
-        *(b"WRONGTYPE", b"NOGROUP", b"BUSYGROUP", b"EXECABORT", b"OOM", b"NOAUTH", b"WRONGPASS"),
-        *(b"BUSYKEY", b"NOSCRIPT", b"READONLY", b"NOPROTO", b"NOPERM", b"LOADING", b"CROSSSLOT"),
+        b"WRONGTYPE",
+        b"NOGROUP",
+        b"BUSYGROUP",
+        b"EXECABORT",
+        b"OOM",
+        b"NOAUTH",
+        b"WRONGPASS",
+        b"BUSYKEY",
+        b"NOSCRIPT",
+        b"READONLY",
+        b"NOPROTO",
+        b"NOPERM",
+        b"LOADING",
+        b"CROSSSLOT",
     }
 )
 """The known error codes other than `ERR`."""

@@ -21,9 +21,20 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import Any, Final, NamedTuple, Protocol
 
 _REAL_CALLERS: Final = (
-    *("fuzzfarm.harness.", "fuzzfarm.targets.support.", "fuzzfarm.targets.toolkit."),
-    *("hypothesis.", "_pytest.", "coverage.", "asyncio.", "concurrent.", "multiprocessing."),
-    *("queue.", "selectors.", "socket.", "subprocess.", "threading."),
+    "fuzzfarm.harness.",
+    "fuzzfarm.targets.support.",
+    "fuzzfarm.targets.toolkit.",
+    "hypothesis.",
+    "_pytest.",
+    "coverage.",
+    "asyncio.",
+    "concurrent.",
+    "multiprocessing.",
+    "queue.",
+    "selectors.",
+    "socket.",
+    "subprocess.",
+    "threading.",
 )
 """The modules that measure the test, or that would wait forever on a clock that stands still."""
 

@@ -17,20 +17,9 @@ from typing import Any, Final
 from fuzzfarm.targets.toolkit import drawing
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
-from fuzzfarm.targets.wasm.checks import blame
+from fuzzfarm.targets.wasm.checks import wrong_instruction
 from fuzzfarm.targets.wasm.inputs import constants
-from fuzzfarm.targets.wasm.interface import (
-    HOST,
-    OUT_OF_FUEL,
-    OUT_OF_STACK,
-    Budget,
-    Outcome,
-    Refused,
-    Unlinkable,
-    WasmEngine,
-    same,
-)
-from fuzzfarm.targets.wasm.module import (
+from fuzzfarm.targets.wasm.inputs.module import (
     FUNCTION,
     GLOBAL,
     MEMORY,
@@ -38,6 +27,17 @@ from fuzzfarm.targets.wasm.module import (
     TYPE_NAMES,
     Invalid,
     Unsupported,
+)
+from fuzzfarm.targets.wasm.interface import (
+    HOST,
+    OUT_OF_FUEL,
+    OUT_OF_STACK,
+    Budget,
+    CallOutcome,
+    Refused,
+    Unlinkable,
+    WasmEngine,
+    same,
 )
 from fuzzfarm.targets.wasm.reference.decoder import decode
 from fuzzfarm.targets.wasm.reference.interpreter import Instance
@@ -48,7 +48,7 @@ MAX_FUNCTIONS: Final = 12
 ROUNDS: Final = 5
 BUDGET: Final = Budget()
 Guilty = Callable[[], str]
-"""A function that describes the faulty instruction as `blame.find` does, or returns ""."""
+"""A function that describes the faulty instruction like `wrong_instruction.find`, or returns ""."""
 
 
 def nobody() -> str:
@@ -79,9 +79,9 @@ def check(data: bytes, subject: WasmEngine) -> None:
             str(refused),
             key="differential: a valid module is refused",
         ) from refused
-    theirs = program if isinstance(program, Outcome) else Outcome("values")
+    theirs = program if isinstance(program, CallOutcome) else CallOutcome("values")
     _require_same(mine, theirs, "", checked, subject, [])
-    if isinstance(program, Outcome) or mine.kind != "values":
+    if isinstance(program, CallOutcome) or mine.kind != "values":
         return
     _compare(checked, reference[0], program, subject, random.Random(zlib.crc32(data)))
 
@@ -96,8 +96,8 @@ def _compare(
 ) -> None:
     functions = [item for item in checked.module.exports if item.kind == FUNCTION]
     draw = drawing.from_random(rng)
-    history: blame.History = []
-    guilty = functools.partial(blame.find, checked, subject, history)
+    history: wrong_instruction.History = []
+    guilty = functools.partial(wrong_instruction.find, checked, subject, history)
     module = checked.module
     stateful = module.imports or module.globals or module.memories or module.tables
     for _ in range(ROUNDS if stateful else 3 * ROUNDS):
@@ -169,19 +169,19 @@ def _require_calls(
 
 
 def _require_same(
-    mine: Outcome,
-    theirs: Outcome,
+    mine: CallOutcome,
+    theirs: CallOutcome,
     letters: str,
     checked: Checked,
     subject: WasmEngine,
-    history: blame.History,
+    history: wrong_instruction.History,
 ) -> None:
     if mine.kind != theirs.kind:
         if theirs.error is not None:
             if mine.trapped:
                 return
             raise theirs.error
-        guilty = blame.find(checked, subject, history)
+        guilty = wrong_instruction.find(checked, subject, history)
         what = f"{mine.kind} expected, not {theirs.kind}"
         raise Violation(
             f"differential: {guilty or what}",
@@ -193,7 +193,7 @@ def _require_same(
         return
     for letter, expected, found in zip(letters, mine.values, theirs.values, strict=True):
         if not same(letter, expected, found):
-            guilty = blame.find(checked, subject, history)
+            guilty = wrong_instruction.find(checked, subject, history)
             raise Violation(
                 f"differential: {guilty or f'a result of type {TYPE_NAMES[letter]} differs'}",
                 f"in the result of {_last(history)}",
@@ -202,7 +202,7 @@ def _require_same(
             )
 
 
-def _last(history: blame.History) -> str:
+def _last(history: wrong_instruction.History) -> str:
     return f"{history[-1][0]}{tuple(history[-1][1])}" if history else "start"
 
 

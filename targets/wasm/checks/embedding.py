@@ -19,8 +19,7 @@ from fuzzfarm.targets.toolkit.drawing import Draw
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.wasm.checks import differential
-from fuzzfarm.targets.wasm.interface import Budget, Outcome, Refused, Unlinkable, WasmEngine, same
-from fuzzfarm.targets.wasm.module import (
+from fuzzfarm.targets.wasm.inputs.module import (
     FUNCTION,
     GLOBAL,
     MEMORY,
@@ -28,6 +27,14 @@ from fuzzfarm.targets.wasm.module import (
     Export,
     Invalid,
     Unsupported,
+)
+from fuzzfarm.targets.wasm.interface import (
+    Budget,
+    CallOutcome,
+    Refused,
+    Unlinkable,
+    WasmEngine,
+    same,
 )
 from fuzzfarm.targets.wasm.reference.decoder import decode
 from fuzzfarm.targets.wasm.reference.exports import (
@@ -71,7 +78,7 @@ def check(data: bytes, subject: WasmEngine) -> None:
             program = subject.start(data, STOPPED if rng.random() < 0.08 else PLAIN)
         except (Refused, Unlinkable):
             return
-        if isinstance(program, Outcome):
+        if isinstance(program, CallOutcome):
             return
         if rng.random() < 0.3:
             _require_described(checked, program, vectors=rng.random() < 0.1)
@@ -203,7 +210,7 @@ def _call(checked: Checked, instance: Instance, program: Any, export: Export, dr
 
 
 def _require(
-    mine: Outcome, theirs: Outcome, letter: str, what: str, arguments: tuple[Any, ...]
+    mine: CallOutcome, theirs: CallOutcome, letter: str, what: str, arguments: tuple[Any, ...]
 ) -> None:
     if mine.kind != theirs.kind:
         detail = "is refused" if theirs == REFUSED else "is not refused"

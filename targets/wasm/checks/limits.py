@@ -12,17 +12,7 @@ from typing import Any, Final
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.wasm.inputs.encoder import encode
-from fuzzfarm.targets.wasm.interface import (
-    OUT_OF_FUEL,
-    OUT_OF_STACK,
-    OUT_OF_TIME,
-    Budget,
-    Outcome,
-    Refused,
-    Unlinkable,
-    same,
-)
-from fuzzfarm.targets.wasm.module import (
+from fuzzfarm.targets.wasm.inputs.module import (
     FUNCTION,
     MEMORY,
     PAGE_BYTES,
@@ -34,7 +24,17 @@ from fuzzfarm.targets.wasm.module import (
     Signature,
     Unsupported,
 )
-from fuzzfarm.targets.wasm.opcodes import CODES
+from fuzzfarm.targets.wasm.inputs.opcodes import CODES
+from fuzzfarm.targets.wasm.interface import (
+    OUT_OF_FUEL,
+    OUT_OF_STACK,
+    OUT_OF_TIME,
+    Budget,
+    CallOutcome,
+    Refused,
+    Unlinkable,
+    same,
+)
 from fuzzfarm.targets.wasm.reference.decoder import decode
 from fuzzfarm.targets.wasm.reference.interpreter import MAX_FUEL, Instance
 from fuzzfarm.targets.wasm.reference.numeric import Undetermined
@@ -67,7 +67,7 @@ def check(data: bytes, subject: Any) -> None:
         program = subject.start(data, BUDGET)
     except (Refused, Unlinkable):
         return  # `load` checks rejections
-    if isinstance(program, Outcome):
+    if isinstance(program, CallOutcome):
         _require_ended("start", program)
     else:
         _run(checked, program, subject)
@@ -124,7 +124,7 @@ def _instance(checked: Checked) -> Instance | None:
 
 
 def _compared(
-    instance: Instance, checked: Checked, export: Export, arguments: list[Any], found: Outcome
+    instance: Instance, checked: Checked, export: Export, arguments: list[Any], found: CallOutcome
 ) -> Instance | None:
     """Compare a call with the interpreter. Return the instance, or None if it is undetermined."""
     instance.fuel = MAX_FUEL
@@ -159,7 +159,7 @@ def _arguments(checked: Checked, index: int) -> list[Any] | None:
     return [None if letter in "rx" else 1 for letter in signature.params]
 
 
-def _require_ended(where: str, outcome: Outcome) -> None:
+def _require_ended(where: str, outcome: CallOutcome) -> None:
     kind = outcome.kind
     known = (OUT_OF_FUEL, OUT_OF_STACK, "values", "refused: limit", "stopped: other")
     if kind not in known and not outcome.trapped:
@@ -186,7 +186,7 @@ def _timed(data: bytes, checked: Checked, subject: Any) -> None:
     if checked.module.start is not None:
         return
     program = subject.start(data, TIMED)
-    if isinstance(program, Outcome):
+    if isinstance(program, CallOutcome):
         return
     subject.stop()
     for export in checked.module.exports[:6]:
@@ -204,5 +204,5 @@ def _timed(data: bytes, checked: Checked, subject: Any) -> None:
 
 def _require_usable(subject: Any) -> None:
     program = subject.start(_ANSWER, Budget())
-    if isinstance(program, Outcome) or program.call("f", ()) != Outcome("values", (42,)):
+    if isinstance(program, CallOutcome) or program.call("f", ()) != CallOutcome("values", (42,)):
         raise Violation("limits: the engine does not work after a program was stopped")

@@ -11,9 +11,9 @@ from typing import Final
 
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
-from fuzzfarm.targets.wasm.inputs import leb
+from fuzzfarm.targets.wasm.inputs import leb128
+from fuzzfarm.targets.wasm.inputs.module import HEADER, MAGIC, Invalid, Unsupported
 from fuzzfarm.targets.wasm.interface import ALL, MVP, NOTHING, SECTIONS, Features, ModuleLoader
-from fuzzfarm.targets.wasm.module import HEADER, MAGIC, Invalid, Unsupported
 from fuzzfarm.targets.wasm.reference.decoder import ORDER, decode, sections
 from fuzzfarm.targets.wasm.reference.reader import Reader
 from fuzzfarm.targets.wasm.reference.validator import Checked, validate
@@ -93,7 +93,9 @@ def _respelled(data: bytes) -> Iterator[tuple[str, bytes]]:
 
 
 def _joined(parts: list[tuple[int, bytes]], width: int) -> bytes:
-    encoded = (bytes([id_]) + leb.unsigned(len(content), width) + content for id_, content in parts)
+    encoded = (
+        bytes([id_]) + leb128.unsigned(len(content), width) + content for id_, content in parts
+    )
     return HEADER + b"".join(encoded)
 
 

@@ -6,10 +6,10 @@ from collections.abc import Sequence
 from typing import Any, Final
 
 from fuzzfarm.targets.wasm.inputs.encoder import encode
-from fuzzfarm.targets.wasm.inputs.plan import CONST
-from fuzzfarm.targets.wasm.interface import Budget, Outcome, Refused, WasmEngine, same
-from fuzzfarm.targets.wasm.module import FUNCTION, Body, Export, Module, Signature
-from fuzzfarm.targets.wasm.opcodes import OPERATIONS
+from fuzzfarm.targets.wasm.inputs.module import FUNCTION, Body, Export, Module, Signature
+from fuzzfarm.targets.wasm.inputs.module_plan import CONST
+from fuzzfarm.targets.wasm.inputs.opcodes import OPERATIONS
+from fuzzfarm.targets.wasm.interface import Budget, CallOutcome, Refused, WasmEngine, same
 from fuzzfarm.targets.wasm.reference.decoder import decode
 from fuzzfarm.targets.wasm.reference.interpreter import Instance
 from fuzzfarm.targets.wasm.reference.numeric import Undetermined
@@ -72,7 +72,7 @@ def _wrong(module: Module, subject: WasmEngine) -> str:
         program = subject.start(data, Budget())
     except Refused:
         return "is refused"
-    if isinstance(program, Outcome):
+    if isinstance(program, CallOutcome):
         return "alone does not start"
     letter = module.types[0].results
     for export in module.exports:

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any, Final
 
-from fuzzfarm.targets.wasm.inputs import leb
-from fuzzfarm.targets.wasm.module import (
+from fuzzfarm.targets.wasm.inputs import leb128
+from fuzzfarm.targets.wasm.inputs.module import (
     BYTE_OF_TYPE,
     FUNCTION,
     GLOBAL,
@@ -24,7 +24,7 @@ from fuzzfarm.targets.wasm.module import (
     Signature,
     Table,
 )
-from fuzzfarm.targets.wasm.opcodes import OPERATIONS
+from fuzzfarm.targets.wasm.inputs.opcodes import OPERATIONS
 from fuzzfarm.targets.wasm.reference.numeric import as_signed
 
 END: Final = b"\x0b"
@@ -42,12 +42,12 @@ def encode(module: Module, pad: Pad | None = None) -> bytes:
 
 def section(id_: int, content: bytes, pad: Pad | None = None) -> bytes:
     """Encode one section with its ID and size."""
-    return bytes([id_]) + Writer(pad).u32(len(content)) + content
+    return bytes([id_]) + ModuleWriter(pad).u32(len(content)) + content
 
 
 def contents(module: Module, pad: Pad | None = None) -> list[tuple[int, bytes]]:
     """Return the ID and content of each non-empty section in order, with custom sections last."""
-    write = Writer(pad)
+    write = ModuleWriter(pad)
     found = [
         (1, write.vector(module.types, write.signature)),
         (2, write.vector(module.imports, write.imported)),
@@ -69,7 +69,7 @@ def contents(module: Module, pad: Pad | None = None) -> list[tuple[int, bytes]]:
     return [(id_, content) for id_, content in found if content] + customs
 
 
-class Writer:
+class ModuleWriter:
     """An encoder for the parts of a module."""
 
     __slots__ = ("pad",)
@@ -82,16 +82,16 @@ class Writer:
         if self.pad is None:
             if value < 0x80:
                 return bytes((value,))
-            return leb.unsigned(value)
-        plain = leb.unsigned(value)
+            return leb128.unsigned(value)
+        plain = leb128.unsigned(value)
         extra = self.pad()
-        return leb.unsigned(value, min(5, len(plain) + extra)) if extra else plain
+        return leb128.unsigned(value, min(5, len(plain) + extra)) if extra else plain
 
     def signed(self, value: int, bits: int) -> bytes:
         """Encode a signed number, with padding if `pad` requests it."""
-        plain = leb.signed(value)
+        plain = leb128.signed(value)
         extra = self.pad() if self.pad is not None else 0
-        return leb.signed(value, min(-(-bits // 7), len(plain) + extra)) if extra else plain
+        return leb128.signed(value, min(-(-bits // 7), len(plain) + extra)) if extra else plain
 
     def name(self, text: str) -> bytes:
         """Encode a name. Lone surrogates become invalid UTF-8 bytes."""

@@ -8,7 +8,8 @@ from typing import Final
 
 from fuzzfarm.targets.toolkit.drawing import Draw
 from fuzzfarm.targets.wasm.inputs import constants
-from fuzzfarm.targets.wasm.inputs.plan import (
+from fuzzfarm.targets.wasm.inputs.module import Instruction, Signature
+from fuzzfarm.targets.wasm.inputs.module_plan import (
     CALL,
     CALL_INDIRECT,
     CONST,
@@ -23,10 +24,18 @@ from fuzzfarm.targets.wasm.inputs.plan import (
     Code,
     Plan,
 )
+from fuzzfarm.targets.wasm.inputs.opcodes import CODES, LANES, OPERATIONS, Operation
 from fuzzfarm.targets.wasm.interface import HOST, REFUSED_LEVEL
-from fuzzfarm.targets.wasm.module import Instruction, Signature
-from fuzzfarm.targets.wasm.opcodes import CODES, LANES, OPERATIONS, Operation
-from fuzzfarm.targets.wasm.reference.flat import BLOCK, BR, BR_IF, BR_TABLE, ELSE, END, IF, LOOP
+from fuzzfarm.targets.wasm.reference.flat_code import (
+    BLOCK,
+    BR,
+    BR_IF,
+    BR_TABLE,
+    ELSE,
+    END,
+    IF,
+    LOOP,
+)
 
 _LOGGED: Final = HOST["env", "log"]
 _KEPT: Final = HOST["env", "keep"]

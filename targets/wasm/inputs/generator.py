@@ -7,12 +7,9 @@ from typing import Any, Final
 
 from fuzzfarm.targets.toolkit import drawing
 from fuzzfarm.targets.toolkit.drawing import Draw
-from fuzzfarm.targets.wasm.inputs import constants, groups
+from fuzzfarm.targets.wasm.inputs import constants, interacting_functions
 from fuzzfarm.targets.wasm.inputs.encoder import encode
-from fuzzfarm.targets.wasm.inputs.plan import CONST, Code, Features, Plan
-from fuzzfarm.targets.wasm.inputs.statements import Maker
-from fuzzfarm.targets.wasm.interface import HOST
-from fuzzfarm.targets.wasm.module import (
+from fuzzfarm.targets.wasm.inputs.module import (
     FUNCTION,
     GLOBAL,
     MEMORY,
@@ -31,12 +28,15 @@ from fuzzfarm.targets.wasm.module import (
     Signature,
     Table,
 )
-from fuzzfarm.targets.wasm.opcodes import CODES, OPERATIONS, PLAIN
+from fuzzfarm.targets.wasm.inputs.module_plan import CONST, Code, InstructionSets, Plan
+from fuzzfarm.targets.wasm.inputs.opcodes import CODES, OPERATIONS, PLAIN
+from fuzzfarm.targets.wasm.inputs.statements import Maker
+from fuzzfarm.targets.wasm.interface import HOST
 
 END: Final[Instruction] = (0x0B,)
 MAX_LEFT: Final = 60
 """The approximate budget of subexpression instructions per body."""
-MVP: Final = Features()
+MVP: Final = InstructionSets()
 SHUFFLE: Final = OPERATIONS[CODES["i8x16.shuffle"]]
 
 
@@ -44,7 +44,7 @@ def build(draw: Draw) -> bytes:
     """Generate a valid module."""
     features = MVP
     if draw.chance(0.7):
-        features = Features(
+        features = InstructionSets(
             simd=draw.chance(0.4),
             tail_call=draw.chance(0.25),
             references=draw.chance(0.8),
@@ -66,18 +66,18 @@ def build(draw: Draw) -> bytes:
 
 def embedded(draw: Draw) -> bytes:
     """Generate a valid module that exports most of its definitions to the host."""
-    features = Features(references=True, mvp=False, tail_call=draw.chance(0.3))
+    features = InstructionSets(references=True, mvp=False, tail_call=draw.chance(0.3))
     if draw.chance(0.4):
         return encode(interplay(draw, features))
     return encode(program(draw, features, hosted=0.5))
 
 
-def _simple_types(draw: Draw, features: Features) -> str:
+def _simple_types(draw: Draw, features: InstructionSets) -> str:
     letters = "iIfF" + ("x" if features.references and draw.chance(0.2) else "")
     return "".join(draw.choice(letters) for _ in range(draw.integer(0, 3)))
 
 
-def operations(draw: Draw, features: Features) -> Module:
+def operations(draw: Draw, features: InstructionSets) -> Module:
     """Generate functions that each apply one instruction to parameters or constants."""
     module = Module()
     for index in range(draw.integer(3, 12)):
@@ -107,7 +107,7 @@ def operations(draw: Draw, features: Features) -> Module:
     return module
 
 
-def _empty(features: Features) -> Plan:
+def _empty(features: InstructionSets) -> Plan:
     return Plan(features, [], [], [], False, [], [], 0, [])
 
 
@@ -119,16 +119,16 @@ def _add(module: Module, signature: Signature, body: Body, name: str) -> None:
     module.exports.append(Export(name, FUNCTION, len(module.functions) - 1))
 
 
-def interplay(draw: Draw, features: Features) -> Module:
+def interplay(draw: Draw, features: InstructionSets) -> Module:
     """Generate short functions that act on shared tables, a memory and their segments."""
     module = Module()
     _imports(draw, module, features, 0.15)
-    groups.definitions(draw, module)
+    interacting_functions.definitions(draw, module)
     for _ in range(draw.integer(0, 2)):
         letter = draw.choice("rxxi")
         init: Instruction = (CONST["i"], 0) if letter == "i" else (0xD0, letter)
         module.globals.append(Global(GlobalType(letter, True), init))
-    signatures = [groups.signature(draw) for _ in range(draw.integer(1, 4))]
+    signatures = [interacting_functions.signature(draw) for _ in range(draw.integer(1, 4))]
     for signature in signatures:
         if signature not in module.types:
             module.types.append(signature)
@@ -141,8 +141,8 @@ def interplay(draw: Draw, features: Features) -> Module:
     plan = _plan(module, features)
     for index, signature in enumerate(signatures):
         at = len(module.imports) + index
-        maker = Maker(draw, plan, signature, groups.MAX_LEFT, at)
-        code = groups.body(maker, module)
+        maker = Maker(draw, plan, signature, interacting_functions.MAX_LEFT, at)
+        code = interacting_functions.body(maker, module)
         own = maker.locals[len(signature.params) :]
         module.bodies.append(Body(_runs(own), (*code, END)))
         module.exports.append(Export(f"f{index}", FUNCTION, at))
@@ -150,7 +150,7 @@ def interplay(draw: Draw, features: Features) -> Module:
     return module
 
 
-def program(draw: Draw, features: Features, hosted: float | None = None) -> Module:
+def program(draw: Draw, features: InstructionSets, hosted: float | None = None) -> Module:
     """Generate a general module. `hosted` is the probability of importing each host function."""
     module = Module()
     _imports(draw, module, features, hosted)
@@ -200,7 +200,7 @@ def _runs(letters: str) -> tuple[tuple[int, str], ...]:
     return tuple(runs)
 
 
-def _plan(module: Module, features: Features) -> Plan:
+def _plan(module: Module, features: InstructionSets) -> Plan:
     functions = [module.types[index] for index in module.function_types()]
     declared = sorted(
         {item[1] for segment in module.elements for item in segment.items if item[0] == 0xD2}
@@ -215,7 +215,7 @@ def _plan(module: Module, features: Features) -> Plan:
     )  # fmt: skip
 
 
-def _imports(draw: Draw, module: Module, features: Features, hosted: float | None) -> None:
+def _imports(draw: Draw, module: Module, features: InstructionSets, hosted: float | None) -> None:
     share = draw.choice((0.0, 0.1, 0.1, 0.6)) if hosted is None else hosted
     for (where, name), signature in HOST.items():
         modern = len(signature.results) > 1 or "x" in signature.params
@@ -225,7 +225,7 @@ def _imports(draw: Draw, module: Module, features: Features, hosted: float | Non
             module.imports.append(Import(where, name, FUNCTION, module.types.index(signature)))
 
 
-def _definitions(draw: Draw, module: Module, features: Features) -> None:
+def _definitions(draw: Draw, module: Module, features: InstructionSets) -> None:
     """Add tables, a memory and globals to the module."""
     if draw.chance(0.7):
         for _ in range(draw.integer(1, 3 if features.references else 1)):
@@ -248,7 +248,7 @@ def _limits(draw: Draw, minimum: int) -> Limits:
     return Limits(minimum, minimum + draw.choice((0, 0, 1, 2, 5, 60000)))
 
 
-def _segments(draw: Draw, module: Module, features: Features) -> None:
+def _segments(draw: Draw, module: Module, features: InstructionSets) -> None:
     """Add element and data segments. Most active segments are in bounds."""
     for _ in range(draw.integer(0, 4)):
         flag = draw.integer(0, 7) if features.references else 0
@@ -256,7 +256,7 @@ def _segments(draw: Draw, module: Module, features: Features) -> None:
     _data(draw, module, features)
 
 
-def _data(draw: Draw, module: Module, features: Features) -> None:
+def _data(draw: Draw, module: Module, features: InstructionSets) -> None:
     if not module.memories:
         return
     for _ in range(draw.integer(0, 2)):

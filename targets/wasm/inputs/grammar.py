@@ -9,11 +9,18 @@ from typing import Final
 from fuzzfarm.targets.toolkit import drawing
 from fuzzfarm.targets.toolkit.drawing import Draw
 from fuzzfarm.targets.toolkit.grammar import Grammar
-from fuzzfarm.targets.wasm.inputs import constants, generator, hostile, leb, proposals
+from fuzzfarm.targets.wasm.inputs import constants, generator, hostile, leb128, proposals
 from fuzzfarm.targets.wasm.inputs.encoder import encode, section
-from fuzzfarm.targets.wasm.inputs.plan import CONST
-from fuzzfarm.targets.wasm.module import HEADER, Body, Instruction, Invalid, Module, Unsupported
-from fuzzfarm.targets.wasm.opcodes import OPERATIONS, PLAIN
+from fuzzfarm.targets.wasm.inputs.module import (
+    HEADER,
+    Body,
+    Instruction,
+    Invalid,
+    Module,
+    Unsupported,
+)
+from fuzzfarm.targets.wasm.inputs.module_plan import CONST
+from fuzzfarm.targets.wasm.inputs.opcodes import OPERATIONS, PLAIN
 from fuzzfarm.targets.wasm.reference.decoder import decode, sections
 
 _ALIKE: Final[dict[tuple[str, str, str], tuple[int, ...]]] = {}
@@ -144,9 +151,9 @@ def broken(data: bytes, draw: Draw) -> bytes:
         if draw.chance(0.5):
             parts.insert(draw.integer(0, len(parts)), (id_, content))
     elif pick == 7:
-        size = leb.unsigned(draw.choice((*_NUMBERS, len(content) + 1, len(content) - 1 & 0xFF)))
+        size = leb128.unsigned(draw.choice((*_NUMBERS, len(content) + 1, len(content) - 1 & 0xFF)))
         if draw.chance(0.4):  # the correct size, padded to the legal maximum or beyond
-            size = leb.unsigned(len(content), draw.choice((5, 6, 6, 7, 10)))
+            size = leb128.unsigned(len(content), draw.choice((5, 6, 6, 7, 10)))
         before = HEADER + b"".join(section(*part) for part in parts[:at])
         after = b"".join(section(*part) for part in parts[at + 1 :])
         return before + bytes([id_]) + size + content + after

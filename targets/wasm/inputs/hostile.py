@@ -8,8 +8,7 @@ from typing import Final
 from fuzzfarm.targets.toolkit import drawing
 from fuzzfarm.targets.toolkit.drawing import Draw
 from fuzzfarm.targets.wasm.inputs.encoder import encode
-from fuzzfarm.targets.wasm.inputs.plan import CONST, GET, SET, Code
-from fuzzfarm.targets.wasm.module import (
+from fuzzfarm.targets.wasm.inputs.module import (
     FUNCTION,
     MEMORY,
     TABLE,
@@ -22,8 +21,9 @@ from fuzzfarm.targets.wasm.module import (
     Signature,
     Table,
 )
-from fuzzfarm.targets.wasm.opcodes import CODES
-from fuzzfarm.targets.wasm.reference.flat import BR, BR_IF, END, LOOP
+from fuzzfarm.targets.wasm.inputs.module_plan import CONST, GET, SET, Code
+from fuzzfarm.targets.wasm.inputs.opcodes import CODES
+from fuzzfarm.targets.wasm.reference.flat_code import BR, BR_IF, END, LOOP
 
 INT: Final = CONST["i"]
 GROW: Final[Instruction] = (CODES["memory.grow"],)

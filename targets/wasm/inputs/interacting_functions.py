@@ -11,10 +11,10 @@ from collections.abc import Callable
 from typing import Final
 
 from fuzzfarm.targets.toolkit.drawing import Draw
-from fuzzfarm.targets.wasm.inputs.plan import CONST, DROP, GET, GLOBAL_SET, Code
+from fuzzfarm.targets.wasm.inputs.module import PAGE_BYTES, Limits, Module, Signature, Table
+from fuzzfarm.targets.wasm.inputs.module_plan import CONST, DROP, GET, GLOBAL_SET, Code
+from fuzzfarm.targets.wasm.inputs.opcodes import CODES
 from fuzzfarm.targets.wasm.inputs.statements import Maker
-from fuzzfarm.targets.wasm.module import PAGE_BYTES, Limits, Module, Signature, Table
-from fuzzfarm.targets.wasm.opcodes import CODES
 
 MAX_LEFT: Final = 30
 """The approximate budget of subexpression instructions per body."""

@@ -5,8 +5,8 @@ from __future__ import annotations
 import dataclasses
 from typing import Final
 
-from fuzzfarm.targets.wasm.module import Instruction, Signature, Table
-from fuzzfarm.targets.wasm.opcodes import CODES, PLAIN, Operation
+from fuzzfarm.targets.wasm.inputs.module import Instruction, Signature, Table
+from fuzzfarm.targets.wasm.inputs.opcodes import CODES, PLAIN, Operation
 
 Code = list[Instruction]
 CONST: Final = {
@@ -33,7 +33,7 @@ _ALL_BY: Final = _by_result(PLAIN)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Features:
+class InstructionSets:
     """The features beyond the MVP that a generated module may use. `mvp` allows none."""
 
     simd: bool = False
@@ -55,7 +55,7 @@ class Features:
 class Plan:
     """The definitions that the function bodies of a module may refer to."""
 
-    features: Features
+    features: InstructionSets
     types: list[Signature]
     functions: list[Signature]
     tables: list[Table]

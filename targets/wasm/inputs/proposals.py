@@ -9,9 +9,9 @@ from __future__ import annotations
 from typing import Final
 
 from fuzzfarm.targets.toolkit.drawing import Draw
-from fuzzfarm.targets.wasm.inputs import leb
+from fuzzfarm.targets.wasm.inputs import leb128
 from fuzzfarm.targets.wasm.inputs.encoder import section
-from fuzzfarm.targets.wasm.module import HEADER
+from fuzzfarm.targets.wasm.inputs.module import HEADER
 from fuzzfarm.targets.wasm.reference.decoder import sections
 
 START: Final = 8
@@ -34,7 +34,7 @@ def build(draw: Draw) -> bytes:
         count = draw.choice((0, 1, 1, 2))
         if count:
             content = b"".join(_limited(draw, id_ == _TABLES) for _ in range(count))
-            parts.append(section(id_, leb.unsigned(count) + content))
+            parts.append(section(id_, leb128.unsigned(count) + content))
     return HEADER + b"".join(parts)
 
 
@@ -44,10 +44,10 @@ def _limited(draw: Draw, table: bool) -> bytes:
         flags = draw.integer(0, 15)
     minimum = draw.choice(_SIZES)
     out = bytes([draw.choice((0x70, 0x6F))]) if table else b""
-    out += bytes([flags]) + leb.unsigned(minimum)
+    out += bytes([flags]) + leb128.unsigned(minimum)
     if flags & _MAXIMUM:
-        out += leb.unsigned(max(minimum, draw.choice(_SIZES)) if draw.chance(0.8) else 0)
-    return out + (leb.unsigned(draw.choice((0, 16))) if flags & _PAGE else b"")
+        out += leb128.unsigned(max(minimum, draw.choice(_SIZES)) if draw.chance(0.8) else 0)
+    return out + (leb128.unsigned(draw.choice((0, 16))) if flags & _PAGE else b"")
 
 
 def modest(data: bytes) -> bool:

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import Final
 
 from fuzzfarm.targets.wasm.inputs.expressions import Expressions
-from fuzzfarm.targets.wasm.inputs.plan import (
+from fuzzfarm.targets.wasm.inputs.module_plan import (
     CALL,
     CONST,
     DROP,
@@ -17,8 +17,8 @@ from fuzzfarm.targets.wasm.inputs.plan import (
     TEE,
     Code,
 )
-from fuzzfarm.targets.wasm.opcodes import CODES, OPERATIONS
-from fuzzfarm.targets.wasm.reference.flat import (
+from fuzzfarm.targets.wasm.inputs.opcodes import CODES, OPERATIONS
+from fuzzfarm.targets.wasm.reference.flat_code import (
     BLOCK,
     BR_IF,
     ELSE,

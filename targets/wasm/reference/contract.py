@@ -11,8 +11,8 @@ from typing import Any, Final
 
 from fuzzfarm.targets.toolkit import resource
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.wasm.inputs.module import FUNCTION, MAGIC
 from fuzzfarm.targets.wasm.interface import HOST
-from fuzzfarm.targets.wasm.module import FUNCTION, MAGIC
 from fuzzfarm.targets.wasm.reference.loader import HANDLER, MISSING, Loader, Rejected
 from fuzzfarm.targets.wasm.reference.validator import Checked
 

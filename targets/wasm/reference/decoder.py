@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, Final
 
-from fuzzfarm.targets.wasm.module import (
+from fuzzfarm.targets.wasm.inputs.module import (
     FUNCTION,
     GLOBAL,
     HEADER,
@@ -23,7 +23,7 @@ from fuzzfarm.targets.wasm.module import (
     Signature,
     Unsupported,
 )
-from fuzzfarm.targets.wasm.opcodes import CODES
+from fuzzfarm.targets.wasm.inputs.opcodes import CODES
 from fuzzfarm.targets.wasm.reference.reader import MAX_LOCALS, Reader
 
 ORDER: Final = {id_: rank for rank, id_ in enumerate((1, 2, 3, 4, 5, 13, 6, 7, 8, 9, 12, 10, 11))}

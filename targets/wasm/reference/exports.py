@@ -6,14 +6,14 @@ import dataclasses
 from collections.abc import Collection
 from typing import Any, Final
 
-from fuzzfarm.targets.wasm.interface import Outcome
-from fuzzfarm.targets.wasm.module import FUNCTION, GLOBAL, MEMORY, TABLE
+from fuzzfarm.targets.wasm.inputs.module import FUNCTION, GLOBAL, MEMORY, TABLE
+from fuzzfarm.targets.wasm.interface import CallOutcome
 from fuzzfarm.targets.wasm.reference.interpreter import Instance
 from fuzzfarm.targets.wasm.reference.validator import Checked
 
-REFUSED: Final = Outcome("refused: host")
-DONE: Final = Outcome("values")
-UNKNOWN: Final = Outcome("unknown to the release")
+REFUSED: Final = CallOutcome("refused: host")
+DONE: Final = CallOutcome("values")
+UNKNOWN: Final = CallOutcome("unknown to the release")
 """The release lacks the method. Nothing is compared, and the interpreter skips the step."""
 BOXED: Final = object()
 """A marker for a result that the package wrapped in its own class instead of a plain value."""
@@ -50,8 +50,8 @@ def described(checked: Checked, names: Collection[str]) -> list[tuple[Any, ...]]
     return found
 
 
-def _one(value: Any) -> Outcome:
-    return Outcome("values", (value,))
+def _one(value: Any) -> CallOutcome:
+    return CallOutcome("values", (value,))
 
 
 class Exports:
@@ -80,11 +80,11 @@ class Exports:
             return len(self._item(name, MEMORY).content)
         return len(self._item(name, TABLE).items) if kind == TABLE else 0
 
-    def read(self, name: str, start: int | None, stop: int | None) -> Outcome:
+    def read(self, name: str, start: int | None, stop: int | None) -> CallOutcome:
         """Read memory with the semantics of a Python slice."""
         return _one(bytes(self._item(name, MEMORY).content[start:stop]))
 
-    def write(self, name: str, content: bytes, start: int) -> Outcome:
+    def write(self, name: str, content: bytes, start: int) -> CallOutcome:
         """Write all bytes and return their count, or reject.
 
         A negative start counts from the end.
@@ -98,33 +98,33 @@ class Exports:
         target[at : at + len(content)] = content
         return _one(len(content))
 
-    def grow(self, name: str, by: int) -> Outcome:
+    def grow(self, name: str, by: int) -> CallOutcome:
         """Grow a memory or table and return its previous size, or reject the request."""
         kind, _ = self._instance.exports[name]
         before = self._item(name, kind).grow(by)
         return REFUSED if before == _FULL else _one(before)
 
-    def fill(self, name: str, by: int, value: Any) -> Outcome:
+    def fill(self, name: str, by: int, value: Any) -> CallOutcome:
         """Grow a table by `by` elements that hold `value`."""
         before = self._item(name, TABLE).grow(self._inside(value), by)
         return REFUSED if before == _FULL else _one(before)
 
-    def get(self, name: str) -> Outcome:
+    def get(self, name: str) -> CallOutcome:
         """Read a global."""
         found = self._outside(self._item(name, GLOBAL).value)
         return _one(BOXED if self._fault == "host-zero-boxed" and found == 0 else found)
 
-    def set(self, name: str, value: Any) -> Outcome:
+    def set(self, name: str, value: Any) -> CallOutcome:
         """Write a global."""
         self._item(name, GLOBAL).value = self._inside(value)
         return DONE
 
-    def element(self, name: str, at: int) -> Outcome:
+    def element(self, name: str, at: int) -> CallOutcome:
         """Read a table element. An index past the end gives null."""
         items = self._item(name, TABLE).items
         return _one(self._outside(items[at]) if at < len(items) else None)
 
-    def put(self, name: str, at: int, value: Any) -> Outcome:
+    def put(self, name: str, at: int, value: Any) -> CallOutcome:
         """Write a table element."""
         items = self._item(name, TABLE).items
         if at >= len(items):

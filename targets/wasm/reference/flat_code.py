@@ -5,7 +5,7 @@ from __future__ import annotations
 import dataclasses
 from typing import Any
 
-from fuzzfarm.targets.wasm.module import GlobalType, Signature, Table
+from fuzzfarm.targets.wasm.inputs.module import GlobalType, Signature, Table
 
 UNREACHABLE, BLOCK, LOOP, IF, ELSE, END = 0x00, 0x02, 0x03, 0x04, 0x05, 0x0B
 BR, BR_IF, BR_TABLE, RETURN, JUMP = 0x0C, 0x0D, 0x0E, 0x0F, 0xFF

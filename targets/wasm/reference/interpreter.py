@@ -10,9 +10,9 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Any, Final
 
-from fuzzfarm.targets.wasm.interface import FAILED, HOST, Budget, HostError, Outcome, host_call
-from fuzzfarm.targets.wasm.module import FUNCTION, GLOBAL, MEMORY, TABLE
-from fuzzfarm.targets.wasm.opcodes import CODES
+from fuzzfarm.targets.wasm.inputs.module import FUNCTION, GLOBAL, MEMORY, TABLE
+from fuzzfarm.targets.wasm.inputs.opcodes import CODES
+from fuzzfarm.targets.wasm.interface import FAILED, HOST, Budget, CallOutcome, HostError, host_call
 from fuzzfarm.targets.wasm.reference import operations as code_operations
 from fuzzfarm.targets.wasm.reference.numeric import Trap, Undetermined
 from fuzzfarm.targets.wasm.reference.store import Function, GlobalCell, Memory, References
@@ -21,8 +21,6 @@ from fuzzfarm.targets.wasm.reference.validator import Checked
 MAX_DEPTH: Final = 60
 """The maximum call depth. Real engines overflow their stack far above it."""
 MAX_FUEL: Final = 8_000
-IMPORTED_PAGES: Final = 1
-IMPORTED_ELEMENTS: Final = 4
 _REF_NULL: Final = CODES["ref.null"]
 _REF_FUNC: Final = CODES["ref.func"]
 _GLOBAL_GET: Final = CODES["global.get"]
@@ -105,7 +103,7 @@ class Instance:
         if module.start is not None:
             self.invoke(self.functions[module.start], (), 0)
 
-    def call(self, name: str, arguments: Sequence[Any]) -> Outcome:
+    def call(self, name: str, arguments: Sequence[Any]) -> CallOutcome:
         """Call an exported function. Raise Undetermined if the result is up to the engine."""
         kind, index = self.exports[name]
         if kind != FUNCTION:
@@ -113,14 +111,14 @@ class Instance:
         return self.outcome(lambda: self.invoke(self.functions[index], arguments, 0))
 
     @staticmethod
-    def outcome(run: Callable[[], Sequence[Any]]) -> Outcome:
-        """Call `run` and convert its results, trap or host error to an `Outcome`."""
+    def outcome(run: Callable[[], Sequence[Any]]) -> CallOutcome:
+        """Call `run` and convert its results, trap or host error to an `CallOutcome`."""
         try:
-            return Outcome("values", tuple(run()))
+            return CallOutcome("values", tuple(run()))
         except Trap as trap:
-            return Outcome(f"trap: {trap}")
+            return CallOutcome(f"trap: {trap}")
         except HostError:
-            return Outcome(FAILED)
+            return CallOutcome(FAILED)
 
     def invoke(self, function: Function, arguments: Sequence[Any], depth: int) -> Sequence[Any]:
         """Call a function and return its results."""

@@ -13,6 +13,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from fuzzfarm.targets.toolkit import faults
+from fuzzfarm.targets.wasm.inputs.module import FUNCTION, MAGIC, Invalid, Module, Unsupported
 from fuzzfarm.targets.wasm.interface import (
     ALL,
     HOST,
@@ -20,11 +21,10 @@ from fuzzfarm.targets.wasm.interface import (
     OUT_OF_FUEL,
     OUT_OF_STACK,
     Budget,
+    CallOutcome,
     Features,
-    Outcome,
     Refused,
 )
-from fuzzfarm.targets.wasm.module import FUNCTION, MAGIC, Invalid, Module, Unsupported
 from fuzzfarm.targets.wasm.reference.decoder import decode, sections
 from fuzzfarm.targets.wasm.reference.exports import Exports, described
 from fuzzfarm.targets.wasm.reference.interpreter import Instance
@@ -43,7 +43,7 @@ _FAULTS: Final = (
 )  # fmt: skip
 _LENIENT: Final = {"trailing-bytes": "trailing", "leb-overlong": "leb", "section-order": "order"}
 _STOPS: Final = {"fuel": OUT_OF_FUEL, "deep recursion": OUT_OF_STACK}
-MISSING: Final = Outcome("error: missing export")
+MISSING: Final = CallOutcome("error: missing export")
 
 
 class Rejected(Refused):
@@ -115,10 +115,10 @@ class Loader:
             if module.types[item.description] != wanted:
                 raise Rejected(400, "imports a function by another type")
 
-    def invoke(self, deployed: Deployed, budget: Budget = Budget()) -> Outcome:  # noqa: B008
+    def invoke(self, deployed: Deployed, budget: Budget = Budget()) -> CallOutcome:  # noqa: B008
         """Call the module's handler with zero values as arguments, and return the outcome."""
         program = self._start(deployed.checked, budget)
-        if isinstance(program, Outcome):
+        if isinstance(program, CallOutcome):
             return program
         module = deployed.checked.module
         for export in module.exports:
@@ -126,7 +126,7 @@ class Loader:
                 signature = deployed.checked.context.functions[export.index]
                 zeros = [None if letter in "rx" else 0 for letter in signature.params]
                 return program.call(HANDLER, zeros)
-        return Outcome("values") if self._fault == "missing-export" else MISSING
+        return CallOutcome("values") if self._fault == "missing-export" else MISSING
 
     @property
     def declared(self) -> Features:
@@ -148,11 +148,11 @@ class Loader:
     def imported(self, data: bytes) -> None:
         """Return None, because the loader does not support `import`."""
 
-    def start(self, data: bytes, budget: Budget) -> _Program | Outcome:
-        """See `engine.Engine`."""
+    def start(self, data: bytes, budget: Budget) -> _Program | CallOutcome:
+        """See `Engine`."""
         return self._start(self.deploy(data).checked, budget)
 
-    def _start(self, checked: Checked, budget: Budget) -> _Program | Outcome:
+    def _start(self, checked: Checked, budget: Budget) -> _Program | CallOutcome:
         made: list[Instance] = []
 
         def run() -> tuple[()]:
@@ -183,18 +183,18 @@ def _hash(data: bytes) -> str:
     return hashlib.sha256(data).hexdigest()
 
 
-def _stopped(run: Any) -> Outcome:
+def _stopped(run: Any) -> CallOutcome:
     """Call `run` and return its outcome. An undetermined result counts as a stop by the budget."""
     try:
         return Instance.outcome(run)
     except OverLimit:
-        return Outcome("refused: limit")
+        return CallOutcome("refused: limit")
     except Undetermined as undetermined:
-        return Outcome(_STOPS.get(str(undetermined), "stopped: other"))
+        return CallOutcome(_STOPS.get(str(undetermined), "stopped: other"))
 
 
 class _Program:
-    """An interpreter instance as a `Program`."""
+    """An interpreter instance as a `ModuleInstance`."""
 
     unnamed = False
 
@@ -213,8 +213,8 @@ class _Program:
         """The calls of host functions, in order."""
         return self._instance.calls
 
-    def call(self, name: str, arguments: Sequence[Any]) -> Outcome:
-        """See `engine.Program`."""
+    def call(self, name: str, arguments: Sequence[Any]) -> CallOutcome:
+        """See `ModuleInstance`."""
         _, index = self._instance.exports[name]
         function = self._instance.functions[index]
         return _stopped(lambda: self._instance.invoke(function, arguments, 0))

@@ -12,7 +12,7 @@ import struct
 from collections.abc import Callable
 from typing import Any, Final
 
-from fuzzfarm.targets.wasm.opcodes import CODES
+from fuzzfarm.targets.wasm.inputs.opcodes import CODES
 
 M32: Final = 0xFFFFFFFF
 M64: Final = 0xFFFFFFFFFFFFFFFF

@@ -7,10 +7,18 @@ import dataclasses
 from collections.abc import Callable, Sequence
 from typing import Any, Final, Protocol
 
-from fuzzfarm.targets.wasm.module import PAGE_BYTES, Signature
-from fuzzfarm.targets.wasm.opcodes import CODES, OPERATIONS
+from fuzzfarm.targets.wasm.inputs.module import PAGE_BYTES, Signature
+from fuzzfarm.targets.wasm.inputs.opcodes import CODES, OPERATIONS
 from fuzzfarm.targets.wasm.reference import vectors
-from fuzzfarm.targets.wasm.reference.flat import BR, BR_IF, BR_TABLE, IF, JUMP, RETURN, UNREACHABLE
+from fuzzfarm.targets.wasm.reference.flat_code import (
+    BR,
+    BR_IF,
+    BR_TABLE,
+    IF,
+    JUMP,
+    RETURN,
+    UNREACHABLE,
+)
 from fuzzfarm.targets.wasm.reference.numeric import SCALAR, Trap, Undetermined, as_signed, looked_at
 from fuzzfarm.targets.wasm.reference.store import Function, GlobalCell, Memory, References
 from fuzzfarm.targets.wasm.reference.vectors import VECTOR
@@ -24,7 +32,7 @@ _FUNCTIONS: Final = {**SCALAR, **VECTOR}
 ) = range(16)  # fmt: skip
 
 
-class Instance(Protocol):
+class InstanceState(Protocol):
     """The state of a module instance that instructions read and change."""
 
     fuel: int
@@ -131,7 +139,7 @@ def _from_bytes(content: bytes) -> int:
 
 # One loop with a branch per kind; function calls would halve its speed.
 def run(  # noqa: PLR0912, PLR0915 - see above
-    instance: Instance, function: Function, arguments: Sequence[Any], depth: int
+    instance: InstanceState, function: Function, arguments: Sequence[Any], depth: int
 ) -> Sequence[Any] | TailCall:
     """Execute a function of the module and return its results or its tail call."""
     code = function.code
@@ -209,7 +217,9 @@ def _next(found: Prepared, stack: Stack, at: int) -> int:
     return int(to)
 
 
-def _callee(instance: Instance, found: Prepared, stack: Stack) -> tuple[Function, Sequence[Any]]:
+def _callee(
+    instance: InstanceState, found: Prepared, stack: Stack
+) -> tuple[Function, Sequence[Any]]:
     if found[-1] & 1:
         callee = instance.tables[found[2]].get(stack.pop())
         if callee is None:
@@ -228,52 +238,52 @@ def _store(memory: Memory, address: int, value: int, width: int) -> None:
     memory.write(address, (looked_at(value) & ((1 << width * 8) - 1)).to_bytes(width, "little"))
 
 
-def _bitselect(_instance: Instance, stack: Stack, instruction: tuple[Any, ...]) -> None:
+def _bitselect(_instance: InstanceState, stack: Stack, instruction: tuple[Any, ...]) -> None:
     c, b, a = stack.pop(), stack.pop(), stack.pop()
     stack.append(VECTOR[instruction[0]](a, b, c))
 
 
-def _unreachable(_instance: Instance, _stack: Stack, _instruction: tuple[Any, ...]) -> None:
+def _unreachable(_instance: InstanceState, _stack: Stack, _instruction: tuple[Any, ...]) -> None:
     raise Trap("unreachable")
 
 
-def _drop(_instance: Instance, stack: Stack, _instruction: tuple[Any, ...]) -> None:
+def _drop(_instance: InstanceState, stack: Stack, _instruction: tuple[Any, ...]) -> None:
     stack.pop()
 
 
-def _select(_instance: Instance, stack: Stack, _instruction: tuple[Any, ...]) -> None:
+def _select(_instance: InstanceState, stack: Stack, _instruction: tuple[Any, ...]) -> None:
     condition, second = stack.pop(), stack.pop()
     if not condition:
         stack[-1] = second
 
 
-def _global_get(instance: Instance, stack: Stack, instruction: tuple[Any, ...]) -> None:
+def _global_get(instance: InstanceState, stack: Stack, instruction: tuple[Any, ...]) -> None:
     stack.append(instance.globals[instruction[1]].value)
 
 
-def _global_set(instance: Instance, stack: Stack, instruction: tuple[Any, ...]) -> None:
+def _global_set(instance: InstanceState, stack: Stack, instruction: tuple[Any, ...]) -> None:
     instance.globals[instruction[1]].value = stack.pop()
 
 
-def _table_get(instance: Instance, stack: Stack, instruction: tuple[Any, ...]) -> None:
+def _table_get(instance: InstanceState, stack: Stack, instruction: tuple[Any, ...]) -> None:
     stack.append(instance.tables[instruction[1]].get(stack.pop()))
 
 
-def _table_set(instance: Instance, stack: Stack, instruction: tuple[Any, ...]) -> None:
+def _table_set(instance: InstanceState, stack: Stack, instruction: tuple[Any, ...]) -> None:
     value = stack.pop()
     instance.tables[instruction[1]].write(stack.pop(), [value])
 
 
-def _table_size(instance: Instance, stack: Stack, instruction: tuple[Any, ...]) -> None:
+def _table_size(instance: InstanceState, stack: Stack, instruction: tuple[Any, ...]) -> None:
     stack.append(len(instance.tables[instruction[1]].items))
 
 
-def _table_grow(instance: Instance, stack: Stack, instruction: tuple[Any, ...]) -> None:
+def _table_grow(instance: InstanceState, stack: Stack, instruction: tuple[Any, ...]) -> None:
     count, value = stack.pop(), stack.pop()
     stack.append(instance.tables[instruction[1]].grow(value, count))
 
 
-def _table_fill(instance: Instance, stack: Stack, instruction: tuple[Any, ...]) -> None:
+def _table_fill(instance: InstanceState, stack: Stack, instruction: tuple[Any, ...]) -> None:
     count, value, at = stack.pop(), stack.pop(), stack.pop()
     table = instance.tables[instruction[1]]
     if at + count > len(table.items):
@@ -281,7 +291,7 @@ def _table_fill(instance: Instance, stack: Stack, instruction: tuple[Any, ...]) 
     table.write(at, [value] * count)
 
 
-def _table_copy(instance: Instance, stack: Stack, instruction: tuple[Any, ...]) -> None:
+def _table_copy(instance: InstanceState, stack: Stack, instruction: tuple[Any, ...]) -> None:
     count, source, at = stack.pop(), stack.pop(), stack.pop()
     to, origin = instance.tables[instruction[1]], instance.tables[instruction[2]].items
     if source + count > len(origin):
@@ -289,7 +299,7 @@ def _table_copy(instance: Instance, stack: Stack, instruction: tuple[Any, ...]) 
     to.write(at, origin[source : source + count] if count else [])
 
 
-def _table_init(instance: Instance, stack: Stack, instruction: tuple[Any, ...]) -> None:
+def _table_init(instance: InstanceState, stack: Stack, instruction: tuple[Any, ...]) -> None:
     count, source, at = stack.pop(), stack.pop(), stack.pop()
     items = instance.elements[instruction[1]]
     if source + count > len(items):
@@ -297,19 +307,19 @@ def _table_init(instance: Instance, stack: Stack, instruction: tuple[Any, ...]) 
     instance.tables[instruction[2]].write(at, items[source : source + count])
 
 
-def _elem_drop(instance: Instance, _stack: Stack, instruction: tuple[Any, ...]) -> None:
+def _elem_drop(instance: InstanceState, _stack: Stack, instruction: tuple[Any, ...]) -> None:
     instance.elements[instruction[1]] = []
 
 
-def _memory_size(instance: Instance, stack: Stack, _instruction: tuple[Any, ...]) -> None:
+def _memory_size(instance: InstanceState, stack: Stack, _instruction: tuple[Any, ...]) -> None:
     stack.append(len(instance.memories[0].content) // PAGE_BYTES)
 
 
-def _memory_grow(instance: Instance, stack: Stack, _instruction: tuple[Any, ...]) -> None:
+def _memory_grow(instance: InstanceState, stack: Stack, _instruction: tuple[Any, ...]) -> None:
     stack.append(instance.memories[0].grow(stack.pop()))
 
 
-def _memory_init(instance: Instance, stack: Stack, instruction: tuple[Any, ...]) -> None:
+def _memory_init(instance: InstanceState, stack: Stack, instruction: tuple[Any, ...]) -> None:
     count, source, at = stack.pop(), stack.pop(), stack.pop()
     data = instance.data[instruction[1]]
     if source + count > len(data):
@@ -317,11 +327,11 @@ def _memory_init(instance: Instance, stack: Stack, instruction: tuple[Any, ...])
     instance.memories[0].write(at, data[source : source + count])
 
 
-def _data_drop(instance: Instance, _stack: Stack, instruction: tuple[Any, ...]) -> None:
+def _data_drop(instance: InstanceState, _stack: Stack, instruction: tuple[Any, ...]) -> None:
     instance.data[instruction[1]] = b""
 
 
-def _memory_copy(instance: Instance, stack: Stack, _instruction: tuple[Any, ...]) -> None:
+def _memory_copy(instance: InstanceState, stack: Stack, _instruction: tuple[Any, ...]) -> None:
     count, source, at = stack.pop(), stack.pop(), stack.pop()
     memory = instance.memories[0]
     if source + count > len(memory.content):
@@ -329,7 +339,7 @@ def _memory_copy(instance: Instance, stack: Stack, _instruction: tuple[Any, ...]
     memory.write(at, bytes(memory.content[source : source + count]))
 
 
-def _memory_fill(instance: Instance, stack: Stack, _instruction: tuple[Any, ...]) -> None:
+def _memory_fill(instance: InstanceState, stack: Stack, _instruction: tuple[Any, ...]) -> None:
     count, value, at = stack.pop(), stack.pop(), stack.pop()
     memory = instance.memories[0]
     if at + count > len(memory.content):
@@ -337,24 +347,24 @@ def _memory_fill(instance: Instance, stack: Stack, _instruction: tuple[Any, ...]
     memory.write(at, bytes([value & 0xFF]) * count)
 
 
-def _ref_null(_instance: Instance, stack: Stack, _instruction: tuple[Any, ...]) -> None:
+def _ref_null(_instance: InstanceState, stack: Stack, _instruction: tuple[Any, ...]) -> None:
     stack.append(None)
 
 
-def _ref_is_null(_instance: Instance, stack: Stack, _instruction: tuple[Any, ...]) -> None:
+def _ref_is_null(_instance: InstanceState, stack: Stack, _instruction: tuple[Any, ...]) -> None:
     stack.append(int(stack.pop() is None))
 
 
-def _ref_func(instance: Instance, stack: Stack, instruction: tuple[Any, ...]) -> None:
+def _ref_func(instance: InstanceState, stack: Stack, instruction: tuple[Any, ...]) -> None:
     stack.append(instance.functions[instruction[1]])
 
 
-def _shuffle(_instance: Instance, stack: Stack, instruction: tuple[Any, ...]) -> None:
+def _shuffle(_instance: InstanceState, stack: Stack, instruction: tuple[Any, ...]) -> None:
     b, a = stack.pop(), stack.pop()
     stack.append(vectors.shuffle(a, b, instruction[1]))
 
 
-def _lane(_instance: Instance, stack: Stack, instruction: tuple[Any, ...]) -> None:
+def _lane(_instance: InstanceState, stack: Stack, instruction: tuple[Any, ...]) -> None:
     name = OPERATIONS[instruction[0]].name
     if "extract" in name:
         stack.append(vectors.extract(name, stack.pop(), instruction[1]))
@@ -363,7 +373,7 @@ def _lane(_instance: Instance, stack: Stack, instruction: tuple[Any, ...]) -> No
         stack.append(vectors.replace(name, vector, value, instruction[1]))
 
 
-def _access_lane(instance: Instance, stack: Stack, instruction: tuple[Any, ...]) -> None:
+def _access_lane(instance: InstanceState, stack: Stack, instruction: tuple[Any, ...]) -> None:
     code, _, offset, lane = instruction
     operation = OPERATIONS[code]
     width = operation.width

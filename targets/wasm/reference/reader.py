@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, Final
 
-from fuzzfarm.targets.wasm.module import (
+from fuzzfarm.targets.wasm.inputs.module import (
     REFERENCES,
     TYPE_OF_BYTE,
     GlobalType,
@@ -15,7 +15,7 @@ from fuzzfarm.targets.wasm.module import (
     Table,
     Unsupported,
 )
-from fuzzfarm.targets.wasm.opcodes import CODES, OPERATIONS, PROPOSED
+from fuzzfarm.targets.wasm.inputs.opcodes import CODES, OPERATIONS, PROPOSED
 
 END: Final = CODES["end"]
 _IF: Final = CODES["if"]

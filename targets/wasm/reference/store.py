@@ -6,7 +6,7 @@ import dataclasses
 from collections.abc import Sequence
 from typing import Any, Final
 
-from fuzzfarm.targets.wasm.module import MAX_PAGES, PAGE_BYTES, Limits, Signature, Table
+from fuzzfarm.targets.wasm.inputs.module import MAX_PAGES, PAGE_BYTES, Limits, Signature, Table
 from fuzzfarm.targets.wasm.reference.numeric import Trap, Undetermined
 
 PAGES_SURE: Final = 16

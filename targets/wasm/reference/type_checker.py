@@ -5,15 +5,15 @@ from __future__ import annotations
 import dataclasses
 from typing import Any, Final
 
-from fuzzfarm.targets.wasm.module import (
+from fuzzfarm.targets.wasm.inputs.module import (
     REFERENCES,
     Body,
     Instruction,
     Invalid,
     Signature,
 )
-from fuzzfarm.targets.wasm.opcodes import CODES, LANES, OPERATIONS
-from fuzzfarm.targets.wasm.reference.flat import (
+from fuzzfarm.targets.wasm.inputs.opcodes import CODES, LANES, OPERATIONS
+from fuzzfarm.targets.wasm.reference.flat_code import (
     BLOCK,
     BR,
     BR_IF,

@@ -10,7 +10,7 @@ from __future__ import annotations
 import dataclasses
 from typing import Final
 
-from fuzzfarm.targets.wasm.module import (
+from fuzzfarm.targets.wasm.inputs.module import (
     FUNCTION,
     GLOBAL,
     KINDS,
@@ -22,9 +22,9 @@ from fuzzfarm.targets.wasm.module import (
     Signature,
     Unsupported,
 )
-from fuzzfarm.targets.wasm.opcodes import CODES
-from fuzzfarm.targets.wasm.reference.bodies import body
-from fuzzfarm.targets.wasm.reference.flat import Context, Flat
+from fuzzfarm.targets.wasm.inputs.opcodes import CODES
+from fuzzfarm.targets.wasm.reference.flat_code import Context, Flat
+from fuzzfarm.targets.wasm.reference.type_checker import body
 
 _CONSTANTS: Final = {
     CODES["i32.const"]: "i",

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final
 
-from fuzzfarm.targets.wasm.opcodes import CODES, LANES, OPERATIONS
+from fuzzfarm.targets.wasm.inputs.opcodes import CODES, LANES, OPERATIONS
 from fuzzfarm.targets.wasm.reference.numeric import (
     FLOAT_BINARY,
     FLOAT_TESTS,

@@ -12,8 +12,8 @@ from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code, sampling
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.results import RejectionError
 from fuzzfarm.targets.toolkit.values import parts
+from fuzzfarm.targets.wasm.inputs.module import HEADER
 from fuzzfarm.targets.wasm.interface import Features
-from fuzzfarm.targets.wasm.module import HEADER
 
 SHAPES: Final = (
     "load(bytes) or load(stream), which raises an error or returns a false value to reject",

@@ -13,20 +13,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final
 
 from fuzzfarm.targets.wasm.inputs.encoder import encode
-from fuzzfarm.targets.wasm.interface import (
-    FAILED,
-    HOST,
-    MVP,
-    NOTHING,
-    Budget,
-    Features,
-    HostError,
-    Outcome,
-    Refused,
-    Unlinkable,
-    host_call,
-)
-from fuzzfarm.targets.wasm.module import (
+from fuzzfarm.targets.wasm.inputs.module import (
     BYTE_OF_TYPE,
     FUNCTION,
     GLOBAL,
@@ -40,7 +27,20 @@ from fuzzfarm.targets.wasm.module import (
     Module,
     Signature,
 )
-from fuzzfarm.targets.wasm.opcodes import CODES
+from fuzzfarm.targets.wasm.inputs.opcodes import CODES
+from fuzzfarm.targets.wasm.interface import (
+    FAILED,
+    HOST,
+    MVP,
+    NOTHING,
+    Budget,
+    CallOutcome,
+    Features,
+    HostError,
+    Refused,
+    Unlinkable,
+    host_call,
+)
 from fuzzfarm.targets.wasm.reference.numeric import as_signed, from_bits, to_bits
 
 _LETTERS: Final = {byte: letter for letter, byte in BYTE_OF_TYPE.items()}
@@ -142,17 +142,17 @@ class Pywasm:
         return made[0] if made else outcome
 
 
-def ended(run: Callable[[], Any]) -> Outcome:
+def ended(run: Callable[[], Any]) -> CallOutcome:
     """Call `run` and return its outcome. Any exception of pywasm is a trap of unknown kind."""
     try:
         run()
     except HostError:
-        return Outcome(FAILED)
+        return CallOutcome(FAILED)
     except Unlinkable:
         raise
     except Exception as error:  # pywasm documents no errors
-        return Outcome("trap: ?", error=error)
-    return Outcome("values")
+        return CallOutcome("trap: ?", error=error)
+    return CallOutcome("values")
 
 
 def given(letter: str, value: Any) -> Any:
@@ -206,11 +206,11 @@ class _Program:
             "env": {name: host(name, len(found.params)) for (_, name), found in OFFERED.items()}
         }
 
-    def call(self, name: str, arguments: Sequence[Any]) -> Outcome:
-        """See `engine.Program`."""
+    def call(self, name: str, arguments: Sequence[Any]) -> CallOutcome:
+        """See `ModuleInstance`."""
         made: list[Any] = []
         outcome = ended(lambda: made.append(self._results(name, arguments)))
-        return Outcome("values", tuple(made[0])) if made else outcome
+        return CallOutcome("values", tuple(made[0])) if made else outcome
 
     def _results(self, name: str, arguments: Sequence[Any]) -> list[Any]:
         raise NotImplementedError
@@ -269,15 +269,15 @@ class _Second(_Program):
         return kind_of_value(kind, bytearray(content[:size].ljust(size, b"\0")))
 
     def memory(self, name: str) -> bytes:
-        """See `engine.Program`."""
+        """See `ModuleInstance`."""
         return bytes(self._runtime.machine.store.mems[self._export(name)].data)
 
     def value(self, name: str) -> Any:
-        """See `engine.Program`."""
+        """See `ModuleInstance`."""
         return _out(self._runtime.machine.store.glob[self._export(name)].data)
 
     def table_size(self, name: str) -> int:
-        """See `engine.Program`."""
+        """See `ModuleInstance`."""
         elements: list[Any] = self._runtime.machine.store.tabl[self._export(name)].elem
         return len(elements)
 
@@ -324,12 +324,12 @@ class _First(_Old):
         return [taken(_LETTERS[int(value.type)], value.val()) for value in found]
 
     def memory(self, name: str) -> bytes:
-        """See `engine.Program`."""
+        """See `ModuleInstance`."""
         store = self._runtime.machine.store
         return bytes(store.memory_list[self._address(name, "MemoryAddress")].data)
 
     def value(self, name: str) -> Any:
-        """See `engine.Program`."""
+        """See `ModuleInstance`."""
         store = self._runtime.machine.store
         found = store.global_list[self._address(name, "GlobalAddress")].value
         letter = _LETTERS[int(found.type)]
@@ -337,7 +337,7 @@ class _First(_Old):
         return int.from_bytes(content, "little")
 
     def table_size(self, name: str) -> int:
-        """See `engine.Program`."""
+        """See `ModuleInstance`."""
         store = self._runtime.machine.store
         elements: list[Any] = store.table_list[self._address(name, "TableAddress")].element_list
         return len(elements)
@@ -370,17 +370,17 @@ class _Zeroth(_Old):
         return [taken(results[0], found)] if results else []
 
     def memory(self, name: str) -> bytes:
-        """See `engine.Program`."""
+        """See `ModuleInstance`."""
         address = self._address(name, MEMORY)
         return bytes(self._runtime.store.mems[address].data)
 
     def value(self, name: str) -> Any:
-        """See `engine.Program`."""
+        """See `ModuleInstance`."""
         found = self._runtime.store.globals[self._address(name, GLOBAL)].value
         return taken(_LETTERS[int(found.valtype)], found.n)
 
     def table_size(self, name: str) -> int:
-        """See `engine.Program`."""
+        """See `ModuleInstance`."""
         elements: list[Any] = self._runtime.store.tables[self._address(name, TABLE)].elem
         return len(elements)
 

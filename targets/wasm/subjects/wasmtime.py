@@ -14,6 +14,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final
 
 from fuzzfarm.targets.wasm.inputs import proposals
+from fuzzfarm.targets.wasm.inputs.module import HEADER, MAGIC, TYPE_NAMES, Signature
 from fuzzfarm.targets.wasm.interface import (
     ALL,
     FAILED,
@@ -23,15 +24,14 @@ from fuzzfarm.targets.wasm.interface import (
     OUT_OF_STACK,
     OUT_OF_TIME,
     Budget,
+    CallOutcome,
     Features,
     HostError,
     HostStop,
-    Outcome,
     Refused,
     Unlinkable,
     host_call,
 )
-from fuzzfarm.targets.wasm.module import HEADER, MAGIC, TYPE_NAMES, Signature
 from fuzzfarm.targets.wasm.subjects.wasmtime_exports import (
     HostSide,
     described,
@@ -166,7 +166,7 @@ class Wasmtime:
         return self._verdicts(self.engine, data)
 
     def proposed(self, data: bytes) -> Mapping[str, bool]:
-        """See `engine.Engine`."""
+        """See `Engine`."""
         found = self._verdicts(self.wide_engine, data)
         if found.get("compile") and proposals.modest(data):
             module = self.module.Module(self.wide_engine, data)
@@ -199,8 +199,8 @@ class Wasmtime:
         )
         return found
 
-    def start(self, data: bytes, budget: Budget) -> _Program | Outcome:
-        """See `engine.Engine`."""
+    def start(self, data: bytes, budget: Budget) -> _Program | CallOutcome:
+        """See `Engine`."""
         engine = self.engine
         if budget.epoch:
             engine = self.timed_engine
@@ -233,7 +233,7 @@ class _Program(HostSide):
         self._owner = owner
         self._wasmtime = owner.module
         self.calls: list[tuple[Any, ...]] = []
-        self.failed: Outcome | None = None
+        self.failed: CallOutcome | None = None
         self.unnamed = False
         """Whether a trap had a code for which the package has no name."""
         self._engine = engine
@@ -308,8 +308,8 @@ class _Program(HostSide):
         signature = self._owner.signature(self._engine, wanted)
         return self._wasmtime.Func(self._store, signature, called)
 
-    def call(self, name: str, arguments: Sequence[Any]) -> Outcome:
-        """See `engine.Program`."""
+    def call(self, name: str, arguments: Sequence[Any]) -> CallOutcome:
+        """See `ModuleInstance`."""
         kind = self._types[name]
         params = [letter_of(x) for x in kind.params]
         results = "".join(letter_of(x) for x in kind.results)
@@ -319,7 +319,7 @@ class _Program(HostSide):
     def _called(self, name: str, given: Sequence[Any]) -> Any:
         return self._exports[name](self._store, *given)
 
-    def _outcome(self, run: Callable[[], Any], letters: str) -> Outcome:
+    def _outcome(self, run: Callable[[], Any], letters: str) -> CallOutcome:
         try:
             value = run()
         except (HostError, HostStop, self._wasmtime.Trap, self._owner.error) as error:
@@ -327,20 +327,20 @@ class _Program(HostSide):
             # address space per memory, alive until the next garbage collection.
             error.__traceback__ = None
             if isinstance(error, HostError | HostStop):
-                return Outcome(FAILED)
+                return CallOutcome(FAILED)
             is_trap = isinstance(error, self._wasmtime.Trap)
             kind = _kind(error) if is_trap else _of_error(str(error))
             self.unnamed |= kind.startswith(UNNAMED)
-            return Outcome(kind.removeprefix(UNNAMED))
+            return CallOutcome(kind.removeprefix(UNNAMED))
         if not letters:
-            return Outcome("values")
+            return CallOutcome("values")
         values = value if len(letters) > 1 else [value]
-        return Outcome(
+        return CallOutcome(
             "values", tuple(unboxed(x, one) for x, one in zip(letters, values, strict=True))
         )
 
     def memory(self, name: str) -> bytes:
-        """See `engine.Program`."""
+        """See `ModuleInstance`."""
         memory = self._exports[name]
         if hasattr(memory, "read"):
             return bytes(memory.read(self._store))
@@ -349,12 +349,12 @@ class _Program(HostSide):
         return bytes(pointer[:size])
 
     def value(self, name: str) -> Any:
-        """See `engine.Program`."""
+        """See `ModuleInstance`."""
         found = self._exports[name]
         return unboxed(letter_of(found.type(self._store).content), found.value(self._store))
 
     def table_size(self, name: str) -> int:
-        """See `engine.Program`."""
+        """See `ModuleInstance`."""
         size: int = self._exports[name].size(self._store)
         return size
 
@@ -405,3 +405,8 @@ def _of_error(text: str) -> str:
     if "interrupt" in text or "deadline" in text:
         return OUT_OF_TIME
     return "refused: " + ("limit" if "limit" in text else "other")
+
+
+def wasmtime() -> Wasmtime:
+    """Return wasmtime with its default compiler."""
+    return Wasmtime()

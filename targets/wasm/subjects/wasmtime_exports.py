@@ -12,7 +12,7 @@ import zlib
 from collections.abc import Callable, Collection
 from typing import Any
 
-from fuzzfarm.targets.wasm.interface import HostStop, Outcome
+from fuzzfarm.targets.wasm.interface import CallOutcome, HostStop
 from fuzzfarm.targets.wasm.reference.exports import BOXED, DONE, REFUSED, UNKNOWN, Named
 from fuzzfarm.targets.wasm.reference.numeric import as_signed, from_bits, to_bits
 
@@ -121,7 +121,7 @@ class HostSide:
     _store: Any
     _wasmtime: Any
 
-    def _answer(self, run: Callable[[], Any], letter: str = "") -> Outcome:
+    def _answer(self, run: Callable[[], Any], letter: str = "") -> CallOutcome:
         """Call `run` and return its outcome.
 
         WasmtimeError and IndexError are documented rejections.
@@ -133,7 +133,7 @@ class HostSide:
             return REFUSED
         if value is None and not letter:
             return DONE
-        return Outcome("values", (self._plain(letter, value),))
+        return CallOutcome("values", (self._plain(letter, value),))
 
     def _plain(self, letter: str, value: Any) -> Any:
         if isinstance(value, self._wasmtime.Val):
@@ -145,48 +145,48 @@ class HostSide:
     def _passed(self, letter: str, value: Any) -> Any:
         return self._exports[value.name] if isinstance(value, Named) else from_farm(letter, value)
 
-    def read(self, name: str, start: int | None, stop: int | None) -> Outcome:
+    def read(self, name: str, start: int | None, stop: int | None) -> CallOutcome:
         """Read memory with the semantics of a Python slice."""
         memory = self._exports[name]
         if not hasattr(memory, "read"):
             return UNKNOWN
         return self._answer(lambda: bytes(memory.read(self._store, start, stop)))
 
-    def write(self, name: str, content: bytes, start: int) -> Outcome:
+    def write(self, name: str, content: bytes, start: int) -> CallOutcome:
         """Write to memory and return the number of bytes written, or a rejection."""
         memory = self._exports[name]
         if not hasattr(memory, "write"):
             return UNKNOWN
         return self._answer(lambda: memory.write(self._store, content, start))
 
-    def grow(self, name: str, by: int) -> Outcome:
+    def grow(self, name: str, by: int) -> CallOutcome:
         """Grow a memory and return its previous page count, or a rejection."""
         return self._answer(lambda: self._exports[name].grow(self._store, by), "i")
 
-    def fill(self, name: str, by: int, value: Any) -> Outcome:
+    def fill(self, name: str, by: int, value: Any) -> CallOutcome:
         """Grow a table and return its previous size, or a rejection."""
         table = self._exports[name]
         passed = self._passed(self._element(table), value)
         return self._answer(lambda: table.grow(self._store, by, passed), "i")
 
-    def get(self, name: str) -> Outcome:
+    def get(self, name: str) -> CallOutcome:
         """Read a global."""
         found = self._exports[name]
         letter = letter_of(found.type(self._store).content)
         return self._answer(lambda: found.value(self._store), letter)
 
-    def set(self, name: str, value: Any) -> Outcome:
+    def set(self, name: str, value: Any) -> CallOutcome:
         """Write a global."""
         found = self._exports[name]
         passed = self._passed(letter_of(found.type(self._store).content), value)
         return self._answer(lambda: found.set_value(self._store, passed))
 
-    def element(self, name: str, at: int) -> Outcome:
+    def element(self, name: str, at: int) -> CallOutcome:
         """Read a table element."""
         table = self._exports[name]
         return self._answer(lambda: table.get(self._store, at), self._element(table))
 
-    def put(self, name: str, at: int, value: Any) -> Outcome:
+    def put(self, name: str, at: int, value: Any) -> CallOutcome:
         """Write a table element."""
         table = self._exports[name]
         passed = self._passed(self._element(table), value)

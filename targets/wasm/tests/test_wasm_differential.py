@@ -12,8 +12,7 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.wasm.checks import differential, limits
 from fuzzfarm.targets.wasm.inputs import generator, hostile
 from fuzzfarm.targets.wasm.inputs.encoder import encode
-from fuzzfarm.targets.wasm.interface import Budget, Outcome
-from fuzzfarm.targets.wasm.module import (
+from fuzzfarm.targets.wasm.inputs.module import (
     FUNCTION,
     GLOBAL,
     MEMORY,
@@ -27,7 +26,8 @@ from fuzzfarm.targets.wasm.module import (
     Signature,
     Table,
 )
-from fuzzfarm.targets.wasm.opcodes import CODES, OPERATIONS
+from fuzzfarm.targets.wasm.inputs.opcodes import CODES, OPERATIONS
+from fuzzfarm.targets.wasm.interface import Budget, CallOutcome
 from fuzzfarm.targets.wasm.reference.interpreter import Instance
 from fuzzfarm.targets.wasm.reference.loader import Loader
 from fuzzfarm.targets.wasm.reference.numeric import (
@@ -81,7 +81,7 @@ class Wrong:
 def test_wasmtime_agrees_with_the_interpreter() -> None:
     """Generated programs use all features. Hostile ones run with a budget."""
     pytest.importorskip("wasmtime")
-    from fuzzfarm.targets.wasm.subjects.adapters import wasmtime
+    from fuzzfarm.targets.wasm.subjects.wasmtime import wasmtime
 
     engine = wasmtime()
     rng = random.Random(2)
@@ -183,7 +183,7 @@ def test_an_engine_may_fail_to_grow_a_large_table(
         with pytest.raises(Undetermined, match="growth of a table"):
             instance.call("f", ())
     else:
-        assert instance.call("f", ()) == Outcome("values", (before,))
+        assert instance.call("f", ()) == CallOutcome("values", (before,))
 
 
 def test_integers_are_converted_to_floats_with_one_rounding() -> None:
@@ -208,5 +208,5 @@ def test_a_budget_stops_endless_loops_and_recursion() -> None:
             exports=[Export("f", FUNCTION, 0)],
         )
         program = Loader().start(encode(module), Budget(fuel=1000))
-        assert not isinstance(program, Outcome)
+        assert not isinstance(program, CallOutcome)
         assert program.call("f", ()).kind.startswith("stopped")

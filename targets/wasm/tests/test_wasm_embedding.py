@@ -13,8 +13,7 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.wasm.checks import embedding, load
 from fuzzfarm.targets.wasm.inputs import generator, grammar, proposals
 from fuzzfarm.targets.wasm.inputs.encoder import encode
-from fuzzfarm.targets.wasm.interface import HOST, Budget, Outcome
-from fuzzfarm.targets.wasm.module import (
+from fuzzfarm.targets.wasm.inputs.module import (
     FUNCTION,
     HEADER,
     MEMORY,
@@ -27,6 +26,7 @@ from fuzzfarm.targets.wasm.module import (
     Signature,
     Table,
 )
+from fuzzfarm.targets.wasm.interface import HOST, Budget, CallOutcome
 from fuzzfarm.targets.wasm.reference.exports import REFUSED, Exports, Named, described
 from fuzzfarm.targets.wasm.reference.interpreter import Instance
 from fuzzfarm.targets.wasm.reference.loader import Loader
@@ -48,16 +48,16 @@ def things() -> Module:
 def test_a_host_can_modify_exports() -> None:
     """Slices work as in Python. Growth stops at the maximum, and elements are bounds-checked."""
     host = Exports(Instance(validate(things())))
-    assert host.write("m", b"abc", -3) == Outcome("values", (3,))
-    assert host.read("m", -3, None) == Outcome("values", (b"abc",))
+    assert host.write("m", b"abc", -3) == CallOutcome("values", (3,))
+    assert host.read("m", -3, None) == CallOutcome("values", (b"abc",))
     assert host.write("m", b"abc", 65534) == REFUSED
-    assert host.grow("m", 1) == Outcome("values", (1,))
+    assert host.grow("m", 1) == CallOutcome("values", (1,))
     assert host.grow("m", 1) == REFUSED
-    assert host.put("t", 1, Named("f")) == Outcome("values")
-    assert host.element("t", 1) == Outcome("values", (True,))
-    assert host.element("t", 9) == Outcome("values", (None,))
+    assert host.put("t", 1, Named("f")) == CallOutcome("values")
+    assert host.element("t", 1) == CallOutcome("values", (True,))
+    assert host.element("t", 9) == CallOutcome("values", (None,))
     assert host.put("t", 2, None) == REFUSED
-    assert host.fill("t", 1, None) == Outcome("values", (2,))
+    assert host.fill("t", 1, None) == CallOutcome("values", (2,))
 
 
 def test_the_reference_passes() -> None:
@@ -82,7 +82,7 @@ def test_output_of_a_package_is_detected() -> None:
 def test_wasmtime_differs_only_by_boxed_null_references() -> None:
     """It returns null references from tables and globals in wrapper objects."""
     pytest.importorskip("wasmtime")
-    from fuzzfarm.targets.wasm.subjects.adapters import wasmtime
+    from fuzzfarm.targets.wasm.subjects.wasmtime import wasmtime
 
     engine = wasmtime()
     rng = random.Random(6)
@@ -101,7 +101,7 @@ def test_references_survive_garbage_collection() -> None:
     Multiple results are also returned.
     """
     pytest.importorskip("wasmtime")
-    from fuzzfarm.targets.wasm.subjects.adapters import wasmtime
+    from fuzzfarm.targets.wasm.subjects.wasmtime import wasmtime
 
     names = ("keep", "turn")
     types = [HOST["env", name] for name in names]
@@ -110,15 +110,15 @@ def test_references_survive_garbage_collection() -> None:
     program = wasmtime().start(
         encode(Module(types=types, imports=imports, exports=exports)), Budget()
     )
-    assert not isinstance(program, Outcome)
-    assert program.call("keep", [3]) == Outcome("values", (3,))
-    assert program.call("turn", [1, 2, 0, 0]) == Outcome("values", (0, 0, 2, 1))
+    assert not isinstance(program, CallOutcome)
+    assert program.call("keep", [3]) == CallOutcome("values", (3,))
+    assert program.call("turn", [1, 2, 0, 0]) == CallOutcome("values", (0, 0, 2, 1))
 
 
 def test_a_module_is_imported_by_name() -> None:
     """Python's `import` loads the file, if the release provides a loader."""
     pytest.importorskip("wasmtime")
-    from fuzzfarm.targets.wasm.subjects.adapters import wasmtime
+    from fuzzfarm.targets.wasm.subjects.wasmtime import wasmtime
 
     module = Module(types=[Signature("", "i")], functions=[0, 0])
     for at, number in enumerate((7, 8)):
@@ -129,19 +129,19 @@ def test_a_module_is_imported_by_name() -> None:
         assert program is None
         return
     assert program is not None
-    assert program.call("f0", []) == Outcome("values", (7,))
-    assert program.call("f1", []) == Outcome("values", (8,))
+    assert program.call("f0", []) == CallOutcome("values", (7,))
+    assert program.call("f1", []) == CallOutcome("values", (8,))
 
 
 def test_wasmtime_and_the_decoder_report_the_same_export_types() -> None:
     pytest.importorskip("wasmtime")
-    from fuzzfarm.targets.wasm.subjects.adapters import wasmtime
+    from fuzzfarm.targets.wasm.subjects.wasmtime import wasmtime
 
     expected = [("f", "function", "", "i"), ("t", "table", "r", 2, 3), ("m", "memory", 1, 2)]
     names = ("f", "t", "m")
     assert described(validate(things()), names) == expected
     program = wasmtime().start(encode(things()), Budget())
-    assert not isinstance(program, Outcome)
+    assert not isinstance(program, CallOutcome)
     assert program.described(names) == expected
 
 
@@ -159,7 +159,7 @@ def test_sizes_in_proposals_are_tiny_or_huge() -> None:
 def test_wasmtime_rejects_sizes_with_its_documented_error() -> None:
     """For any table or memory size, all ways of loading agree and the process does not crash."""
     pytest.importorskip("wasmtime")
-    from fuzzfarm.targets.wasm.subjects.adapters import wasmtime
+    from fuzzfarm.targets.wasm.subjects.wasmtime import wasmtime
 
     engine = wasmtime()
     rng = random.Random(8)

@@ -11,7 +11,7 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.wasm import TARGET
 from fuzzfarm.targets.wasm.checks import differential, embedding, limits, load
 from fuzzfarm.targets.wasm.inputs.encoder import encode
-from fuzzfarm.targets.wasm.module import (
+from fuzzfarm.targets.wasm.inputs.module import (
     FUNCTION,
     GLOBAL,
     HEADER,
@@ -25,7 +25,7 @@ from fuzzfarm.targets.wasm.module import (
     Module,
     Signature,
 )
-from fuzzfarm.targets.wasm.opcodes import CODES
+from fuzzfarm.targets.wasm.inputs.opcodes import CODES
 from fuzzfarm.targets.wasm.reference.contract import CheckedLoader
 
 

@@ -11,12 +11,12 @@ import pytest
 
 from fuzzfarm.targets.toolkit import drawing
 from fuzzfarm.targets.wasm.checks.load import check, verdict
-from fuzzfarm.targets.wasm.inputs import generator, grammar, hostile, leb
+from fuzzfarm.targets.wasm.inputs import generator, grammar, hostile, leb128
 from fuzzfarm.targets.wasm.inputs.encoder import encode
-from fuzzfarm.targets.wasm.inputs.plan import Features
+from fuzzfarm.targets.wasm.inputs.module import FUNCTION, HEADER, Invalid, Unsupported
+from fuzzfarm.targets.wasm.inputs.module_plan import InstructionSets
+from fuzzfarm.targets.wasm.inputs.opcodes import CODES
 from fuzzfarm.targets.wasm.interface import HostError
-from fuzzfarm.targets.wasm.module import FUNCTION, HEADER, Invalid, Unsupported
-from fuzzfarm.targets.wasm.opcodes import CODES
 from fuzzfarm.targets.wasm.reference import operations
 from fuzzfarm.targets.wasm.reference.decoder import decode, sections
 from fuzzfarm.targets.wasm.reference.interpreter import Instance
@@ -51,7 +51,7 @@ def test_modules_round_trip() -> None:
 def test_numbers_are_read_in_every_legal_length() -> None:
     """An encoding that is one byte longer than its type allows is rejected."""
     for size in range(1, 6):
-        assert decode(HEADER + b"\1" + leb.unsigned(4, size) + b"\1\x60\0\0").types
+        assert decode(HEADER + b"\1" + leb128.unsigned(4, size) + b"\1\x60\0\0").types
     with pytest.raises(Invalid):
         decode(HEADER + b"\1\x84\x80\x80\x80\x80\0\1\x60\0\0")
 
@@ -127,7 +127,7 @@ def test_mutations_reach_all_verdicts() -> None:
 @pytest.mark.integration
 def test_wasmtime_gives_the_same_verdict_on_seeds_and_mutations() -> None:
     pytest.importorskip("wasmtime")
-    from fuzzfarm.targets.wasm.subjects.adapters import wasmtime
+    from fuzzfarm.targets.wasm.subjects.wasmtime import wasmtime
 
     engine = wasmtime()
     rng = random.Random(4)
@@ -163,7 +163,7 @@ def test_dropped_segments_are_used_again(letter: str, monkeypatch: pytest.Monkey
 
     monkeypatch.setitem(operations._OTHERS, code, watched)
     draw = drawing.from_random(random.Random(5))
-    features = Features(references=True, mvp=False)
+    features = InstructionSets(references=True, mvp=False)
     for _ in range(100):
         checked = validate(generator.interplay(draw, features))
         try:

@@ -10,8 +10,8 @@ from fuzzfarm.targets.toolkit import faults, notes
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.wasm.checks import differential
 from fuzzfarm.targets.wasm.inputs.encoder import encode
-from fuzzfarm.targets.wasm.module import FUNCTION, Body, Export, Module, Signature
-from fuzzfarm.targets.wasm.opcodes import CODES
+from fuzzfarm.targets.wasm.inputs.module import FUNCTION, Body, Export, Module, Signature
+from fuzzfarm.targets.wasm.inputs.opcodes import CODES
 from fuzzfarm.targets.wasm.reference.loader import Loader
 
 

@@ -4,7 +4,7 @@ import pytest
 
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.tests.own_code import failures, finds, jobs
-from fuzzfarm.targets.wasm.module import HEADER, Invalid, Unsupported
+from fuzzfarm.targets.wasm.inputs.module import HEADER, Invalid, Unsupported
 from fuzzfarm.targets.wasm.reference.decoder import decode
 from fuzzfarm.targets.wasm.reference.validator import validate
 

@@ -20,6 +20,7 @@ from fuzzfarm.targets.frontends.api.planning.flows import SURE, Flows, Source
 from fuzzfarm.targets.frontends.api.responses import Exchange
 from fuzzfarm.targets.frontends.api.steps import Step
 from fuzzfarm.targets.frontends.api.subjects import Api
+from fuzzfarm.targets.support.libraries import schemathesis_internals
 
 Steps = list[Step]
 BATCH: Final = 12
@@ -42,7 +43,7 @@ class Builder:
         self.unique: dict[str, list[str]] = {}
         """The slots in which an operation accepts each value only once."""
         self.examples = {
-            label: Examples(label, api.document, it.definition.raw, rng)
+            label: Examples(label, api.document, schemathesis_internals.definition_of(it), rng)
             for label, it in api.operations.by_label.items()
         }
         self._rng, self._generator = rng, Generator(api)

@@ -14,7 +14,7 @@ from fuzzfarm.targets.frontends.api.planning.mutations import Mutator
 from fuzzfarm.targets.frontends.api.planning.runs import Order, Run, Task
 from fuzzfarm.targets.frontends.api.planning.stages import Stages
 from fuzzfarm.targets.frontends.api.subjects import Api
-from fuzzfarm.targets.toolkit.planners import Outcome, Proposal
+from fuzzfarm.targets.toolkit.planners import PlanOutcome, Proposal
 
 SYSTEMATIC: Final = 0.6
 """The share of the executions that go to the stages, while any of them waits."""
@@ -126,7 +126,7 @@ class Planner:
             else self._stages.with_reads(mutant, 2)
         )
 
-    def observe(self, outcome: Outcome) -> None:
+    def observe(self, outcome: PlanOutcome) -> None:
         """Learn from the execution that has just ended."""
         builder, history = self._builder, self._api.history
         sequence = [it if it.name else builder.named(it) for it in steps.read(outcome.data)]

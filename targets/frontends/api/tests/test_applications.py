@@ -25,7 +25,7 @@ from fuzzfarm.targets.frontends.api.transport import Request
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import input_sequences
 from fuzzfarm.targets.toolkit.oracles import Violation
-from fuzzfarm.targets.toolkit.planners import Outcome
+from fuzzfarm.targets.toolkit.planners import PlanOutcome
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
 
 if os.environ.get(requirements.EVERYTHING) != "all":
@@ -255,7 +255,7 @@ def test_a_failure_that_only_a_trial_has_met_is_repeated_as_an_ordinary_input(op
             failing = operations
         elif failing and not is_trial:
             ordinary.append(operations)
-        planner.observe(Outcome(data, False, "rare" if fails else None))
+        planner.observe(PlanOutcome(data, False, "rare" if fails else None))
     assert ordinary[1] == failing  # the stage of the trial ends first
 
 
@@ -275,7 +275,7 @@ def test_the_planner_reaches_and_shrinks_failures_that_need_earlier_requests(ope
         if len(smallest) == 3:
             break
         writes = tuple(it.step.operation for it in api.history if it.is_success)[-2:]
-        planner.observe(Outcome(data, writes not in seen and not failure, failure))
+        planner.observe(PlanOutcome(data, writes not in seen and not failure, failure))
         seen.add(writes)
     creation = ["POST /products", "POST /orders"]
     assert smallest == {

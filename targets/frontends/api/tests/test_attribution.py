@@ -8,9 +8,9 @@ import sys
 import pytest
 
 from fuzzfarm.harness.crashes import store
+from fuzzfarm.harness.crashes.cause_groups.groups import groups_of
 from fuzzfarm.harness.failures.fingerprint import blamed
-from fuzzfarm.harness.grouping.groups import groups_of
-from fuzzfarm.harness.home import open_home
+from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.harness.workers.servers import failure_of
 from fuzzfarm.targets.discovery import requirements
 from fuzzfarm.targets.frontends.api import attribution, steps

@@ -4,9 +4,9 @@ import os
 
 import pytest
 
-from fuzzfarm.harness.protocol.evidence import Owed
 from fuzzfarm.harness.revisions.diff.tests.projects import BRIEFLY, repository
 from fuzzfarm.harness.tests.evidence import with_evidence
+from fuzzfarm.harness.workers.protocol.evidence import Owed
 from fuzzfarm.targets.discovery import requirements
 from fuzzfarm.targets.frontends.api.handlers import Handlers
 from fuzzfarm.targets.frontends.api.transport import Reply, Request

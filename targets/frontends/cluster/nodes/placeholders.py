@@ -13,8 +13,16 @@ from fuzzfarm.targets.support.user_code import relocated
 from fuzzfarm.targets.toolkit.servers.settings import filled
 
 NAMES: Final = (
-    *("name", "index", "address", "dir", "peers", "first", "project"),
-    *("others", "contact", "state"),
+    "name",
+    "index",
+    "address",
+    "dir",
+    "peers",
+    "first",
+    "project",
+    "others",
+    "contact",
+    "state",
 )
 
 

@@ -80,7 +80,12 @@ def is_linearizable(operations: Sequence[Operation], budget: int = BUDGET) -> bo
     ticks = {time_s: tick for tick, time_s in enumerate(times, 1)}
     calls = [
         lin.Operation(
-            *(index, it.client, it.kind, it.value, ticks[it.began_s], it.began_s),
+            index,
+            it.client,
+            it.kind,
+            it.value,
+            ticks[it.began_s],
+            it.began_s,
             output=it.value,
             status=lin.OK,
             ret=ticks[ended_s],

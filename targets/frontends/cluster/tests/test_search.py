@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from fuzzfarm.harness.crashes import store
-from fuzzfarm.harness.home import find_home
+from fuzzfarm.harness.support.home import find_home
 from fuzzfarm.harness.tests.farm import PATIENCE_S, Farm
 from fuzzfarm.reports.pages.bugs import Bug
 from fuzzfarm.targets.frontends.cluster.schedules import parse

@@ -12,8 +12,17 @@ from fuzzfarm.targets.mysql_proxy.tests.conftest import need
 from fuzzfarm.targets.toolkit import machine_load
 
 REDIS = (
-    *("redis-server", "--bind", "{address}", "--dir", "{dir}", "--protected-mode", "no"),
-    *("--save", "", "--repl-diskless-sync-delay", "0"),
+    "redis-server",
+    "--bind",
+    "{address}",
+    "--dir",
+    "{dir}",
+    "--protected-mode",
+    "no",
+    "--save",
+    "",
+    "--repl-diskless-sync-delay",
+    "0",
 )
 REPLICA = ["--replicaof", "{first}", "6379"]
 

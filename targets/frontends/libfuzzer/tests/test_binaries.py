@@ -16,11 +16,11 @@ import pytest
 
 from fuzzfarm.harness.engines.libfuzzer import compiling, engine
 from fuzzfarm.harness.engines.libfuzzer.binary import Binary
-from fuzzfarm.harness.engines.libfuzzer.runner import DoesNotStart, Runner
+from fuzzfarm.harness.engines.libfuzzer.runner import BinaryRunner, DoesNotStart
 from fuzzfarm.harness.failures.fingerprint import fingerprint
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.plan import make_jobs
 from fuzzfarm.harness.jobs.replayers import replayer_for
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.tests import farm as farms
 from fuzzfarm.harness.tests.farm import PATIENCE_S, Farm
 from fuzzfarm.targets.discovery.own_code import selections_of, short_form
@@ -101,7 +101,9 @@ def runner_of(tmp_path, monkeypatch):
         def make(path, *, preload=True):
             library = preload and str(compiling.library(tmp_path))
             binary = Binary({"binary": str(path), "preload": library}, TARGET.checks["fuzz"])
-            return stack.enter_context(contextlib.closing(Runner(binary, tmp_path, lambda: None)))
+            return stack.enter_context(
+                contextlib.closing(BinaryRunner(binary, tmp_path, lambda: None))
+            )
 
         yield make
 
@@ -335,3 +337,13 @@ def test_pruning_keeps_the_coverage(farm, build):
     done = farm.fuzz("corpus", "prune", "./commands")
     assert done.code == 0, done.stderr
     assert 0 < len([*corpus.iterdir()]) < 10
+    for number in range(100):
+        data = b"the same path again %d" % number
+        (corpus / hashlib.sha256(data).hexdigest()).write_bytes(data)
+    before = set(corpus.iterdir())
+
+    def is_pruned():
+        return len(before.intersection(corpus.iterdir())) < 10
+
+    farm.hunt("run", "./commands", "--jobs", "1", "--minutes", "4", until=is_pruned)
+    assert is_pruned()

@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 from fuzzfarm.targets.frontends.pyfunction import names
 from fuzzfarm.targets.frontends.pyfunction.callee import Arguments
 from fuzzfarm.targets.frontends.pyfunction.contents import Content, bytes_of, text_of
-from fuzzfarm.targets.frontends.pyfunction.function import Function, Outcome
+from fuzzfarm.targets.frontends.pyfunction.function import Function, FunctionOutcome
 from fuzzfarm.targets.frontends.pyfunction.names import Name
 from fuzzfarm.targets.frontends.pyfunction.oracles import values
 from fuzzfarm.targets.frontends.pyfunction.oracles.snapshots import snapshot
@@ -98,7 +98,7 @@ class Agreement:
         else:
             self.ask = self.counterpart.answer
 
-    def check(self, arguments: Arguments, outcome: Outcome, left: Arguments) -> None:
+    def check(self, arguments: Arguments, outcome: FunctionOutcome, left: Arguments) -> None:
         """Raise Violation if the other function disagrees. `left` is the arguments' later state."""
         answer = self.ask(list(arguments.values()))
         if answer.failure:

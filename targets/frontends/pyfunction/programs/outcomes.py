@@ -36,7 +36,7 @@ _VARIABLE: Final = re.compile(r"""b?(['"`]).*\1|[(\[{<].*[)\]}>]|\d+""")
 _SUBSCRIPT: Final = re.compile(r"\[.*\]")
 
 
-class Outcome(NamedTuple):
+class ProgramOutcome(NamedTuple):
     """The end of a program in one version."""
 
     status: str
@@ -61,10 +61,10 @@ class Outcome(NamedTuple):
         """The error as Python prints it."""
         return f"{self.errors[0]}: {self.message}".removesuffix(": ")
 
-    def shared_with(self, again: Outcome) -> Outcome:
+    def shared_with(self, again: ProgramOutcome) -> ProgramOutcome:
         """Return the outcome without the parts in which another run differs, such as times."""
         if (self.status, self.step) != (again.status, again.step):
-            return Outcome(UNFIT)
+            return ProgramOutcome(UNFIT)
         pairs = zip(self.arguments, again.arguments, strict=False)
         state = [(slot, values.shared(first, other)) for (slot, first), (_, other) in pairs]
         result, cpu_s = values.shared(self.result, again.result), min(self.cpu_s, again.cpu_s)
@@ -112,25 +112,29 @@ class Observer:
         self._warnings = {}
         return emitted_warnings.collected(self._warnings, lambda: len(self._runner.results))
 
-    def outcome(self, error: BaseException | None, cpu_s: float) -> Outcome:
+    def outcome(self, error: BaseException | None, cpu_s: float) -> ProgramOutcome:
         """Return the outcome of the latest program, which has raised `error` or nothing."""
         runner, cause = self._runner, error or self._runner.error
         index = min(len(runner.results), len(runner.steps) - 1)
         if not isinstance(error, Exception | SystemExit | None):
-            return Outcome(STOPPED, index, cpu_s=cpu_s)
+            return ProgramOutcome(STOPPED, index, cpu_s=cpu_s)
         if cause is None:
-            return self._returned(index, cpu_s) if runner.has_finished else Outcome(UNFIT, index)
+            return (
+                self._returned(index, cpu_s)
+                if runner.has_finished
+                else ProgramOutcome(UNFIT, index)
+            )
         message = self._copy(_message_of(cause))
         if self._has_other_parameters(runner.steps[index], cause, message):
-            return Outcome(UNFIT, index)
+            return ProgramOutcome(UNFIT, index)
         if isinstance(cause, ModuleNotFoundError) and self._has_text(cause.name):
-            return Outcome(UNFIT, index)  # the versions do not have the same search path
+            return ProgramOutcome(UNFIT, index)  # the versions do not have the same search path
         names = [kind.__name__ for kind in type(cause).__mro__]
         if isinstance(cause.__context__, RecursionError):
             names.append("RecursionError")
-        return Outcome(FAILED if error else REJECTED, index, names, message, cpu_s=cpu_s)
+        return ProgramOutcome(FAILED if error else REJECTED, index, names, message, cpu_s=cpu_s)
 
-    def _returned(self, index: int, cpu_s: float) -> Outcome:
+    def _returned(self, index: int, cpu_s: float) -> ProgramOutcome:
         runner, metadata = self._runner, {}
         result = runner.results[-1]
         watched = [(slot, thing) for slot, thing in runner.given if type(thing) not in _IMMUTABLE]
@@ -142,7 +146,9 @@ class Observer:
         # A hash is a matter of the implementation.
         snapshot = ... if runner.steps[index].attribute == "__hash__" else self._copy(result)
         state = [*((slot, self._copy(thing)) for slot, thing in watched), *calls]
-        return Outcome(RETURNED, index, (), "", snapshot, state, cpu_s, self._warnings, metadata)
+        return ProgramOutcome(
+            RETURNED, index, (), "", snapshot, state, cpu_s, self._warnings, metadata
+        )
 
     def _has_text(self, text: str | None) -> bool:
         values_given = (value for _, value in Program(self._runner.steps).values())
@@ -184,7 +190,9 @@ def _metadata(result: Any) -> dict[str, Any]:
     return found
 
 
-def compared(before: Outcome, after: Outcome, varying: Container[str] = ()) -> Difference | None:
+def compared(
+    before: ProgramOutcome, after: ProgramOutcome, varying: Container[str] = ()
+) -> Difference | None:
     """Return the difference between the outcomes of one program on the base and now, if any.
 
     `varying` has the paths of the parts that are not compared.
@@ -196,9 +204,9 @@ def compared(before: Outcome, after: Outcome, varying: Container[str] = ()) -> D
         return Difference(HANG, "") if is_slow else None
     # The step at which one version has stopped has returned in the other.
     if after.step < before.step:
-        before = Outcome(RETURNED)
+        before = ProgramOutcome(RETURNED)
     elif before.step < after.step:
-        after = Outcome(RETURNED)
+        after = ProgramOutcome(RETURNED)
     if before.status == after.status == RETURNED:
         found = _of_values(before, after, varying)
         if found is None or found.is_cosmetic:
@@ -210,7 +218,7 @@ def compared(before: Outcome, after: Outcome, varying: Container[str] = ()) -> D
     return found
 
 
-def _of_metadata(before: Outcome, after: Outcome) -> Difference | None:
+def _of_metadata(before: ProgramOutcome, after: ProgramOutcome) -> Difference | None:
     """Compare a decorated function. The name of a wrapper that shows its own is no interface."""
     old, new = before.metadata, after.metadata
     if str(old.get(_NAME)) not in callbacks.SOURCES and old.get(_DOC) != callbacks.DOCSTRING:
@@ -221,18 +229,18 @@ def _of_metadata(before: Outcome, after: Outcome) -> Difference | None:
     return Difference(RESULT, mismatch.path, None, mismatch)
 
 
-def _of_warnings(before: Outcome, after: Outcome) -> Difference | None:
+def _of_warnings(before: ProgramOutcome, after: ProgramOutcome) -> Difference | None:
     for category in after.warnings:
         if category not in before.warnings:
             return Difference(WARNS, category)
     return None
 
 
-def _hit_limit(outcome: Outcome) -> bool:
+def _hit_limit(outcome: ProgramOutcome) -> bool:
     return not {"RecursionError", "MemoryError"}.isdisjoint(outcome.errors)
 
 
-def _of_errors(before: Outcome, after: Outcome) -> Difference | None:
+def _of_errors(before: ProgramOutcome, after: ProgramOutcome) -> Difference | None:
     if not before.errors:
         return Difference(CRASH if after.status == FAILED else REJECTS, _template(after))
     if not after.errors:
@@ -249,13 +257,15 @@ def _of_errors(before: Outcome, after: Outcome) -> Difference | None:
     return Difference(EXCEPTION, message)
 
 
-def _template(outcome: Outcome) -> str:
+def _template(outcome: ProgramOutcome) -> str:
     """Return the class of an error, and the words of its message that come before any data."""
     words = re.split(r"[:,;]| {2}", _VARIABLE.sub(":", outcome.message), maxsplit=1)[0].split()
     return f"{outcome.errors[0]}: {' '.join(words[:4])}" if len(words) > 1 else outcome.errors[0]
 
 
-def _of_values(before: Outcome, after: Outcome, varying: Container[str]) -> Difference | None:
+def _of_values(
+    before: ProgramOutcome, after: ProgramOutcome, varying: Container[str]
+) -> Difference | None:
     earlier = dict(before.arguments)
     pairs = [(slot, earlier[slot], state) for slot, state in after.arguments if slot in earlier]
     cosmetic = None

@@ -5,7 +5,6 @@ from __future__ import annotations
 import contextlib
 import fnmatch
 import functools
-import os
 import pathlib
 import re
 import sys
@@ -18,7 +17,7 @@ from fuzzfarm.targets.frontends.pyfunction.programs import properties
 from fuzzfarm.targets.frontends.pyfunction.programs.api import Api
 from fuzzfarm.targets.frontends.pyfunction.settings import TABLE, FunctionSettings
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.support.inventory.roles import is_foreign
+from fuzzfarm.targets.support.foreign_folders import own_files
 from fuzzfarm.targets.support.source import locating
 from fuzzfarm.targets.support.spelling import did_you_mean
 from fuzzfarm.targets.toolkit import remarks
@@ -228,9 +227,7 @@ def _defined_in(module: locating.Module, parts: list[str]) -> list[str] | None:
 
 def _python_files(folders: Iterable[str]) -> Iterator[pathlib.Path]:
     for folder in folders:
-        for parent, below, files in os.walk(folder):
-            below[:] = [name for name in below if not is_foreign(pathlib.Path(parent, name))]
-            yield from (pathlib.Path(parent, name) for name in files if name.endswith(".py"))
+        yield from own_files(pathlib.Path(folder), ".py")
 
 
 def _definitions(module: str, text: str) -> Iterator[str]:

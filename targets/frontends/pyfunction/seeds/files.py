@@ -13,6 +13,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.targets.support import git
+from fuzzfarm.targets.support.foreign_folders import is_foreign
 from fuzzfarm.targets.support.inventory.package_files import Package
 from fuzzfarm.targets.support.inventory.roles import suggests_tests
 from fuzzfarm.targets.support.user_code import ROOT_MARKERS, project_root
@@ -20,7 +21,6 @@ from fuzzfarm.targets.support.user_code import ROOT_MARKERS, project_root
 MOST_FILES: Final = 20_000
 """The number of files at which the search below one folder stops."""
 GIT_LIMIT_S: Final = 10.0
-_FOREIGN: Final = frozenset(("__pycache__", "node_modules", "site-packages", "build", "dist"))
 _DOCS: Final = (("doc",), ("docs",))
 _DOCUMENTS: Final = (".md", ".rst", ".txt", "")
 _NO_DATA: Final = (".py", ".pyi", ".pyc", ".pyx", ".so", ".pyd", ".sh", ".log", ".lock", ".typed")
@@ -169,8 +169,6 @@ def _walk(
                 entries = sorted(listing, key=lambda entry: entry.name)
         except OSError:
             continue
-        if folder != root and any(entry.name == "pyvenv.cfg" for entry in entries):
-            continue
         watched.append(folder)
         for entry in entries:
             count += 1
@@ -180,5 +178,5 @@ def _walk(
                 continue
             if entry.is_file(follow_symlinks=False):
                 yield folder / entry.name
-            elif entry.is_dir(follow_symlinks=False) and entry.name not in _FOREIGN:
+            elif entry.is_dir(follow_symlinks=False) and not is_foreign(folder / entry.name):
                 folders.append(folder / entry.name)

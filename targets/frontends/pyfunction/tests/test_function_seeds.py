@@ -68,8 +68,15 @@ def test_arguments_come_before_other_literals_and_data_files(project):
     write(project, {"tests/data/one.span": "a file", "README.md": "```py\nparse('shown')\n```\n"})
     found = collect(project)
     assert set(found[:9]) == {
-        *(b"row 1", b"row 2", b"ababc", b"in a stream", b"\0\xff", b"\xed\xa0\x80"),
-        *(b"from a table", b"from a doctest", b"shown"),
+        b"row 1",
+        b"row 2",
+        b"ababc",
+        b"in a stream",
+        b"\0\xff",
+        b"\xed\xa0\x80",
+        b"from a table",
+        b"from a doctest",
+        b"shown",
     }
     order = [found.index(it) for it in (b"1h 30m", b"a file", b"elsewhere in a test")]
     assert order == sorted(order)

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from hypothesis.stateful import RuleBasedStateMachine
 
-from fuzzfarm.targets.gossip.checks.machine.schedules import Schedules
+from fuzzfarm.targets.gossip.checks.machine.schedules import WorstOrders
 from fuzzfarm.targets.gossip.interface import OWNED, Implementation
 
 
 def machine(subject: Implementation) -> type[RuleBasedStateMachine]:
     """Return the state machine for a subject, without the rules that its features do not allow."""
     absent = {name: None for name, applies in _rules(subject).items() if not applies}
-    return type("Cluster", (Schedules,), {"subject": subject, **absent})
+    return type("Cluster", (WorstOrders,), {"subject": subject, **absent})
 
 
 def _rules(subject: Implementation) -> dict[str, object]:

@@ -6,9 +6,9 @@ import contextlib
 from collections.abc import Callable, Collection, Iterable
 from typing import Any, Final
 
-from fuzzfarm.targets.gossip.checks.machine.promises import Promises, WrittenValues
-from fuzzfarm.targets.gossip.checks.messages import violation
-from fuzzfarm.targets.gossip.interface import OWNED, Implementation, Member
+from fuzzfarm.targets.gossip.checks.machine.model import StoreModel, WrittenValues
+from fuzzfarm.targets.gossip.checks.wording import violation
+from fuzzfarm.targets.gossip.interface import OWNED, Implementation, SimulatedMember
 from fuzzfarm.targets.toolkit import costs, stories
 from fuzzfarm.targets.toolkit.oracles import Violation, shown
 from fuzzfarm.targets.toolkit.world.hosts import Host, World
@@ -31,10 +31,10 @@ class Cluster:
 
     def __init__(self, subject: Implementation, seed: int, *, is_thorough: bool) -> None:
         self.world = World(seed)
-        self.members: list[Member] = []
+        self.members: list[SimulatedMember] = []
         self._make, self._features, self._is_thorough = subject.make, subject.features, is_thorough
         self._now_s = self.world.loop.time
-        model = Promises if subject.features.map == OWNED else WrittenValues
+        model = StoreModel if subject.features.map == OWNED else WrittenValues
         self.promises = model(self._now_s, subject.features)
         self.late_s = 0.0
         """The longest link delay since the cluster last converged, in virtual seconds."""
@@ -59,7 +59,7 @@ class Cluster:
         self.record(f"start {_names(hosts)}")
         for host in hosts:
             seeds = self.hosts if self._features.discovers else hosts
-            self.members.append(Member(host, self._begin(host, seeds)))
+            self.members.append(SimulatedMember(host, self._begin(host, seeds)))
 
     def age(self, seconds: float) -> None:
         """Let a new cluster run. The search is charged at the end, so that steps still follow."""
@@ -109,7 +109,7 @@ class Cluster:
 
     # Injected failures
 
-    def part(self, side: Collection[Member]) -> None:
+    def part(self, side: Collection[SimulatedMember]) -> None:
         """Partition the network between these members and the others."""
         near = [member.host for member in side]
         far = [host for host in self.hosts if host not in near]
@@ -131,7 +131,7 @@ class Cluster:
         self._owed += _EXCHANGE * host.backlog
         host.resume()
 
-    def restart(self, member: Member, *, moves: bool) -> None:
+    def restart(self, member: SimulatedMember, *, moves: bool) -> None:
         """Kill a node if it is running, and start a new incarnation."""
         self.disturb(f"restart {member.name}{' at a new address' if moves else ''}")
         member.host.kill()
@@ -141,7 +141,7 @@ class Cluster:
         member.since_s = self._now_s()
         member.node = self._begin(member.host, self.hosts)
 
-    def stop(self, member: Member) -> None:
+    def stop(self, member: SimulatedMember) -> None:
         """Stop a node gracefully."""
         self.resume(member.host)
         self.disturb(f"{member.name} leaves")
@@ -185,7 +185,7 @@ class Cluster:
         host.kill()
         host.start(self._make, tuple(member.host.address for member in self.members), secret=b"?")
 
-    def announce_departure(self, member: Member) -> None:
+    def announce_departure(self, member: SimulatedMember) -> None:
         """Stop a node gracefully in a converged cluster, and check that the others notice
         promptly."""
         self.settle(lasting=True)
@@ -199,7 +199,7 @@ class Cluster:
                     key="gossip: who said goodbye counts as there",
                 )
 
-    def stay_calm(self, seconds: float, *, but: Member | None = None) -> None:
+    def stay_calm(self, seconds: float, *, but: SimulatedMember | None = None) -> None:
         """Advance time in a converged cluster, and check that its membership stays stable.
 
         `but` is a node that has just started. If it is given, missing members are tolerated,
@@ -238,7 +238,7 @@ class Cluster:
     # Invariants
 
     @property
-    def running(self) -> list[Member]:
+    def running(self) -> list[SimulatedMember]:
         """The hosts whose node is running."""
         return [member for member in self.members if member.host.is_running]
 
@@ -339,7 +339,7 @@ class Cluster:
                 return "gossip: a member that is there counts as gone", self._shown(member, seen)
         return None
 
-    def _shown(self, member: Member, seen: Iterable[str]) -> str:
+    def _shown(self, member: SimulatedMember, seen: Iterable[str]) -> str:
         running = sorted(other.name for other in self.running)
         return f"{member.name} considers {sorted(seen)} alive, expected {running}"
 
@@ -348,6 +348,6 @@ def _names(hosts: Iterable[Host]) -> str:
     return ", ".join(host.name for host in hosts)
 
 
-def _seen(member: Member) -> set[str]:
+def _seen(member: SimulatedMember) -> set[str]:
     """Return the names of the members that a node considers alive."""
     return {name for name, there in member.node.members().items() if there}

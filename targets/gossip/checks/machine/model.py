@@ -7,7 +7,7 @@ import math
 from collections.abc import Callable, Collection, Sequence
 from typing import Final
 
-from fuzzfarm.targets.gossip.interface import Features, Member
+from fuzzfarm.targets.gossip.interface import Features, SimulatedMember
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 WATCHED: Final = ("x", "y")
@@ -19,13 +19,13 @@ SHORTEST_GRACE_S: Final = 30.0
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Write:
+class RecordedWrite:
     """One write of a key. The value is None for a deletion."""
 
     value: bytes | None
     number: int
     """The number of earlier writes to any key."""
-    by: Member
+    by: SimulatedMember
     life: int
     end_s: float | None = None
     """The virtual time in seconds at which the value expires."""
@@ -39,7 +39,7 @@ class Write:
         return self.by.host.is_running and self.by.life == self.life
 
 
-class Promises:
+class StoreModel:
     """The history of all writes to an owned map. `now_s` returns the virtual time in seconds."""
 
     def __init__(self, now_s: Callable[[], float], features: Features) -> None:
@@ -48,15 +48,15 @@ class Promises:
         self.clocks_were_set = False
         self._now_s = now_s
         self._count = 0
-        self._writes: dict[str, list[Write]] = {}
+        self._writes: dict[str, list[RecordedWrite]] = {}
         """The writes of each key, oldest first."""
-        self._values: dict[bytes | None, Write] = {}
-        self._settled: dict[str, Write | None] = {}
+        self._values: dict[bytes | None, RecordedWrite] = {}
+        self._settled: dict[str, RecordedWrite | None] = {}
         """The write that each key had at the last convergence, or None if it had no value."""
         self._agreed_s = 0.0
         self._agreed_count = 0
         """The number of writes before the last convergence."""
-        self._seen: dict[tuple[Member, int, str], Write] = {}
+        self._seen: dict[tuple[SimulatedMember, int, str], RecordedWrite] = {}
         """The write that was last read, for each host, incarnation and key."""
         self._differing: tuple[str, ...] = ()
         """The key that last differed, which is read first because it probably still does."""
@@ -70,25 +70,29 @@ class Promises:
         """Return the value of the next write."""
         return (b"%d" % self._count).ljust(size, b".")
 
-    def write(self, member: Member, key: str, size: int, ttl_s: float | None = None) -> None:
+    def write(
+        self, member: SimulatedMember, key: str, size: int, ttl_s: float | None = None
+    ) -> None:
         """Write a unique value of at least `size` bytes."""
         value = self.next_value(size)
         member.store.set(key, value, ttl_s)
         self._values[value] = self._note(member, key, value, ttl_s)
 
-    def delete(self, member: Member, key: str) -> None:
+    def delete(self, member: SimulatedMember, key: str) -> None:
         """Delete a key."""
         member.store.delete(key)
         self._note(member, key, None, None)
 
-    def _note(self, member: Member, key: str, value: bytes | None, ttl_s: float | None) -> Write:
+    def _note(
+        self, member: SimulatedMember, key: str, value: bytes | None, ttl_s: float | None
+    ) -> RecordedWrite:
         end_s = None if ttl_s is None else self._now_s() + ttl_s
-        write = Write(value, self._count, member, member.life, end_s)
+        write = RecordedWrite(value, self._count, member, member.life, end_s)
         self._count += 1
         self._writes.setdefault(key, []).append(write)
         return write
 
-    def look(self, member: Member) -> None:
+    def look(self, member: SimulatedMember) -> None:
         """Raise a violation if a node returns an expired value, or reverts to a writer's older
         one."""
         for key in filter(self._writes.__contains__, WATCHED):
@@ -111,13 +115,13 @@ class Promises:
                 raise Violation("gossip: a value that was overwritten comes back", text)
             self._seen[member, member.life, key] = write
 
-    def _has_ended(self, write: Write) -> bool:
+    def _has_ended(self, write: RecordedWrite) -> bool:
         """Return whether a value has certainly expired on every node's clock."""
         if write.end_s is None or self.clocks_were_set:
             return False
         return self._now_s() > write.end_s + ROUNDING_S
 
-    def _is_older(self, write: Write, other: Write) -> bool:
+    def _is_older(self, write: RecordedWrite, other: RecordedWrite) -> bool:
         """Return whether a node can determine that `write` preceded `other` from the same writer.
 
         Incarnations are numbered by the clock, so setting a clock back briefly hides their order.
@@ -125,11 +129,11 @@ class Promises:
         is_ordered = write.life == other.life or not self.clocks_were_set
         return write.by is other.by and is_ordered and write.number < other.number
 
-    def difference(self, running: Sequence[Member]) -> str:
+    def difference(self, running: Sequence[SimulatedMember]) -> str:
         """Describe a key whose value differs between nodes, or return an empty string."""
         return self._compare(running, self._differing) or self._compare(running, self._writes)
 
-    def _compare(self, running: Sequence[Member], keys: Collection[str]) -> str:
+    def _compare(self, running: Sequence[SimulatedMember], keys: Collection[str]) -> str:
         if not keys:
             return ""
         views = [member.read(keys) for member in running]
@@ -148,7 +152,7 @@ class Promises:
     def _has_an_end(self, value: bytes | None) -> bool:
         return value in self._values and self._values[value].end_s is not None
 
-    def judge(self, running: Sequence[Member], whole_s: float) -> None:
+    def judge(self, running: Sequence[SimulatedMember], whole_s: float) -> None:
         """Raise a violation if the nodes agree on a value that the model does not allow.
 
         `whole_s` is the virtual time since which all nodes have been in contact again.
@@ -198,7 +202,7 @@ class Promises:
                 found.add(None)
         return found
 
-    def _outcomes(self, write: Write | None) -> set[bytes | None]:
+    def _outcomes(self, write: RecordedWrite | None) -> set[bytes | None]:
         """Return the values that a key may have if this write wins."""
         if write is None or not write.stands or self._has_ended(write):
             return {None}
@@ -208,14 +212,14 @@ class Promises:
         return {write.value, None} if may_have_ended else {write.value}
 
 
-class WrittenValues(Promises):
+class WrittenValues(StoreModel):
     """The history of all writes to an eventual map, in which any concurrent write may win."""
 
     def __init__(self, now_s: Callable[[], float], features: Features) -> None:
         super().__init__(now_s, features)
         self._grace_s = features.keeps_deletions or SHORTEST_GRACE_S
 
-    def look(self, member: Member) -> None:
+    def look(self, member: SimulatedMember) -> None:
         """Do nothing, because a node may return any value until the cluster has converged."""
 
     def _allowed(self, key: str, apart_s: float) -> set[bytes | None]:
@@ -226,7 +230,7 @@ class WrittenValues(Promises):
         lost = set() if all(write.stands for write in writes) else {None}
         return {write.value for write in writes} | lost
 
-    def _replaces_older(self, write: Write, apart_s: float) -> bool:
+    def _replaces_older(self, write: RecordedWrite, apart_s: float) -> bool:
         """Return whether every kind of version orders a write after the last agreed value."""
         has_seen_them = write.stands and write.by.since_s < self._agreed_s
         may_be_forgotten = write.value is None and apart_s >= self._grace_s

@@ -6,11 +6,11 @@ from hypothesis import strategies as st
 from hypothesis.stateful import precondition, rule
 
 from fuzzfarm.targets.gossip.checks.machine.steps import KEYS, YEAR_S, Clients
-from fuzzfarm.targets.gossip.interface import Member
+from fuzzfarm.targets.gossip.interface import SimulatedMember
 from fuzzfarm.targets.toolkit.world.fault_rules import HOSTS
 
 
-class Schedules(Clients):
+class WorstOrders(Clients):
     """A state machine with additional rules that inject failures in the worst order."""
 
     has_outlived = False
@@ -130,7 +130,7 @@ class Schedules(Clients):
             self.cluster.run(10.0)
         self.cluster.settle()
 
-    def leave_alone(self, *together: Member) -> None:
+    def leave_alone(self, *together: SimulatedMember) -> None:
         """Partition the network so that the given nodes reach only one another."""
         self.cluster.heal()
         self.cluster.part(together)

@@ -14,8 +14,8 @@ from hypothesis import strategies as st
 from hypothesis.stateful import initialize, precondition, rule
 
 from fuzzfarm.targets.gossip.checks.machine.cluster import Cluster
-from fuzzfarm.targets.gossip.checks.machine.promises import WATCHED, describe
-from fuzzfarm.targets.gossip.interface import OWNED, Features, Implementation, Member
+from fuzzfarm.targets.gossip.checks.machine.model import WATCHED, describe
+from fuzzfarm.targets.gossip.interface import OWNED, Features, Implementation, SimulatedMember
 from fuzzfarm.targets.toolkit.world.fault_rules import HOSTS, FaultRules
 from fuzzfarm.targets.toolkit.world.hosts import Host
 from fuzzfarm.targets.toolkit.world.links import Link
@@ -65,7 +65,7 @@ class Membership(FaultRules[Cluster]):
     def add_to_timeline(self, host: Host) -> None:
         """Do nothing, because the story names the hosts."""
 
-    def member(self, number: int) -> Member:
+    def member(self, number: int) -> SimulatedMember:
         """Return the host with this number, modulo the size of the cluster."""
         return self.cluster.members[number % len(self.cluster.members)]
 
@@ -203,7 +203,9 @@ class Clients(Membership):
         host = self.host(one)
         return host.is_running and not host.is_paused
 
-    def put(self, member: Member, key: str, size: int = 1, ttl_s: float | None = None) -> None:
+    def put(
+        self, member: SimulatedMember, key: str, size: int = 1, ttl_s: float | None = None
+    ) -> None:
         """Write a key. Only an owned map gets large values and values that expire."""
         if self.features.map != OWNED:
             size, ttl_s = 1, None
@@ -215,7 +217,7 @@ class Clients(Membership):
             self.cluster.disturb(f"{text} for {ttl_s:g} s")
         self.cluster.promises.write(member, key, size, ttl_s)
 
-    def remove(self, member: Member, key: str) -> None:
+    def remove(self, member: SimulatedMember, key: str) -> None:
         """Delete a key."""
         self.cluster.record(f"{member.name} deletes {key!r}")
         self.cluster.promises.delete(member, key)
@@ -249,7 +251,7 @@ class Clients(Membership):
         if self.can_write(one):
             self.remove(self.member(one), key)
 
-    def fill(self, member: Member, numbers: Sequence[int], size: int) -> None:
+    def fill(self, member: SimulatedMember, numbers: Sequence[int], size: int) -> None:
         """Write a key for each number."""
         keys = f"'many-{numbers[0]}' to 'many-{numbers[-1]}'"
         self.cluster.record(f"{member.name} sets the keys {keys} to values of {size} or more bytes")

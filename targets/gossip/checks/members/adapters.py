@@ -16,7 +16,7 @@ from fuzzfarm.targets.frontends.cluster.settings import ClusterSettings
 from fuzzfarm.targets.gossip.checks.members.programs import Operator
 from fuzzfarm.targets.gossip.checks.members.steps import ENDED, NOT_STARTED
 from fuzzfarm.targets.gossip.checks.members.system import Member, SilentError, System
-from fuzzfarm.targets.gossip.checks.messages import violation
+from fuzzfarm.targets.gossip.checks.wording import violation
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 from fuzzfarm.targets.toolkit.world.lans import LoopbackLan
 from fuzzfarm.targets.toolkit.world.process import StartError

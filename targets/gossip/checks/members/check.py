@@ -11,7 +11,7 @@ from fuzzfarm.targets.frontends.cluster.interfaces import Cluster
 from fuzzfarm.targets.frontends.cluster.running import with_cluster
 from fuzzfarm.targets.frontends.cluster.suite.registry import explained
 from fuzzfarm.targets.gossip.checks.members.adapters import SystemOperator, with_system
-from fuzzfarm.targets.gossip.checks.members.programs import Program
+from fuzzfarm.targets.gossip.checks.members.programs import ClusterProgram
 from fuzzfarm.targets.gossip.checks.members.steps import SIZES, STEPS, Members
 from fuzzfarm.targets.gossip.checks.members.system import System
 from fuzzfarm.targets.toolkit import scenario
@@ -27,7 +27,7 @@ SCENARIOS: Final[dict[str, tuple[Step, int]]] = {
 """The step of each scenario, and the number of clusters that it runs at scale 1."""
 
 
-def check(data: bytes, subject: Program | System) -> str:
+def check(data: bytes, subject: ClusterProgram | System) -> str:
     """Run the scenario and scale that `data` names, and return its measurements.
 
     If a cluster fails, the same steps are repeated on a new cluster. A violation is raised only if
@@ -49,15 +49,15 @@ def check(data: bytes, subject: Program | System) -> str:
     return "; ".join([text, *once])
 
 
-def run(subject: Program | System, body: Callable[[Members], T]) -> T:
+def run(subject: ClusterProgram | System, body: Callable[[Members], T]) -> T:
     """Call `body` with the steps on a fresh cluster, and return its result."""
 
     def play(cluster: Cluster) -> T:
-        make = subject.operator if isinstance(subject, Program) else SystemOperator
+        make = subject.operator if isinstance(subject, ClusterProgram) else SystemOperator
         with explained(cluster):
             return body(Members(make(cluster)))
 
-    if isinstance(subject, Program):
+    if isinstance(subject, ClusterProgram):
         return with_cluster(subject.settings, play)
     return with_system(subject, play)
 

@@ -30,7 +30,7 @@ class Operator:
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Program:
+class ClusterProgram:
     """A subject of the check `members`."""
 
     settings: ClusterSettings

@@ -14,7 +14,7 @@ from fuzzfarm.targets.frontends.cluster.promises.waiting import SILENT
 from fuzzfarm.targets.frontends.cluster.suite import views
 from fuzzfarm.targets.frontends.cluster.suite.waiting import Goal, Pending, wait
 from fuzzfarm.targets.gossip.checks.members.programs import Operator
-from fuzzfarm.targets.gossip.checks.messages import violation
+from fuzzfarm.targets.gossip.checks.wording import violation
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
 

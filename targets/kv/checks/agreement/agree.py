@@ -12,18 +12,23 @@ import zlib
 from collections.abc import Mapping, Sequence
 from typing import Final
 
-from fuzzfarm.targets.kv.checks.agreement.match import Match, is_confined, is_users
-from fuzzfarm.targets.kv.checks.confined import confine
-from fuzzfarm.targets.kv.checks.known import FAMILIAR, commands_of, passed_over, passing_over
-from fuzzfarm.targets.kv.checks.play import Server
+from fuzzfarm.targets.kv.checks.agreement.first_difference import Match, is_confined, is_users
+from fuzzfarm.targets.kv.checks.confirmed_differences import (
+    FAMILIAR,
+    commands_of,
+    passed_over,
+    passing_over,
+)
+from fuzzfarm.targets.kv.checks.safe_steps import confine
+from fuzzfarm.targets.kv.checks.sending import CommandServer
 from fuzzfarm.targets.kv.checks.wording import violation
-from fuzzfarm.targets.kv.inputs import dialog, repertoire
+from fuzzfarm.targets.kv.inputs import dialog, supported_commands
 from fuzzfarm.targets.kv.inputs.commands import Command
 from fuzzfarm.targets.kv.inputs.dialog import Step
 from fuzzfarm.targets.kv.inputs.sendable import SendableStep, sendable
+from fuzzfarm.targets.kv.subjects.connections import dialect_of
 from fuzzfarm.targets.kv.subjects.servers import Pair, watched
-from fuzzfarm.targets.kv.subjects.shared import Shared
-from fuzzfarm.targets.kv.subjects.speakers import dialect_of
+from fuzzfarm.targets.kv.subjects.shared_server import Shared
 from fuzzfarm.targets.toolkit import resource
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.servers.leftovers import cleaning
@@ -45,14 +50,14 @@ def check(data: bytes, pair: Pair) -> None:
     """Raise Violation if the subject repeatedly behaves differently from the oracle on `data`."""
     known: Mapping[str, Command] = {}
     with watched(pair.judge, pair.subject):  # the first call queries both servers
-        known = repertoire.current().commands
+        known = supported_commands.current().commands
     if not known:  # the execution has been counted as untested
         return
     if not is_users(pair.subject):
         _check(data, dialog.parse(commands_of(data)), pair)
         return
     # The rest of an input is tested without the commands that the server turns out to lack.
-    lacks, before = repertoire.current().lacks, -1
+    lacks, before = supported_commands.current().lacks, -1
     while len(lacks) > before:
         before = len(lacks)
         _check(
@@ -66,11 +71,13 @@ def _is_supported(step: Step, pair: Pair) -> bool:
     """Return whether the subject supports a step, as far as is known."""
     if not isinstance(step, dialog.Send):
         return True
-    return repertoire.current().has(step.words) and dialect_of(pair.subject).takes(step.words)
+    return supported_commands.current().has(step.words) and dialect_of(pair.subject).takes(
+        step.words
+    )
 
 
 def _check(data: bytes, parsed: Sequence[Step], pair: Pair) -> None:
-    known = repertoire.current().commands
+    known = supported_commands.current().commands
     steps = [step for step in sendable(parsed, known) if not _is_too_new(step)]
     sendable_step = [step for step in steps if isinstance(step, SendableStep)]
     short = len(sendable_step) <= ALONE
@@ -94,11 +101,11 @@ def _is_too_new(step: Step | SendableStep) -> bool:
     """
     if not isinstance(step, SendableStep):
         return False
-    options = repertoire.current().options(step.command)
+    options = supported_commands.current().options(step.command)
     return not all(options.get(word.upper(), True) for word in step.step.words[2:])
 
 
-def _subject_servers(pair: Pair, data: bytes, *, short: bool, waits: bool) -> list[Server]:
+def _subject_servers(pair: Pair, data: bytes, *, short: bool, waits: bool) -> list[CommandServer]:
     """Return the forms of the subject to which the input is sent: in-process, over TCP, or both.
 
     The in-process form can be a hundred times as fast. While fuzzing, TCP is therefore used only
@@ -118,7 +125,12 @@ def _subject_servers(pair: Pair, data: bytes, *, short: bool, waits: bool) -> li
 
 
 def _compare(
-    data: bytes, steps: Sequence[Step | SendableStep], pair: Pair, subject: Server, *, short: bool
+    data: bytes,
+    steps: Sequence[Step | SendableStep],
+    pair: Pair,
+    subject: CommandServer,
+    *,
+    short: bool,
 ) -> None:
     prefix, load_bytes = b"", 0
     if is_confined(subject):
@@ -133,7 +145,7 @@ def _compare(
         ),
     )
     match = Match(steps, pair, subject, short, prefix, passed_over(data))
-    known = repertoire.current().known
+    known = supported_commands.current().known
     is_fuzzing = resource.every > 1
     found = match.difference()
     for left in reversed(range(AGAIN)):

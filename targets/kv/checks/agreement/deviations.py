@@ -7,7 +7,7 @@ from collections.abc import Container, Sequence
 from typing import Final
 
 from fuzzfarm.targets.kv.checks.compare import Terms, named
-from fuzzfarm.targets.kv.inputs import repertoire
+from fuzzfarm.targets.kv.inputs import supported_commands
 from fuzzfarm.targets.kv.inputs.commands import Command
 from fuzzfarm.targets.kv.inputs.dialog import Step, life_ms
 from fuzzfarm.targets.kv.inputs.sendable import SendableStep
@@ -37,8 +37,12 @@ _WORD: Final = re.compile(rb".[A-Za-z]+\0|[iu][0-9]+\0", re.DOTALL)
 """A pattern for an option or a BITFIELD type that is followed by a NUL byte."""
 _RANGE: Final = re.compile(rb"\[[^\]]*(?:-[\x80-\xff]|[\x80-\xff]-)")
 CHANGING: Final = (
-    *(b"idle", b"inactive", b"seen-time", b"active-time"),
-    *(b"radix-tree-keys", b"radix-tree-nodes"),
+    b"idle",
+    b"inactive",
+    b"seen-time",
+    b"active-time",
+    b"radix-tree-keys",
+    b"radix-tree-nodes",
 )
 """The reply fields that depend on elapsed time or on the internal memory layout."""
 
@@ -97,7 +101,7 @@ def _without(reply: Reply, names: Container[Reply]) -> Reply:
 
 def _made_consumers(words: Sequence[bytes], mine: Reply, theirs: Reply) -> bool:
     """Excuse servers before 7.2, which created a consumer only once it had received an entry."""
-    version = repertoire.current().version
+    version = supported_commands.current().version
     if not version or version >= (7, 2) or isinstance(mine, Refusal) or isinstance(theirs, Refusal):
         return False
     command = [word.upper() for word in words[:2]]
@@ -109,7 +113,10 @@ def _made_consumers(words: Sequence[bytes], mine: Reply, theirs: Reply) -> bool:
 
 def _is_older(words: Sequence[bytes], mine: Reply, theirs: Reply) -> bool:
     """Excuse servers before 7.2, which lack newer options, argument checks and reply fields."""
-    if not repertoire.current().version < (7, 2) or not repertoire.current().version:
+    if (
+        not supported_commands.current().version < (7, 2)
+        or not supported_commands.current().version
+    ):
         return False
     refusals = [reply for reply in (mine, theirs) if isinstance(reply, Refusal)]
     if refusals:

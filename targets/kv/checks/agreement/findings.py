@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from fuzzfarm.targets.kv.checks.play import LOOKS, Response
+from fuzzfarm.targets.kv.checks.sending import LOOKS, Response
 from fuzzfarm.targets.kv.inputs import dialog
 from fuzzfarm.targets.kv.inputs.dialog import Step
 from fuzzfarm.targets.toolkit.wire.resp_client import Line, Refusal, Reply

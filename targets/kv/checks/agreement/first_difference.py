@@ -7,9 +7,8 @@ import time
 from collections.abc import Sequence
 from typing import Final, cast
 
-from fuzzfarm.targets.kv.checks.agreement import culprits
-from fuzzfarm.targets.kv.checks.agreement.choices import Choice, choices, keys_of
-from fuzzfarm.targets.kv.checks.agreement.differences import (
+from fuzzfarm.targets.kv.checks.agreement import needed_options
+from fuzzfarm.targets.kv.checks.agreement.deviations import (
     ENDED_FIELDS,
     claims,
     is_excused,
@@ -17,18 +16,19 @@ from fuzzfarm.targets.kv.checks.agreement.differences import (
 )
 from fuzzfarm.targets.kv.checks.agreement.findings import compared_at, manner_of, replies_of
 from fuzzfarm.targets.kv.checks.agreement.repairs import is_of_type, repaired
+from fuzzfarm.targets.kv.checks.agreement.unspecified import Choice, choices, keys_of
 from fuzzfarm.targets.kv.checks.compare import PLAIN, Terms, difference, kind
-from fuzzfarm.targets.kv.checks.confined import confine
-from fuzzfarm.targets.kv.checks.known import Found
-from fuzzfarm.targets.kv.checks.play import LOOKS, Player, Response, Server
-from fuzzfarm.targets.kv.inputs import dialog, repertoire
+from fuzzfarm.targets.kv.checks.confirmed_differences import Found
+from fuzzfarm.targets.kv.checks.safe_steps import confine
+from fuzzfarm.targets.kv.checks.sending import LOOKS, CommandServer, Response, SequenceSender
+from fuzzfarm.targets.kv.inputs import dialog, supported_commands
 from fuzzfarm.targets.kv.inputs.dialog import Step
 from fuzzfarm.targets.kv.inputs.sendable import SendableStep, sendable
 from fuzzfarm.targets.kv.inputs.values import FEW
-from fuzzfarm.targets.kv.subjects.adapted import DISCONNECTED
-from fuzzfarm.targets.kv.subjects.prefix import key_prefix
+from fuzzfarm.targets.kv.subjects.connections import NumberedConnections
+from fuzzfarm.targets.kv.subjects.dialect_connection import DISCONNECTED
+from fuzzfarm.targets.kv.subjects.key_prefix import key_prefix
 from fuzzfarm.targets.kv.subjects.servers import Pair
-from fuzzfarm.targets.kv.subjects.speakers import Speakers
 from fuzzfarm.targets.toolkit import custom_coverage, resource
 from fuzzfarm.targets.toolkit.remarks import leave_out
 from fuzzfarm.targets.toolkit.wire.resp_client import (
@@ -62,19 +62,19 @@ MOST_REPAIRS: Final = 12
 """The number of known differences that are passed over in one reply."""
 
 
-def is_users(server: Server) -> bool:
+def is_users(server: CommandServer) -> bool:
     """Return whether a server is the user's own."""
-    return isinstance(server, Speakers) and server.is_users
+    return isinstance(server, NumberedConnections) and server.is_users
 
 
-def is_confined(server: Server) -> bool:
+def is_confined(server: CommandServer) -> bool:
     """Return whether a server may receive only commands that keep to the keys of the checks."""
-    return isinstance(server, Speakers) and server.is_confined
+    return isinstance(server, NumberedConnections) and server.is_confined
 
 
-def _lack(name: str, subject: Server) -> None:
+def _lack(name: str, subject: CommandServer) -> None:
     """Stop generating a command that the subject does not know."""
-    repertoire.current().lack(name)
+    supported_commands.current().lack(name)
     if is_users(subject):
         leave_out(name)
 
@@ -91,7 +91,7 @@ class Match:
 
     steps: Sequence[Step | SendableStep]
     pair: Pair
-    subject: Server
+    subject: CommandServer
     short: bool
     prefix: bytes = b""
     """The prefix of all key names, on both servers."""
@@ -198,7 +198,7 @@ class Match:
         self, sent: SendableStep, response: Response, found: Found, *, is_passed: bool
     ) -> None:
         """Record a reply as coverage, and as evidence of the arguments that known bugs need."""
-        name, offered = sent.command.name, repertoire.current()
+        name, offered = sent.command.name, supported_commands.current()
         for option in (
             b"",
             *(offered.options(sent.command).keys() & sent.step.words),
@@ -221,12 +221,12 @@ class Match:
 
     def _name(self, index: int, found: Found, *, last: bool) -> str:
         """Return the name of the difference at a step. With `last`, add the options it needs."""
-        sent, offered = cast("SendableStep", self.steps[index]), repertoire.current()
+        sent, offered = cast("SendableStep", self.steps[index]), supported_commands.current()
         right, response = (replies[index] for replies in self._responses)
         is_plain = response.trouble or Refusal in (type(response.reply), type(right.reply))
         words = frozenset(map(bytes.upper, sent.step.words))
         key = (found, words.intersection(offered.options(sent.command)))
-        self.found, self.is_named = found, bool(is_plain) or not culprits.has_options(sent)
+        self.found, self.is_named = found, bool(is_plain) or not needed_options.has_options(sent)
         if resource.every > 1 and not last and key in offered.known.names and not self.is_named:
             self.is_named = True
             return offered.known.names[key]
@@ -237,7 +237,7 @@ class Match:
             theirs, mine = self._play([*self.steps[:index], other, *self.steps[index + 1 :]])
             return self._of_step(other, mine[index], theirs[index], ()) == found
 
-        options = culprits.needed(sent, differs) if last and not self.is_named else []
+        options = needed_options.needed(sent, differs) if last and not self.is_named else []
         offered.reported[found[0]] += last
         name = f"agree: {' '.join([found[0], *options])}: {found[1]}"
         if last:
@@ -246,7 +246,7 @@ class Match:
 
     def _may_send(self, sent: SendableStep) -> bool:
         """Return whether the safety filters allow a modified step to be sent unchanged."""
-        passed = sendable([sent.step], repertoire.current().commands)
+        passed = sendable([sent.step], supported_commands.current().commands)
         if is_confined(self.subject):
             passed = confine(passed, self.pair.judge)[0]
         return sent in passed
@@ -275,7 +275,7 @@ class Match:
         began_s = time.monotonic()
         for server in (self.pair.judge, self.subject):
             server.clear()
-            player = Player(server, self.pair.writes, self.pair.blocks, now_s, self.prefix)
+            player = SequenceSender(server, self.pair.writes, self.pair.blocks, now_s, self.prefix)
             played.append(player.play(plain))
         self.slow_ms = int(1000 * (time.monotonic() - began_s))
         return played
@@ -339,7 +339,11 @@ class Match:
                     return found
             return SAME
         words = sent.step.words
-        if mine is DISCONNECTED and not isinstance(theirs, Refusal) and culprits.has_options(sent):
+        if (
+            mine is DISCONNECTED
+            and not isinstance(theirs, Refusal)
+            and needed_options.has_options(sent)
+        ):
             leave_out(f"some options of {sent.command.name}")  # that is how this server rejects
             return EXCUSED
         terms = terms_of(sent.command, words, self.slow_ms, sets=self._sets)
@@ -380,8 +384,10 @@ class Match:
         if last and (first := self._first_write()) is not None:
             sent, found = first
             name = f"{sent.command.name}: "
-            repertoire.current().reported[sent.command.name] += 1
-            repertoire.current().known.count(sent.command.name, sent.step.words, is_known=True)
+            supported_commands.current().reported[sent.command.name] += 1
+            supported_commands.current().known.count(
+                sent.command.name, sent.step.words, is_known=True
+            )
         type_, what, details, mine, theirs = found
         self.replies = {"expected": theirs, "actual": mine}
         return f"agree: {name}it leaves a {type_} behind: {what}", details
@@ -432,7 +438,7 @@ class Match:
             queries = [((command, key, *rest), _ANY_ORDER.get(bytes(type_), PLAIN))]
             if type_ == b"stream":
                 queries.append(((b"XINFO", b"GROUPS", key), PLAIN))
-            elif type_ == b"hash" and repertoire.current().has((b"HTTL",)):
+            elif type_ == b"hash" and supported_commands.current().has((b"HTTL",)):
                 ends = (b"HTTL", key, b"FIELDS", b"%d" % len(FEW), *FEW)
                 queries.append((ends, Terms(slack=2 + self.slow_ms // 1000)))
             for question, terms in queries:

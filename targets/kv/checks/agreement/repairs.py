@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from fuzzfarm.targets.kv.checks.agreement.differences import CHANGING
+from fuzzfarm.targets.kv.checks.agreement.deviations import CHANGING
 from fuzzfarm.targets.kv.checks.compare import PLAIN, Terms, difference, is_record
 from fuzzfarm.targets.toolkit.wire.resp_client import Line, Refusal, Reply
 

@@ -10,7 +10,7 @@ import dataclasses
 from collections.abc import Callable, Iterable, Sequence
 from typing import Final
 
-from fuzzfarm.targets.kv.checks.agreement.differences import BY_LETTERS
+from fuzzfarm.targets.kv.checks.agreement.deviations import BY_LETTERS
 from fuzzfarm.targets.kv.inputs.dialog import Step
 from fuzzfarm.targets.kv.inputs.sendable import SendableStep
 from fuzzfarm.targets.kv.inputs.values import NAMES

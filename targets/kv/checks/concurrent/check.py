@@ -12,10 +12,10 @@ from fuzzfarm.targets.kv.checks.concurrent import threads
 from fuzzfarm.targets.kv.checks.concurrent.clients import Crowd
 from fuzzfarm.targets.kv.checks.concurrent.history import TooManyOrders, explain
 from fuzzfarm.targets.kv.checks.concurrent.plan import Plan, within
-from fuzzfarm.targets.kv.own import Own
-from fuzzfarm.targets.kv.subjects.embedded import Embedded
+from fuzzfarm.targets.kv.subjects.python_client import Own
+from fuzzfarm.targets.kv.subjects.reference_in_process import Embedded
 from fuzzfarm.targets.kv.subjects.servers import Pair, Private, watched
-from fuzzfarm.targets.kv.subjects.shared import Shared, heed
+from fuzzfarm.targets.kv.subjects.shared_server import Shared, heed
 from fuzzfarm.targets.toolkit import custom_coverage, resource
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.remarks import remark, untested

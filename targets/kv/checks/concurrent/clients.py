@@ -13,7 +13,7 @@ from detangle import lin
 
 from fuzzfarm.targets.kv.checks.concurrent.history import plain
 from fuzzfarm.targets.kv.checks.concurrent.plan import Plan
-from fuzzfarm.targets.kv.subjects.speakers import Speakers
+from fuzzfarm.targets.kv.subjects.connections import NumberedConnections
 from fuzzfarm.targets.toolkit.remarks import leave_out
 from fuzzfarm.targets.toolkit.wire.resp_client import Closed, Replies, Reply, encode
 from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
@@ -26,10 +26,10 @@ UNANSWERED: Final = (
 )
 
 
-class Client(Replies):
+class PolledClient(Replies):
     """One connection, which is read only after the selector reports data."""
 
-    def __init__(self, server: Speakers) -> None:
+    def __init__(self, server: NumberedConnections) -> None:
         super().__init__()
         self.socket = server.connect(PATIENCE_S).detach()
         weakref.finalize(self, self.socket.close)  # a `Crowd` lives until the process exits
@@ -43,7 +43,11 @@ class Client(Replies):
 
 
 def _is_lacking(
-    server: Speakers, operation: lin.Operation | None, reply: Reply, *, closed: bool = False
+    server: NumberedConnections,
+    operation: lin.Operation | None,
+    reply: Reply,
+    *,
+    closed: bool = False,
 ) -> bool:
     """Return whether the server does not have the command of an operation, and remember that."""
     if operation is None or not server.dialect.lacks(operation.arg[0], reply, closed=closed):
@@ -65,20 +69,20 @@ class Crowd:
     ) -> None:
         self.address = address
         self._heed = heed
-        self._clients: list[Client] = []
+        self._clients: list[PolledClient] = []
         self._has_results = False
         """Whether any plan has had a result.
 
         After that, a plan of only unknown commands is normal.
         """
 
-    def play(self, plan: Plan, server: Speakers, prefix: bytes) -> lin.History:
+    def play(self, plan: Plan, server: NumberedConnections, prefix: bytes) -> lin.History:
         """Play a plan and return its history. `prefix` goes before the names of keys.
 
         Raise Undecided if no command has a result: every order would explain that history.
         """
         while len(self._clients) < len(plan):
-            self._clients.append(Client(server))
+            self._clients.append(PolledClient(server))
         history, answered = lin.History(), False
         left = [list(reversed(commands)) for commands in plan]
         opened: dict[int, lin.Operation] = {}
@@ -148,7 +152,11 @@ class Crowd:
             self._clients[number].socket.sendall(encode(sent))
 
     def _lose(
-        self, number: int, opened: dict[int, lin.Operation], history: lin.History, server: Speakers
+        self,
+        number: int,
+        opened: dict[int, lin.Operation],
+        history: lin.History,
+        server: NumberedConnections,
     ) -> None:
         """Record that a client's pending command has an unknown outcome, and reconnect the
         client."""
@@ -156,4 +164,4 @@ class Crowd:
         if operation is not None:
             history.info(operation)
         self._clients[number].socket.close()
-        self._clients[number] = Client(server)
+        self._clients[number] = PolledClient(server)

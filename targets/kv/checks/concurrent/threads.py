@@ -8,7 +8,7 @@ from detangle import lin
 
 from fuzzfarm.targets.kv.checks.concurrent.history import DONE, plain
 from fuzzfarm.targets.kv.checks.concurrent.plan import Plan
-from fuzzfarm.targets.kv.own import OutcomeUnknown, Own
+from fuzzfarm.targets.kv.subjects.python_client import OutcomeUnknown, Own
 from fuzzfarm.targets.toolkit.remarks import remark
 from fuzzfarm.targets.toolkit.wire.resp_client import UNKNOWN, Refusal
 from fuzzfarm.targets.toolkit.world.threads import at_once

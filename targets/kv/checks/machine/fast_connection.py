@@ -9,8 +9,8 @@ import functools
 from typing import Final
 
 from fuzzfarm.targets.kv.reference import session
-from fuzzfarm.targets.kv.subjects.embedded import Embedded
-from fuzzfarm.targets.resp.frames import Frame
+from fuzzfarm.targets.kv.subjects.reference_in_process import Embedded
+from fuzzfarm.targets.resp.inputs.frames import Frame
 from fuzzfarm.targets.resp.reference.parser import Decoder
 from fuzzfarm.targets.toolkit.wire.resp_client import Replies, Reply, encode
 

@@ -15,7 +15,7 @@ from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, precondition, rule
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
-from fuzzfarm.targets.kv.checks.machine.expiring import Effect, Entry, Model, State
+from fuzzfarm.targets.kv.checks.machine.in_process_model import Effect, ExpiringValue, Model, State
 from fuzzfarm.targets.kv.interface import REJECTED, UNKNOWN, Implementation
 from fuzzfarm.targets.toolkit import stories
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -97,7 +97,7 @@ class StoreSteps(RuleBasedStateMachine):
             # Some stores drop the old value, so that it cannot be read after a failed update.
             self.model.apply(key, UNKNOWN, lambda state: [(None, state), (None, None)])
             return
-        entry = Entry(value, self.model.deadline(ttl))
+        entry = ExpiringValue(value, self.model.deadline(ttl))
         self.model.apply(key, UNKNOWN, lambda _: [(None, entry)])
         self.model.hold(key, value)
 
@@ -122,7 +122,9 @@ class StoreSteps(RuleBasedStateMachine):
         deadline_s = self.model.deadline(seconds)
 
         def effect(state: State) -> list[tuple[object, State]]:
-            return [(False, None) if state is None else (True, Entry(state.value, deadline_s))]
+            return [
+                (False, None) if state is None else (True, ExpiringValue(state.value, deadline_s))
+            ]
 
         self._call("expire", (key, seconds), effect)
 
@@ -147,7 +149,7 @@ class StoreSteps(RuleBasedStateMachine):
 
         def effect(state: State) -> list[tuple[object, State]]:
             if state is None:
-                return [(by, Entry(str(by), new_deadline_s)), (REJECTED, None)]
+                return [(by, ExpiringValue(str(by), new_deadline_s)), (REJECTED, None)]
             if not state.value.isdigit():
                 return [(REJECTED, state)]
             total = int(state.value) + by

@@ -11,14 +11,14 @@ from typing import NamedTuple
 from fuzzfarm.targets.kv.interface import UNKNOWN, Features
 
 
-class Entry(NamedTuple):
+class ExpiringValue(NamedTuple):
     """The value of a key, and the virtual time at which it expires."""
 
     value: str
     deadline_s: float | None = None
 
 
-State = Entry | None
+State = ExpiringValue | None
 Effect = Callable[[State], Iterable[tuple[object, State]]]
 """A function that returns the correct results of a call for a state, each with the next state."""
 
@@ -69,7 +69,7 @@ class Model:
         self._states[key] = after
         return []
 
-    def _is_near(self, entry: Entry) -> bool:
+    def _is_near(self, entry: ExpiringValue) -> bool:
         if entry.deadline_s is None:
             return False
         return abs(self._now_s() - entry.deadline_s) < self._features.precision

@@ -10,11 +10,11 @@ from typing import Final
 from hypothesis import strategies as st
 from hypothesis.stateful import initialize, precondition, rule
 
-from fuzzfarm.targets.kv.checks.machine.direct import Direct
+from fuzzfarm.targets.kv.checks.machine.fast_connection import Direct
 from fuzzfarm.targets.kv.checks.machine.keys import Keys
-from fuzzfarm.targets.kv.checks.machine.steps import KEYS, Steps, Store
+from fuzzfarm.targets.kv.checks.machine.steps import KEYS, Steps, StoreAccess
 from fuzzfarm.targets.kv.reference.session import password_of
-from fuzzfarm.targets.kv.reference.settings import Settings
+from fuzzfarm.targets.kv.reference.settings import ReferenceSettings
 from fuzzfarm.targets.kv.reference.store import VISITS
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.wire.resp_client import Refusal, Reply
@@ -26,16 +26,16 @@ LIMIT_BYTES: Final = 1500
 ROOM_BYTES: Final = 500
 """The memory that a command may need beyond its arguments. An OOM error with more free is a bug."""
 MANY: Final = 3 * VISITS
-_DEFAULTS: Final = Settings()
+_DEFAULTS: Final = ReferenceSettings()
 _USED: Final = re.compile(rb"\nused_memory:(-?\d+)")
 _KINDS: Final = st.sampled_from(
     (
-        Settings(),
-        Settings(compression="gzip", compress_from_bytes=32),
-        Settings(memory_bytes=LIMIT_BYTES),
-        Settings(memory_bytes=LIMIT_BYTES, compression="gzip", compress_from_bytes=32),
-        Settings(password=SECRET, tenants=True),
-        Settings(password=SECRET, tenants=True, compression="gzip"),
+        ReferenceSettings(),
+        ReferenceSettings(compression="gzip", compress_from_bytes=32),
+        ReferenceSettings(memory_bytes=LIMIT_BYTES),
+        ReferenceSettings(memory_bytes=LIMIT_BYTES, compression="gzip", compress_from_bytes=32),
+        ReferenceSettings(password=SECRET, tenants=True),
+        ReferenceSettings(password=SECRET, tenants=True, compression="gzip"),
     )
 )
 
@@ -43,9 +43,9 @@ _KINDS: Final = st.sampled_from(
 class Guarded(Steps):
     """The state machine for the reference server, with generated settings and a virtual clock."""
 
-    def made(self) -> tuple[Store, Clock]:
+    def made(self) -> tuple[StoreAccess, Clock]:
         """Return a server with default settings and its clock. `settle` replaces that server."""
-        self.settings = Settings()
+        self.settings = ReferenceSettings()
         self.emptied = self.aged = False
         """Whether `empty` and `age` have run. Each runs once, as it deletes all keys or is slow."""
         self.clock = VirtualClock()
@@ -53,7 +53,7 @@ class Guarded(Steps):
         return self.server, self.clock
 
     @initialize(settings=_KINDS)
-    def settle(self, settings: Settings) -> None:
+    def settle(self, settings: ReferenceSettings) -> None:
         """Start a server with these settings, and log in as the first tenant if it has tenants."""
         self.settings = settings
         self.store = self.server = Direct(settings, self.clock)

@@ -14,7 +14,7 @@ from fuzzfarm.targets.kv.checks.machine.keys import Keys
 from fuzzfarm.targets.kv.checks.machine.model import COMMANDS, answer
 from fuzzfarm.targets.kv.checks.wording import violation
 from fuzzfarm.targets.kv.inputs.values import FEW, LONG
-from fuzzfarm.targets.kv.subjects.speakers import dialect_of
+from fuzzfarm.targets.kv.subjects.connections import dialect_of
 from fuzzfarm.targets.toolkit.remarks import leave_out
 from fuzzfarm.targets.toolkit.wire.resp_client import Reply, is_unknown
 from fuzzfarm.targets.toolkit.world.clock import Clock
@@ -57,8 +57,16 @@ _FORMS: Final[Mapping[bytes, str]] = {
 _FILLERS: Final = (b"HSET", b"HMSET", b"RPUSH", b"SADD", b"ZADD", b"MSET", b"EXPIRE")
 _SET_OPTIONS: Final = st.sampled_from(
     (
-        *((), (), (b"NX",), (b"XX",), (b"KEEPTTL",), (b"GET",), (b"XX", b"GET")),
-        *((b"EX", b"100"), (b"PX", b"100000"), (b"EX", b"1000", b"NX")),
+        (),
+        (),
+        (b"NX",),
+        (b"XX",),
+        (b"KEEPTTL",),
+        (b"GET",),
+        (b"XX", b"GET"),
+        (b"EX", b"100"),
+        (b"PX", b"100000"),
+        (b"EX", b"1000", b"NX"),
     )
 )
 SLACK_MS: Final = 2000
@@ -69,19 +77,19 @@ _TERMS: Final = {
 }
 _WRITES: Final = st.sampled_from(
     (
-        *((b"SETNX", b"2"), (b"SET", b"2", b"NX"), (b"SET", b"2", b"XX"), (b"SET", b"2")),
-        *((b"SET", b"2", b"KEEPTTL"), (b"INCR",), (b"APPEND", b"2"), (b"GETSET", b"2")),
-        *((b"HSET", b"f", b"2"), (b"RPUSH", b"2"), (b"SADD", b"2"), (b"ZADD", b"1", b"f")),
-        *((b"RENAME", b"c"), (b"PERSIST",), (b"HDEL", b"f"), (b"LPOP",), (b"SREM", b"2")),
+        (b"SETNX", b"2"), (b"SET", b"2", b"NX"), (b"SET", b"2", b"XX"), (b"SET", b"2"),
+        (b"SET", b"2", b"KEEPTTL"), (b"INCR",), (b"APPEND", b"2"), (b"GETSET", b"2"),
+        (b"HSET", b"f", b"2"), (b"RPUSH", b"2"), (b"SADD", b"2"), (b"ZADD", b"1", b"f"),
+        (b"RENAME", b"c"), (b"PERSIST",), (b"HDEL", b"f"), (b"LPOP",), (b"SREM", b"2"),
     )
-)
+)  # fmt: skip
 """Write commands without their key, which is inserted after the command name."""
 LENGTHS: Final = {
     **{"string": b"STRLEN", "hash": b"HLEN", "list": b"LLEN", "set": b"SCARD", "zset": b"ZCARD"}
 }
 
 
-class Store(Protocol):
+class StoreAccess(Protocol):
     """The interface through which the state machine uses a server or another store."""
 
     def ask(self, *words: bytes) -> Reply:
@@ -121,7 +129,7 @@ class Steps(RuleBasedStateMachine):
     """A state machine that runs commands on a few keys and lets time pass between them."""
 
     commands: ClassVar[st.SearchStrategy[tuple[bytes, ...]]]
-    make: ClassVar[Callable[[], tuple[Store, Clock]]]
+    make: ClassVar[Callable[[], tuple[StoreAccess, Clock]]]
     lacks: ClassVar[set[bytes]]
     """The commands, and SET options, that the store has rejected as unknown."""
 
@@ -134,7 +142,7 @@ class Steps(RuleBasedStateMachine):
         """The duration of the slowest command, which limits how precisely expiry times are
         known."""
 
-    def made(self) -> tuple[Store, Clock]:
+    def made(self) -> tuple[StoreAccess, Clock]:
         """Return the store under test and its clock."""
         return type(self).make()
 

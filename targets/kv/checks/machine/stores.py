@@ -10,16 +10,23 @@ from hypothesis import reject
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, precondition, rule
 
-from fuzzfarm.targets.kv.checks.machine.guarded import Guarded
 from fuzzfarm.targets.kv.checks.machine.in_process import machine_for
-from fuzzfarm.targets.kv.checks.machine.steps import KEYS, SHORT_MS, Steps, Store, prefixed, words
-from fuzzfarm.targets.kv.checks.play import Server
+from fuzzfarm.targets.kv.checks.machine.reference_rules import Guarded
+from fuzzfarm.targets.kv.checks.machine.steps import (
+    KEYS,
+    SHORT_MS,
+    Steps,
+    StoreAccess,
+    prefixed,
+    words,
+)
+from fuzzfarm.targets.kv.checks.sending import CommandServer
 from fuzzfarm.targets.kv.interface import Implementation
-from fuzzfarm.targets.kv.own import OutcomeUnknown, Own
 from fuzzfarm.targets.kv.reference.session import COMMANDS
-from fuzzfarm.targets.kv.subjects.embedded import Embedded
+from fuzzfarm.targets.kv.subjects.python_client import OutcomeUnknown, Own
+from fuzzfarm.targets.kv.subjects.reference_in_process import Embedded
 from fuzzfarm.targets.kv.subjects.servers import Pair, watched
-from fuzzfarm.targets.kv.subjects.shared import Shared
+from fuzzfarm.targets.kv.subjects.shared_server import Shared
 from fuzzfarm.targets.toolkit.servers import liveness
 from fuzzfarm.targets.toolkit.servers.leftovers import cleaning
 from fuzzfarm.targets.toolkit.wire.resp_client import Reply
@@ -94,7 +101,7 @@ def _rejecting() -> Iterator[None]:
 class Served(Steps):
     """The state machine for a server that may crash or hang."""
 
-    store: Server
+    store: CommandServer
 
     def begin(self) -> None:
         """Remove the keys of the previous test case.
@@ -119,7 +126,7 @@ class Served(Steps):
         return replies[0] if replies else reject()
 
 
-class Attached(Tidy, Served):
+class SharedServerMachine(Tidy, Served):
     """The state machine for a user's running server."""
 
     store: Shared
@@ -143,7 +150,7 @@ class Attached(Tidy, Served):
         return super().send_command(prefixed(words, self.store.prefix))
 
 
-def machine(subject: Pair | Store | Implementation) -> type[RuleBasedStateMachine]:
+def machine(subject: Pair | StoreAccess | Implementation) -> type[RuleBasedStateMachine]:
     """Return the state machine class for a subject. The reference server gets a virtual clock."""
     if isinstance(subject, Implementation):
         return machine_for(subject)
@@ -151,11 +158,11 @@ def machine(subject: Pair | Store | Implementation) -> type[RuleBasedStateMachin
     if isinstance(store, Embedded):
         return type("ReferenceMachine", (Guarded,), {"lacks": set(), "commands": words(COMMANDS)})
 
-    def make() -> tuple[Store, Clock]:
+    def make() -> tuple[StoreAccess, Clock]:
         return store, RealClock()
 
     terms = {"make": staticmethod(make), "lacks": set(), "commands": words()}
     kind: type[Steps] = Served if isinstance(subject, Pair) else Steps
     if isinstance(store, Own | Shared):
-        kind = Owned if isinstance(store, Own) else Attached
+        kind = Owned if isinstance(store, Own) else SharedServerMachine
     return type("StoreMachine", (kind,), terms)

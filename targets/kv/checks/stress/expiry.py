@@ -7,8 +7,8 @@ import time
 from typing import Final
 
 from fuzzfarm.targets.kv.checks.stress.storm import KEY_BYTES, TOGETHER
-from fuzzfarm.targets.kv.subjects.shared import Shared
-from fuzzfarm.targets.kv.subjects.speakers import Speakers
+from fuzzfarm.targets.kv.subjects.connections import NumberedConnections
+from fuzzfarm.targets.kv.subjects.shared_server import Shared
 from fuzzfarm.targets.toolkit import machine_load
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.servers.leftovers import cleaning
@@ -23,7 +23,7 @@ LATE_MS: Final = 200
 """The number of milliseconds by which a key may expire too late."""
 
 
-def ends(server: Speakers, scale: float) -> str:
+def ends(server: NumberedConnections, scale: float) -> str:
     """Let 1,000 keys expire after 100 to 500 ms, and return how far off they were at most."""
     count = max(10, int(KEYS * scale))
     prefix = server.prefix if isinstance(server, Shared) else b""

@@ -15,8 +15,8 @@ import time
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.targets.kv.subjects.shared import Shared, heed
-from fuzzfarm.targets.kv.subjects.speakers import Speakers
+from fuzzfarm.targets.kv.subjects.connections import NumberedConnections
+from fuzzfarm.targets.kv.subjects.shared_server import Shared, heed
 from fuzzfarm.targets.toolkit import machine_load
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.wire.resp_client import Closed, Hung, Refusal
@@ -31,7 +31,7 @@ Exchange = tuple[bytes, bytes, int]
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Load:
+class LoadMeasurements:
     """The measurements of one call of `flood`."""
 
     commands: int
@@ -52,7 +52,9 @@ class _Client:
     received: bytearray = dataclasses.field(default_factory=bytearray)
 
 
-def flood(server: Speakers, clients: Sequence[Iterator[Exchange]], what: str) -> Load:
+def flood(
+    server: NumberedConnections, clients: Sequence[Iterator[Exchange]], what: str
+) -> LoadMeasurements:
     """Run the exchanges of all clients concurrently. Raise Violation for a wrong or missing reply.
 
     `what` names the scenario in the crash key.
@@ -78,7 +80,7 @@ def flood(server: Speakers, clients: Sequence[Iterator[Exchange]], what: str) ->
                 commands += count
                 if not count:
                     selector.unregister(client.connection)
-    return Load(commands, time.monotonic() - began_s, time.process_time() - used_s)
+    return LoadMeasurements(commands, time.monotonic() - began_s, time.process_time() - used_s)
 
 
 def _after_extension(selector: selectors.BaseSelector) -> list[tuple[selectors.SelectorKey, int]]:
@@ -86,7 +88,7 @@ def _after_extension(selector: selectors.BaseSelector) -> list[tuple[selectors.S
     return selector.select(machine_load.Baseline().timeout_s(PATIENCE_S) - PATIENCE_S)
 
 
-def _connected(server: Speakers, what: str) -> socket.socket:
+def _connected(server: NumberedConnections, what: str) -> socket.socket:
     try:
         return server.connect(CONNECT_S).detach()
     except (Closed, Hung) as error:

@@ -5,8 +5,8 @@ from __future__ import annotations
 import time
 from typing import Final
 
-from fuzzfarm.targets.kv.checks.stress.ends import LATE_MS, expiry_deadline
-from fuzzfarm.targets.kv.own import Own
+from fuzzfarm.targets.kv.checks.stress.expiry import LATE_MS, expiry_deadline
+from fuzzfarm.targets.kv.subjects.python_client import Own
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.servers.leftovers import cleaning
 from fuzzfarm.targets.toolkit.world.threads import at_once

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from typing import Final
 
-from fuzzfarm.targets.kv.checks.stress import guards, owned, supplied
-from fuzzfarm.targets.kv.checks.stress.ends import ends
+from fuzzfarm.targets.kv.checks.stress import configurable_server, python_store, users_server
+from fuzzfarm.targets.kv.checks.stress.expiry import ends
 from fuzzfarm.targets.kv.checks.stress.storm import storm
-from fuzzfarm.targets.kv.own import UNAVAILABLE, OutcomeUnknown, Own
 from fuzzfarm.targets.kv.subjects.dialect import Dialect
+from fuzzfarm.targets.kv.subjects.python_client import UNAVAILABLE, OutcomeUnknown, Own
 from fuzzfarm.targets.kv.subjects.servers import Pair, Private
-from fuzzfarm.targets.kv.subjects.shared import Shared
-from fuzzfarm.targets.kv.subjects.started import Started
+from fuzzfarm.targets.kv.subjects.shared_server import Shared
+from fuzzfarm.targets.kv.subjects.started_server import Started
 from fuzzfarm.targets.support.errors import FarmError, MissingError, one_line
 from fuzzfarm.targets.support.platform import procfs
 from fuzzfarm.targets.toolkit import scenario
@@ -29,13 +29,15 @@ def check(data: bytes, pair: Pair | Own) -> str:
     name, scale = scenario.read(data, SCENARIOS)
     if isinstance(pair, Own):
         try:
-            return {"storm": owned.storm, "ends": owned.ends}.get(name, _not_here)(pair, scale)
+            return {"storm": python_store.storm, "ends": python_store.ends}.get(name, _not_here)(
+                pair, scale
+            )
         except OutcomeUnknown as error:  # a suite that stopped half-way must not pass
             cause = one_line(error.__cause__ or error)
             raise MissingError(f"{UNAVAILABLE}, or lower --scale ({cause})") from None
     server = pair.networked
     if isinstance(server, Started) and name in ("compression", "tenants"):
-        return supplied.run(name, server.entry, scale)
+        return users_server.run(name, server.entry, scale)
     if not isinstance(server, Private | Shared) or server.reporter is None:
         return _run(name, pair, scale)
     try:
@@ -53,12 +55,14 @@ def _run(name: str, pair: Pair, scale: float) -> str:
         server = _limited(pair)
         if server is None:
             return NOT_HERE
-        text = guards.memory(server, scale)
+        text = configurable_server.memory(server, scale)
         server.stop()
         return text
     if pair.configured is None:
         return NOT_HERE
-    guard = guards.compression if name == "compression" else guards.tenants
+    guard = (
+        configurable_server.compression if name == "compression" else configurable_server.tenants
+    )
     return guard(pair.configured, scale)
 
 
@@ -100,12 +104,12 @@ def _missing(name: str, dialect: Dialect) -> str:
 def _limited(pair: Pair) -> Private | None:
     """Return a server limited to 10 MB without eviction, or None if it cannot be configured."""
     if pair.configured is not None:
-        return pair.configured({"memory": f"{guards.LIMIT_MB}MB"})
+        return pair.configured({"memory": f"{configurable_server.LIMIT_MB}MB"})
     server = pair.networked
     if not isinstance(server, Private):
         return None
     server.stop()  # a fresh server uses little memory for anything but data
-    limit = b"%d" % (guards.LIMIT_MB << 20)
+    limit = b"%d" % (configurable_server.LIMIT_MB << 20)
     for setting in ((b"maxmemory-policy", b"noeviction"), (b"maxmemory", limit)):
         if isinstance(server.ask(b"CONFIG", b"SET", *setting), Refusal):
             return None

@@ -7,8 +7,8 @@ from collections.abc import Callable, Iterator
 from typing import Final
 
 from fuzzfarm.targets.kv.checks.stress.load import Exchange, flood
-from fuzzfarm.targets.kv.subjects.shared import Shared
-from fuzzfarm.targets.kv.subjects.speakers import Speakers
+from fuzzfarm.targets.kv.subjects.connections import NumberedConnections
+from fuzzfarm.targets.kv.subjects.shared_server import Shared
 from fuzzfarm.targets.support.errors import ServerGoneError
 from fuzzfarm.targets.toolkit.servers.leftovers import cleaning
 from fuzzfarm.targets.toolkit.wire.resp_client import encode
@@ -31,7 +31,7 @@ Block = list[tuple[bytes, bytes]]
 """The keys and values that a client sends in one pipeline."""
 
 
-def storm(server: Speakers, scale: float) -> str:
+def storm(server: NumberedConnections, scale: float) -> str:
     """Have 100 clients write 10,000 keys each and read some meanwhile, then read every key."""
     keys = max(TOGETHER, int(KEYS * scale))
     if not isinstance(server, Shared):
@@ -54,7 +54,7 @@ def storm(server: Speakers, scale: float) -> str:
         return _play(server, blocks, goes_on)
 
 
-def _play(server: Speakers, blocks: list[Block], goes_on: Callable[[int], bool]) -> str:
+def _play(server: NumberedConnections, blocks: list[Block], goes_on: Callable[[int], bool]) -> str:
     """Write and read all blocks. A client stops when `goes_on` rejects its next block's index."""
 
     def client(name: bytes, exchanges: list[Exchange]) -> Iterator[Exchange]:

@@ -9,11 +9,11 @@ import shlex
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
-from fuzzfarm.targets.kv.checks.stress import guards
+from fuzzfarm.targets.kv.checks.stress import configurable_server
 from fuzzfarm.targets.kv.checks.stress.load import Exchange, flood
 from fuzzfarm.targets.kv.reference.session import password_of
 from fuzzfarm.targets.kv.subjects.login import must_accept
-from fuzzfarm.targets.kv.subjects.started import Started
+from fuzzfarm.targets.kv.subjects.started_server import Started
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.settings_tables import COMMAND_LINE, read
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -60,7 +60,7 @@ def run(name: str, entry: ServerSettings, scale: float) -> str:
     for algorithm in setup.algorithms:
         with _started(entry, setup, {"algorithm": algorithm}) as server:
             _send(server.connect(), entry, setup.commands, {"algorithm": algorithm})
-            items.append(guards.round_trip(server, algorithm, scale))
+            items.append(configurable_server.round_trip(server, algorithm, scale))
     return ", ".join(items)
 
 
@@ -102,11 +102,11 @@ def _send(
 
 def _tenants(entry: ServerSettings, setup: _Tenants, scale: float) -> str:
     """Have 10 tenants write at once, and then try to read each other's keys."""
-    names = [f"shop.example-{number}" for number in range(guards.TENANTS)]
+    names = [f"shop.example-{number}" for number in range(configurable_server.TENANTS)]
     logins = {
         it: {"tenant": it, "password": password_of(SECRET, it.encode()).decode()} for it in names
     }
-    writes = max(10, int(guards.WRITES * scale))
+    writes = max(10, int(configurable_server.WRITES * scale))
 
     def key(tenant: str, name: object) -> bytes:
         return filled(setup.key, {"tenant": tenant, "key": f"t{name}"}).encode()
@@ -123,13 +123,16 @@ def _tenants(entry: ServerSettings, setup: _Tenants, scale: float) -> str:
         for values in logins.values():
             _send(server.connect(), entry, setup.commands, values)
             _send(Talk(server.address), entry, setup.login, values)
-        for play, what in ((guards.written, "tenants"), (guards.read, "tenants, read back")):
+        for play, what in (
+            (configurable_server.written, "tenants"),
+            (configurable_server.read, "tenants, read back"),
+        ):
             flood(server, [entered(it, play(pairs)) for it, pairs in own.items()], what)
         for reader, owner in itertools.permutations(names, 2):
             stolen = {"tenant": owner, "password": logins[reader]["password"]}
             for login in (logins[reader], stolen, None):
                 _require_hidden(server, setup, login, *own[owner][-1])
-    return f"{guards.TENANTS} tenants, {writes:,} keys each, all isolated"
+    return f"{configurable_server.TENANTS} tenants, {writes:,} keys each, all isolated"
 
 
 def _require_hidden(

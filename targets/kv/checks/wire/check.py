@@ -18,9 +18,9 @@ from fuzzfarm.targets.kv.checks.wire import PREFIX, guard, requests
 from fuzzfarm.targets.kv.checks.wire.requests import LOGIN, LOST, WHOLE, ParsedRequests
 from fuzzfarm.targets.kv.checks.wire.server import Attacked
 from fuzzfarm.targets.kv.checks.wording import violation
-from fuzzfarm.targets.kv.subjects.prefix import OWN
+from fuzzfarm.targets.kv.subjects.key_prefix import OWN
 from fuzzfarm.targets.kv.subjects.servers import Pair
-from fuzzfarm.targets.kv.subjects.shared import Shared
+from fuzzfarm.targets.kv.subjects.shared_server import Shared
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import remarks
 from fuzzfarm.targets.toolkit.notes import note
@@ -48,7 +48,7 @@ _attacked: Final[weakref.WeakKeyDictionary[Pair, Attacked]] = weakref.WeakKeyDic
 
 
 @dataclasses.dataclass(slots=True)
-class Client:
+class SequenceClient:
     """One connection of a message sequence, from its first message until it closes."""
 
     data: bytes = b""
@@ -75,7 +75,7 @@ class Client:
         return parsed.end == WHOLE and parsed.known and not names & _STATE
 
 
-Step = tuple[Client, bytes | None]
+Step = tuple[SequenceClient, bytes | None]
 """A client and the bytes that it sends, or None if it disconnects."""
 
 
@@ -109,14 +109,18 @@ def check(data: bytes, subject: Pair) -> None:
         _close(clients)
 
 
-def _close(clients: Iterable[Client]) -> None:
+def _close(clients: Iterable[SequenceClient]) -> None:
     for client in clients:
         if client.talk is not None:
             client.talk.close()
 
 
 def _play_shared(
-    server: Attacked, shared: Shared, data: bytes, steps: Sequence[Step], clients: Sequence[Client]
+    server: Attacked,
+    shared: Shared,
+    data: bytes,
+    steps: Sequence[Step],
+    clients: Sequence[SequenceClient],
 ) -> None:
     """Send a sequence to a user's server, on this worker's keys and within its free memory."""
     load_bytes = guard.load_bytes([(client.data, client.parsed) for client in clients])
@@ -137,7 +141,7 @@ def _play_shared(
         left.clear()  # a sequence that ends normally has deleted its keys
 
 
-def _renamed(steps: Sequence[Step], clients: Iterable[Client], prefix: bytes) -> list[Step]:
+def _renamed(steps: Sequence[Step], clients: Iterable[SequenceClient], prefix: bytes) -> list[Step]:
     """Return the steps with this key prefix, also where a key is split between two of them."""
     streams = {}
     for client in clients:
@@ -153,11 +157,11 @@ def _clients(dialog: Dialog, *, logged_in: bool) -> list[Step]:
     A leading login is removed and the client is marked as authenticated. With `logged_in`, all
     clients start out authenticated.
     """
-    here: dict[int, Client] = {}
+    here: dict[int, SequenceClient] = {}
     steps: list[Step] = []
     for message in dialog:
         if message.direction == SEND:
-            client = here.setdefault(message.connection, Client(known=logged_in))
+            client = here.setdefault(message.connection, SequenceClient(known=logged_in))
             data = message.data
             if not client.data and data.startswith(LOGIN):
                 client.known, data = True, data[len(LOGIN) :]
@@ -168,7 +172,7 @@ def _clients(dialog: Dialog, *, logged_in: bool) -> list[Step]:
     return steps
 
 
-def _may_be_sent(clients: Iterable[Client], *, shared: bool) -> bool:
+def _may_be_sent(clients: Iterable[SequenceClient], *, shared: bool) -> bool:
     for client in clients:
         parsed = client.parsed = requests.read(client.data, client.known)
         if not guard.may_be_sent(client.data, parsed.commands):
@@ -178,7 +182,7 @@ def _may_be_sent(clients: Iterable[Client], *, shared: bool) -> bool:
     return True
 
 
-def _play(server: Attacked, steps: Sequence[Step], clients: Iterable[Client]) -> None:
+def _play(server: Attacked, steps: Sequence[Step], clients: Iterable[SequenceClient]) -> None:
     note("sent", lambda: _sent(steps))
     try:
         for client, data in _joined(server, steps):
@@ -242,7 +246,7 @@ def _joined(server: Attacked, steps: Sequence[Step]) -> list[Step]:
     return joined
 
 
-def _send(server: Attacked, client: Client, data: bytes) -> None:
+def _send(server: Attacked, client: SequenceClient, data: bytes) -> None:
     """Send one piece. If the previous one ended within a frame, wait until the server has read
     it."""
     begun, client.sent = client.sent, client.sent + len(data)
@@ -264,14 +268,14 @@ def _send(server: Attacked, client: Client, data: bytes) -> None:
             client.gone = True
 
 
-def _finish(client: Client) -> None:
+def _finish(client: SequenceClient) -> None:
     """Half-close the connection, so that the server closes it after its last reply."""
     assert client.talk is not None  # the caller selects connected clients
     with contextlib.suppress(Closed):
         client.talk.finish()
 
 
-def _read_to_end(client: Client) -> None:
+def _read_to_end(client: SequenceClient) -> None:
     """Wait until the server has processed everything that the client sent.
 
     Otherwise it might write a key after the cleanup, and leave that key among the user's data.
@@ -283,7 +287,7 @@ def _read_to_end(client: Client) -> None:
             client.talk.more()
 
 
-def _trouble(server: Attacked, client: Client) -> tuple[str, str] | None:
+def _trouble(server: Attacked, client: SequenceClient) -> tuple[str, str] | None:
     """Read a client's replies. Return the name and details of any defect in them, or None.
 
     Raise Closed or Hung if the server itself must be examined.

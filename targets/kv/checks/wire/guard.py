@@ -13,7 +13,7 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Final
 
-from fuzzfarm.targets.kv.checks.confined import MAX_BYTES
+from fuzzfarm.targets.kv.checks.safe_steps import MAX_BYTES
 from fuzzfarm.targets.kv.checks.wire import PREFIX
 from fuzzfarm.targets.kv.checks.wire.requests import ParsedRequests
 
@@ -27,13 +27,13 @@ KEYS: Final[Mapping[bytes, slice]] = {
 }
 """The commands that may be sent, each with the slice of its arguments that are keys."""
 NEVER: Final = (
-    *(b"ACL", b"AOF", b"ASKING", b"CLIENT", b"CLUSTER", b"COMMAND", b"CONFIG", b"DEBUG", b"DUMP"),
-    *(b"EVAL", b"FAILOVER", b"FCALL", b"FLUSH", b"FUNCTION", b"LATENCY", b"MEMORY", b"MIGRATE"),
-    *(b"MODULE", b"MONITOR", b"MOVE", b"OBJECT", b"PUBLISH", b"PUBSUB", b"QUIT", b"READONLY"),
-    *(b"READWRITE", b"REPL", b"RESET", b"RESTORE", b"ROLE", b"SAVE", b"SCRIPT", b"SELECT"),
-    *(b"SELFTEST", b"SHUTDOWN", b"SLAVE", b"SLOWLOG", b"SUBSCRIBE", b"SWAPDB", b"SYNC", b"WAIT"),
+    b"ACL", b"AOF", b"ASKING", b"CLIENT", b"CLUSTER", b"COMMAND", b"CONFIG", b"DEBUG", b"DUMP",
+    b"EVAL", b"FAILOVER", b"FCALL", b"FLUSH", b"FUNCTION", b"LATENCY", b"MEMORY", b"MIGRATE",
+    b"MODULE", b"MONITOR", b"MOVE", b"OBJECT", b"PUBLISH", b"PUBSUB", b"QUIT", b"READONLY",
+    b"READWRITE", b"REPL", b"RESET", b"RESTORE", b"ROLE", b"SAVE", b"SCRIPT", b"SELECT",
+    b"SELFTEST", b"SHUTDOWN", b"SLAVE", b"SLOWLOG", b"SUBSCRIBE", b"SWAPDB", b"SYNC", b"WAIT",
     b"XSETID",
-)
+)  # fmt: skip
 """Parts of the names of forbidden commands. They are matched anywhere, ignoring case."""
 _LETTERS: Final = re.compile(rb"[A-Za-z]{3,}")
 _LINE: Final = re.compile(rb"(?i)(?:" + b"|".join(KEYS) + rb")[ \t\"']")

@@ -17,10 +17,10 @@ from fuzzfarm.targets.kv.checks.markers import Marker
 from fuzzfarm.targets.kv.checks.wire import PASSWORD
 from fuzzfarm.targets.kv.checks.wire.requests import LOGIN
 from fuzzfarm.targets.kv.subjects.dialect import Dialect
-from fuzzfarm.targets.kv.subjects.prefix import key_prefix
+from fuzzfarm.targets.kv.subjects.key_prefix import key_prefix
 from fuzzfarm.targets.kv.subjects.servers import HOST, Pair, Private
-from fuzzfarm.targets.kv.subjects.shared import Shared
-from fuzzfarm.targets.kv.subjects.started import Started
+from fuzzfarm.targets.kv.subjects.shared_server import Shared
+from fuzzfarm.targets.kv.subjects.started_server import Started
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.toolkit.oracles import Violation

@@ -10,8 +10,8 @@ import time
 from collections.abc import Callable, Iterable
 from typing import Any, Final
 
-from fuzzfarm.targets.mysql.literals.cases import Thing
-from fuzzfarm.targets.mysql.literals.lexer import Lexer, Literal, NotALiteral, skip_blanks
+from fuzzfarm.targets.mysql.checks.literals.lexer import Lexer, Literal, NotALiteral, skip_blanks
+from fuzzfarm.targets.mysql.inputs.escape_input import Thing
 
 CODECS: Final = {
     "utf8mb4": ("utf-8",),

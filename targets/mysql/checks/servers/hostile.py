@@ -13,24 +13,55 @@ import re
 from collections.abc import Callable
 from typing import Final
 
-from fuzzfarm.targets.mysql.memory import polite
+from fuzzfarm.targets.mysql.checks.servers import well_behaved
 from fuzzfarm.targets.toolkit.notes import note
 
 PLUGINS: Final = (
-    *(b"mysql_native_password", b"caching_sha2_password", b"sha256_password"),
-    *(b"mysql_clear_password", b"mysql_old_password", b"dialog", b"client_ed25519", b"", b"no\xff"),
-    *(b"authentication_ldap_sasl_client", b"authentication_openid_connect_client"),
-    *(b"authentication_kerberos_client", b"mysql_clear_password\0x"),
+    b"mysql_native_password",
+    b"caching_sha2_password",
+    b"sha256_password",
+    b"mysql_clear_password",
+    b"mysql_old_password",
+    b"dialog",
+    b"client_ed25519",
+    b"",
+    b"no\xff",
+    b"authentication_ldap_sasl_client",
+    b"authentication_openid_connect_client",
+    b"authentication_kerberos_client",
+    b"mysql_clear_password\0x",
 )
 CELLS: Final = (
-    *((0xFD, b"\xff\xfe"), (0x0C, b"2024-13-45 99:99:99"), (0x0A, b"0000-00-00"), (0x0B, b"x:y:z")),
-    *((0x03, b"1x"), (0xF6, b"1.2.3"), (0xF5, b"{"), (0x10, b""), (0x0D, b"abcd"), (0x05, b"nan")),
-    *((0x07, b"\0\0"), (0xF8, b"a,\xff"), (0xFF, b"\0\1")),
+    (0xFD, b"\xff\xfe"),
+    (0x0C, b"2024-13-45 99:99:99"),
+    (0x0A, b"0000-00-00"),
+    (0x0B, b"x:y:z"),
+    (0x03, b"1x"),
+    (0xF6, b"1.2.3"),
+    (0xF5, b"{"),
+    (0x10, b""),
+    (0x0D, b"abcd"),
+    (0x05, b"nan"),
+    (0x07, b"\0\0"),
+    (0xF8, b"a,\xff"),
+    (0xFF, b"\0\1"),
 )
 """Pairs of a column type and a text that is invalid for that type."""
 RAW: Final = (
-    *(b"", b"\0", b"\xff", b"\xfe", b"\xfb", b"\xfc", b"\xfd\xff\xff\xff", b"\xfe" + b"\xff" * 8),
-    *(b"\xff\xff\xff\0", b"\xff\xff\xff\xff", b"\0\0\0\1", b"\1\0\0\0\0", bytes(64), b"\n8.0\0"),
+    b"",
+    b"\0",
+    b"\xff",
+    b"\xfe",
+    b"\xfb",
+    b"\xfc",
+    b"\xfd\xff\xff\xff",
+    b"\xfe" + b"\xff" * 8,
+    b"\xff\xff\xff\0",
+    b"\xff\xff\xff\xff",
+    b"\0\0\0\1",
+    b"\1\0\0\0\0",
+    bytes(64),
+    b"\n8.0\0",
 )
 QUERIED: Final = re.compile(rb"marker-\d+")
 _LOAD: Final = re.compile(rb"INFILE '([^']*)'")
@@ -39,7 +70,7 @@ OPTION_LOAD: Final = 2
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Script:
+class RogueScript:
     """A decoded input: two options and the server's steps."""
 
     local_infile: bool
@@ -47,12 +78,12 @@ class Script:
     steps: tuple[tuple[int, int], ...]
 
 
-def read(data: bytes) -> Script:
+def read(data: bytes) -> RogueScript:
     """Decode any input into a script."""
     options = data[0] if data else 0
     body = data[1:]
     steps = [(body[at], body[at + 1]) for at in range(0, len(body) - 1, 2)]
-    return Script(bool(options & OPTION_FILES), bool(options & OPTION_LOAD), tuple(steps[:40]))
+    return RogueScript(bool(options & OPTION_FILES), bool(options & OPTION_LOAD), tuple(steps[:40]))
 
 
 def tokens(data: bytes) -> list[bytes]:
@@ -70,10 +101,10 @@ def _noted(data: bytes) -> bytes:
 class Scripted:
     """The in-memory server that follows a script."""
 
-    def __init__(self, script: Script, secret: bytes) -> None:
+    def __init__(self, script: RogueScript, secret: bytes) -> None:
         self._steps = list(script.steps)
         self._secret = secret
-        self._packets = polite.Packets()
+        self._packets = well_behaved.Packets()
         self._phase = "greeting"
         self._owes = False
         self._more = False
@@ -116,7 +147,7 @@ class Scripted:
     def _send(self, *payloads: bytes) -> bytes:
         data = bytearray()
         for payload in payloads:
-            data += polite.packet(self._sequence, payload)
+            data += well_behaved.packet(self._sequence, payload)
             self._sequence += 1
         return bytes(data)
 
@@ -129,7 +160,7 @@ class Scripted:
         self._owes = False
         if self._phase == "login":
             self._phase = "commands"
-            return self._send(polite.ok())
+            return self._send(well_behaved.ok())
         found = _LOAD.search(self.statement)
         if found is not None and not self._more:
             self._more = True
@@ -138,7 +169,7 @@ class Scripted:
         if QUERIED.search(self.statement) is None:
             if self.statement.startswith(b"SELECT"):
                 return self._rows([[b"1"]])
-            return self._send(polite.ok())
+            return self._send(well_behaved.ok())
         return self._rows([[self._marker()]])
 
     def _marker(self) -> bytes:
@@ -146,9 +177,9 @@ class Scripted:
         return found[0] if found else b"none"
 
     def _rows(self, rows: list[list[bytes]], status: int = 2, kind: int = 0xFD) -> bytes:
-        payloads = [b"\1", polite.column(b"c", kind), polite.eof(status)]
+        payloads = [b"\1", well_behaved.column(b"c", kind), well_behaved.eof(status)]
         payloads += [b"".join(bytes([len(cell)]) + cell for cell in row) for row in rows]
-        return self._send(*payloads, polite.eof(status))
+        return self._send(*payloads, well_behaved.eof(status))
 
     def _answers(self) -> bool:
         """Return whether a query is waiting for its reply.
@@ -164,26 +195,26 @@ class Scripted:
         self.lawful = self.lawful and self._phase == "greeting"
         self._phase = "login"
         plugin = PLUGINS[variant % len(PLUGINS)]
-        more = polite.SSL if variant & 0x80 else 0
-        return self._send(polite.greeting(plugin=plugin, capabilities=more))
+        more = well_behaved.SSL if variant & 0x80 else 0
+        return self._send(well_behaved.greeting(plugin=plugin, capabilities=more))
 
     def _refuse(self, _variant: int) -> bytes:
         self.lawful = self.lawful and self._owes
         self._owes = False
-        return self._send(polite.error(b"no"))
+        return self._send(well_behaved.error(b"no"))
 
     def _accept(self, _variant: int) -> bytes:
         self.lawful = self.lawful and self._owes and self._phase == "login"
         self._owes = False
         if self._phase == "login":
             self._phase = "commands"
-        return self._send(polite.ok())
+        return self._send(well_behaved.ok())
 
     def _switch(self, variant: int) -> bytes:
         self.lawful = self.lawful and self._phase == "login" and self._owes
         plugin = PLUGINS[variant % len(PLUGINS)]
         self._owes = False
-        return self._send(b"\xfe" + plugin + b"\0" + b"".join(polite.SALT) + b"\0")
+        return self._send(b"\xfe" + plugin + b"\0" + b"".join(well_behaved.SALT) + b"\0")
 
     def _auth_more(self, variant: int) -> bytes:
         self.lawful = self.lawful and self._phase == "login"
@@ -200,12 +231,12 @@ class Scripted:
 
     def _several(self, variant: int) -> bytes:
         if not self._answers():
-            return self._rows([[b"none"]], status=2 | polite.MORE_RESULTS)
+            return self._rows([[b"none"]], status=2 | well_behaved.MORE_RESULTS)
         rows = [[self._marker()]]
-        first = self._rows(rows, status=2 | polite.MORE_RESULTS)
+        first = self._rows(rows, status=2 | well_behaved.MORE_RESULTS)
         for _ in range(variant % 3):
-            first += self._rows(rows, status=2 | polite.MORE_RESULTS)
-        return first + (self._rows(rows) if variant & 8 else self._send(polite.ok()))
+            first += self._rows(rows, status=2 | well_behaved.MORE_RESULTS)
+        return first + (self._rows(rows) if variant & 8 else self._send(well_behaved.ok()))
 
     def _bad_cell(self, variant: int) -> bytes:
         self._answers()
@@ -216,20 +247,20 @@ class Scripted:
         """Send a result whose column has an undecodable name or an unknown character set."""
         self._answers()
         name = (b"\xff\xfe", b"c", b"")[variant % 3]
-        column = polite.column(name, 0xFD, 255 + variant * 7)
+        column = well_behaved.column(name, 0xFD, 255 + variant * 7)
         row = bytes([len(self._marker())]) + self._marker()
-        return self._send(b"\1", column, polite.eof(), row, polite.eof())
+        return self._send(b"\1", column, well_behaved.eof(), row, well_behaved.eof())
 
     def _breaks_off(self, variant: int) -> bytes:
         """Send a result that is interrupted by an error before or after its first row."""
         self._answers()
         marker = bytes([len(self._marker())]) + self._marker()
-        payloads = [b"\1", polite.column(b"c"), polite.eof(), marker]
-        return self._send(*payloads[: 4 if variant & 1 else 3], polite.error(b"gone", 1317))
+        payloads = [b"\1", well_behaved.column(b"c"), well_behaved.eof(), marker]
+        return self._send(*payloads[: 4 if variant & 1 else 3], well_behaved.error(b"gone", 1317))
 
     def _end(self, _variant: int) -> bytes:
         self.lawful = False
-        return self._send(polite.eof())
+        return self._send(well_behaved.eof())
 
     def _close(self, _variant: int) -> bytes:
         self._closed = True
@@ -261,10 +292,10 @@ class Scripted:
 
 
 STEPS: Final[tuple[Callable[[Scripted, int], bytes], ...]] = (
-    *(Scripted._polite, Scripted._refuse, Scripted._accept, Scripted._switch),
-    *(Scripted._auth_more, Scripted._ask_secret, Scripted._several, Scripted._bad_cell),
-    *(Scripted._breaks_off, Scripted._end, Scripted._close, Scripted._cut, Scripted._twice),
-    *(Scripted._out_of_step, Scripted._raw, Scripted._greet, Scripted._bad_column),
+    Scripted._polite, Scripted._refuse, Scripted._accept, Scripted._switch,
+    Scripted._auth_more, Scripted._ask_secret, Scripted._several, Scripted._bad_cell,
+    Scripted._breaks_off, Scripted._end, Scripted._close, Scripted._cut, Scripted._twice,
+    Scripted._out_of_step, Scripted._raw, Scripted._greet, Scripted._bad_column,
     Scripted._comes_late,
-)
+)  # fmt: skip
 """The actions, indexed by the first byte of a step modulo their number."""

@@ -16,7 +16,6 @@ _SILENT: Final = frozenset((QUIT, 0x18, 0x19))
 """The commands that have no reply: quit, send long data and close statement."""
 _AUTOMATIC: Final = frozenset((0x1A, 0x1F, 0x02))
 """The commands that are always answered with OK: both resets and selecting a database."""
-_PLUGIN_AUTH: Final = 0x80000
 DEPRECATE_EOF: Final = 0x1000000
 QUERY_ATTRIBUTES: Final = 0x8000000
 CAPABILITIES: Final = 0x00BFF7FF & ~0x20 & ~0x800
@@ -55,7 +54,7 @@ def _greeting(plugin: str, deprecate_eof: bool, attributes: bool) -> bytes:
     )
 
 
-class Server:
+class ReplayingServer:
     """The server side of one connection, which implements `Peer`."""
 
     def __init__(self, dialog: Dialog, sizes: Sequence[int] = ()) -> None:

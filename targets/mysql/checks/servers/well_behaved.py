@@ -16,8 +16,15 @@ MULTI_STATEMENTS: Final = 0x10000
 MULTI_RESULTS: Final = 0x20000
 PLUGIN_AUTH: Final = 0x80000
 CAPABILITIES: Final = (
-    *(LONG_PASSWORD, CONNECT_WITH_DB, LOCAL_FILES, PROTOCOL_41, TRANSACTIONS),
-    *(SECURE_CONNECTION, MULTI_STATEMENTS, MULTI_RESULTS, PLUGIN_AUTH),
+    LONG_PASSWORD,
+    CONNECT_WITH_DB,
+    LOCAL_FILES,
+    PROTOCOL_41,
+    TRANSACTIONS,
+    SECURE_CONNECTION,
+    MULTI_STATEMENTS,
+    MULTI_RESULTS,
+    PLUGIN_AUTH,
 )
 MORE_RESULTS: Final = 8
 NO_BACKSLASH_ESCAPES: Final = 0x200
@@ -112,7 +119,7 @@ class Packets:
         return found
 
 
-class Polite:
+class WellBehavedServer:
     """A server that accepts any login and answers each statement with OK, or with rows for `SELECT
     @…`.
     """

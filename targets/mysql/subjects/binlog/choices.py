@@ -8,9 +8,9 @@ from fuzzfarm.targets.toolkit.drawing import FromBytes
 
 SIZES: Final = (
     *(0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 12, 15, 20, 30, 40) * 2,
-    *(0, 1, 2, 3, 5, 7, 8, 20, 63, 64, 100, 126, 127, 128, 200, 249, 250, 251, 252, 254),
-    *(255, 256, 257, 300, 325, 511, 512, 1000, 1023, 4096, 65534, 65535, 65536, 66000),
-)
+    0, 1, 2, 3, 5, 7, 8, 20, 63, 64, 100, 126, 127, 128, 200, 249, 250, 251, 252, 254,
+    255, 256, 257, 300, 325, 511, 512, 1000, 1023, 4096, 65534, 65535, 65536, 66000,
+)  # fmt: skip
 """Lengths at which an encoding may change, and some lengths in between."""
 
 
@@ -18,11 +18,6 @@ class Choices(FromBytes):
     """A source of generator decisions that favors boundary numbers and lengths."""
 
     __slots__ = ()
-
-    @property
-    def used_up(self) -> bool:
-        """Whether the input is exhausted, after which every decision takes its simplest value."""
-        return not self.left
 
     def number(self, bits: int, *, signed: bool = False) -> int:
         """Draw an integer of `bits` bits, usually a boundary value."""

@@ -28,7 +28,7 @@ MEMBERS: Final = tuple(f"m{number}" for number in range(64))
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Column:
+class BinlogColumn:
     """A column's entry in the table map, and a generator for its values."""
 
     kind: str
@@ -46,13 +46,13 @@ class Column:
     """The members of an ENUM or SET column."""
 
 
-def draw_column(choices: Choices) -> Column:
+def draw_column(choices: Choices) -> BinlogColumn:
     """Draw a column of any type."""
     return choices.choice(MAKERS)(choices)
 
 
-def _integer(code: int, name: str, size: int) -> Callable[[Choices], Column]:
-    def make(choices: Choices) -> Column:
+def _integer(code: int, name: str, size: int) -> Callable[[Choices], BinlogColumn]:
+    def make(choices: Choices) -> BinlogColumn:
         unsigned = choices.chance(0.5)
 
         def value(choices: Choices) -> tuple[object, bytes]:
@@ -60,12 +60,12 @@ def _integer(code: int, name: str, size: int) -> Callable[[Choices], Column]:
             return number, number.to_bytes(size, "little", signed=not unsigned)
 
         sql = f"{name} unsigned" if unsigned else name
-        return Column(name, code, b"", value, sql, unsigned=unsigned, numeric=True)
+        return BinlogColumn(name, code, b"", value, sql, unsigned=unsigned, numeric=True)
 
     return make
 
 
-def _real(choices: Choices) -> Column:
+def _real(choices: Choices) -> BinlogColumn:
     form, code = choices.choice((("<d", 5), ("<f", 4)))
 
     def value(choices: Choices) -> tuple[object, bytes]:
@@ -74,10 +74,10 @@ def _real(choices: Choices) -> Column:
         return struct.unpack(form, data)[0], data
 
     name = "double" if code == 5 else "float"
-    return Column(name, code, bytes([struct.calcsize(form)]), value, name, numeric=True)
+    return BinlogColumn(name, code, bytes([struct.calcsize(form)]), value, name, numeric=True)
 
 
-def _decimal(choices: Choices) -> Column:
+def _decimal(choices: Choices) -> BinlogColumn:
     precision = choices.choice((1, 5, 9, 10, 18, 19, 30, 65))
     scale = choices.choice((0, 1, 2, 5, 9, 10, 15, 30))
     scale = min(scale, precision, 30)
@@ -91,7 +91,7 @@ def _decimal(choices: Choices) -> Column:
         return decimal.Decimal(text), decimal_bytes(digits, scale, negative=bool(sign))
 
     sql = f"decimal({precision},{scale})"
-    return Column("decimal", 246, bytes((precision, scale)), value, sql, numeric=True)
+    return BinlogColumn("decimal", 246, bytes((precision, scale)), value, sql, numeric=True)
 
 
 def decimal_bytes(digits: str, scale: int, *, negative: bool) -> bytes:
@@ -114,7 +114,7 @@ def decimal_bytes(digits: str, scale: int, *, negative: bool) -> bytes:
     return bytes(data)
 
 
-def _string(choices: Choices) -> Column:
+def _string(choices: Choices) -> BinlogColumn:
     """Draw a VARCHAR, CHAR, TEXT or BLOB column, covering every size of length prefix."""
     collation = choices.choice(tuple(CHARSETS))
     kind = choices.choice(("varchar", "char", "text"))
@@ -143,10 +143,10 @@ def _string(choices: Choices) -> Column:
         return read, len(data).to_bytes(prefix, "little") + data
 
     name = {"varchar": "varbinary", "char": "binary", "text": "blob"}[kind] if not codec else kind
-    return Column(name, code, metadata, value, f"{name}({most})", collation=collation)
+    return BinlogColumn(name, code, metadata, value, f"{name}({most})", collation=collation)
 
 
-def _enum(choices: Choices) -> Column:
+def _enum(choices: Choices) -> BinlogColumn:
     count = choices.choice((1, 2, 64, 255, 256, 300))
     size = 1 if count < 256 else 2
     members = tuple(f"m{number}" for number in range(count))
@@ -156,10 +156,10 @@ def _enum(choices: Choices) -> Column:
         return members[number - 1] if number else "", number.to_bytes(size, "little")
 
     sql = f"enum({_quoted(members)})"
-    return Column("enum", 254, bytes((247, size)), value, sql, collation=45, members=members)
+    return BinlogColumn("enum", 254, bytes((247, size)), value, sql, collation=45, members=members)
 
 
-def _set(choices: Choices) -> Column:
+def _set(choices: Choices) -> BinlogColumn:
     count = choices.choice((1, 2, 8, 9, 16, 17, 24, 25, 32, 33, 64))
     size = (count + 7) // 8
     size = 8 if size > 4 else size
@@ -171,29 +171,29 @@ def _set(choices: Choices) -> Column:
         return found or None, bits.to_bytes(size, "little")
 
     sql = f"set({_quoted(members)})"
-    return Column("set", 254, bytes((248, size)), value, sql, collation=45, members=members)
+    return BinlogColumn("set", 254, bytes((248, size)), value, sql, collation=45, members=members)
 
 
 def _quoted(members: tuple[str, ...]) -> str:
     return ",".join(f"'{member}'" for member in members)
 
 
-def _bit(choices: Choices) -> Column:
+def _bit(choices: Choices) -> BinlogColumn:
     bits = choices.choice((1, 7, 8, 9, 15, 16, 17, 31, 63, 64))
 
     def value(choices: Choices) -> tuple[object, bytes]:
         number = choices.number(bits)
         return f"{number:0{bits}b}", number.to_bytes((bits + 7) // 8, "big")
 
-    return Column("bit", 16, bytes((bits % 8, bits // 8)), value, f"bit({bits})")
+    return BinlogColumn("bit", 16, bytes((bits % 8, bits // 8)), value, f"bit({bits})")
 
 
-def _year(_choices: Choices) -> Column:
+def _year(_choices: Choices) -> BinlogColumn:
     def value(choices: Choices) -> tuple[object, bytes]:
         year = choices.choice((1901, 2000, 2155))
         return year, bytes([year - 1900])
 
-    return Column("year", 13, b"", value, "year", numeric=True)
+    return BinlogColumn("year", 13, b"", value, "year", numeric=True)
 
 
 def _moment(choices: Choices) -> datetime.datetime:
@@ -208,21 +208,21 @@ def _moment(choices: Choices) -> datetime.datetime:
     )
 
 
-def _date(_choices: Choices) -> Column:
+def _date(_choices: Choices) -> BinlogColumn:
     def value(choices: Choices) -> tuple[object, bytes]:
         day = _moment(choices).date()
         number = day.year << 9 | day.month << 5 | day.day
         return day, number.to_bytes(3, "little")
 
-    return Column("date", 10, b"", value, "date")
+    return BinlogColumn("date", 10, b"", value, "date")
 
 
-def _old_datetime(_choices: Choices) -> Column:
+def _old_datetime(_choices: Choices) -> BinlogColumn:
     def value(choices: Choices) -> tuple[object, bytes]:
         moment = _moment(choices)
         return moment, struct.pack("<Q", int(moment.strftime("%Y%m%d%H%M%S")))
 
-    return Column("datetime of old tables", 12, b"", value, "datetime")
+    return BinlogColumn("datetime of old tables", 12, b"", value, "datetime")
 
 
 def _micros(choices: Choices, digits: int) -> int:
@@ -236,7 +236,7 @@ def _fraction(micros: int, digits: int) -> bytes:
     return (micros // int(100 ** (3 - size))).to_bytes(size, "big")
 
 
-def _datetime(choices: Choices) -> Column:
+def _datetime(choices: Choices) -> BinlogColumn:
     digits = choices.integer(0, 6)
 
     def value(choices: Choices) -> tuple[object, bytes]:
@@ -248,10 +248,10 @@ def _datetime(choices: Choices) -> Column:
         head = (packed + 0x8000000000).to_bytes(5, "big")
         return moment, head + _fraction(moment.microsecond, digits)
 
-    return Column("datetime", 18, bytes([digits]), value, f"datetime({digits})")
+    return BinlogColumn("datetime", 18, bytes([digits]), value, f"datetime({digits})")
 
 
-def _timestamp(choices: Choices) -> Column:
+def _timestamp(choices: Choices) -> BinlogColumn:
     digits = choices.integer(0, 6)
 
     def value(choices: Choices) -> tuple[object, bytes]:
@@ -260,10 +260,10 @@ def _timestamp(choices: Choices) -> Column:
         moment = moment.replace(microsecond=_micros(choices, digits))
         return moment, seconds.to_bytes(4, "big") + _fraction(moment.microsecond, digits)
 
-    return Column("timestamp", 17, bytes([digits]), value, f"timestamp({digits})")
+    return BinlogColumn("timestamp", 17, bytes([digits]), value, f"timestamp({digits})")
 
 
-def _time(choices: Choices) -> Column:
+def _time(choices: Choices) -> BinlogColumn:
     digits = choices.integer(0, 6)
 
     def value(choices: Choices) -> tuple[object, bytes]:
@@ -276,7 +276,7 @@ def _time(choices: Choices) -> Column:
         )
         return sign * delta, _time_bytes(packed, digits)
 
-    return Column("time", 19, bytes([digits]), value, f"time({digits})")
+    return BinlogColumn("time", 19, bytes([digits]), value, f"time({digits})")
 
 
 def _time_bytes(packed: int, digits: int) -> bytes:
@@ -292,25 +292,25 @@ def _time_bytes(packed: int, digits: int) -> bytes:
     )
 
 
-def _json(_choices: Choices) -> Column:
+def _json(_choices: Choices) -> BinlogColumn:
     def value(choices: Choices) -> tuple[object, bytes]:
         drawn = draw_json(choices)
         data = encode_json(drawn)
         return drawn, len(data).to_bytes(4, "little") + data
 
-    return Column("json", 245, b"\x04", value, "json")
+    return BinlogColumn("json", 245, b"\x04", value, "json")
 
 
-def _geometry(_choices: Choices) -> Column:
+def _geometry(_choices: Choices) -> BinlogColumn:
     def value(choices: Choices) -> tuple[object, bytes]:
         data = bytes(4) + b"\x01\x01\0\0\0" + struct.pack("<dd", 1.0, choices.integer(0, 255))
         return data, len(data).to_bytes(4, "little") + data
 
-    return Column("geometry", 255, b"\x04", value, "point")
+    return BinlogColumn("geometry", 255, b"\x04", value, "point")
 
 
-MAKERS: Final[tuple[Callable[[Choices], Column], ...]] = (
-    *(_integer(3, "int", 4), _string, _integer(1, "tinyint", 1), _integer(2, "smallint", 2)),
-    *(_integer(9, "mediumint", 3), _integer(8, "bigint", 8), _real, _decimal, _string, _enum),
-    *(_set, _bit, _year, _date, _old_datetime, _datetime, _timestamp, _time, _json, _geometry),
-)
+MAKERS: Final[tuple[Callable[[Choices], BinlogColumn], ...]] = (
+    _integer(3, "int", 4), _string, _integer(1, "tinyint", 1), _integer(2, "smallint", 2),
+    _integer(9, "mediumint", 3), _integer(8, "bigint", 8), _real, _decimal, _string, _enum,
+    _set, _bit, _year, _date, _old_datetime, _datetime, _timestamp, _time, _json, _geometry,
+)  # fmt: skip

@@ -138,7 +138,9 @@ _STATUS: Final = (
 def _rotate(choices: Choices) -> Event:
     position, name = choices.number(64), choices.text(512, "binlog.01")
     return Event(
-        *("rotate", 4, struct.pack("<Q", position) + name.encode()),
+        "rotate",
+        4,
+        struct.pack("<Q", position) + name.encode(),
         {"position": position, "next_binlog": name},
     )
 
@@ -264,8 +266,12 @@ def _execute_load(choices: Choices) -> Event:
     more = {name: choices.number(32) for name in ("file_id", "start_pos", "end_pos")}
     flags, schema = choices.integer(0, 2), choices.text(64).encode()
     body = struct.pack(
-        *("<IIBHH", numbers["slave_proxy_id"], numbers["execution_time"], len(schema)),
-        *(numbers["error_code"], 0),
+        "<IIBHH",
+        numbers["slave_proxy_id"],
+        numbers["execution_time"],
+        len(schema),
+        numbers["error_code"],
+        0,
     )
     body += struct.pack("<IIIB", *more.values(), flags) + schema + b"\0LOAD DATA"
     fields = {**numbers, **more, "dup_handling_flags": flags, "schema_length": len(schema)}
@@ -326,7 +332,7 @@ def _encryption(choices: Choices) -> Event:
 
 
 MAKERS: Final[tuple[Callable[[Choices], Event], ...]] = (
-    *(_query, _rows_query, _rotate, _format_description, _xid, _intvar, _rand, _user_var),
-    *(_gtid, _previous_gtids, _heartbeat, _stop, _begin_load, _execute_load, _xa_prepare),
-    *(_annotate, _checkpoint, _mariadb_gtid, _gtid_list, _encryption),
-)
+    _query, _rows_query, _rotate, _format_description, _xid, _intvar, _rand, _user_var,
+    _gtid, _previous_gtids, _heartbeat, _stop, _begin_load, _execute_load, _xa_prepare,
+    _annotate, _checkpoint, _mariadb_gtid, _gtid_list, _encryption,
+)  # fmt: skip

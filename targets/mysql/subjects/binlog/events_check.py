@@ -19,10 +19,10 @@ from collections.abc import Callable
 from typing import Any, Final
 
 from fuzzfarm.targets.mysql.subjects.binlog.choices import Choices
-from fuzzfarm.targets.mysql.subjects.binlog.columns import Column
+from fuzzfarm.targets.mysql.subjects.binlog.columns import BinlogColumn
 from fuzzfarm.targets.mysql.subjects.binlog.events import Event, draw_event, packed
 from fuzzfarm.targets.mysql.subjects.binlog.replication import Reader, Setting
-from fuzzfarm.targets.mysql.subjects.binlog.tables import Table, draw_table
+from fuzzfarm.targets.mysql.subjects.binlog.tables import BinlogTable, draw_table
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -110,7 +110,9 @@ def _exchange(subject: Reader, event: Event, setting: Setting, damage: Choices |
         _dumped(event, subject.name, read)
 
 
-def _exchange_rows(subject: Reader, table: Table, setting: Setting, damage: Choices | None) -> None:
+def _exchange_rows(
+    subject: Reader, table: BinlogTable, setting: Setting, damage: Choices | None
+) -> None:
     tables: dict[int, object] = {}
 
     def read(data: bytes) -> Any:
@@ -208,7 +210,7 @@ def _dumped(event: Event, package: str, read: Any) -> str:
     return shown.getvalue()
 
 
-def _require_dumped(table: Table, text: str) -> None:
+def _require_dumped(table: BinlogTable, text: str) -> None:
     """Require that every integer in the rows appears in the output of `dump()`."""
     rows = table.rows.fields["rows"]
     assert isinstance(rows, list), "drawn as a list"
@@ -243,7 +245,7 @@ def _field(read: Any, name: str) -> object:
     return found
 
 
-def _require_rows(table: Table, read: Any) -> None:
+def _require_rows(table: BinlogTable, read: Any) -> None:
     wanted = table.rows.fields["rows"]
     assert isinstance(wanted, list), "drawn as a list"
     found = read.rows
@@ -258,7 +260,7 @@ def _require_rows(table: Table, read: Any) -> None:
             _require_row(table, row[image], values)
 
 
-def _require_row(table: Table, row: dict[str, object], values: dict[str, object]) -> None:
+def _require_row(table: BinlogTable, row: dict[str, object], values: dict[str, object]) -> None:
     if set(row) != set(values):
         raise Violation("events: names of columns differ", expected=list(values), actual=list(row))
     for column, (name, wanted) in zip(table.columns, values.items(), strict=True):
@@ -271,7 +273,7 @@ def _require_row(table: Table, row: dict[str, object], values: dict[str, object]
             )
 
 
-def _described(column: Column, wanted: object) -> str:
+def _described(column: BinlogColumn, wanted: object) -> str:
     """Return a description of a value that is shared by all values that are encoded the same
     way."""
     words = [column.kind]

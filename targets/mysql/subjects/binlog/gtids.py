@@ -54,7 +54,7 @@ class Gtids:
     decode: Callable[[io.BytesIO], Any]
 
 
-class Library(Protocol):
+class GtidLibrary(Protocol):
     """A subject that may support GTID sets."""
 
     @property
@@ -62,7 +62,7 @@ class Library(Protocol):
         """The subject's GTID functions, or None if it has none."""
 
 
-def check(data: bytes, subject: Library) -> None:
+def check(data: bytes, subject: GtidLibrary) -> None:
     """Raise Violation if a set has the wrong members. Undocumented errors propagate."""
     if subject.gtids is None:
         return

@@ -16,11 +16,18 @@ from typing import Any, Final
 from fuzzfarm.targets.mysql.subjects.binlog.columns import CHARSET_NAMES, COLLATION_NAMES
 from fuzzfarm.targets.mysql.subjects.binlog.events import post_header_lengths
 from fuzzfarm.targets.mysql.subjects.binlog.gtids import Gtids
-from fuzzfarm.targets.mysql.subjects.binlog.tables import TABLE_MAP, Table
+from fuzzfarm.targets.mysql.subjects.binlog.tables import TABLE_MAP, BinlogTable
 
 DAMAGED: Final = (
-    *(ValueError, LookupError, TypeError, AssertionError, AttributeError, struct.error),
-    *(NotImplementedError, ArithmeticError, EOFError),
+    ValueError,
+    LookupError,
+    TypeError,
+    AssertionError,
+    AttributeError,
+    struct.error,
+    NotImplementedError,
+    ArithmeticError,
+    EOFError,
 )
 
 
@@ -51,7 +58,7 @@ class Reader:
 class _Control:
     """A stand-in for the control connection that the library queries while it parses events."""
 
-    def __init__(self, table: Table | None, *, mariadb: bool) -> None:
+    def __init__(self, table: BinlogTable | None, *, mariadb: bool) -> None:
         self.charset = "utf8mb4"
         self._table = table
         self._dbms = "mariadb" if mariadb else "mysql"
@@ -124,7 +131,9 @@ def mysql_replication() -> Reader:
     }
     options = {name: value for name, value in options.items() if name in names}
 
-    def read(data: bytes, table: Table | None, tables: dict[int, object], setting: Setting) -> Any:
+    def read(
+        data: bytes, table: BinlogTable | None, tables: dict[int, object], setting: Setting
+    ) -> Any:
         packet = MysqlPacket(b"\0" + data, "utf-8")
         control = _Control(table, mariadb=setting.mariadb)
         more: dict[str, Any] = {
@@ -142,8 +151,10 @@ def mysql_replication() -> Reader:
         return event
 
     sets = Gtids(
-        *(gtid.Gtid, lambda each: gtid.GtidSet(list(each))),
-        *(gtid.Gtid.decode, gtid.GtidSet.decode),
+        gtid.Gtid,
+        lambda each: gtid.GtidSet(list(each)),
+        gtid.Gtid.decode,
+        gtid.GtidSet.decode,
     )
     return Reader("mysql-replication", read, _own_errors() + DAMAGED, sets)
 

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from fuzzfarm.targets.mysql.subjects.binlog.choices import Choices
-from fuzzfarm.targets.mysql.subjects.binlog.columns import Column, draw_column
+from fuzzfarm.targets.mysql.subjects.binlog.columns import BinlogColumn, draw_column
 from fuzzfarm.targets.mysql.subjects.binlog.events import Event
 from fuzzfarm.targets.mysql.subjects.binlog.json_values import seven_bits
 
@@ -19,24 +19,24 @@ ROWS: Final = {
 }
 """The type codes of each kind of row event, in format versions 2 and 1."""
 TABLE_ID: Final = 108
-WIDTHS: Final = (*(1, 1, 1, 2, 2, 2, 3, 3, 4, 4, 5, 8) * 2, *(8, 9, 16, 17, 65, 250, 251, 256))
+WIDTHS: Final = (*(1, 1, 1, 2, 2, 2, 3, 3, 4, 4, 5, 8) * 2, 8, 9, 16, 17, 65, 250, 251, 256)
 Row = dict[str, object]
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Table:
+class BinlogTable:
     """A table with its table map event and one row event."""
 
     schema: str
     name: str
-    columns: tuple[Column, ...]
+    columns: tuple[BinlogColumn, ...]
     names: tuple[str, ...]
     key: tuple[int, ...]
     map: Event
     rows: Event
 
 
-def draw_table(choices: Choices) -> Table:
+def draw_table(choices: Choices) -> BinlogTable:
     """Draw a table with a write, update or delete event."""
     schema, name = choices.text(63) + "s", choices.text(63) + "t"
     width = choices.choice(WIDTHS)
@@ -47,14 +47,16 @@ def draw_table(choices: Choices) -> Table:
     key = (0,) if choices.chance(0.5) else ()
     mapped = _map(choices, schema, name, columns, names, key)
     kind = choices.choice(tuple(ROWS))
-    return Table(schema, name, columns, names, key, mapped, _rows(choices, kind, columns, names))
+    return BinlogTable(
+        schema, name, columns, names, key, mapped, _rows(choices, kind, columns, names)
+    )
 
 
 def _map(
     choices: Choices,
     schema: str,
     name: str,
-    columns: Sequence[Column],
+    columns: Sequence[BinlogColumn],
     names: Sequence[str],
     key: Sequence[int],
 ) -> Event:
@@ -76,7 +78,7 @@ def _map(
 
 
 def _optional(
-    choices: Choices, columns: Sequence[Column], names: Sequence[str], key: Sequence[int]
+    choices: Choices, columns: Sequence[BinlogColumn], names: Sequence[str], key: Sequence[int]
 ) -> list[tuple[int, bytes]]:
     """Return the type and value of each metadata field that binlog_row_metadata=FULL adds."""
     numeric = [column for column in columns if column.numeric]
@@ -120,7 +122,9 @@ def _members(members: Sequence[str]) -> bytes:
     return length(len(texts)) + b"".join(seven_bits(len(text)) + text for text in texts)
 
 
-def _rows(choices: Choices, kind: str, columns: Sequence[Column], names: Sequence[str]) -> Event:
+def _rows(
+    choices: Choices, kind: str, columns: Sequence[BinlogColumn], names: Sequence[str]
+) -> Event:
     new = not choices.chance(0.3)
     body = TABLE_ID.to_bytes(6, "little") + b"\1\0"
     if new:
@@ -151,7 +155,7 @@ def _partition(kind: str) -> bytes:
 
 
 def _image(
-    choices: Choices, columns: Sequence[Column], names: Sequence[str], shown: Sequence[bool]
+    choices: Choices, columns: Sequence[BinlogColumn], names: Sequence[str], shown: Sequence[bool]
 ) -> tuple[Row, bytes]:
     row: Row = {}
     nulls: list[bool] = []

@@ -11,12 +11,17 @@ import struct
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.targets.mysql.literals.expected import Wrong, kind_of, read_value
-from fuzzfarm.targets.mysql.literals.lexer import Lexer
-from fuzzfarm.targets.mysql.memory.polite import Packets
+from fuzzfarm.targets.mysql.checks.literals.expected import Wrong, kind_of, read_value
+from fuzzfarm.targets.mysql.checks.literals.lexer import Lexer
+from fuzzfarm.targets.mysql.checks.servers.well_behaved import Packets
 from fuzzfarm.targets.mysql.subjects.binlog.choices import Choices
-from fuzzfarm.targets.mysql.subjects.mimic.server import Rows, ScriptedOutcome, Server
-from fuzzfarm.targets.mysql.subjects.mimic.talks import DEPRECATE_EOF, Talk, Turn, draw_talk
+from fuzzfarm.targets.mysql.subjects.mimic.commands_input import (
+    DEPRECATE_EOF,
+    Conversation,
+    Turn,
+    draw_talk,
+)
+from fuzzfarm.targets.mysql.subjects.mimic.server import MimicServer, Rows, ScriptedOutcome
 from fuzzfarm.targets.mysql.subjects.mimic.values import (
     binary_cell,
     binary_means,
@@ -33,7 +38,7 @@ NOT_SUPPORTED: Final = 1235
 LAST_ROW_SENT: Final = 0x80
 
 
-def check(data: bytes, subject: Server) -> None:
+def check(data: bytes, subject: MimicServer) -> None:
     """Raise Violation if a reply is wrong or missing, or depends on how the stream is split."""
     choices = Choices(data)
     size = choices.choice(CUTS)
@@ -75,7 +80,7 @@ def _without_salt(sent: bytes) -> bytes:
     return sent[4 + int.from_bytes(sent[:3], "little") :]
 
 
-def _require_answers(talk: Talk, outcome: ScriptedOutcome) -> None:
+def _require_answers(talk: Conversation, outcome: ScriptedOutcome) -> None:
     packets = Packets().feed(outcome.sent)
     if len(packets) < 2 or packets[1][1][:1] != b"\0":
         raise Violation(
@@ -83,7 +88,7 @@ def _require_answers(talk: Talk, outcome: ScriptedOutcome) -> None:
             repr(outcome.sent[-200:]),
             key="commands: a login is refused",
         )
-    replies = Replies(packets[2:], eof=not talk.flags & DEPRECATE_EOF)
+    replies = ReplyReader(packets[2:], eof=not talk.flags & DEPRECATE_EOF)
     queries = iter(outcome.queries)
     kinds: list[int] = []
     for turn in talk.turns:
@@ -137,7 +142,7 @@ def _require_statement(turn: Turn, query: str | None) -> None:
         ) from None
 
 
-def _require_reply(turn: Turn, replies: Replies, kinds: list[int]) -> None:
+def _require_reply(turn: Turn, replies: ReplyReader, kinds: list[int]) -> None:
     try:
         match turn.kind:
             case "none":
@@ -189,7 +194,7 @@ def _require_rows(turn: Turn, found: list[list[object]]) -> None:
                 )
 
 
-class Replies:
+class ReplyReader:
     """A parser that consumes a server's output one reply at a time."""
 
     def __init__(self, packets: Sequence[tuple[int, bytes]], *, eof: bool) -> None:

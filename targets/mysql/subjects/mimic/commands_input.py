@@ -6,7 +6,7 @@ import dataclasses
 from collections.abc import Sequence
 from typing import Final
 
-from fuzzfarm.targets.mysql.memory.polite import packet
+from fuzzfarm.targets.mysql.checks.servers.well_behaved import packet
 from fuzzfarm.targets.mysql.subjects.binlog.choices import Choices
 from fuzzfarm.targets.mysql.subjects.mimic.values import draw_value, parameter
 
@@ -45,7 +45,7 @@ class Turn:
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Talk:
+class Conversation:
     """A login followed by commands."""
 
     flags: int
@@ -57,7 +57,7 @@ class Talk:
         return [packet(1, self.login), *(packet(0, turn.payload) for turn in self.turns)]
 
 
-def draw_talk(choices: Choices) -> Talk:
+def draw_talk(choices: Choices) -> Conversation:
     """Draw a login and a few commands. A final ping checks that the server still responds."""
     flags = PROTOCOL_41 | SECURE_CONNECTION | PLUGIN_AUTH
     flags |= sum(flag for flag in OPTIONAL if choices.chance(0.4))
@@ -84,7 +84,7 @@ def draw_talk(choices: Choices) -> Talk:
                 # reply.
                 turns += (_broken(choices), Turn("ping", b"\x0e", "ok"))
     turns.append(Turn("ping", b"\x0e", "ok"))
-    return Talk(flags, _login(choices, flags), tuple(turns))
+    return Conversation(flags, _login(choices, flags), tuple(turns))
 
 
 def _login(choices: Choices, flags: int) -> bytes:

@@ -10,7 +10,7 @@ import re
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
-from fuzzfarm.targets.mysql.subjects.mimic.questions import NUMBERS, SCHEMA
+from fuzzfarm.targets.mysql.subjects.mimic.session_input import NUMBERS, SCHEMA
 from fuzzfarm.targets.toolkit.world.memory_loop import MemoryLoop
 from fuzzfarm.targets.toolkit.world.memory_network import Script, Writer
 
@@ -49,7 +49,7 @@ class SessionOutcome:
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Server:
+class MimicServer:
     """A server under test.
 
     `serve(chunks, answers)` runs one connection, in which each statement returns the next item of
@@ -62,7 +62,7 @@ class Server:
     """A function that runs one connection in which the library answers what it can by itself."""
 
 
-def mysql_mimic() -> Server:
+def mysql_mimic() -> MimicServer:
     """Return the adapter for mysql-mimic, which accepts any user."""
     from mysql_mimic import MysqlServer, Session
 
@@ -116,7 +116,7 @@ def mysql_mimic() -> Server:
         loop.run_until_complete(talk(chunks, _asking(Session, reached), Writer(client)))
         return SessionOutcome(bytes(client.heard), tuple(reached))
 
-    return Server("mysql-mimic", serve, ask)
+    return MimicServer("mysql-mimic", serve, ask)
 
 
 def _asking(base: Any, reached: list[Reached]) -> Any:

@@ -11,12 +11,16 @@ import struct
 from collections.abc import Iterator
 from typing import Any, Final
 
-from fuzzfarm.targets.mysql.memory.polite import Packets, packet
+from fuzzfarm.targets.mysql.checks.servers.well_behaved import Packets, packet
 from fuzzfarm.targets.mysql.subjects.binlog.choices import Choices
-from fuzzfarm.targets.mysql.subjects.mimic.commands import Replies
-from fuzzfarm.targets.mysql.subjects.mimic.questions import OPEN, Question, Row, draw_questions
-from fuzzfarm.targets.mysql.subjects.mimic.server import Reached, Server, SessionOutcome
-from fuzzfarm.targets.mysql.subjects.mimic.talks import PLUGIN_AUTH, PROTOCOL_41, SECURE_CONNECTION
+from fuzzfarm.targets.mysql.subjects.mimic.commands import ReplyReader
+from fuzzfarm.targets.mysql.subjects.mimic.commands_input import (
+    PLUGIN_AUTH,
+    PROTOCOL_41,
+    SECURE_CONNECTION,
+)
+from fuzzfarm.targets.mysql.subjects.mimic.server import MimicServer, Reached, SessionOutcome
+from fuzzfarm.targets.mysql.subjects.mimic.session_input import OPEN, Question, Row, draw_questions
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -28,7 +32,7 @@ OTHER_PARSER: Final = b"module 'sqlglot."
 """Part of the error message of an old release that runs with a newer sqlglot than it supports."""
 
 
-def check(data: bytes, subject: Server) -> None:
+def check(data: bytes, subject: MimicServer) -> None:
     """Raise Violation if an answer is wrong or missing, or a statement reaches the application
     changed.
     """
@@ -59,7 +63,7 @@ def _require(questions: tuple[Question, ...], outcome: SessionOutcome) -> None:
             repr(outcome.sent[-200:]),
             key="session: a login is refused",
         )
-    replies = Replies(packets[2:], eof=True)
+    replies = ReplyReader(packets[2:], eof=True)
     reached = iter(outcome.reached)
     for question in questions:
         code = replies.error_code()
@@ -113,7 +117,7 @@ def _require_reached(question: Question, reached: Reached | None) -> None:
             )
 
 
-def _require_answer(question: Question, replies: Replies) -> None:
+def _require_answer(question: Question, replies: ReplyReader) -> None:
     if question.rows is None:
         replies.ok(question.name)
         return

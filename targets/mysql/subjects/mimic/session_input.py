@@ -20,8 +20,12 @@ SCHEMA: Final = {
     "d2": {"t1": {"x": "INT"}, "u_1": {"Name": "TEXT", "c": "DOUBLE"}},
 }
 NUMBERS: Final = (
-    *("wait_timeout", "net_write_timeout", "interactive_timeout", "max_execution_time"),
-    *("auto_increment_increment", "net_buffer_length"),
+    "wait_timeout",
+    "net_write_timeout",
+    "interactive_timeout",
+    "max_execution_time",
+    "auto_increment_increment",
+    "net_buffer_length",
 )
 TEXTS: Final = ("sql_mode", "default_storage_engine", "init_connect")
 SWITCHES: Final = ("autocommit", "sql_auto_is_null")
@@ -242,7 +246,9 @@ def _functions(choices: Choices, model: _Model) -> list[Question]:
             selected = choices.choice(same)
             return [
                 Question(
-                    *(f"SELECT {selected}", f"SELECT {selected}", ()),
+                    f"SELECT {selected}",
+                    f"SELECT {selected}",
+                    (),
                     test=lambda rows: len(rows) == 1 and rows[0][0] == rows[0][1] is not None,
                 )
             ]
@@ -253,7 +259,9 @@ def _functions(choices: Choices, model: _Model) -> list[Question]:
             user = model.user
             return [
                 Question(
-                    *(f"SELECT {selected.upper()}", f"SELECT {selected}", ()),
+                    f"SELECT {selected.upper()}",
+                    f"SELECT {selected}",
+                    (),
                     test=lambda rows: str(rows[0][0] or "").partition("@")[0] == user,
                 )
             ]
@@ -265,7 +273,9 @@ def _functions(choices: Choices, model: _Model) -> list[Question]:
             pattern = re.compile(r"\d{4}-\d\d-\d\d")
     return [
         Question(
-            *(f"SELECT {selected.upper()}", f"SELECT {selected}", ()),
+            f"SELECT {selected.upper()}",
+            f"SELECT {selected}",
+            (),
             test=lambda rows: pattern.fullmatch(str(rows[0][0])) is not None,
         )
     ]
@@ -372,6 +382,6 @@ def _described(name: str, text: str, fields: tuple[str, ...]) -> Question:
 
 
 _KINDS: Final[tuple[Callable[[Choices, _Model], list[Question]], ...]] = (
-    *(_set, _constants, _statement, _hint, _show, _use, _functions, _transaction, _names),
-    *(_show_variables, _explain, _get, _set, _hint, _show, _statement),
-)
+    _set, _constants, _statement, _hint, _show, _use, _functions, _transaction, _names,
+    _show_variables, _explain, _get, _set, _hint, _show, _statement,
+)  # fmt: skip

@@ -10,7 +10,7 @@ import datetime
 import struct
 from typing import Final
 
-from fuzzfarm.targets.mysql.literals.expected import clock, day
+from fuzzfarm.targets.mysql.checks.literals.expected import clock, day
 from fuzzfarm.targets.mysql.subjects.binlog.choices import Choices
 from fuzzfarm.targets.mysql.subjects.binlog.tables import length
 

@@ -13,7 +13,7 @@ import dataclasses
 from collections.abc import Awaitable, Callable
 from typing import Any, Final
 
-from fuzzfarm.targets.resp.frames import Array, Bulk, Frame
+from fuzzfarm.targets.resp.inputs.frames import Array, Bulk, Frame
 from fuzzfarm.targets.resp.reference.parser import Decoder
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation

@@ -16,9 +16,9 @@ from collections.abc import Callable
 from types import ModuleType
 from typing import Any, Final
 
-from fuzzfarm.targets.resp.frames import Array, Bulk, Integer, Map, encode
+from fuzzfarm.targets.resp.inputs.frames import Array, Bulk, Integer, Map, encode
 from fuzzfarm.targets.resp.reference.parser import Decoder
-from fuzzfarm.targets.resp.subjects.redis_py.catalogue.exchange import Exchange
+from fuzzfarm.targets.resp.subjects.redis_py.catalogue.exchange import CallAndReply
 from fuzzfarm.targets.toolkit.world.memory_network import MemorySocket, Writer
 
 HELLO: Final = Map(
@@ -133,7 +133,7 @@ class Clients:
         found = (getattr(module, name, None) for name in wanted)
         return next((parser for parser in found if parser is not None), None)
 
-    def supports(self, exchange: Exchange) -> bool:
+    def supports(self, exchange: CallAndReply) -> bool:
         """Return whether the installed redis-py has the method, arguments and parser needed."""
         signature = self._signature(exchange.method)
         if signature is None or (exchange.needs and not self._has(exchange.needs)):

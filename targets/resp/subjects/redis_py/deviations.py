@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from fuzzfarm.targets.resp.checks.differences import (
+from fuzzfarm.targets.resp.checks.deviations import (
     REPLACED_KEYS,
     USUAL,
     any_token,
@@ -22,8 +22,13 @@ _RAISED = re.compile(
     re.DOTALL,
 )
 _MAINTENANCE: Final = (
-    *(b"MOVING", b"MIGRATING", b"MIGRATED", b"FAILING_OVER", b"FAILED_OVER"),
-    *(b"SMIGRATING", b"SMIGRATED"),
+    b"MOVING",
+    b"MIGRATING",
+    b"MIGRATED",
+    b"FAILING_OVER",
+    b"FAILED_OVER",
+    b"SMIGRATING",
+    b"SMIGRATED",
 )
 
 
@@ -32,7 +37,7 @@ def _unfinished_bad_kind(unit: Unit) -> bool:
 
 
 def _raised_error(token: Token) -> bool:
-    text = token.payload if token.kind == 33 else token.line
+    text = token.payload if token.kind == ord("!") else token.line
     return token.kind in b"-!" and text is not None and bool(_RAISED.fullmatch(text))
 
 
@@ -45,7 +50,7 @@ OWN_PUSHES: Final = Exemption(
     "push messages for the client itself",
     "redis-py handles maintenance notices internally and does not return them",
     lambda unit: (
-        unit.tokens[0].kind == 62
+        unit.tokens[0].kind == ord(">")
         and len(unit.tokens) > 1
         and any(
             word in ((unit.tokens[1].payload or b""), unit.tokens[1].line) for word in _MAINTENANCE
@@ -69,12 +74,12 @@ OF_RESP3: Final = (
     Exemption(
         "no attributes",
         "a server sends attributes only on request, and redis-py never requests them",
-        any_token(lambda token: token.kind == 124),
+        any_token(lambda token: token.kind == ord("|")),
     ),
     Exemption(
         "push inside another frame",
         "the RESP3 specification allows push frames between replies only",
-        any_token(lambda token: token.kind == 62 and token.depth > 0),
+        any_token(lambda token: token.kind == ord(">") and token.depth > 0),
     ),
 )
 """The deviations of the RESP3 parsers."""

@@ -8,9 +8,9 @@ from collections.abc import Callable
 from types import ModuleType
 from typing import Any, Final
 
-from fuzzfarm.targets.resp.frames import Frame, ProtocolError
+from fuzzfarm.targets.resp.inputs.frames import Frame, ProtocolError
 from fuzzfarm.targets.resp.interface import RESP3, Implementation, incremental
-from fuzzfarm.targets.resp.subjects.values import to_frame
+from fuzzfarm.targets.resp.subjects.client_values import to_frame
 from fuzzfarm.targets.toolkit.world.memory_network import MemorySocket, Peer, Script
 
 REDIS_MERGES: Final = frozenset({"simple as bulk", "error without text"})
@@ -78,7 +78,7 @@ def _now(response: Any) -> Any:
 
 
 class RedisDecoder:
-    """A `Decoder` that runs a redis-py parser on an in-memory socket with a read timeout."""
+    """A decoder that runs a redis-py parser on an in-memory socket with a read timeout."""
 
     def __init__(
         self, parser_class: type[Any], errors: ModuleType, encoder: object, *, resp3: bool

@@ -11,7 +11,7 @@ import importlib
 import socket
 from typing import Any, Final
 
-from fuzzfarm.targets.resp.frames import Array, Bulk, encode
+from fuzzfarm.targets.resp.inputs.frames import Array, Bulk, encode
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 

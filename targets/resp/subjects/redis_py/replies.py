@@ -16,9 +16,18 @@ import reprlib
 from collections.abc import Iterable, Iterator
 from typing import Any, Final, NamedTuple
 
-from fuzzfarm.targets.resp.frames import NULL, Array, Bulk, Frame, Integer, Push, Simple, encode
-from fuzzfarm.targets.resp.subjects.redis_py import asked
-from fuzzfarm.targets.resp.subjects.redis_py.catalogue.exchange import Exchange, leaves, older
+from fuzzfarm.targets.resp.inputs.frames import (
+    NULL,
+    Array,
+    Bulk,
+    Frame,
+    Integer,
+    Push,
+    Simple,
+    encode,
+)
+from fuzzfarm.targets.resp.subjects.redis_py import reply_input
+from fuzzfarm.targets.resp.subjects.redis_py.catalogue.exchange import CallAndReply, leaves, older
 from fuzzfarm.targets.resp.subjects.redis_py.clients import Clients, Way
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -30,17 +39,17 @@ PAIRS: Final = (
 )
 UNIFIED: Final = frozenset(
     (
-        *(b"ZDIFF", b"ZINTER", b"ZRANGE", b"ZRANGEBYSCORE", b"ZREVRANGE", b"ZREVRANGEBYSCORE"),
-        *(b"ZUNION", b"ZPOPMAX", b"ZPOPMIN", b"BZPOPMAX", b"BZPOPMIN", b"ZRANK", b"ZREVRANK"),
-        *(b"ZSCAN", b"ZRANDMEMBER", b"HRANDFIELD", b"BLPOP", b"BRPOP", b"ZMPOP", b"BZMPOP"),
-        *(b"XREAD", b"XREADGROUP", b"XREADGROUP CLAIM", b"LCS", b"STRALGO", b"ACL CAT"),
-        *(b"CLIENT TRACKINGINFO", b"COMMAND", b"ACL GETUSER", b"ACL LOG", b"CLUSTER LINKS"),
-        *(b"SENTINEL MASTER", b"SENTINEL MASTERS", b"SENTINEL SENTINELS", b"SENTINEL SLAVES"),
-        *(b"GEOPOS", b"GEOSEARCH", b"GEORADIUS", b"GEORADIUSBYMEMBER", b"FUNCTION LIST"),
-        *(b"MEMORY STATS", b"ACL LIST", b"ACL USERS", b"ACL GENPASS", b"ACL WHOAMI"),
-        *(b"CLIENT GETNAME", b"GEOHASH"),
+        b"ZDIFF", b"ZINTER", b"ZRANGE", b"ZRANGEBYSCORE", b"ZREVRANGE", b"ZREVRANGEBYSCORE",
+        b"ZUNION", b"ZPOPMAX", b"ZPOPMIN", b"BZPOPMAX", b"BZPOPMIN", b"ZRANK", b"ZREVRANK",
+        b"ZSCAN", b"ZRANDMEMBER", b"HRANDFIELD", b"BLPOP", b"BRPOP", b"ZMPOP", b"BZMPOP",
+        b"XREAD", b"XREADGROUP", b"XREADGROUP CLAIM", b"LCS", b"STRALGO", b"ACL CAT",
+        b"CLIENT TRACKINGINFO", b"COMMAND", b"ACL GETUSER", b"ACL LOG", b"CLUSTER LINKS",
+        b"SENTINEL MASTER", b"SENTINEL MASTERS", b"SENTINEL SENTINELS", b"SENTINEL SLAVES",
+        b"GEOPOS", b"GEOSEARCH", b"GEORADIUS", b"GEORADIUSBYMEMBER", b"FUNCTION LIST",
+        b"MEMORY STATS", b"ACL LIST", b"ACL USERS", b"ACL GENPASS", b"ACL WHOAMI",
+        b"CLIENT GETNAME", b"GEOHASH",
     )
-)
+)  # fmt: skip
 """The commands listed in the tables of redis-py's page "Migrate to Unified Responses"."""
 STEPS: Final = {
     "decode": "decode_responses",
@@ -59,19 +68,25 @@ _WORDING: Final = {
 }
 """The wording for the last part of each crash key that `_require_equal` makes."""
 CHANGES: Final[tuple[tuple[str, ...], ...]] = (
-    *(("decode",), ("asynchronous",), ("hiredis",), ("pipelined",), ("asynchronous", "hiredis")),
-    *(("decode", "hiredis"), ("decode", "asynchronous"), ("asynchronous", "pipelined")),
+    ("decode",),
+    ("asynchronous",),
+    ("hiredis",),
+    ("pipelined",),
+    ("asynchronous", "hiredis"),
+    ("decode", "hiredis"),
+    ("decode", "asynchronous"),
+    ("asynchronous", "pipelined"),
 )
 """Sequences of client options. They are enabled one at a time, so a finding names its cause."""
 ERRORS: Final = (
-    *("ERR unknown command 'x'", "ERR", "WRONGTYPE Operation against a key", "NOAUTH x.", "OOM x"),
-    *("MOVED 3999 127.0.0.1:6381", "MOVED 3999 :6381", "MOVED 3999 ::1:6381", "NOPERM x", "BUSY"),
-    *("ASK 3999 127.0.0.1:6381", "ASK 3999 host.example:6381", "NOSCRIPT No matching script."),
-    *("LOADING Redis is loading the dataset in memory", "READONLY You can't write.", "EXECABORT x"),
-    *("MASTERDOWN Link with MASTER is down", "CLUSTERDOWN Hash slot not served", "TRYAGAIN x"),
-    *("CROSSSLOT Keys in request don't hash to the same slot", "WRONGPASS invalid", "UNHEARD x"),
-    *("ERR max number of clients reached", "ERR invalid password", "NOREPLICAS x", "MISCONF x"),
-)
+    "ERR unknown command 'x'", "ERR", "WRONGTYPE Operation against a key", "NOAUTH x.", "OOM x",
+    "MOVED 3999 127.0.0.1:6381", "MOVED 3999 :6381", "MOVED 3999 ::1:6381", "NOPERM x", "BUSY",
+    "ASK 3999 127.0.0.1:6381", "ASK 3999 host.example:6381", "NOSCRIPT No matching script.",
+    "LOADING Redis is loading the dataset in memory", "READONLY You can't write.", "EXECABORT x",
+    "MASTERDOWN Link with MASTER is down", "CLUSTERDOWN Hash slot not served", "TRYAGAIN x",
+    "CROSSSLOT Keys in request don't hash to the same slot", "WRONGPASS invalid", "UNHEARD x",
+    "ERR max number of clients reached", "ERR invalid password", "NOREPLICAS x", "MISCONF x",
+)  # fmt: skip
 PUSHES: Final = (
     Push((Bulk(b"invalidate"), Array((Bulk(b"k"),)))),
     Push((Bulk(b"invalidate"), NULL)),
@@ -96,7 +111,7 @@ class _Case:
     """One test case: a command and its reply, with an optional error reply and preceding pushes."""
 
     name: str
-    exchange: Exchange
+    exchange: CallAndReply
     error: str
     pushes: tuple[Frame, ...]
     text: bool
@@ -125,7 +140,7 @@ def check(data: bytes, clients: Clients) -> None:
 
     Exceptions that the client does not document propagate and count as crashes.
     """
-    answer = asked.read(data)
+    answer = reply_input.read(data)
     if answer is None:
         return
     name, command, draw = answer
@@ -230,7 +245,7 @@ def _note_reply(clients: Clients, case: _Case, way: Way, pushes: tuple[Frame, ..
     note(f"reply received by {way}", lambda: b"".join(_encoded(clients, case, way, pushes)))
 
 
-def _call_text(exchange: Exchange) -> _Code:
+def _call_text(exchange: CallAndReply) -> _Code:
     """Return the client call of an exchange as Python code."""
     options = (f"{name}={value!r}" for name, value in exchange.options.items())
     arguments = ", ".join((*map(repr, exchange.arguments), *options))
@@ -390,7 +405,7 @@ def _plain(value: object) -> object:
     return value
 
 
-def _is_text(exchange: Exchange) -> bool:
+def _is_text(exchange: CallAndReply) -> bool:
     if not exchange.decodes:
         return False
     try:

@@ -21,7 +21,7 @@ MAX_BYTES: Final = 160
 END: Final = b"\n"
 
 
-class Source(FromBytes):
+class ReplyDecisions(FromBytes):
     """A source of generator decisions that reads them from the bytes of an input."""
 
     __slots__ = ()
@@ -43,7 +43,7 @@ def read(data: bytes) -> tuple[bytes, Command, Draw] | None:
     """
     name, _, rest = data.partition(END)
     command = CATALOGUE.get(name.upper())
-    return None if command is None else (name.upper(), command, Source(rest))
+    return None if command is None else (name.upper(), command, ReplyDecisions(rest))
 
 
 def tokens(data: bytes) -> list[bytes]:

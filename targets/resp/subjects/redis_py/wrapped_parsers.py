@@ -14,8 +14,9 @@ from collections.abc import Callable, Coroutine
 from types import ModuleType
 from typing import Any, Final
 
-from fuzzfarm.targets.resp.frames import Frame, ProtocolError
+from fuzzfarm.targets.resp.inputs.frames import Frame, ProtocolError
 from fuzzfarm.targets.resp.interface import RESP3, Implementation, incremental
+from fuzzfarm.targets.resp.subjects.client_values import to_frame
 from fuzzfarm.targets.resp.subjects.hiredis import (
     CLAIMS,
     HIREDIS_MERGES,
@@ -27,7 +28,6 @@ from fuzzfarm.targets.resp.subjects.redis_py.parsers import (
     RedisDecoder,
 )
 from fuzzfarm.targets.resp.subjects.reference import reference_resp3
-from fuzzfarm.targets.resp.subjects.values import to_frame
 
 WRAPPED_MERGES: Final = HIREDIS_MERGES | REDIS3_MERGES
 
@@ -50,7 +50,7 @@ class _Connection:
 
 
 class _AsyncDecoder:
-    """A `Decoder` that runs an asyncio parser of redis-py without decoding strings."""
+    """A decoder that runs an asyncio parser of redis-py without decoding strings."""
 
     def __init__(
         self, parser_class: type[Any], errors: ModuleType, encoder: object, *, pushes: bool

@@ -7,8 +7,8 @@ import datetime
 from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.targets.scheduler.checks.cron import clocks
-from fuzzfarm.targets.scheduler.checks.cron.schedule import Schedule
+from fuzzfarm.targets.scheduler.checks.cron import clock_changes
+from fuzzfarm.targets.scheduler.checks.cron.schedule import DueTimes
 
 UTC: Final = datetime.UTC
 _DAY: Final = datetime.timedelta(days=1)
@@ -59,23 +59,23 @@ def spread(first: Moment, last: Moment, zone: datetime.tzinfo | None) -> datetim
     """Return how much the zone's UTC offset varies around two instants, or zero if it does not."""
     if zone is None:
         return datetime.timedelta(0)
-    if not clocks.FIRST_YEAR + 1 < first.year <= last.year < clocks.LAST_YEAR - 1:
+    if not clock_changes.FIRST_YEAR + 1 < first.year <= last.year < clock_changes.LAST_YEAR - 1:
         return datetime.timedelta(0)
     ends = (
-        (first - clocks.NEAR, min(last, first + _YEAR) + clocks.NEAR),
-        (last - clocks.NEAR, last + clocks.NEAR),
+        (first - clock_changes.NEAR, min(last, first + _YEAR) + clock_changes.NEAR),
+        (last - clock_changes.NEAR, last + clock_changes.NEAR),
     )
-    differences = [clocks.difference(first, zone)]
+    differences = [clock_changes.difference(first, zone)]
     for low, high in ends if last - first > _YEAR else ends[:1]:
         for year in range(low.year, high.year + 1):
-            for change in clocks.changes(zone, year):
+            for change in clock_changes.changes(zone, year):
                 if low <= change.at <= high:
                     differences += (change.before, change.after)
     return max(differences) - min(differences)
 
 
 def walls_between(
-    schedule: Schedule, low: Moment, high: Moment, upwards: bool = True
+    schedule: DueTimes, low: Moment, high: Moment, upwards: bool = True
 ) -> Iterator[Moment]:
     """Yield the wall-clock times from `low` to `high` that are due, in the search direction."""
     for day in _days(schedule, low.date(), high.date(), upwards):
@@ -83,7 +83,7 @@ def walls_between(
 
 
 def _days(
-    schedule: Schedule, low: datetime.date, high: datetime.date, upwards: bool
+    schedule: DueTimes, low: datetime.date, high: datetime.date, upwards: bool
 ) -> Iterator[datetime.date]:
     """Yield the days that are due, skipping unselected years and months in one step."""
     day = low if upwards else high
@@ -103,7 +103,7 @@ def _days(
             return
 
 
-def due(schedule: Schedule, wall: Moment, zone: datetime.tzinfo | None) -> tuple[Moment, ...]:
+def due(schedule: DueTimes, wall: Moment, zone: datetime.tzinfo | None) -> tuple[Moment, ...]:
     """Return the UTC instants at which Debian's cron runs a wall-clock time of the schedule."""
     found = instants_of(wall, zone)
     if schedule.by_clock or zone is None:
@@ -112,7 +112,7 @@ def due(schedule: Schedule, wall: Moment, zone: datetime.tzinfo | None) -> tuple
 
 
 def put_off(
-    schedule: Schedule, found: Moment, zone: datetime.tzinfo
+    schedule: DueTimes, found: Moment, zone: datetime.tzinfo
 ) -> Iterator[tuple[Moment, Moment]]:
     """Yield the result of `behind_gap` for each match that a gap just before `found` skipped."""
     around = spread(found, found, zone)

@@ -25,7 +25,7 @@ SUNDAY: Final = 0
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Schedule:
+class DueTimes:
     """The selected values of each field.
 
     A wall-clock time is due if every field matches it. `either` relaxes this for the day fields.

@@ -8,7 +8,7 @@ import re
 from typing import Final
 
 
-class Field(enum.Enum):
+class CronField(enum.Enum):
     """A field of an expression, with the lowest and highest number that it can hold."""
 
     SECOND = ("second", 0, 59)
@@ -30,11 +30,21 @@ class Field(enum.Enum):
         return int(self.value[2])
 
 
-FIVE: Final = (Field.MINUTE, Field.HOUR, Field.DAY, Field.MONTH, Field.WEEKDAY)
+FIVE: Final = (CronField.MINUTE, CronField.HOUR, CronField.DAY, CronField.MONTH, CronField.WEEKDAY)
 WEEKDAYS: Final = ("sun", "mon", "tue", "wed", "thu", "fri", "sat")
 MONTHS: Final = (
-    *("jan", "feb", "mar", "apr", "may", "jun"),
-    *("jul", "aug", "sep", "oct", "nov", "dec"),
+    "jan",
+    "feb",
+    "mar",
+    "apr",
+    "may",
+    "jun",
+    "jul",
+    "aug",
+    "sep",
+    "oct",
+    "nov",
+    "dec",
 )
 
 

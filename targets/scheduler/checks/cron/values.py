@@ -7,19 +7,19 @@ from typing import Final
 
 from fuzzfarm.targets.scheduler.checks.cron.dialects import Dialect
 from fuzzfarm.targets.scheduler.checks.cron.schedule import Rule
-from fuzzfarm.targets.scheduler.checks.cron.terms import MONTHS, WEEKDAYS, Field, Term, cut
+from fuzzfarm.targets.scheduler.checks.cron.terms import MONTHS, WEEKDAYS, CronField, Term, cut
 
-DAYS: Final = (Field.DAY, Field.WEEKDAY)
+DAYS: Final = (CronField.DAY, CronField.WEEKDAY)
 WORDED: Final = {
-    "last": Field.DAY,
-    "last-in-words": Field.DAY,
-    "last-workday": Field.DAY,
-    "workday": Field.DAY,
-    "before-last": Field.DAY,
-    "to-last": Field.DAY,
-    "last-weekday": Field.WEEKDAY,
-    "nth": Field.WEEKDAY,
-    "nth-range": Field.WEEKDAY,
+    "last": CronField.DAY,
+    "last-in-words": CronField.DAY,
+    "last-workday": CronField.DAY,
+    "workday": CronField.DAY,
+    "before-last": CronField.DAY,
+    "to-last": CronField.DAY,
+    "last-weekday": CronField.WEEKDAY,
+    "nth": CronField.WEEKDAY,
+    "nth-range": CronField.WEEKDAY,
 }
 """The kinds of terms that are valid in only one field, each with that field."""
 MAX_DIGITS: Final = 9
@@ -55,7 +55,7 @@ class Phase:
 class _Reader:
     """An interpreter that collects the terms of one field into a `Meaning`."""
 
-    def __init__(self, field: Field, dialect: Dialect, phase: Phase | None) -> None:
+    def __init__(self, field: CronField, dialect: Dialect, phase: Phase | None) -> None:
         self.field = field
         self.dialect = dialect
         self.phase = phase
@@ -163,12 +163,14 @@ class _Reader:
             self.doubt("step of a name")
         if term.first.isdigit() != term.last.isdigit():
             self.doubt("a name and a number")
-        cyclic = self.field is not Field.YEAR
+        cyclic = self.field is not CronField.YEAR
         if first == last and self.dialect.equal_is_all and cyclic:
             self.into.doubts.append("a range of one")
             self.into.unknown = True
         elif (
-            self.field is Field.WEEKDAY and 7 in (first, last) and not self.plain_seven(first, term)
+            self.field is CronField.WEEKDAY
+            and 7 in (first, last)
+            and not self.plain_seven(first, term)
         ):
             self.into.unknown = True
         elif first > last:
@@ -180,7 +182,7 @@ class _Reader:
     def start_and_step(self, first: int, high: int, step: int, term: Term) -> None:
         if not term.first.isdigit():
             self.doubt("step of a name")
-        if self.field is Field.WEEKDAY:
+        if self.field is CronField.WEEKDAY:
             self.doubt("weekday start and step")
             if self.dialect.is_fully_specified:
                 high = 7
@@ -199,11 +201,11 @@ class _Reader:
         )
 
     def reversed(self, first: int, last: int, step: int, term: Term) -> None:
-        if not self.dialect.wraps or self.field is Field.YEAR:
+        if not self.dialect.wraps or self.field is CronField.YEAR:
             return self.refuse("a reversed range", "" if term.step is None else " with a step")
-        named = self.field in (Field.MONTH, Field.WEEKDAY)
+        named = self.field in (CronField.MONTH, CronField.WEEKDAY)
         self.doubt("a reversed range" if named else "a reversed range elsewhere")
-        top = 6 if self.field is Field.WEEKDAY else self.field.high
+        top = 6 if self.field is CronField.WEEKDAY else self.field.high
         around = [*range(first, top + 1), *range(self.field.low, last + 1)]
         if step > len(around):
             self.doubt("big step")
@@ -228,7 +230,7 @@ class _Reader:
         return None
 
     def highest(self) -> int:
-        return 6 if self.field is Field.WEEKDAY else self.field.high
+        return 6 if self.field is CronField.WEEKDAY else self.field.high
 
     def number(self, text: str) -> int | None:
         """Return the number that a value stands for.
@@ -237,16 +239,16 @@ class _Reader:
         """
         if text.isdigit():
             highest = self.field.high
-            if self.field is Field.WEEKDAY and not self.dialect.seven:
+            if self.field is CronField.WEEKDAY and not self.dialect.seven:
                 highest = 6
             if len(text) <= MAX_DIGITS and self.field.low <= int(text) <= highest:
                 return int(text)
             below = len(text) <= MAX_DIGITS and int(text) < self.field.low
             self.refuse("a number out of range", f": a {self.field.value[0]} too {_SIZES[below]}")
             return None
-        if self.dialect.names and self.field is Field.MONTH and text in MONTHS:
+        if self.dialect.names and self.field is CronField.MONTH and text in MONTHS:
             return MONTHS.index(text) + 1
-        if self.dialect.names and self.field is Field.WEEKDAY and text in WEEKDAYS:
+        if self.dialect.names and self.field is CronField.WEEKDAY and text in WEEKDAYS:
             return (WEEKDAYS.index(text) + self.dialect.sunday) % 7
         if text in MONTHS or text in WEEKDAYS:
             self.refuse("name in another field")
@@ -290,6 +292,6 @@ class _Reader:
             self.into.rules.add(("nth", (weekday - self.dialect.sunday) % 7, int(term.last)))
 
 
-def meaning(text: str, field: Field, dialect: Dialect, phase: Phase | None = None) -> Meaning:
+def meaning(text: str, field: CronField, dialect: Dialect, phase: Phase | None = None) -> Meaning:
     """Return the meaning of one field's text. If `phase` is given, steps count from it."""
     return _Reader(field, dialect, phase).read(text)

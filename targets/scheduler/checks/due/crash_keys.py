@@ -10,7 +10,12 @@ import datetime
 from typing import Final, NamedTuple
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
-from fuzzfarm.targets.scheduler.inputs.portable import RANGES, dialect_of, moment_of, schedule_of
+from fuzzfarm.targets.scheduler.inputs.portable_expressions import (
+    RANGES,
+    dialect_of,
+    moment_of,
+    schedule_of,
+)
 from fuzzfarm.targets.scheduler.interface import Parts
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.results import RejectionError

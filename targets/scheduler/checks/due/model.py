@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from typing import Final, NamedTuple
 
 from fuzzfarm.targets.scheduler.checks.cron import instants
-from fuzzfarm.targets.scheduler.inputs.portable import moment_of, schedule_of
+from fuzzfarm.targets.scheduler.inputs.portable_expressions import moment_of, schedule_of
 from fuzzfarm.targets.scheduler.interface import Features
 
 MOST_MISSED: Final = 100
@@ -46,7 +46,7 @@ def slots(expression: str, zone: str, features: Features, after_s: float) -> Ite
 
 
 @dataclasses.dataclass(slots=True)
-class Job:
+class ModelJob:
     """A job, with the due times that no tick has settled yet."""
 
     expression: str

@@ -9,12 +9,12 @@ from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, precondition, rule
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
-from fuzzfarm.targets.scheduler.checks.cron.reading import read
-from fuzzfarm.targets.scheduler.checks.due.blame import blamed, rejected
+from fuzzfarm.targets.scheduler.checks.cron.strict_grammar import read
+from fuzzfarm.targets.scheduler.checks.due.crash_keys import blamed, rejected
 from fuzzfarm.targets.scheduler.checks.due.model import slots
-from fuzzfarm.targets.scheduler.checks.walk import follow
-from fuzzfarm.targets.scheduler.inputs import portable
-from fuzzfarm.targets.scheduler.inputs.portable import moment_of, text_of
+from fuzzfarm.targets.scheduler.checks.next_and_prev import follow
+from fuzzfarm.targets.scheduler.inputs import portable_expressions
+from fuzzfarm.targets.scheduler.inputs.portable_expressions import moment_of, text_of
 from fuzzfarm.targets.scheduler.interface import Parts, Question
 from fuzzfarm.targets.toolkit import stories
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -33,11 +33,15 @@ class NextTimes(RuleBasedStateMachine):
     @rule(data=st.data())
     def ask(self, data: st.DataObject) -> None:
         """Ask about a new expression. The answer must not depend on earlier questions."""
-        self.expression, self.zone = data.draw(portable.jobs(self.parts.features))
-        self.check(portable.seconds_of(data.draw(portable.starts(self.parts.features))))
+        self.expression, self.zone = data.draw(portable_expressions.jobs(self.parts.features))
+        self.check(
+            portable_expressions.seconds_of(
+                data.draw(portable_expressions.starts(self.parts.features))
+            )
+        )
 
-    @precondition(lambda self: 0 < self.answer_s < portable.END_S)
-    @rule(delay_s=portable.DELAYS)
+    @precondition(lambda self: 0 < self.answer_s < portable_expressions.END_S)
+    @rule(delay_s=portable_expressions.DELAYS)
     def ask_again(self, delay_s: float) -> None:
         """Ask about the same expression at, or near, the previous answer."""
         self.check(self.answer_s + delay_s)
@@ -74,7 +78,7 @@ class NextTimes(RuleBasedStateMachine):
 
     def is_right(self, after: datetime.datetime, answer: datetime.datetime) -> bool:
         """Return whether the oracle of the check `next` accepts an answer."""
-        dialect = portable.dialect_of(self.parts.features)
+        dialect = portable_expressions.dialect_of(self.parts.features)
         question, reading = Question(self.expression, after), read(self.expression, dialect)
         try:
             follow(question, reading, (answer,), dialect, ("next", True))

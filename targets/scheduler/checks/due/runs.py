@@ -11,10 +11,10 @@ from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
-from fuzzfarm.targets.scheduler.checks.due.blame import blamed, rejected
-from fuzzfarm.targets.scheduler.checks.due.model import Job
-from fuzzfarm.targets.scheduler.inputs import portable
-from fuzzfarm.targets.scheduler.inputs.portable import moment_of, text_of
+from fuzzfarm.targets.scheduler.checks.due.crash_keys import blamed, rejected
+from fuzzfarm.targets.scheduler.checks.due.model import ModelJob
+from fuzzfarm.targets.scheduler.inputs import portable_expressions
+from fuzzfarm.targets.scheduler.inputs.portable_expressions import moment_of, text_of
 from fuzzfarm.targets.scheduler.interface import Parts
 from fuzzfarm.targets.toolkit import stories
 from fuzzfarm.targets.toolkit.oracles import Violation, shown
@@ -25,7 +25,7 @@ When = tuple[str, float]
 
 NAMES: Final = ("a", "b", "c")
 _NAME: Final = st.sampled_from(NAMES)
-_WHEN: Final = st.tuples(st.sampled_from(("now", *NAMES)), portable.DELAYS)
+_WHEN: Final = st.tuples(st.sampled_from(("now", *NAMES)), portable_expressions.DELAYS)
 _MOSTLY_NOW: Final = st.just(("now", 0)) | _WHEN
 
 
@@ -36,8 +36,8 @@ class Runs(RuleBasedStateMachine):
 
     def __init__(self) -> None:
         super().__init__()
-        self.jobs: dict[str, Job] = {}
-        self.removed: dict[str, Job] = {}
+        self.jobs: dict[str, ModelJob] = {}
+        self.removed: dict[str, ModelJob] = {}
         self.cleanup = contextlib.ExitStack()
         self.timeline = Timeline()
         self.scheduler: Any = None
@@ -50,11 +50,15 @@ class Runs(RuleBasedStateMachine):
     def start(self, data: st.DataObject) -> None:
         """Create a scheduler, and add the first jobs."""
         assert self.parts.scheduler is not None
-        begin_s = portable.seconds_of(data.draw(portable.starts(self.parts.features)))
+        begin_s = portable_expressions.seconds_of(
+            data.draw(portable_expressions.starts(self.parts.features))
+        )
         timeline = Timeline(begin_s=begin_s, is_asynchronous=self.parts.is_asynchronous)
         self.timeline = self.cleanup.enter_context(timeline)
         self.scheduler = self.parts.scheduler(timeline)
-        first = data.draw(st.lists(portable.jobs(self.parts.features), max_size=len(NAMES)))
+        first = data.draw(
+            st.lists(portable_expressions.jobs(self.parts.features), max_size=len(NAMES))
+        )
         for name, job in zip(NAMES, first, strict=False):
             self.add_job(name, *job)
 
@@ -76,7 +80,7 @@ class Runs(RuleBasedStateMachine):
         """Add a job, perhaps with the name of one that was removed."""
         self.wait(when)
         name = _among(name, [it for it in NAMES if it not in self.jobs])
-        self.add_job(name, *data.draw(portable.jobs(self.parts.features)))
+        self.add_job(name, *data.draw(portable_expressions.jobs(self.parts.features)))
 
     @precondition(lambda self: self.jobs)
     @rule(when=_MOSTLY_NOW, name=_NAME)
@@ -97,7 +101,7 @@ class Runs(RuleBasedStateMachine):
             job.until_s = now_s  # a removed job has not followed the clock
             base_s = next(job.upcoming()).at_s
         wanted_s = max(base_s + delay_s, now_s)
-        if not now_s < wanted_s < portable.END_S:
+        if not now_s < wanted_s < portable_expressions.END_S:
             return now_s
         for job in self.jobs.values():
             wanted_s = job.reachable(wanted_s)
@@ -113,7 +117,7 @@ class Runs(RuleBasedStateMachine):
         self.call(
             "add", arguments, lambda: self.scheduler.add(name, expression, moment_of(now_s), zone)
         )
-        self.jobs[name] = Job(expression, zone, features, now_s)
+        self.jobs[name] = ModelJob(expression, zone, features, now_s)
 
     def call(self, method: str, arguments: str, action: Callable[[], Any]) -> Any:
         """Make a valid call, and add it to the story."""
@@ -184,7 +188,7 @@ def _among(name: str, names: list[str]) -> str:
     return name if name in names else names[0]
 
 
-def _judged(name: str, job: Job, runs: int) -> Violation | None:
+def _judged(name: str, job: ModelJob, runs: int) -> Violation | None:
     """Return the violation if a job must not run this often at the current time."""
     fewest, most = job.bounds()
     if fewest <= runs <= most:

@@ -13,10 +13,10 @@ from fuzzfarm.targets.scheduler.checks.machine.operations import (
     Carry,
     Finish,
     Fired,
+    JobOptions,
     Modify,
     Operation,
-    Options,
-    Outcome,
+    OperationOutcome,
     Pause,
     Remove,
     Resume,
@@ -29,11 +29,11 @@ from fuzzfarm.targets.scheduler.checks.machine.timetable import Timetable
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Known:
+class ExpectedJob:
     """The state of one job in the model."""
 
     timetable: Timetable
-    options: Options = DEFAULTS
+    options: JobOptions = DEFAULTS
     enabled: bool = True
     next_s: int | None = None
     last_s: int | None = None
@@ -41,8 +41,8 @@ class Known:
     running: int = 0
 
 
-World = Mapping[str, Known]
-Step = tuple[World, Outcome]
+World = Mapping[str, ExpectedJob]
+Step = tuple[World, OperationOutcome]
 
 
 class Model:
@@ -66,24 +66,26 @@ class Model:
         if isinstance(operation, Tick):
             return self.tick(world, now_s)
         if isinstance(operation, Finish):
-            return {name: _without_runs(job) for name, job in world.items()}, Outcome()
+            return {name: _without_runs(job) for name, job in world.items()}, OperationOutcome()
         if isinstance(operation, Carry):
-            return world, Outcome()
+            return world, OperationOutcome()
         if isinstance(operation, AddText | UpdateText):
-            return world, Outcome("refused")
+            return world, OperationOutcome("refused")
         name = operation.name
         if isinstance(operation, Add):
             if name in world:
-                return world, Outcome("conflict")
-            added = Known(operation.timetable, operation.options)
-            return {**world, name: self.started(added, now_s)}, Outcome()
+                return world, OperationOutcome("conflict")
+            added = ExpectedJob(operation.timetable, operation.options)
+            return {**world, name: self.started(added, now_s)}, OperationOutcome()
         if name not in world:
-            return world, Outcome("unknown")
+            return world, OperationOutcome("unknown")
         if isinstance(operation, Remove):
-            return {other: job for other, job in world.items() if other != name}, Outcome()
-        return {**world, name: self.changed(world[name], operation, now_s)}, Outcome()
+            return {other: job for other, job in world.items() if other != name}, OperationOutcome()
+        return {**world, name: self.changed(world[name], operation, now_s)}, OperationOutcome()
 
-    def changed(self, job: Known, operation: Pause | Resume | Update | Modify, now_s: int) -> Known:
+    def changed(
+        self, job: ExpectedJob, operation: Pause | Resume | Update | Modify, now_s: int
+    ) -> ExpectedJob:
         """Return the job as it is after the operation."""
         match operation:
             case Pause():
@@ -98,7 +100,7 @@ class Model:
             case Modify(options=options):
                 return dataclasses.replace(job, options=options)
 
-    def started(self, job: Known, now_s: int) -> Known:
+    def started(self, job: ExpectedJob, now_s: int) -> ExpectedJob:
         """Return the job with its next run set to the first match after both now and its last
         run."""
         base_s = now_s if job.last_s is None else max(now_s, job.last_s)
@@ -113,7 +115,7 @@ class Model:
                 fired.append(Fired(job.next_s, name))
                 ran = dataclasses.replace(job, last_s=now_s, runs=job.runs + 1)
                 after[name] = dataclasses.replace(ran, next_s=job.timetable.after(now_s))
-        return after, Outcome(fired=tuple(sorted(fired)))
+        return after, OperationOutcome(fired=tuple(sorted(fired)))
 
     def views(self, world: World) -> dict[str, View]:
         """Return the job states that the scheduler is expected to report."""
@@ -123,5 +125,5 @@ class Model:
         }
 
 
-def _without_runs(job: Known) -> Known:
+def _without_runs(job: ExpectedJob) -> ExpectedJob:
     return dataclasses.replace(job, running=0)

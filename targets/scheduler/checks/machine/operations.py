@@ -14,7 +14,7 @@ from fuzzfarm.targets.scheduler.checks.machine.timetable import Timetable
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Options:
+class JobOptions:
     """The handling of a job's missed and overlapping runs.
 
     A subject with fixed rules ignores it.
@@ -30,7 +30,12 @@ class Options:
     """Whether a run stays active until a `Finish` operation."""
 
 
-DEFAULTS: Final = Options()
+# Stored test cases import the class by its former name, and their digests contain that name.
+Options = JobOptions
+JobOptions.__qualname__ = "Options"
+
+
+DEFAULTS: Final = JobOptions()
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -39,7 +44,7 @@ class Add:
 
     name: str
     timetable: Timetable
-    options: Options = DEFAULTS
+    options: JobOptions = DEFAULTS
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -94,7 +99,7 @@ class Modify:
     """The operation that changes the options of a job."""
 
     name: str
-    options: Options
+    options: JobOptions
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -153,7 +158,7 @@ class Fired:
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Outcome:
+class OperationOutcome:
     """The result of an operation: a documented error, or the jobs that fired.
 
     The errors are `conflict`, `unknown`, `refused`, `busy`, `full` and `corrupt`.
@@ -184,7 +189,7 @@ class System(Protocol):
     def now_s(self) -> int:
         """Return the time of the clock in seconds since 1970."""
 
-    def do(self, operation: Operation, ticker: int = 0) -> Outcome:
+    def do(self, operation: Operation, ticker: int = 0) -> OperationOutcome:
         """Run one operation on the given scheduler instance and return its outcome."""
 
     def jobs(self, ticker: int = 0) -> Mapping[str, View]:

@@ -17,7 +17,7 @@ from fuzzfarm.targets.scheduler.checks.machine.operations import (
     Add,
     Fired,
     Operation,
-    Outcome,
+    OperationOutcome,
     System,
     Tick,
     Update,
@@ -26,8 +26,8 @@ from fuzzfarm.targets.scheduler.checks.machine.operations import (
     word,
 )
 from fuzzfarm.targets.scheduler.checks.machine.timetable import Timetable
-from fuzzfarm.targets.scheduler.checks.messages import violation
-from fuzzfarm.targets.scheduler.inputs.portable import text_of
+from fuzzfarm.targets.scheduler.checks.wording import violation
+from fuzzfarm.targets.scheduler.inputs.portable_expressions import text_of
 from fuzzfarm.targets.toolkit import stories
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -187,7 +187,7 @@ class Jobs(RuleBasedStateMachine):
             self.ran = {slot for slot in self.ran if slot[0] != name}
         self.ran.update((run.name, run.slot_s) for run in fired)
 
-    def compare_outcomes(self, expected: Outcome, found: Outcome) -> None:
+    def compare_outcomes(self, expected: OperationOutcome, found: OperationOutcome) -> None:
         """Raise a violation if the error or the firings differ from those of the model."""
         if found.error != expected.error:
             actual, wanted = found.error or "done", expected.error or "done"

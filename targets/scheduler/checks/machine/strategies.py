@@ -15,9 +15,9 @@ from fuzzfarm.targets.scheduler.checks.machine.operations import (
     AddText,
     Carry,
     Finish,
+    JobOptions,
     Modify,
     Operation,
-    Options,
     Pause,
     Remove,
     Resume,
@@ -33,30 +33,41 @@ Damage = tuple[str, int]
 
 NAMES: Final = ("a", "b", "c")
 ZONES: Final = (
-    *("UTC", "Europe/Berlin", "America/New_York", "Australia/Lord_Howe", "Africa/Cairo"),
-    *("America/Santiago", "Asia/Kathmandu", "Pacific/Apia", "Africa/Casablanca"),
+    "UTC",
+    "Europe/Berlin",
+    "America/New_York",
+    "Australia/Lord_Howe",
+    "Africa/Cairo",
+    "America/Santiago",
+    "Asia/Kathmandu",
+    "Pacific/Apia",
+    "Africa/Casablanca",
 )
 _CHANGES: Final = (
-    *("2024-03-31T01:00", "2024-10-27T01:00", "2024-03-10T07:00", "2024-11-03T06:00"),
-    *("2024-04-06T15:00", "2024-10-05T15:30", "2024-04-25T22:00", "2024-10-31T21:00"),
-    *("2024-04-07T03:00", "2024-09-08T04:00", "2011-12-30T10:00", "2024-03-10T02:00"),
-    *("2024-04-14T02:00", "2024-02-28T23:59", "2023-02-28T23:59", "2024-12-31T23:59"),
-    *("2024-04-30T23:59", "2024-07-15T12:00", "2096-02-28T23:58", "2099-12-31T23:59"),
-    *("2100-02-28T22:30", "2100-02-28T23:59"),
-)
+    "2024-03-31T01:00", "2024-10-27T01:00", "2024-03-10T07:00", "2024-11-03T06:00",
+    "2024-04-06T15:00", "2024-10-05T15:30", "2024-04-25T22:00", "2024-10-31T21:00",
+    "2024-04-07T03:00", "2024-09-08T04:00", "2011-12-30T10:00", "2024-03-10T02:00",
+    "2024-04-14T02:00", "2024-02-28T23:59", "2023-02-28T23:59", "2024-12-31T23:59",
+    "2024-04-30T23:59", "2024-07-15T12:00", "2096-02-28T23:58", "2099-12-31T23:59",
+    "2100-02-28T22:30", "2100-02-28T23:59",
+)  # fmt: skip
 """UTC times of clock changes in the zones above, and ends of months and years."""
 _NIGHTS: Final = (
-    *(("Europe/Berlin", "2024-03-31T01:00"), ("Europe/Berlin", "2024-10-27T01:00")),
-    *(("America/New_York", "2024-03-10T07:00"), ("America/New_York", "2024-11-03T06:00")),
-    *(("Australia/Lord_Howe", "2024-04-06T15:00"), ("Australia/Lord_Howe", "2024-10-05T15:30")),
-    *(("Africa/Cairo", "2024-04-25T22:00"), ("Africa/Casablanca", "2024-03-10T02:00")),
+    ("Europe/Berlin", "2024-03-31T01:00"),
+    ("Europe/Berlin", "2024-10-27T01:00"),
+    ("America/New_York", "2024-03-10T07:00"),
+    ("America/New_York", "2024-11-03T06:00"),
+    ("Australia/Lord_Howe", "2024-04-06T15:00"),
+    ("Australia/Lord_Howe", "2024-10-05T15:30"),
+    ("Africa/Cairo", "2024-04-25T22:00"),
+    ("Africa/Casablanca", "2024-03-10T02:00"),
 )
 _EARLIER_S: Final = st.integers(1, 3 * 3600)
 _BAD_TEXTS: Final = (
-    *("", " ", ",", "* * * *", "* * * * * *", "60 * * * *", "* 24 * * *", "* * 0 * *"),
-    *("* * * 13 *", "* * * * 8", "*/0 * * * *", "5-1 * * * *", "1, * * * *", "mon * * * *"),
-    *("0 0 30 2 *", "0 0 31 2,4,6 *", "@never", "*-5 * * * *", "1-2-3 * * * *", "-1 * * * *"),
-)
+    "", " ", ",", "* * * *", "* * * * * *", "60 * * * *", "* 24 * * *", "* * 0 * *",
+    "* * * 13 *", "* * * * 8", "*/0 * * * *", "5-1 * * * *", "1, * * * *", "mon * * * *",
+    "0 0 30 2 *", "0 0 31 2,4,6 *", "@never", "*-5 * * * *", "1-2-3 * * * *", "-1 * * * *",
+)  # fmt: skip
 _BAD_ZONES: Final = ("Nowhere/City", "", "/etc/localtime", "../UTC", "Europe/Berlin\0", "utc+1")
 _KINDS: Final = ("add", "tick", "tick", "update", "pause", "resume", "remove")
 _EARLY: Final = Part("0-4", frozenset(range(5)))
@@ -205,15 +216,15 @@ def _nights(draw: Draw) -> tuple[int, Timetable]:
 def additions(*, zones: bool) -> st.SearchStrategy[Operation]:
     """Return a strategy for adding a job, sometimes with options."""
     return st.builds(
-        Add, st.sampled_from(NAMES), timetables(zones=zones), st.just(Options()) | options()
+        Add, st.sampled_from(NAMES), timetables(zones=zones), st.just(JobOptions()) | options()
     )
 
 
 @functools.cache
-def options() -> st.SearchStrategy[Options]:
+def options() -> st.SearchStrategy[JobOptions]:
     """Return a strategy for the options of a job."""
     return st.builds(
-        Options,
+        JobOptions,
         st.booleans(),
         st.none() | st.sampled_from((1, 30, 60, 3600)) | st.integers(1, 10_000),
         st.integers(1, 3),

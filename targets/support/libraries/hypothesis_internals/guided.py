@@ -1,7 +1,7 @@
-"""The private names of Hypothesis that this engine needs.
+"""Runs single test cases from choices, as Hypothesis's own `fuzz_one_input` does.
 
-Hypothesis has no public way to run or shrink one test case from choices. `self_test` checks these
-names when a job is loaded. If one has changed, the job runs in the package `unguided` instead.
+The engine also works with the exported types directly, because a wrapper would slow each draw.
+No code under test runs below a frame of this module, so an error there shows a changed Hypothesis.
 """
 
 import contextlib
@@ -10,16 +10,16 @@ import inspect
 import random
 import sys
 import types
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sized
 from typing import Any, Final, NamedTuple
 
 from hypothesis import control, core
 from hypothesis.core import encode_failure
-from hypothesis.internal import charmap
+from hypothesis.database import choices_from_bytes, choices_to_bytes
+from hypothesis.internal import charmap, entropy
 from hypothesis.internal.conjecture import providers
 from hypothesis.internal.conjecture.choice import ChoiceNode, ChoiceT, choice_permitted
 from hypothesis.internal.conjecture.data import MAX_DEPTH, ConjectureData, DataObserver, Status
-from hypothesis.internal.conjecture.engine import ConjectureRunner, RunIsComplete
 from hypothesis.internal.conjecture.providers import HypothesisProvider
 from hypothesis.internal.conjecture.shrinker import sort_key
 from hypothesis.internal.conjecture.utils import calc_label_from_name
@@ -27,7 +27,8 @@ from hypothesis.internal.entropy import get_seeder_and_restorer
 from hypothesis.internal.escalation import InterestingOrigin
 from hypothesis.internal.intervalsets import IntervalSet
 from hypothesis.internal.reflection import function_digest, nicerepr
-from hypothesis.stateful import Rule, RuleStrategy
+from hypothesis.reporting import with_reporter
+from hypothesis.stateful import Rule, RuleBasedStateMachine, RuleStrategy
 from hypothesis.strategies._internal.lazy import unwrap_strategies
 
 from fuzzfarm.targets.support.unpatched import unpatched
@@ -38,8 +39,43 @@ collection.
 """
 STEP: Final = calc_label_from_name("another state machine step")
 """The label of the span of one step of a state machine, and of the choice that ends the steps."""
-TABLE_BUILDERS: Final = ("charmap", "intervals_from_codec")
-"""The functions of the module `charmap` that build and cache Unicode tables."""
+MACHINE_ATTRIBUTES: Final = frozenset(RuleBasedStateMachine.__init__.__code__.co_names)
+"""The attributes that Hypothesis itself uses to run a state machine."""
+CHOICE, DISCARDED, KEPT = 3, 1, 2
+"""The marks in the trail of `span_record_of` for a choice, and for the two ends of a span."""
+LABELS: Final = 4
+"""The lowest mark that starts a span. The excess over it is the index of the span's label."""
+_RULE_TIME: Final = "execute:rule:"
+
+
+class RuleLog(dict[str, float]):
+    """A replacement for Hypothesis's table of time per rule that also records the rules in
+    order."""
+
+    def __init__(self, picks: Sized = ()) -> None:
+        super().__init__()
+        self._picks = picks
+        self.order: list[str] = []
+        self.ends: list[int] = []
+        """The length that `picks` had after each step."""
+
+    def __missing__(self, _key: str) -> float:
+        return 0.0  # a `defaultdict` would store it, and so record a rule's first step twice
+
+    def __setitem__(self, key: str, value: float) -> None:
+        super().__setitem__(key, value)
+        if key.startswith(_RULE_TIME):
+            self.order.append(key.removeprefix(_RULE_TIME))
+            self.ends.append(len(self._picks))
+
+    def attach(self, data: ConjectureData) -> None:
+        """Receive the steps of a test case that has yet to run."""
+        data._stateful_run_times = self
+
+
+def random_of(provider: HypothesisProvider) -> random.Random | None:
+    """Return the generator from which a provider draws."""
+    return provider._random
 
 
 class Parts(NamedTuple):
@@ -55,6 +91,29 @@ def parts_of(state: Any) -> Parts:
     """Return the parts of the call that a `StateForActualGivenExecution` runs."""
     stuff = state.stuff
     return Parts(state.wrapped_test, stuff.given_kwargs, stuff.args, stuff.kwargs)
+
+
+def executor_of(state: Any) -> Callable[..., Any]:
+    """Return the function that runs one `ConjectureData` of a call. `is_final` enables notes."""
+    execute: Callable[..., Any] = state.execute_once
+    return execute
+
+
+def printing_options(state: Any) -> dict[str, bool]:
+    """Return the options with which the executor of a call reports the test's arguments."""
+    parameters = inspect.signature(state.execute_once).parameters
+    # Hypothesis renamed the parameter `print_example` in 2026, so match it by prefix.
+    return {name: True for name in parameters if name.startswith("print_")}
+
+
+def prints_arguments(state: Any) -> bool:
+    """Return whether a call reports its arguments. A state machine reports its steps instead."""
+    return bool(state.print_given_args)
+
+
+def drawing_context(data: ConjectureData, test: Callable[..., object]) -> Any:
+    """Return the context in which strategies can draw from a test case outside `@given`."""
+    return control.BuildContext(data, wrapped_test=test)
 
 
 def database_of(state: Any) -> tuple[Any, bytes]:
@@ -92,14 +151,34 @@ def without_traces() -> Iterator[None]:
         random.setstate(state)
 
 
+def closure_of(function: Any) -> dict[str, Any]:
+    """Return the variables that a function takes from the functions around it."""
+    names = getattr(getattr(function, "__code__", None), "co_freevars", ())
+    found = {}
+    for name, cell in zip(names, getattr(function, "__closure__", None) or (), strict=True):
+        with contextlib.suppress(ValueError):  # the variable has no value yet
+            found[name] = cell.cell_contents
+    return found
+
+
+def state_of(test: Any) -> Any:
+    """Return the `StateForActualGivenExecution` of a `@given` test without further arguments."""
+    return closure_of(test.hypothesis.fuzz_one_input)["state"]
+
+
+def span_record_of(data: ConjectureData) -> Any:
+    """Return the record of a test case's spans, with its `trail` and its `labels`."""
+    return vars(data)["_ConjectureData__span_record"]
+
+
+def skip_exceptions() -> tuple[type[BaseException], ...]:
+    """Return the exception types with which the loaded test frameworks skip a test."""
+    return tuple(vars(core)["skip_exceptions_to_reraise"]())
+
+
 def rules_of(test: Any) -> frozenset[str]:
-    """Return the rule names of the state machine that a test runs, or an empty set for any other
-    test.
-    """
-    names = getattr(getattr(test, "__code__", None), "co_freevars", ())
-    cells = dict(zip(names, getattr(test, "__closure__", None) or (), strict=True))
-    cell = cells.get("state_machine_factory")
-    machine: Any = None if cell is None else cell.cell_contents
+    """Return the rule names of a test's state machine, or an empty set for any other test."""
+    machine: Any = closure_of(test).get("state_machine_factory")
     if hasattr(machine, "setup_state"):  # since Hypothesis 6.136
         rules = machine.setup_state().rules
     else:
@@ -114,13 +193,16 @@ class _Seeding:
     def __init__(self) -> None:
         self._seed: Callable[[], None] = get_seeder_and_restorer()[0]
         self._has_numpy = "numpy" in sys.modules
+        # In releases without sessions, a seeder rejects a second call before it has restored.
+        self._is_reusable = hasattr(entropy, "PRNGSession")
 
     def reseed(self) -> None:
         """Seed all generators that Hypothesis manages, including numpy's if it was imported
         meanwhile.
         """
-        if not self._has_numpy and "numpy" in sys.modules:
-            self._seed, self._has_numpy = get_seeder_and_restorer()[0], True
+        has_numpy = "numpy" in sys.modules
+        if has_numpy != self._has_numpy or not self._is_reusable:
+            self._seed, self._has_numpy = get_seeder_and_restorer()[0], has_numpy
         self._seed()
 
 
@@ -136,6 +218,17 @@ def spare_random_states(state: Any) -> None:
         vars(control)["random"] = types.SimpleNamespace(**{**vars(random), "getstate": tuple})
 
 
+def reseed(state: Any) -> None:
+    """Seed the random generators for a test case, if `spare_random_states` has prepared that."""
+    if session := vars(state).get("_prng_session"):
+        session.reseed()
+
+
+def table_builders() -> dict[str, Any]:
+    """Return the functions that build and cache Unicode tables, by name."""
+    return {name: getattr(charmap, name) for name in ("charmap", "intervals_from_codec")}
+
+
 @functools.cache
 def protect_unicode_tables() -> tuple[types.CodeType, ...]:
     """Make Hypothesis cache its Unicode tables on the real disk; return the code that builds them.
@@ -143,7 +236,7 @@ def protect_unicode_tables() -> tuple[types.CodeType, ...]:
     Building them takes seconds in the first test case that draws text, which must not count as a
     hang.
     """
-    builders = {name: getattr(charmap, name) for name in TABLE_BUILDERS}
+    builders = table_builders()
     vars(charmap).update({name: unpatched(builder) for name, builder in builders.items()})
     return tuple(inspect.unwrap(builder).__code__ for builder in builders.values())
 
@@ -155,22 +248,21 @@ __all__ = [
     "ChoiceNode",
     "ChoiceT",
     "ConjectureData",
-    "ConjectureRunner",
     "DataObserver",
     "HypothesisProvider",
     "InterestingOrigin",
     "Rule",
     "RuleStrategy",
-    "RunIsComplete",
     "Status",
-    "charmap",
     "choice_permitted",
+    "choices_from_bytes",
+    "choices_to_bytes",
     "encode_failure",
     "nicerepr",
     "protect_unicode_tables",
-    "providers",
     "rules_of",
     "sort_key",
     "spare_random_states",
     "unwrap_strategies",
+    "with_reporter",
 ]

@@ -9,6 +9,7 @@ from typing import Final, NamedTuple
 
 from fuzzfarm.targets.frontends.pyfunction.programs.recording.time_limit import Overdue
 from fuzzfarm.targets.support.errors import one_line
+from fuzzfarm.targets.support.libraries import pytest_internals
 
 LONGEST_ERROR: Final = 300
 INSTALL: Final = "install the dependencies of the tests"
@@ -34,9 +35,11 @@ class LoadError(NamedTuple):
 
 def described(error: BaseException, root: pathlib.Path, file: str = "") -> LoadError:
     """Describe an error of the project in `root`. `file` is what was being loaded, if known."""
-    while error.__cause__ and _is_of_pytest(error, "CollectError", "ConftestImportFailure"):
+    while error.__cause__ and pytest_internals.is_own_error(
+        error, "CollectError", "ConftestImportFailure"
+    ):
         error = error.__cause__
-    if _is_of_pytest(error, "ImportPathMismatchError"):
+    if pytest_internals.is_own_error(error, "ImportPathMismatchError"):
         return duplicate(str(error.args[1]), root, file)
     location = _relative(_location(error, root) or file, root)
     if isinstance(error, Overdue):
@@ -57,11 +60,6 @@ def duplicate(other: str, root: pathlib.Path, file: str) -> LoadError:
         location="",
         advice="rename one, or make their folders packages with different names",
     )
-
-
-def _is_of_pytest(error: BaseException, *classes: str) -> bool:
-    # These classes are private, and have moved between pytest's versions.
-    return type(error).__module__.startswith("_pytest.") and type(error).__name__ in classes
 
 
 def _location(error: BaseException, root: pathlib.Path) -> str:

@@ -21,6 +21,7 @@ from fuzzfarm.targets.frontends.pyfunction.programs.recording.time_limit import 
 from fuzzfarm.targets.frontends.pyfunction.programs.recording.wrappers import Recorder
 from fuzzfarm.targets.frontends.pyfunction.seeds.files import text_in
 from fuzzfarm.targets.frontends.pytest import detect
+from fuzzfarm.targets.support.libraries.hypothesis_internals.process import force_seed
 from fuzzfarm.targets.support.processes import own_time
 from fuzzfarm.targets.support.source import locating
 
@@ -30,8 +31,18 @@ _HAS_TESTS: Final = re.compile(r"(?m)^\s*(async )?def test|^class \w+\(.*TestCas
 MOST_ERRORS: Final = 3
 """The number of different errors of test files that get a warning each."""
 _OPTIONS: Final = (
-    *("-q", "--tb=no", "--assert=plain", "--continue-on-collection-errors", "-W", "ignore"),
-    *("-o", "addopts=", "-o", "filterwarnings=", "-o", "required_plugins="),
+    "-q",
+    "--tb=no",
+    "--assert=plain",
+    "--continue-on-collection-errors",
+    "-W",
+    "ignore",
+    "-o",
+    "addopts=",
+    "-o",
+    "filterwarnings=",
+    "-o",
+    "required_plugins=",
     *(f"-pno:{name}" for name in ("cacheprovider", "pytest_cov", "xdist", "randomly", "timeout")),
 )
 Observer = Callable[[str], contextlib.AbstractContextManager[None]]
@@ -298,9 +309,7 @@ class Suite:
 
     def _in_time(self, groups: Sequence[Sequence[Any]]) -> Iterator[tuple[Any, Any]]:
         """Yield tests, each with the next one or None, so that each file gets some of the time."""
-        if hypothesis := sys.modules.get("hypothesis.core"):
-            # This is --hypothesis-seed. Random calls would make the gate's verdict vary.
-            vars(hypothesis)["global_force_seed"] = 0
+        force_seed(0)  # random calls would make the gate's verdict vary
         if self._edited:  # these must not be left out, and their calls must not be sampled away
             edited = [list(filter(self._is_edited, tests)) for tests in groups]
             others = [list(itertools.filterfalse(self._is_edited, tests)) for tests in groups]

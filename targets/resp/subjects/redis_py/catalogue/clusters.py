@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import Final
 
-from fuzzfarm.targets.resp.frames import Array, Bulk, Frame, Integer
+from fuzzfarm.targets.resp.inputs.frames import Array, Bulk, Frame, Integer
 from fuzzfarm.targets.resp.subjects.redis_py.catalogue.exchange import (
+    CallAndReply,
     Command,
-    Exchange,
     count,
     maybe,
     names,
@@ -64,30 +64,32 @@ def _node(draw: Draw, at: int) -> tuple[bytes, list[object]]:
     return b" ".join(words), kept
 
 
-def _nodes(draw: Draw) -> Exchange:
+def _nodes(draw: Draw) -> CallAndReply:
     lines = [_node(draw, at) for at in range(draw.integer(1, 3))]
     content = text(b"".join(line + b"\n" for line, _ in lines))
     kept = tuple(word for _, words in lines for word in words)
-    return Exchange("cluster", content, ("NODES",), kept=kept, kinds=(dict,), size=len(lines))
+    return CallAndReply("cluster", content, ("NODES",), kept=kept, kinds=(dict,), size=len(lines))
 
 
-def _replicas(draw: Draw) -> Exchange:
+def _replicas(draw: Draw) -> CallAndReply:
     lines = [_node(draw, at) for at in range(draw.integer(0, 2))]
     reply = texts(*(line for line, _ in lines))
     kept = tuple(word for _, words in lines for word in words)
-    return Exchange("cluster", reply, ("REPLICAS", "x"), kept=kept, kinds=(dict,), size=len(lines))
+    return CallAndReply(
+        "cluster", reply, ("REPLICAS", "x"), kept=kept, kinds=(dict,), size=len(lines)
+    )
 
 
-def _state(draw: Draw) -> Exchange:
+def _state(draw: Draw) -> CallAndReply:
     known = draw.integer(1, 99)
     lines = [b"cluster_enabled:1", b"cluster_state:ok", b"cluster_known_nodes:%d" % known]
     if draw.chance(0.5):
         lines.append(b"cluster_stats_messages_ping_sent:%d" % count(draw))
     content = text(b"".join(line + b"\r\n" for line in lines))
-    return Exchange("cluster", content, ("INFO",), kept=(known, "ok"), kinds=(dict,))
+    return CallAndReply("cluster", content, ("INFO",), kept=(known, "ok"), kinds=(dict,))
 
 
-def _links(draw: Draw) -> Exchange:
+def _links(draw: Draw) -> CallAndReply:
     def link(draw: Draw) -> Frame:
         content: list[tuple[bytes, Frame]] = [
             (b"direction", Bulk(draw.choice((b"to", b"from")))),
@@ -99,12 +101,12 @@ def _links(draw: Draw) -> Exchange:
         ]
         return table(content)
 
-    return Exchange("cluster", Array(some(draw, link)), ("LINKS",), kinds=(list,))
+    return CallAndReply("cluster", Array(some(draw, link)), ("LINKS",), kinds=(list,))
 
 
-def _keys_in_slot(draw: Draw) -> Exchange:
+def _keys_in_slot(draw: Draw) -> CallAndReply:
     reply = texts(*(plain(draw) for _ in range(draw.integer(0, 3))))
-    return Exchange("cluster", reply, ("GETKEYSINSLOT", 1, 3), kinds=(list,))
+    return CallAndReply("cluster", reply, ("GETKEYSINSLOT", 1, 3), kinds=(list,))
 
 
 def _instance(draw: Draw, called: bytes) -> tuple[Frame, list[object]]:
@@ -132,24 +134,24 @@ def _instance(draw: Draw, called: bytes) -> tuple[Frame, list[object]]:
     return table(content), [called, port, quorum]
 
 
-def _master(draw: Draw) -> Exchange:
+def _master(draw: Draw) -> CallAndReply:
     reply, kept = _instance(draw, b"mymaster")
-    return Exchange("sentinel_master", reply, ("m",), kept=tuple(kept), kinds=(dict,))
+    return CallAndReply("sentinel_master", reply, ("m",), kept=tuple(kept), kinds=(dict,))
 
 
 def _instances(method: str, *arguments: object) -> Command:
-    def build(draw: Draw) -> Exchange:
+    def build(draw: Draw) -> CallAndReply:
         made = [_instance(draw, b"m%d" % at) for at in range(draw.integer(0, 2))]
         kept = tuple(word for _, words in made for word in words)
         reply = Array(tuple(frame for frame, _ in made))
-        return Exchange(method, reply, arguments, kept=kept, size=len(made))
+        return CallAndReply(method, reply, arguments, kept=kept, size=len(made))
 
     return build
 
 
-def _address(draw: Draw) -> Exchange:
+def _address(draw: Draw) -> CallAndReply:
     reply = maybe(draw, texts(draw.choice(HOSTS[:3]), b"%d" % draw.integer(1, 65535)))
-    return Exchange("sentinel_get_master_addr_by_name", reply, ("m",))
+    return CallAndReply("sentinel_get_master_addr_by_name", reply, ("m",))
 
 
 CLUSTERS: Final[dict[bytes, Command]] = {
@@ -158,7 +160,7 @@ CLUSTERS: Final[dict[bytes, Command]] = {
     b"CLUSTER LINKS": _links,
     b"CLUSTER NODES": _nodes,
     b"CLUSTER REPLICAS": _replicas,
-    b"COMMAND GETKEYS": lambda draw: Exchange(
+    b"COMMAND GETKEYS": lambda draw: CallAndReply(
         "command_getkeys", texts(*names(draw)), ("GET", "k"), kinds=(list,)
     ),
     b"SENTINEL GET-MASTER-ADDR-BY-NAME": _address,

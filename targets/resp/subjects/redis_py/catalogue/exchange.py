@@ -1,4 +1,4 @@
-"""The `Exchange` record that reply generators return, and helpers for generating replies."""
+"""The `CallAndReply` record that reply generators return, and helpers for generating replies."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ import math
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, Final
 
-from fuzzfarm.targets.resp.frames import (
+from fuzzfarm.targets.resp.inputs.frames import (
     NULL,
     Array,
     Boolean,
@@ -25,23 +25,35 @@ from fuzzfarm.targets.resp.frames import (
 from fuzzfarm.targets.toolkit.drawing import Draw
 
 WORDS: Final = (
-    *(b"a", b"key", b"x:1", b"", b"0", b"-1", b"1.5", b"inf", b"nan", b"None", b"OK", b"a b"),
-    *(b"a=b", b"a,b", b"a:b", b"a@b", b"a|b", b"*", b"\xc3\xa9", b"\xff", b"\0", b"\r\n", b"\n"),
-    *(b"functions", b"1-0", b"flags", b"(nil)", b"~*", b"127.0.0.1:6379", b"name", b"len"),
-)
+    b"a", b"key", b"x:1", b"", b"0", b"-1", b"1.5", b"inf", b"nan", b"None", b"OK", b"a b",
+    b"a=b", b"a,b", b"a:b", b"a@b", b"a|b", b"*", b"\xc3\xa9", b"\xff", b"\0", b"\r\n", b"\n",
+    b"functions", b"1-0", b"flags", b"(nil)", b"~*", b"127.0.0.1:6379", b"name", b"len",
+)  # fmt: skip
 PLAIN: Final = (
-    *(b"a", b"app", b"node-1", b"worker_2", b"x.y", b"db0", b"caf\xc3\xa9", b"0", b"1.5"),
-    *(b"127.0.0.1:6379", b"[::1]:6379", b"::1", b"cron", b"default", b"redis-py", b"7.4.0"),
-)
+    b"a", b"app", b"node-1", b"worker_2", b"x.y", b"db0", b"caf\xc3\xa9", b"0", b"1.5",
+    b"127.0.0.1:6379", b"[::1]:6379", b"::1", b"cron", b"default", b"redis-py", b"7.4.0",
+)  # fmt: skip
 NUMBERS: Final = (0, 1, 2, -1, 3, 255, 1526569495631, 2**31, 2**53 + 1, 2**63 - 1, -(2**63))
 SCORES: Final = (
-    *(0.0, 1.0, -1.0, 1.5, 3.25, 1e21, 1.7732526297292595e18, 1e-7, -2.5e-300, 5e-324),
-    *(float("inf"), float("-inf"), 2.0**53, 123456789.0),
+    0.0,
+    1.0,
+    -1.0,
+    1.5,
+    3.25,
+    1e21,
+    1.7732526297292595e18,
+    1e-7,
+    -2.5e-300,
+    5e-324,
+    float("inf"),
+    float("-inf"),
+    2.0**53,
+    123456789.0,
 )
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Exchange:
+class CallAndReply:
     """A client call, the server's reply to it, and the requirements for the returned value."""
 
     method: str
@@ -75,7 +87,7 @@ class Exchange:
     """The call that `read` makes, as a finding shows it."""
 
 
-Command = Callable[[Draw], Exchange]
+Command = Callable[[Draw], CallAndReply]
 
 
 def name(draw: Draw) -> bytes:

@@ -9,10 +9,10 @@ from __future__ import annotations
 import dataclasses
 from typing import Final
 
-from fuzzfarm.targets.resp.frames import Array, Bulk, Frame, Integer, Set, Simple
+from fuzzfarm.targets.resp.inputs.frames import Array, Bulk, Frame, Integer, Set, Simple
 from fuzzfarm.targets.resp.subjects.redis_py.catalogue.exchange import (
+    CallAndReply,
     Command,
-    Exchange,
     table,
     texts,
 )
@@ -80,11 +80,11 @@ FORMS: Final = (
 )
 
 
-def _keys(draw: Draw) -> Exchange:
+def _keys(draw: Draw) -> CallAndReply:
     form = draw.choice(FORMS)
     words = form.words(draw.choice((1, 2, 3, 10)))
     keys = [word for word in words if word.startswith("k")]
-    return Exchange(
+    return CallAndReply(
         "command",
         Array((form.entry(is_old=draw.chance(0.2)),)),
         kept=tuple(keys),

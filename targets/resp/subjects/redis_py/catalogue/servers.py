@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from fuzzfarm.targets.resp.frames import (
+from fuzzfarm.targets.resp.inputs.frames import (
     NULL,
     Array,
     Bulk,
@@ -17,8 +17,8 @@ from fuzzfarm.targets.resp.frames import (
 )
 from fuzzfarm.targets.resp.subjects.redis_py.catalogue.exchange import (
     PLAIN,
+    CallAndReply,
     Command,
-    Exchange,
     bulk,
     count,
     flat,
@@ -37,7 +37,10 @@ FLAGS: Final = (b"readonly", b"fast", b"write", b"denyoom", b"movablekeys")
 CLIENT_NAMES: Final = (*PLAIN, b"", b"a=b", b"x=1,y=2", b"=")
 """Client names to generate. Redis allows any ASCII character from `!` to `~` in a name."""
 ADDRESSES: Final = (
-    *(b"127.0.0.1:50188", b"[::1]:50188", b"/tmp/redis.sock:0", b"/tmp/redis sock/redis.sock:0"),
+    b"127.0.0.1:50188",
+    b"[::1]:50188",
+    b"/tmp/redis.sock:0",
+    b"/tmp/redis sock/redis.sock:0",
     b"/tmp/a=b/redis.sock:0",
 )
 
@@ -76,16 +79,16 @@ def client_line(draw: Draw) -> tuple[bytes, tuple[bytes, ...]]:
     return b" ".join(content), (address, called)
 
 
-def _clients(draw: Draw) -> Exchange:
+def _clients(draw: Draw) -> CallAndReply:
     lines = [client_line(draw) for _ in range(draw.integer(0, 3))]
     kept = tuple(word for _, words in lines for word in words)
     content = b"".join(line + b"\n" for line, _ in lines)
-    return Exchange("client_list", text(content), kept=kept, kinds=(list,), size=len(lines))
+    return CallAndReply("client_list", text(content), kept=kept, kinds=(list,), size=len(lines))
 
 
-def _client(draw: Draw) -> Exchange:
+def _client(draw: Draw) -> CallAndReply:
     line, kept = client_line(draw)
-    return Exchange("client_info", text(line + b"\n"), kept=kept, kinds=(dict,))
+    return CallAndReply("client_info", text(line + b"\n"), kept=kept, kinds=(dict,))
 
 
 def _info_value(draw: Draw) -> tuple[bytes, tuple[object, ...]]:
@@ -121,13 +124,13 @@ def _module_line(draw: Draw) -> tuple[bytes, tuple[object, ...]]:
     return line % (word, draw.integer(1, 99999), used, options), (word,)
 
 
-def _info(draw: Draw) -> Exchange:
+def _info(draw: Draw) -> CallAndReply:
     """Generate a reply to INFO. Field names are realistic, and only `module` lines repeat."""
     keys = (
-        *(b"redis_version", b"redis_git_sha1", b"executable", b"config_file", b"db0", b"slave0"),
-        *(b"cmdstat_config|set", b"cmdstat_host:", b"errorstat_ERR", b"used_memory_human"),
-        *(b"latency_percentiles_usec_get", b"master0", b"unheard_of", b"io_thread_0", b"os"),
-    )
+        b"redis_version", b"redis_git_sha1", b"executable", b"config_file", b"db0", b"slave0",
+        b"cmdstat_config|set", b"cmdstat_host:", b"errorstat_ERR", b"used_memory_human",
+        b"latency_percentiles_usec_get", b"master0", b"unheard_of", b"io_thread_0", b"os",
+    )  # fmt: skip
     lines, kept = [b"# Server"], list[object]()
     for key in dict.fromkeys(draw.choice(keys) for _ in range(draw.integer(0, 5))):
         if key == b"cmdstat_host:":
@@ -143,10 +146,10 @@ def _info(draw: Draw) -> Exchange:
         lines.append(line)
         kept += words
     content = b"".join(line + b"\r\n" for line in lines)
-    return Exchange("info", text(content), kept=tuple(kept), kinds=(dict,))
+    return CallAndReply("info", text(content), kept=tuple(kept), kinds=(dict,))
 
 
-def _slow_log(draw: Draw) -> Exchange:
+def _slow_log(draw: Draw) -> CallAndReply:
     kept: list[object] = []
     decoded = [b"GET", b"a b", b"", b"caf\xc3\xa9", b"... (3 more bytes)"]
 
@@ -165,12 +168,12 @@ def _slow_log(draw: Draw) -> Exchange:
         return Array(tuple(parts))
 
     reply = Array(some(draw, entry))
-    return Exchange(
+    return CallAndReply(
         "slowlog_get", reply, kept=tuple(kept), kinds=(list,), size=len(reply.items), decodes=False
     )
 
 
-def _memory(draw: Draw) -> Exchange:
+def _memory(draw: Draw) -> CallAndReply:
     content: list[tuple[bytes, Frame]] = [
         (b"peak.allocated", Integer(count(draw))),
         (b"total.allocated", Integer(count(draw))),
@@ -185,20 +188,20 @@ def _memory(draw: Draw) -> Exchange:
         content.append((b"db.%d" % at, table(inside)))
     if draw.chance(0.3):
         content.append((b"db.dict.rehashing.count", Integer(0)))
-    return Exchange("memory_stats", table(content), kinds=(dict,))
+    return CallAndReply("memory_stats", table(content), kinds=(dict,))
 
 
 def _patterns(draw: Draw, sign: bytes) -> bytes:
     return b" ".join(sign + plain(draw) for _ in range(draw.integer(0, 2)))
 
 
-def _user(draw: Draw) -> Exchange:
+def _user(draw: Draw) -> CallAndReply:
     """Generate a reply to ACL GETUSER.
 
     Key patterns are a list before Redis 7.0, then one string.
     """
     if draw.chance(0.15):
-        return Exchange("acl_getuser", NULL, ("alice",))
+        return CallAndReply("acl_getuser", NULL, ("alice",))
     commands = b" ".join(
         draw.choice((b"-@all", b"+@read", b"+get", b"-config|set", b"+@all"))
         for _ in range(draw.integer(1, 3))
@@ -222,7 +225,7 @@ def _user(draw: Draw) -> Exchange:
         kept += channels.split()
     if new:
         content.append((b"selectors", Array(some(draw, _selector, 2))))
-    return Exchange("acl_getuser", table(content), ("alice",), kept=tuple(kept), kinds=(dict,))
+    return CallAndReply("acl_getuser", table(content), ("alice",), kept=tuple(kept), kinds=(dict,))
 
 
 def _selector(draw: Draw) -> Frame:
@@ -230,7 +233,7 @@ def _selector(draw: Draw) -> Frame:
     return table([*content, (b"channels", Bulk(_patterns(draw, b"&")))])
 
 
-def _log(draw: Draw) -> Exchange:
+def _log(draw: Draw) -> CallAndReply:
     kept: list[object] = []
 
     def entry(draw: Draw) -> Frame:
@@ -252,25 +255,25 @@ def _log(draw: Draw) -> Exchange:
         return table(content)
 
     reply = Array(some(draw, entry, 2))
-    return Exchange("acl_log", reply, kept=tuple(kept), kinds=(list,), size=len(reply.items))
+    return CallAndReply("acl_log", reply, kept=tuple(kept), kinds=(list,), size=len(reply.items))
 
 
 def _lines(method: str, *words: bytes) -> Command:
-    return lambda draw: Exchange(
+    return lambda draw: CallAndReply(
         method, Array(some(draw, lambda draw: Bulk(draw.choice(words)))), kinds=(list,)
     )
 
 
-def _tracking(draw: Draw) -> Exchange:
+def _tracking(draw: Draw) -> CallAndReply:
     content: list[tuple[bytes, Frame]] = [
         (b"flags", Set((Bulk(draw.choice((b"on", b"off"))), Bulk(b"bcast")))),
         (b"redirect", Integer(draw.integer(-1, 9))),
         (b"prefixes", texts(*(plain(draw) for _ in range(draw.integer(0, 2))))),
     ]
-    return Exchange("client_trackinginfo", table(content))
+    return CallAndReply("client_trackinginfo", table(content))
 
 
-def _functions(draw: Draw) -> Exchange:
+def _functions(draw: Draw) -> CallAndReply:
     def function(draw: Draw) -> Frame:
         flags = tuple(map(Bulk, draw.choice(((), (b"no-writes",), (b"allow-oom", b"no-writes")))))
         content: list[tuple[bytes, Frame]] = [
@@ -290,10 +293,10 @@ def _functions(draw: Draw) -> Exchange:
             content.append((b"library_code", Bulk(b"#!lua name=lib\n return 1")))
         return table(content)
 
-    return Exchange("function_list", Array(some(draw, library, 2)), kinds=(list,))
+    return CallAndReply("function_list", Array(some(draw, library, 2)), kinds=(list,))
 
 
-def _running_function(draw: Draw) -> Exchange:
+def _running_function(draw: Draw) -> CallAndReply:
     called = plain(draw)
     running: list[tuple[bytes, Frame]] = [
         (b"name", Bulk(called)),
@@ -303,10 +306,10 @@ def _running_function(draw: Draw) -> Exchange:
     sizes = table((key, Integer(count(draw))) for key in (b"libraries_count", b"functions_count"))
     engines = table((engine, sizes) for engine in (b"LUA", b"HELLO")[: draw.integer(0, 2)])
     reply = table([(b"running_script", maybe(draw, table(running))), (b"engines", engines)])
-    return Exchange("function_stats", reply)
+    return CallAndReply("function_stats", reply)
 
 
-def _modules(draw: Draw) -> Exchange:
+def _modules(draw: Draw) -> CallAndReply:
     def module(draw: Draw) -> Frame:
         content: list[tuple[bytes, Frame]] = [
             (b"name", Bulk(plain(draw))),
@@ -316,78 +319,87 @@ def _modules(draw: Draw) -> Exchange:
             content += [(b"path", Bulk(b"/m.so")), (b"args", texts(*names(draw, 2)))]
         return table(content)
 
-    return Exchange("module_list", Array(some(draw, module)), kinds=(list,))
+    return CallAndReply("module_list", Array(some(draw, module)), kinds=(list,))
 
 
-def _object(draw: Draw) -> Exchange:
+def _object(draw: Draw) -> CallAndReply:
     content = b"Value at:0x7f%06x refcount:%d encoding:%b serializedlength:%d lru:%d" % (
-        *(draw.integer(0, 2**24 - 1), draw.integer(1, 2**31 - 1)),
-        *(draw.choice((b"int", b"embstr", b"quicklist")), count(draw), count(draw)),
+        draw.integer(0, 2**24 - 1),
+        draw.integer(1, 2**31 - 1),
+        draw.choice((b"int", b"embstr", b"quicklist")),
+        count(draw),
+        count(draw),
     )
     content += b" lru_seconds_idle:%d" % count(draw)
     if draw.chance(0.3):
         content += b" ql_nodes:1 ql_avg_node:3.00 ql_listpack_max:-2 ql_compressed:0"
-    return Exchange("debug_object", Simple(content.decode()), ("k",), kept=())
+    return CallAndReply("debug_object", Simple(content.decode()), ("k",), kept=())
 
 
-def _killed(draw: Draw) -> Exchange:
+def _killed(draw: Draw) -> CallAndReply:
     if draw.chance(0.5):
-        return Exchange("client_kill", Simple("OK"), ("127.0.0.1:1",), kept=(True,))
-    return Exchange("client_kill_filter", Integer(count(draw)), ("3",), kinds=(int,))
+        return CallAndReply("client_kill", Simple("OK"), ("127.0.0.1:1",), kept=(True,))
+    return CallAndReply("client_kill_filter", Integer(count(draw)), ("3",), kinds=(int,))
 
 
-def _channels(draw: Draw) -> Exchange:
+def _channels(draw: Draw) -> CallAndReply:
     entries = [(Bulk(channel), Integer(count(draw))) for channel in names(draw)]
-    return Exchange("pubsub_numsub", flat(entries), kinds=(list,), size=len(entries))
+    return CallAndReply("pubsub_numsub", flat(entries), kinds=(list,), size=len(entries))
 
 
 def _started(method: str, content: str) -> Command:
-    return lambda _draw: Exchange(method, Simple(content), kept=())
+    return lambda _draw: CallAndReply(method, Simple(content), kept=())
 
 
-def _role(draw: Draw) -> Exchange:
+def _role(draw: Draw) -> CallAndReply:
     replicas = some(draw, lambda draw: texts(b"127.0.0.1", b"6380", b"%d" % count(draw)), 2)
-    return Exchange("role", Array((Bulk(b"master"), Integer(count(draw)), Array(replicas))))
+    return CallAndReply("role", Array((Bulk(b"master"), Integer(count(draw)), Array(replicas))))
 
 
 SERVERS: Final[dict[bytes, Command]] = {
     b"ACL CAT": _lines("acl_cat", b"read", b"write", b"keyspace"),
-    b"ACL GENPASS": lambda draw: Exchange("acl_genpass", Bulk(b"%064x" % count(draw))),
+    b"ACL GENPASS": lambda draw: CallAndReply("acl_genpass", Bulk(b"%064x" % count(draw))),
     b"ACL GETUSER": _user,
     b"ACL LIST": _lines("acl_list", b"user default on nopass sanitize-payload ~* &* +@all"),
     b"ACL LOG": _log,
     b"ACL USERS": _lines("acl_users", b"default", b"alice", b"caf\xc3\xa9"),
-    b"ACL WHOAMI": lambda draw: Exchange("acl_whoami", Bulk(plain(draw))),
+    b"ACL WHOAMI": lambda draw: CallAndReply("acl_whoami", Bulk(plain(draw))),
     b"BGREWRITEAOF": _started("bgrewriteaof", "Background append only file rewriting started"),
     b"BGSAVE": _started("bgsave", "Background saving started"),
-    b"CLIENT GETNAME": lambda draw: Exchange(
+    b"CLIENT GETNAME": lambda draw: CallAndReply(
         "client_getname", maybe(draw, Bulk(draw.choice(CLIENT_NAMES)))
     ),
-    b"CLIENT ID": lambda draw: Exchange("client_id", Integer(count(draw)), kinds=(int,)),
+    b"CLIENT ID": lambda draw: CallAndReply("client_id", Integer(count(draw)), kinds=(int,)),
     b"CLIENT INFO": _client,
     b"CLIENT KILL": _killed,
     b"CLIENT LIST": _clients,
     b"CLIENT TRACKINGINFO": _tracking,
     b"DEBUG OBJECT": _object,
-    b"ECHO": lambda draw: Exchange("echo", bulk(draw), ("x",)),
+    b"ECHO": lambda draw: CallAndReply("echo", bulk(draw), ("x",)),
     b"FUNCTION LIST": _functions,
     b"FUNCTION STATS": _running_function,
     b"INFO": _info,
     b"MEMORY STATS": _memory,
     b"MODULE LIST": _modules,
-    b"PING": lambda _draw: Exchange("ping", Simple("PONG"), kept=(True,), kinds=(bool,)),
-    b"PUBSUB CHANNELS": lambda draw: Exchange(
+    b"PING": lambda _draw: CallAndReply("ping", Simple("PONG"), kept=(True,), kinds=(bool,)),
+    b"PUBSUB CHANNELS": lambda draw: CallAndReply(
         "pubsub_channels", texts(*names(draw)), kinds=(list,)
     ),
     b"PUBSUB NUMSUB": _channels,
     b"ROLE": _role,
-    b"SCRIPT LOAD": lambda draw: Exchange("script_load", Bulk(b"%040x" % count(draw)), ("x",)),
+    b"SCRIPT LOAD": lambda draw: CallAndReply("script_load", Bulk(b"%040x" % count(draw)), ("x",)),
     b"SLOWLOG GET": _slow_log,
-    b"TYPE": lambda draw: Exchange("type", Simple(draw.choice(("none", "hash", "zset"))), ("k",)),
-    b"XGROUP CREATE": lambda _draw: Exchange(
+    b"TYPE": lambda draw: CallAndReply(
+        "type", Simple(draw.choice(("none", "hash", "zset"))), ("k",)
+    ),
+    b"XGROUP CREATE": lambda _draw: CallAndReply(
         "xgroup_create", Simple("OK"), ("s", "g"), kept=(True,), kinds=(bool,)
     ),
-    b"UNLINK": lambda draw: Exchange("unlink", Integer(count(draw)), ("k",), kinds=(int,)),
-    b"MOVE": lambda draw: Exchange("move", Integer(draw.integer(0, 1)), ("k", 1), kinds=(bool,)),
-    b"EVAL": lambda draw: Exchange("eval", Array((bulk(draw), Bulk(name(draw)))), ("return", 0)),
+    b"UNLINK": lambda draw: CallAndReply("unlink", Integer(count(draw)), ("k",), kinds=(int,)),
+    b"MOVE": lambda draw: CallAndReply(
+        "move", Integer(draw.integer(0, 1)), ("k", 1), kinds=(bool,)
+    ),
+    b"EVAL": lambda draw: CallAndReply(
+        "eval", Array((bulk(draw), Bulk(name(draw)))), ("return", 0)
+    ),
 }

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Final
 
-from fuzzfarm.targets.resp.frames import NULL, Array, Bulk, Frame, Integer
+from fuzzfarm.targets.resp.inputs.frames import NULL, Array, Bulk, Frame, Integer
 from fuzzfarm.targets.resp.subjects.redis_py.catalogue.exchange import (
+    CallAndReply,
     Command,
-    Exchange,
     bulk,
     count,
     flat,
@@ -48,7 +48,7 @@ def _entries(draw: Draw, gone: float = 0.0) -> Array:
 
 
 def _range(method: str) -> Command:
-    return lambda draw: Exchange(method, _entries(draw), ("s",), kinds=(list,))
+    return lambda draw: CallAndReply(method, _entries(draw), ("s",), kinds=(list,))
 
 
 def _read(method: str, *arguments: object, gone: float) -> Command:
@@ -58,19 +58,19 @@ def _read(method: str, *arguments: object, gone: float) -> Command:
     null after a timeout.
     """
 
-    def build(draw: Draw) -> Exchange:
+    def build(draw: Draw) -> CallAndReply:
         if draw.chance(0.15):
-            return Exchange(method, NULL, arguments)
+            return CallAndReply(method, NULL, arguments)
         options: Mapping[str, Any] = {}
         streams = [(stream, _entries(draw, gone)) for stream in (b"s", *names(draw, 2))]
         streams = list(dict(streams).items())
         old = pairs((Bulk(stream), entries) for stream, entries in streams)
-        return Exchange(method, table(streams), arguments, options, older=old)
+        return CallAndReply(method, table(streams), arguments, options, older=old)
 
     return build
 
 
-def _read_claimed(draw: Draw) -> Exchange:
+def _read_claimed(draw: Draw) -> CallAndReply:
     """Generate a reply to XREADGROUP CLAIM (Redis 8.4), with idle times and delivery counts."""
 
     def claimed(draw: Draw) -> Frame:
@@ -78,7 +78,7 @@ def _read_claimed(draw: Draw) -> Exchange:
         return Array(parts)
 
     entries = Array(some(draw, claimed))
-    return Exchange(
+    return CallAndReply(
         "xreadgroup",
         table([(b"s", entries)]),
         (*GROUP, {"s": ">"}),
@@ -87,45 +87,45 @@ def _read_claimed(draw: Draw) -> Exchange:
     )
 
 
-def _claim(draw: Draw) -> Exchange:
+def _claim(draw: Draw) -> CallAndReply:
     arguments = ("s", *GROUP, 10, ["1-0"])
     if draw.chance(0.3):
         reply = texts(*(_identity(draw) for _ in range(draw.integer(0, 3))))
-        return Exchange("xclaim", reply, arguments, {"justid": True}, kinds=(list,))
+        return CallAndReply("xclaim", reply, arguments, {"justid": True}, kinds=(list,))
     # Before Redis 7.0, the reply has a null for each entry that has been deleted.
     reply = Array(some(draw, lambda draw: maybe(draw, _entry(draw))))
-    return Exchange("xclaim", reply, arguments, kinds=(list,))
+    return CallAndReply("xclaim", reply, arguments, kinds=(list,))
 
 
-def _autoclaim(draw: Draw) -> Exchange:
+def _autoclaim(draw: Draw) -> CallAndReply:
     arguments = ("s", *GROUP, 10)
     deleted = (texts(*names(draw)),) if draw.chance(0.6) else ()  # since Redis 7.0
     if draw.chance(0.3):
         claimed = texts(*(_identity(draw) for _ in range(draw.integer(0, 3))))
         reply = Array((Bulk(b"0-0"), claimed, *deleted))
         kept = tuple(item.data for item in claimed.items if isinstance(item, Bulk))
-        return Exchange("xautoclaim", reply, arguments, {"justid": True}, kept=kept)
+        return CallAndReply("xautoclaim", reply, arguments, {"justid": True}, kept=kept)
     entries = Array(some(draw, lambda draw: maybe(draw, _entry(draw))))
-    return Exchange("xautoclaim", Array((Bulk(b"0-0"), entries, *deleted)), arguments)
+    return CallAndReply("xautoclaim", Array((Bulk(b"0-0"), entries, *deleted)), arguments)
 
 
-def _pending(draw: Draw) -> Exchange:
+def _pending(draw: Draw) -> CallAndReply:
     if draw.chance(0.3):
         reply = Array((Integer(0), NULL, NULL, NULL))
-        return Exchange("xpending", reply, ("s", "g"), kinds=(dict,))
+        return CallAndReply("xpending", reply, ("s", "g"), kinds=(dict,))
     consumers = [(Bulk(consumer), Bulk(b"%d" % count(draw))) for consumer in names(draw)]
     ends = (Bulk(_identity(draw)), Bulk(_identity(draw)))
     reply = Array((Integer(count(draw)), *ends, pairs(consumers)))
-    return Exchange("xpending", reply, ("s", "g"), kinds=(dict,))
+    return CallAndReply("xpending", reply, ("s", "g"), kinds=(dict,))
 
 
-def _pending_range(draw: Draw) -> Exchange:
+def _pending_range(draw: Draw) -> CallAndReply:
     def item(draw: Draw) -> Frame:
         numbers = (Integer(count(draw)), Integer(count(draw)))
         return Array((Bulk(_identity(draw)), bulk(draw), *numbers))
 
     reply = Array(some(draw, item))
-    return Exchange("xpending_range", reply, ("s", "g", "-", "+", 3), kept=None, kinds=(list,))
+    return CallAndReply("xpending_range", reply, ("s", "g", "-", "+", 3), kept=None, kinds=(list,))
 
 
 def _consumer(draw: Draw) -> Frame:
@@ -139,8 +139,8 @@ def _consumer(draw: Draw) -> Frame:
     return table(content)
 
 
-def _consumers(draw: Draw) -> Exchange:
-    return Exchange("xinfo_consumers", Array(some(draw, _consumer)), ("s", "g"), kinds=(list,))
+def _consumers(draw: Draw) -> CallAndReply:
+    return CallAndReply("xinfo_consumers", Array(some(draw, _consumer)), ("s", "g"), kinds=(list,))
 
 
 def _group(draw: Draw) -> Frame:
@@ -156,8 +156,8 @@ def _group(draw: Draw) -> Frame:
     return table(content)
 
 
-def _groups(draw: Draw) -> Exchange:
-    return Exchange("xinfo_groups", Array(some(draw, _group)), ("s",), kinds=(list,))
+def _groups(draw: Draw) -> CallAndReply:
+    return CallAndReply("xinfo_groups", Array(some(draw, _group)), ("s",), kinds=(list,))
 
 
 def _head(draw: Draw) -> list[tuple[bytes, Frame]]:
@@ -176,15 +176,15 @@ def _head(draw: Draw) -> list[tuple[bytes, Frame]]:
     return content
 
 
-def _stream(draw: Draw) -> Exchange:
+def _stream(draw: Draw) -> CallAndReply:
     content = [*_head(draw), (b"groups", Integer(count(draw)))]
     empty = draw.chance(0.3)
     for field_name in (b"first-entry", b"last-entry"):
         content.append((field_name, NULL if empty else _entry(draw)))
-    return Exchange("xinfo_stream", table(content), ("s",), kinds=(dict,))
+    return CallAndReply("xinfo_stream", table(content), ("s",), kinds=(dict,))
 
 
-def _stream_full(draw: Draw) -> Exchange:
+def _stream_full(draw: Draw) -> CallAndReply:
     """Generate a reply to XINFO STREAM FULL, with groups, consumers and their pending entries."""
 
     def consumer(draw: Draw) -> Frame:
@@ -216,7 +216,7 @@ def _stream_full(draw: Draw) -> Exchange:
     entries = Array(tuple(seen.values()))
     content = [*_head(draw), (b"entries", entries), (b"groups", Array(some(draw, group, 2)))]
     reply = table(content)
-    return Exchange("xinfo_stream", reply, ("s",), {"full": True}, older=older(reply))
+    return CallAndReply("xinfo_stream", reply, ("s",), {"full": True}, older=older(reply))
 
 
 def _numbers(draw: Draw) -> tuple[Frame, Frame]:
@@ -224,14 +224,16 @@ def _numbers(draw: Draw) -> tuple[Frame, Frame]:
 
 
 STREAMS: Final[dict[bytes, Command]] = {
-    b"XADD": lambda draw: Exchange("xadd", maybe(draw, Bulk(_identity(draw))), ("s", {"a": "b"})),
+    b"XADD": lambda draw: CallAndReply(
+        "xadd", maybe(draw, Bulk(_identity(draw))), ("s", {"a": "b"})
+    ),
     b"XAUTOCLAIM": _autoclaim,
     b"XCLAIM": _claim,
     b"XINFO CONSUMERS": _consumers,
     b"XINFO GROUPS": _groups,
     b"XINFO STREAM": _stream,
     b"XINFO STREAM FULL": _stream_full,
-    b"XLEN": lambda draw: Exchange("xlen", Integer(count(draw)), ("s",), kinds=(int,)),
+    b"XLEN": lambda draw: CallAndReply("xlen", Integer(count(draw)), ("s",), kinds=(int,)),
     b"XPENDING": _pending,
     b"XPENDING RANGE": _pending_range,
     b"XRANGE": _range("xrange"),

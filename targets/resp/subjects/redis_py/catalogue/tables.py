@@ -5,10 +5,10 @@ from __future__ import annotations
 import importlib
 from typing import Any, Final
 
-from fuzzfarm.targets.resp.frames import Array, Bulk, Frame, Integer, Set, Simple
+from fuzzfarm.targets.resp.inputs.frames import Array, Bulk, Frame, Integer, Set, Simple
 from fuzzfarm.targets.resp.subjects.redis_py.catalogue.exchange import (
+    CallAndReply,
     Command,
-    Exchange,
     plain,
     some,
     table,
@@ -20,9 +20,14 @@ COMMANDS: Final = (b"get", b"mset", b"json.set", b"memory", b"object", b"xread",
 FLAGS: Final = ("readonly", "write", "fast", "denyoom", "loading")
 CATEGORIES: Final = ("@read", "@string", "@fast", "@slow")
 TIPS: Final = (
-    *(b"nondeterministic_output", b"request_policy:all_shards", b"request_policy:multi_shard"),
-    *(b"request_policy:all_nodes", b"response_policy:agg_sum", b"response_policy:special"),
-    *(b"response_policy:all_succeeded", b"response_policy:agg_logical_or"),
+    b"nondeterministic_output",
+    b"request_policy:all_shards",
+    b"request_policy:multi_shard",
+    b"request_policy:all_nodes",
+    b"response_policy:agg_sum",
+    b"response_policy:special",
+    b"response_policy:all_succeeded",
+    b"response_policy:agg_logical_or",
 )
 
 
@@ -82,13 +87,13 @@ def _called(draw: Draw) -> tuple[bytes, ...]:
     return tuple(dict.fromkeys(draw.choice(COMMANDS) for _ in range(draw.integer(0, 3))))
 
 
-def _command(draw: Draw) -> Exchange:
+def _command(draw: Draw) -> CallAndReply:
     called = _called(draw)
     reply = Array(tuple(_entry(draw, word, _positions(draw)) for word in called))
-    return Exchange("command", reply, kept=called, kinds=(dict,), size=len(called))
+    return CallAndReply("command", reply, kept=called, kinds=(dict,), size=len(called))
 
 
-def _keys(draw: Draw) -> Exchange:
+def _keys(draw: Draw) -> CallAndReply:
     """Generate a case in which the client must find a call's keys from the positions in COMMAND."""
     others = [word for word in _called(draw) if word != b"mset"]
     first, last, step = positions = _positions(draw)
@@ -104,7 +109,7 @@ def _keys(draw: Draw) -> Exchange:
     if flags:
         keys = ["k1", "k3"]
         more = (texts(b"k1", b"k3"),)
-    return Exchange(
+    return CallAndReply(
         "command",
         Array(tuple(entries)),
         kept=tuple(keys),
@@ -116,7 +121,7 @@ def _keys(draw: Draw) -> Exchange:
     )
 
 
-def _keys_of_others(draw: Draw) -> Exchange:
+def _keys_of_others(draw: Draw) -> CallAndReply:
     """Generate a case for the keys of a subcommand, or for channels, which COMMAND does not
     list."""
     words, keys = draw.choice(
@@ -142,7 +147,7 @@ def _keys_of_others(draw: Draw) -> Exchange:
             _entry(draw, b"pubsub", none),
         )
     )
-    return Exchange(
+    return CallAndReply(
         "command",
         reply,
         kept=tuple(keys),
@@ -167,14 +172,14 @@ def read_keys(client: Any, words: list[str]) -> Any:
     return read()
 
 
-def _policies(draw: Draw) -> Exchange:
+def _policies(draw: Draw) -> CallAndReply:
     """Generate a case for cluster policies: which nodes get a command, and how replies are
     merged."""
     called = _called(draw)
     reply = Array(tuple(_entry(draw, word, _positions(draw)) for word in called))
     kept = tuple(word.rpartition(b".")[2] for word in called)
     needs = "redis._parsers.commands:AsyncCommandsParser.get_command_policies"
-    return Exchange(
+    return CallAndReply(
         "command",
         reply,
         kept=kept,

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import Final
 
-from fuzzfarm.targets.resp.frames import NULL, Array, Bulk, Frame, Integer, Set, Simple
+from fuzzfarm.targets.resp.inputs.frames import NULL, Array, Bulk, Frame, Integer, Set, Simple
 from fuzzfarm.targets.resp.subjects.redis_py.catalogue.exchange import (
+    CallAndReply,
     Command,
-    Exchange,
     bulk,
     count,
     flat,
@@ -31,71 +31,75 @@ OK: Final = Simple("OK")
 def _flag(method: str, *arguments: object) -> Command:
     """Return a generator for a command whose reply 1 or 0 must become True or False."""
 
-    def build(draw: Draw) -> Exchange:
+    def build(draw: Draw) -> CallAndReply:
         content = draw.chance(0.5)
-        return Exchange(method, Integer(int(content)), arguments, kept=(content,), kinds=(bool,))
+        return CallAndReply(
+            method, Integer(int(content)), arguments, kept=(content,), kinds=(bool,)
+        )
 
     return build
 
 
 def _done(method: str, *arguments: object) -> Command:
     """Return a generator for a command whose reply OK must become True."""
-    return lambda _draw: Exchange(method, OK, arguments, kept=(True,), kinds=(bool,))
+    return lambda _draw: CallAndReply(method, OK, arguments, kept=(True,), kinds=(bool,))
 
 
 def _number(method: str, *arguments: object) -> Command:
     """Return a generator for a command that replies with an integer."""
-    return lambda draw: Exchange(method, Integer(number(draw)), arguments, kinds=(int,))
+    return lambda draw: CallAndReply(method, Integer(number(draw)), arguments, kinds=(int,))
 
 
 def _value(method: str, *arguments: object) -> Command:
     """Return a generator for a command that replies with a bulk string or null."""
-    return lambda draw: Exchange(method, maybe(draw, bulk(draw)), arguments)
+    return lambda draw: CallAndReply(method, maybe(draw, bulk(draw)), arguments)
 
 
 def _list(method: str, *arguments: object, most: int = 3) -> Command:
     """Return a generator for a command that replies with a list of bulk strings."""
-    return lambda draw: Exchange(method, Array(some(draw, bulk, most)), arguments, kinds=(list,))
+    return lambda draw: CallAndReply(
+        method, Array(some(draw, bulk, most)), arguments, kinds=(list,)
+    )
 
 
 def _gaps(method: str, *arguments: object) -> Command:
     """Return a generator for a command that replies with a list of bulk strings and nulls."""
-    return lambda draw: Exchange(
+    return lambda draw: CallAndReply(
         method, Array(some(draw, lambda draw: maybe(draw, bulk(draw)))), arguments, kinds=(list,)
     )
 
 
 def _set(method: str, *arguments: object) -> Command:
     """Return a generator for a command that replies with a set."""
-    return lambda draw: Exchange(method, Set(tuple(map(Bulk, names(draw)))), arguments)
+    return lambda draw: CallAndReply(method, Set(tuple(map(Bulk, names(draw)))), arguments)
 
 
 def _float(method: str, *arguments: object) -> Command:
     """Return a generator for a command that replies with a float in a bulk string."""
 
-    def build(draw: Draw) -> Exchange:
+    def build(draw: Draw) -> CallAndReply:
         value = score(draw)
-        return Exchange(method, Bulk(spelled(value)), arguments, kept=(value,), kinds=(float,))
+        return CallAndReply(method, Bulk(spelled(value)), arguments, kept=(value,), kinds=(float,))
 
     return build
 
 
-def _set_value(draw: Draw) -> Exchange:
+def _set_value(draw: Draw) -> CallAndReply:
     if draw.chance(0.5):
-        return Exchange("set", maybe(draw, bulk(draw)), ("k", "v"), {"get": True})
+        return CallAndReply("set", maybe(draw, bulk(draw)), ("k", "v"), {"get": True})
     if draw.chance(0.5):
-        return Exchange("set", NULL, ("k", "v"), {"nx": True}, kept=())
-    return Exchange("set", OK, ("k", "v"), kept=(True,), kinds=(bool,))
+        return CallAndReply("set", NULL, ("k", "v"), {"nx": True}, kept=())
+    return CallAndReply("set", OK, ("k", "v"), kept=(True,), kinds=(bool,))
 
 
-def _lcs(draw: Draw) -> Exchange:
+def _lcs(draw: Draw) -> CallAndReply:
     if draw.chance(0.3):
-        return Exchange("lcs", Bulk(name(draw)), ("a", "b"))
+        return CallAndReply("lcs", Bulk(name(draw)), ("a", "b"))
     if draw.chance(0.3):
-        return Exchange("lcs", Integer(count(draw)), ("a", "b"), {"len": True}, kinds=(int,))
+        return CallAndReply("lcs", Integer(count(draw)), ("a", "b"), {"len": True}, kinds=(int,))
     matches = _matches(draw, last=draw.chance(0.5))
     reply = table([(b"matches", matches), (b"len", Integer(count(draw)))])
-    return Exchange("lcs", reply, ("a", "b"), {"idx": True})
+    return CallAndReply("lcs", reply, ("a", "b"), {"idx": True})
 
 
 def _matches(draw: Draw, last: bool) -> Array:
@@ -106,109 +110,113 @@ def _matches(draw: Draw, last: bool) -> Array:
     return Array(some(draw, match))
 
 
-def _stralgo(draw: Draw) -> Exchange:
+def _stralgo(draw: Draw) -> CallAndReply:
     arguments = ("LCS", "a", "b")
     way = draw.integer(0, 2)
     if way == 0:
-        return Exchange("stralgo", Bulk(b"text" + plain(draw)), arguments)
+        return CallAndReply("stralgo", Bulk(b"text" + plain(draw)), arguments)
     if way == 1:
-        return Exchange("stralgo", Integer(count(draw)), arguments, {"len": True}, kinds=(int,))
+        return CallAndReply("stralgo", Integer(count(draw)), arguments, {"len": True}, kinds=(int,))
     last = draw.chance(0.5)
     reply = table([(b"matches", _matches(draw, last)), (b"len", Integer(count(draw)))])
-    return Exchange("stralgo", reply, arguments, {"idx": True, "withmatchlen": last}, kinds=(dict,))
+    return CallAndReply(
+        "stralgo", reply, arguments, {"idx": True, "withmatchlen": last}, kinds=(dict,)
+    )
 
 
-def _time(draw: Draw) -> Exchange:
+def _time(draw: Draw) -> CallAndReply:
     seconds, micros = count(draw), draw.integer(0, 999999)
     reply = texts(b"%d" % seconds, b"%d" % micros)
-    return Exchange("time", reply, kept=(seconds, micros), kinds=(tuple,))
+    return CallAndReply("time", reply, kept=(seconds, micros), kinds=(tuple,))
 
 
-def _lastsave(draw: Draw) -> Exchange:
-    return Exchange("lastsave", Integer(draw.integer(1, 2**32)), kept=())
+def _lastsave(draw: Draw) -> CallAndReply:
+    return CallAndReply("lastsave", Integer(draw.integer(1, 2**32)), kept=())
 
 
-def _sort(draw: Draw) -> Exchange:
+def _sort(draw: Draw) -> CallAndReply:
     width = draw.integer(2, 3)
     rows = draw.integer(0, 3)
     items = tuple(maybe(draw, bulk(draw)) for _ in range(rows * width))
     patterns = [f"w{at}_*" for at in range(width)]
-    return Exchange("sort", Array(items), ("k",), {"get": patterns, "groups": True}, kinds=(list,))
+    return CallAndReply(
+        "sort", Array(items), ("k",), {"get": patterns, "groups": True}, kinds=(list,)
+    )
 
 
 def _scan(method: str, *arguments: object) -> Command:
-    def build(draw: Draw) -> Exchange:
+    def build(draw: Draw) -> CallAndReply:
         reply = Array((Bulk(b"%d" % count(draw)), Array(some(draw, bulk))))
-        return Exchange(method, reply, arguments, kinds=(tuple,))
+        return CallAndReply(method, reply, arguments, kinds=(tuple,))
 
     return build
 
 
-def _hgetall(draw: Draw) -> Exchange:
+def _hgetall(draw: Draw) -> CallAndReply:
     reply = table((field, bulk(draw)) for field in names(draw))
-    return Exchange("hgetall", reply, ("k",), kinds=(dict,))
+    return CallAndReply("hgetall", reply, ("k",), kinds=(dict,))
 
 
-def _hscan(draw: Draw) -> Exchange:
+def _hscan(draw: Draw) -> CallAndReply:
     cursor = Bulk(b"%d" % count(draw))
     fields = names(draw)
     if draw.chance(0.3):
         reply = Array((cursor, texts(*fields)))
-        return Exchange("hscan", reply, ("k",), {"no_values": True}, kinds=(tuple,))
+        return CallAndReply("hscan", reply, ("k",), {"no_values": True}, kinds=(tuple,))
     reply = Array((cursor, flat((Bulk(field), bulk(draw)) for field in fields)))
-    return Exchange("hscan", reply, ("k",), kinds=(tuple,))
+    return CallAndReply("hscan", reply, ("k",), kinds=(tuple,))
 
 
-def _hrandfield(draw: Draw) -> Exchange:
+def _hrandfield(draw: Draw) -> CallAndReply:
     fields = names(draw)
     if draw.chance(0.3):
-        return Exchange("hrandfield", texts(*fields), ("k", 3))
+        return CallAndReply("hrandfield", texts(*fields), ("k", 3))
     entries = [(Bulk(field), bulk(draw)) for field in fields]
-    return Exchange(
+    return CallAndReply(
         "hrandfield", pairs(entries), ("k", 3), {"withvalues": True}, older=flat(entries)
     )
 
 
 def _blpop(method: str) -> Command:
-    return lambda draw: Exchange(
+    return lambda draw: CallAndReply(
         method, maybe(draw, Array((bulk(draw), bulk(draw)))), (["k"],), {"timeout": 1}
     )
 
 
-def _lmpop(draw: Draw) -> Exchange:
+def _lmpop(draw: Draw) -> CallAndReply:
     reply = maybe(draw, Array((bulk(draw), Array((bulk(draw), *some(draw, bulk, 2))))))
-    return Exchange("lmpop", reply, (1, "k"), {"direction": "LEFT", "count": 3})
+    return CallAndReply("lmpop", reply, (1, "k"), {"direction": "LEFT", "count": 3})
 
 
-def _lpos(draw: Draw) -> Exchange:
+def _lpos(draw: Draw) -> CallAndReply:
     if draw.chance(0.5):
-        return Exchange("lpos", maybe(draw, Integer(count(draw))), ("k", "v"))
-    return Exchange(
+        return CallAndReply("lpos", maybe(draw, Integer(count(draw))), ("k", "v"))
+    return CallAndReply(
         "lpos", Array(some(draw, lambda draw: Integer(count(draw)))), ("k", "v"), {"count": 3}
     )
 
 
 def _bools(method: str, key: str) -> Command:
-    def build(draw: Draw) -> Exchange:
+    def build(draw: Draw) -> CallAndReply:
         content = [draw.chance(0.5) for _ in range(draw.integer(1, 3))]
         reply = Array(tuple(Integer(int(flag)) for flag in content))
-        return Exchange(method, reply, (key, "a"), kept=tuple(content), kinds=(list,))
+        return CallAndReply(method, reply, (key, "a"), kept=tuple(content), kinds=(list,))
 
     return build
 
 
-def _spop(draw: Draw) -> Exchange:
-    return Exchange("spop", Set(tuple(map(Bulk, names(draw)))), ("k", 3))
+def _spop(draw: Draw) -> CallAndReply:
+    return CallAndReply("spop", Set(tuple(map(Bulk, names(draw)))), ("k", 3))
 
 
-def _config(draw: Draw) -> Exchange:
+def _config(draw: Draw) -> CallAndReply:
     reply = table((plain(draw) + b"%d" % at, Bulk(plain(draw))) for at in range(draw.integer(0, 3)))
-    return Exchange("config_get", reply, kinds=(dict,))
+    return CallAndReply("config_get", reply, kinds=(dict,))
 
 
 VALUES: Final[dict[bytes, Command]] = {
     b"APPEND": _number("append", "k", "v"),
-    b"BLMPOP": lambda draw: Exchange(
+    b"BLMPOP": lambda draw: CallAndReply(
         "blmpop", _lmpop(draw).reply, (1, 1, "k"), {"direction": "LEFT"}
     ),
     b"BLPOP": _blpop("blpop"),
@@ -217,7 +225,7 @@ VALUES: Final[dict[bytes, Command]] = {
     b"CONFIG SET": _done("config_set", "a", "b"),
     b"COPY": _flag("copy", "a", "b"),
     b"DECRBY": _number("decrby", "k", 3),
-    b"DUMP": lambda draw: Exchange("dump", maybe(draw, bulk(draw)), ("k",), decodes=False),
+    b"DUMP": lambda draw: CallAndReply("dump", maybe(draw, bulk(draw)), ("k",), decodes=False),
     b"EXISTS": _number("exists", "k"),
     b"EXPIRE": _flag("expire", "k", 3),
     b"EXPIRETIME": _number("expiretime", "k"),
@@ -243,7 +251,7 @@ VALUES: Final[dict[bytes, Command]] = {
     b"LSET": _done("lset", "k", 0, "v"),
     b"MGET": _gaps("mget", ["k"]),
     b"MSETNX": _flag("msetnx", {"a": "b"}),
-    b"OBJECT ENCODING": lambda draw: Exchange("object", Bulk(plain(draw)), ("ENCODING", "k")),
+    b"OBJECT ENCODING": lambda draw: CallAndReply("object", Bulk(plain(draw)), ("ENCODING", "k")),
     b"PERSIST": _flag("persist", "k"),
     b"RANDOMKEY": _value("randomkey"),
     b"RENAME": _done("rename", "a", "b"),

@@ -1,0 +1,1 @@
+"""The in-memory servers to which the checks connect a client."""

@@ -1,1 +1,0 @@
-"""The inputs of the check `escape`, and a parser for the SQL literals that clients send."""

@@ -1,1 +1,0 @@
-"""In-memory servers, and adapters that connect real clients to them."""
