@@ -1,1 +1,1 @@
-"""The Engine interface, its registry, and one package for each engine."""
+"""The Engine interface, its registry, a package for each engine, and the mutation of bytes."""

@@ -11,10 +11,10 @@ import sys
 from collections.abc import Iterable, Sequence
 from typing import Final
 
-from fuzzfarm.harness.early_start import CODE, variables
 from fuzzfarm.harness.engines.interface import Command, Setting
-from fuzzfarm.harness.protocol.messages import Message
-from fuzzfarm.harness.protocol.spec import Spec
+from fuzzfarm.harness.support.early_start import CODE, variables
+from fuzzfarm.harness.workers.protocol.messages import Message
+from fuzzfarm.harness.workers.protocol.spec import Spec
 from fuzzfarm.targets.support.secrets import masking
 
 KEPT_LINES: Final = 2000
@@ -26,7 +26,7 @@ _LAUNCHER: Final = "fuzzfarm.harness.workers.launcher"
 class ExternalProgram(abc.ABC):
     """A program that is started in the sandbox, and whose stdout and stderr are parsed.
 
-    A subclass adds the methods `failure`, `last_input` and `executions` of `Program`.
+    A subclass adds the methods `failure`, `last_input` and `executions` of `EngineProgram`.
     """
 
     wake_signal: signal.Signals | None = None

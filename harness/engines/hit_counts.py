@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import NamedTuple
 
 
-class Function(NamedTuple):
+class FunctionHits(NamedTuple):
     """A function, its first line, and the number of its calls."""
 
     line: int
@@ -27,7 +27,7 @@ class FileHits:
     """The count of each line that has code."""
     branches: Mapping[tuple[int, int], int] = dataclasses.field(default_factory=dict)
     """The count of each outcome of a condition, by its line and its number on that line."""
-    functions: tuple[Function, ...] = ()
+    functions: tuple[FunctionHits, ...] = ()
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -58,12 +58,12 @@ def merged(files: Iterable[FileHits]) -> tuple[FileHits, ...]:
 
 def _sum(path: str, files: list[FileHits]) -> FileHits:
     lines, branches = collections.Counter[int](), collections.Counter[tuple[int, int]]()
-    functions: dict[int, Function] = {}
+    functions: dict[int, FunctionHits] = {}
     for file in files:
         lines.update(file.lines)
         branches.update(file.branches)
         for line, name, calls in sorted(file.functions, key=lambda it: (len(it.name), it.name)):
-            first = functions.get(line, Function(line, name, 0))
+            first = functions.get(line, FunctionHits(line, name, 0))
             functions[line] = first._replace(calls=first.calls + calls)
     ordered = dict(sorted(lines.items())), dict(sorted(branches.items()))
     return FileHits(path, *ordered, tuple(sorted(functions.values())))
@@ -90,7 +90,7 @@ def from_lcov(text: str) -> Iterator[FileHits]:
             numbers[line] += 1
         calls = {name: _count(it) for it, name in (row.split(",", 1) for row in values["FNDA"])}
         starts = (row.split(",", 1) for row in values["FN"])
-        functions = tuple(Function(int(it), name, calls.get(name, 0)) for it, name in starts)
+        functions = tuple(FunctionHits(int(it), name, calls.get(name, 0)) for it, name in starts)
         yield FileHits(str(pathlib.Path(values["SF"][0]).absolute()), lines, branches, functions)
 
 

@@ -18,8 +18,8 @@ if TYPE_CHECKING:
     from fuzzfarm.harness.engines.reproducers import Failing, Reproducer
     from fuzzfarm.harness.failures.case_report import CaseReport
     from fuzzfarm.harness.failures.failure import Failure
-    from fuzzfarm.harness.protocol.messages import Message
-    from fuzzfarm.harness.protocol.spec import Spec
+    from fuzzfarm.harness.workers.protocol.messages import Message
+    from fuzzfarm.harness.workers.protocol.spec import Spec
     from fuzzfarm.targets.discovery.selection import Selected
 
 
@@ -30,7 +30,7 @@ class Command(NamedTuple):
     variables: Mapping[str, str]
 
 
-class Program(Protocol):
+class EngineProgram(Protocol):
     """One child process of an engine: how to start it, and how to interpret its output and its
     exit.
 
@@ -75,7 +75,7 @@ class Setting(NamedTuple):
     python: pathlib.Path
 
 
-MakeProgram = Callable[[Setting], Program]
+MakeProgram = Callable[[Setting], EngineProgram]
 
 
 class CoverageTask(NamedTuple):

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from fuzzfarm.harness.protocol.messages import IMPORTED, INITIAL, SEARCH, Coverage
+from fuzzfarm.harness.workers.protocol.messages import IMPORTED, INITIAL, SEARCH, Coverage
 
 _STATUS: Final = re.compile(
     rb"#(?P<runs>\d+)\s+(?P<event>\w+)\s+cov: (?P<edges>\d+) ft: (?P<features>\d+) "

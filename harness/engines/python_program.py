@@ -7,15 +7,15 @@ import signal
 from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING
 
-from fuzzfarm.harness.early_start import CODE, variables
 from fuzzfarm.harness.engines.interface import Command, MakeProgram
-from fuzzfarm.harness.protocol import last_input
+from fuzzfarm.harness.support.early_start import CODE, variables
+from fuzzfarm.harness.workers.protocol import last_input
 from fuzzfarm.targets.toolkit.kinds import OBJECT
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.failures.failure import Failure
-    from fuzzfarm.harness.protocol.messages import Message
-    from fuzzfarm.harness.protocol.spec import Spec
+    from fuzzfarm.harness.workers.protocol.messages import Message
+    from fuzzfarm.harness.workers.protocol.spec import Spec
     from fuzzfarm.targets.discovery.selection import Selected
 
     Parser = Callable[[bytes], Iterable[Message]]

@@ -17,12 +17,12 @@ from typing import Final
 
 from fuzzfarm.harness.engines.source_digest import DIGITS, package_data
 from fuzzfarm.targets.frontends.cluster.settings import ClusterSettings
+from fuzzfarm.targets.support.foreign_folders import NO_CODE, walk
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings, filled
 
 MOST_FILES: Final = 5000
 """The number of a project's source files that are hashed."""
 _SOURCES: Final = (".py", ".rs", ".go", ".js", ".mjs", ".ts", ".rb", ".php", ".lua", ".java", ".ex")
-_NO_SOURCES: Final = frozenset(("__pycache__", "node_modules", "site-packages", "target"))
 _ELF, _SCRIPT = b"\x7fELF", b"#!"
 _WORD: Final = re.compile(r"[\w./+-]+")
 
@@ -97,6 +97,8 @@ def _head(file: pathlib.Path, size: int = len(_ELF)) -> bytes:
 
 
 def _sources(project: pathlib.Path) -> Iterator[pathlib.Path]:
-    for folder, below, names in os.walk(project):
-        below[:] = sorted(it for it in below if it not in _NO_SOURCES and not it.startswith("."))
-        yield from _existing(pathlib.Path(folder), sorted(n for n in names if n.endswith(_SOURCES)))
+    # A server may run from `build` or `dist`. Maven and cargo rewrite `target` in each start.
+    for folder, below, names in walk(project, NO_CODE):
+        if "target" in below:
+            below.remove("target")
+        yield from _existing(folder, [name for name in names if name.endswith(_SOURCES)])

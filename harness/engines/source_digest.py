@@ -19,6 +19,7 @@ from typing import Final
 from fuzzfarm import targets
 from fuzzfarm.targets.discovery.registry import FARM
 from fuzzfarm.targets.support import git
+from fuzzfarm.targets.support.foreign_folders import NO_SOURCES, own_files, walk
 from fuzzfarm.targets.support.inventory.file_kinds import Kind, is_compiled, kind_of
 from fuzzfarm.targets.support.inventory.package_files import Package
 
@@ -26,7 +27,6 @@ DIGITS: Final = 12
 """The number of hexadecimal digits in a digest."""
 _TARGETS: Final = pathlib.Path(targets.__file__).resolve().parent
 _CODE: Final = (".py", ".pyx", ".so", ".pyd")
-_NO_CODE: Final = frozenset(("__pycache__", "node_modules", "site-packages", "build", "dist"))
 _OF_TESTING: Final = frozenset(("tests", "regressions", "rulings.json"))
 MOST_DATA_BYTES: Final = 8 << 20
 """The size of the largest data file that is hashed, which happens at the start of each command."""
@@ -100,7 +100,7 @@ def package_data(path: pathlib.Path) -> list[pathlib.Path]:
     """
     files: list[pathlib.Path] = []
     in_packages: set[pathlib.Path] = set()
-    for folder, below, names in _walk(path):
+    for folder, below, names in walk(path, NO_SOURCES):
         below[:] = [name for name in below if name not in _OF_TESTING]
         if {"runs", "corpus"}.issubset(below):  # a state directory
             below.clear()
@@ -163,16 +163,4 @@ def _module(name: str, roots: Sequence[pathlib.Path]) -> Iterator[pathlib.Path]:
 def _files(path: pathlib.Path) -> Iterator[pathlib.Path]:
     if path.is_file():
         yield path
-    for folder, _, names in _walk(path):
-        yield from (folder / name for name in names if name.endswith(_CODE))
-
-
-def _walk(path: pathlib.Path) -> Iterator[tuple[pathlib.Path, list[str], list[str]]]:
-    """Walk like `os.walk`, but omit hidden folders and build results."""
-    for parent, below, names in os.walk(path):
-        folder = pathlib.Path(parent)
-        for name in [*below]:
-            is_result = name in _NO_CODE and not (folder / name / "__init__.py").is_file()
-            if is_result or name.startswith("."):
-                below.remove(name)
-        yield folder, below, names
+    yield from own_files(path, _CODE, NO_SOURCES)

@@ -14,11 +14,11 @@ import threading
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 
-from fuzzfarm.harness.instrumentation import code_cache
-from fuzzfarm.harness.protocol import last_input
-from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.sandbox import attempts, policy
 from fuzzfarm.harness.workers import servers
+from fuzzfarm.harness.workers.instrumentation import code_cache
+from fuzzfarm.harness.workers.protocol import last_input
+from fuzzfarm.harness.workers.protocol.spec import Spec
 from fuzzfarm.targets.toolkit import blocked_calls
 
 if TYPE_CHECKING:
@@ -156,12 +156,12 @@ def original(path: str) -> str:
 
 def is_chosen(path: str, data: bytes | None, rules: policy.Policy) -> bool:
     """Return whether the input `data` seems to have chosen a path that is about to be written."""
-    from fuzzfarm.harness.injection import callers, evidence, paths  # few processes write
+    from fuzzfarm.harness.workers.injection import callers, evidence, paths  # few processes write
 
     if not data:
         return False
     known = f"{rules.start}/{pathlib.Path.cwd()}"
-    return paths.is_chosen(path, evidence.Evidence([data], callers.tested_frames()), known)
+    return paths.is_chosen(path, evidence.InjectionEvidence([data], callers.tested_frames()), known)
 
 
 def _announce(sandbox: Sandbox, spec: Spec, folder: pathlib.Path | None) -> None:

@@ -6,11 +6,11 @@ import dataclasses
 import pathlib
 from collections.abc import Sequence
 
-from fuzzfarm.harness.protocol.channel import Channel
-from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.workers.failure_recorder import FailureRecorder
 from fuzzfarm.harness.workers.leak_detection.leaks import LeakWatch
 from fuzzfarm.harness.workers.loading import Loaded
+from fuzzfarm.harness.workers.protocol.channel import Channel
+from fuzzfarm.harness.workers.protocol.spec import Spec
 from fuzzfarm.harness.workers.server_guidance import Guide
 
 

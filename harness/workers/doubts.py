@@ -12,14 +12,19 @@ import pathlib
 import sys
 from typing import Final
 
-from fuzzfarm.harness.injection import callers
 from fuzzfarm.harness.sandbox import audit
+from fuzzfarm.harness.workers.injection import callers
 
 MARK: Final = "doubt"
 """The file, in an execution's folder, whose existence is the mark. It survives a crash."""
 _EVENTS: Final = (
-    *("subprocess.Popen", "os.system", "os.posix_spawn", "os.fork", "os.forkpty"),
-    *("ctypes.dlopen", "ctypes.dlsym"),
+    "subprocess.Popen",
+    "os.system",
+    "os.posix_spawn",
+    "os.fork",
+    "os.forkpty",
+    "ctypes.dlopen",
+    "ctypes.dlsym",
 )
 
 

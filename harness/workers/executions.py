@@ -7,15 +7,12 @@ import signal
 import time
 import traceback
 
-from fuzzfarm.harness.protocol import last_input
-from fuzzfarm.harness.protocol.messages import InternalError, Over, Progress
 from fuzzfarm.harness.workers import lifecycle, limits, servers
 from fuzzfarm.harness.workers.context import WorkerContext
-from fuzzfarm.harness.workers.failure_recorder import (
-    MAX_RECENT_BYTES,
-    recent_inputs,
-)
-from fuzzfarm.harness.workers.timing.watchdog import Watch
+from fuzzfarm.harness.workers.failure_recorder import MAX_RECENT_BYTES, recent_inputs
+from fuzzfarm.harness.workers.protocol import last_input
+from fuzzfarm.harness.workers.protocol.messages import InternalError, Over, Progress
+from fuzzfarm.harness.workers.timing.watchdog import Watchdog
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import remarks
 
@@ -44,7 +41,7 @@ class Executions:
         self._memory = last_input.create(folder, size_bytes)
         self._header = memoryview(self._memory)[: last_input.HEADER_BYTES].cast("Q")
         self._reported_s = 0.0
-        self._watch = Watch(
+        self._watch = Watchdog(
             loaded.check.timeout_s,
             lambda: self.count,
             Executions._execute.__code__,

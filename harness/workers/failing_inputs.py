@@ -11,7 +11,7 @@ import hashlib
 import pathlib
 from typing import Final
 
-from fuzzfarm.harness.instrumentation import branch_counts, traced_counts
+from fuzzfarm.harness.workers.instrumentation import branch_counts, traced_counts
 
 PATTERN: Final = "failing-*"
 MAX_FILES: Final = 500

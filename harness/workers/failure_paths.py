@@ -15,7 +15,7 @@ MAX_LINKS = 50
 """The maximum number of causes, contexts and group members of an exception that go into its key."""
 MAX_CHARACTERS = 200
 """The maximum number of characters of a message that go into the key."""
-_ENGINES = ("fuzzfarm.harness.", "hypothesis.")
+_ENGINES = ("fuzzfarm.harness.", "fuzzfarm.targets.support.libraries.", "hypothesis.")
 
 
 def path_of(error: BaseException) -> object:

@@ -17,14 +17,14 @@ from fuzzfarm.harness.failures.check_errors import check_error
 from fuzzfarm.harness.failures.failure import Failure, to_record
 from fuzzfarm.harness.failures.fingerprint import fingerprint, title
 from fuzzfarm.harness.failures.unnamed import Variety
-from fuzzfarm.harness.protocol.channel import Channel
-from fuzzfarm.harness.protocol.evidence import Owed
-from fuzzfarm.harness.protocol.messages import Blocked, Evidence, FurtherInput, Occurrence
 from fuzzfarm.harness.workers import confinement, servers
 from fuzzfarm.harness.workers.failing_inputs import FailingInputs
 from fuzzfarm.harness.workers.failure_paths import MAX_PATHS, calls_of, message_of, path_of
 from fuzzfarm.harness.workers.further_inputs import FurtherInputs
 from fuzzfarm.harness.workers.leak_detection import leaks
+from fuzzfarm.harness.workers.protocol.channel import Channel
+from fuzzfarm.harness.workers.protocol.evidence import Owed
+from fuzzfarm.harness.workers.protocol.messages import Blocked, Evidence, FailureSeen, FurtherInput
 from fuzzfarm.targets.toolkit import doubts, input_sequences, remarks
 
 if TYPE_CHECKING:
@@ -44,7 +44,7 @@ IMPROVEMENTS = 8
 
 
 class FailureRecorder:
-    """A recorder that turns failing executions into `Occurrence` messages as cheaply as possible.
+    """A recorder that turns failing executions into `FailureSeen` messages as cheaply as possible.
 
     A failure with a known key (exception type, code locations and message template) costs one
     dictionary lookup.
@@ -99,9 +99,11 @@ class FailureRecorder:
         self.latest = None
         if self.is_blocked(error):
             return None
-        has_new_branch, paths = self._failing.offer(data), len(self._fingerprint_of)
+        has_new_branch = self._failing.offer(data)
+        paths = len(self._fingerprint_of)
         try:
             new = self._keep(error, data, math.inf if only_if_new else doubts.size(data))
+            # An input that reaches a known failure in another way may outlive an incomplete fix.
             is_novel = has_new_branch or len(self._fingerprint_of) > paths
             if report := self._further(error, self.latest or "", lambda: data, is_novel):
                 self._channel.send(report)
@@ -159,13 +161,13 @@ class FailureRecorder:
         )
         if known in self._smallest and not is_sample and not self._improves(known, size):
             self.latest = known
-            self.counts[known] = self.counts.get(known, 0) + 1
+            self.count(known)
             return None
         if self._leaks is not None:  # exhaustion can cause any type of error
             self._leaks.after_failure()
         failure = servers.failure_of(error)
         fingerprint = self.latest = self._fingerprint(key, failure)
-        self.counts[fingerprint] = self.counts.get(fingerprint, 0) + 1
+        self.count(fingerprint)
         new = fingerprint not in self._smallest
         if new or is_sample or self._improves(fingerprint, size):
             self._report(fingerprint, failure, data)
@@ -230,6 +232,10 @@ class FailureRecorder:
             self._blocked_reported = self._blocked
             self._channel.send(Blocked(unreported))
 
+    def count(self, fingerprint: str) -> None:
+        """Count an occurrence of a reported failure, whose input is not needed."""
+        self.counts[fingerprint] = self.counts.get(fingerprint, 0) + 1
+
     def has_reported(self, fingerprint: str) -> bool:
         """Return whether the supervisor has received an input with this failure."""
         return fingerprint in self._smallest
@@ -258,11 +264,11 @@ class FailureRecorder:
         self._reports[fingerprint] = self._reports.get(fingerprint, 0) + 1
         path = self._folder / f"sighting-{hashlib.sha256(data).hexdigest()[:16]}"
         path.write_bytes(data)
-        if len(self._recent) > 1:
+        if len(self._recent) > 1:  # the failure may depend on state that earlier inputs left
             path.with_suffix(RECENT).write_bytes(input_sequences.joined(self._before()))
         if self._writes:
             path.with_suffix(WRITES).write_bytes(input_sequences.joined([*self._writes]))
-        self._channel.send(Occurrence(fingerprint, to_record(failure), str(path)))
+        self._channel.send(FailureSeen(fingerprint, to_record(failure), str(path)))
 
     def _before(self) -> list[bytes]:
         """Return the inputs that ran before the failing one, up to about `MAX_RECENT_BYTES` in

@@ -12,11 +12,11 @@ from collections.abc import Callable
 from types import FrameType
 from typing import Any, Final
 
-from fuzzfarm.harness.protocol.channel import send_environment
-from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.sandbox import audit, policy
 from fuzzfarm.harness.sandbox.redirection import database_of
 from fuzzfarm.harness.workers import confinement
+from fuzzfarm.harness.workers.protocol.channel import send_environment
+from fuzzfarm.harness.workers.protocol.spec import Spec
 from fuzzfarm.targets.support.secrets import local_files, subject_files
 from fuzzfarm.targets.support.unpatched import Patches
 
@@ -28,7 +28,7 @@ _OPEN, _IMPORT, _CONNECT = "open", "exec", "sqlite3.connect"
 """The audit events. A module's code names its source, even if it comes from cached bytecode."""
 
 
-class Observer:
+class ReadObserver:
     """Reports the real path of each file once, unless this process has written the file first.
 
     With `is_fuzzing`, files that may hold the fuzzer's own inputs are not reported.
@@ -105,4 +105,4 @@ def follow(spec: Spec) -> None:
         if not any(map(pathlib.Path(path).is_relative_to, outputs)) and reads.note(path):
             send_environment({}, (), (path,))
 
-    Observer(report, is_fuzzing=True)
+    ReadObserver(report, is_fuzzing=True)

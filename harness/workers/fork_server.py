@@ -34,9 +34,9 @@ import socket
 import traceback
 from typing import Any, Final, NoReturn
 
-from fuzzfarm.harness.protocol.channel import SIZE_BYTES, Channel
-from fuzzfarm.harness.protocol.messages import Apart, Died, Ended
 from fuzzfarm.harness.workers import confinement, limits
+from fuzzfarm.harness.workers.protocol.channel import SIZE_BYTES, Channel
+from fuzzfarm.harness.workers.protocol.messages import Apart, Died, Ended
 from fuzzfarm.targets.support.platform import end_own_group, host
 from fuzzfarm.targets.support.platform.interface import Exit
 
@@ -70,12 +70,12 @@ class _Job:
             os.close(fd)
 
 
-class Prepared:
+class ForkServer:
     """The state of the fork server: its socket, its jobs and its running forks."""
 
     def __init__(self, control: socket.socket) -> None:
         self._control = control
-        self._takes = True
+        self._is_accepting = True
         """Whether the server still accepts requests."""
         self._jobs: dict[int, _Job] = {}
         self._forks: dict[int, Exit] = {}
@@ -84,9 +84,9 @@ class Prepared:
 
     def serve(self) -> int:
         """Handle requests and reap forks until the supervisor closes the socket."""
-        while self._takes or self._forks:
+        while self._is_accepting or self._forks:
             has_request = self._wait()
-            for number in [it for it, end in self._forks.items() if end.wait(0)]:
+            for number in [number for number, end in self._forks.items() if end.wait(0)]:
                 self._reap(number)
             if has_request:
                 if (received := self._receive()) is None:
@@ -97,12 +97,14 @@ class Prepared:
 
     def _wait(self) -> bool:
         """Wait for a request or the possible exit of a fork, and return whether it is a request."""
-        poller, control = select.poll(), self._control.fileno() if self._takes else None
+        poller, control = select.poll(), self._control.fileno() if self._is_accepting else None
         descriptors = [end.descriptor for end in self._forks.values()]
         for descriptor in (control, *descriptors):
             if descriptor is not None:
                 poller.register(descriptor, select.POLLIN)
-        return control in dict(poller.poll(LOOK_MS if None in descriptors else None))
+        # Some systems have no descriptor for the exit of a process, and need regular looks.
+        timeout_ms = LOOK_MS if None in descriptors else None
+        return any(ready == control for ready, _ in poller.poll(timeout_ms))
 
     def _receive(self) -> tuple[dict[str, Any], list[int]] | None:
         """Return the next request with its descriptors, or None if there is no further one."""
@@ -153,10 +155,10 @@ class Prepared:
 
     def _fork(self, number: int, job: _Job) -> None:
         if not confinement.can_fork():
-            if self._takes:
+            if self._is_accepting:
                 self._stop_accepting()
             if not self._forks:
-                _work(job)
+                _work(job)  # this process becomes the worker, and does not return
             del self._jobs[number]
             job.send_away()
             return
@@ -168,7 +170,7 @@ class Prepared:
 
     def _stop_accepting(self) -> None:
         """Stop accepting requests, and answer those that are already queued with `Apart`."""
-        self._takes = False
+        self._is_accepting = False
         host.stop_receiving(self._control)
         while received := self._receive():
             fields, fds = received
@@ -211,7 +213,7 @@ class Prepared:
 
 
 def _job(request: dict[str, Any], fds: list[int]) -> _Job:
-    from fuzzfarm.harness.protocol.spec import read
+    from fuzzfarm.harness.workers.protocol.spec import read
 
     events, stats, log = fds
     spec = dataclasses.replace(read(pathlib.Path(request["spec"])), event_fd=events, stats_fd=stats)
@@ -242,8 +244,8 @@ def main(arguments: list[str]) -> int:
     limits.no_core_file()
     gc.disable()  # until a worker is ready; objects created before then live on anyway
     importlib.import_module("fuzzfarm.harness.engines.atheris.worker")
-    from fuzzfarm.harness.instrumentation import sys_monitoring
+    from fuzzfarm.harness.workers.instrumentation import sys_monitoring
 
     sys_monitoring.has_atheris()  # called here because it imports atheris
     importlib.import_module("fuzzfarm.harness.sandbox.process")
-    return Prepared(socket.socket(fileno=int(arguments[0]))).serve()
+    return ForkServer(socket.socket(fileno=int(arguments[0]))).serve()

@@ -19,14 +19,15 @@ import threading
 from types import BuiltinFunctionType, FrameType
 from typing import Any, Final, NoReturn
 
-from fuzzfarm.harness.protocol import channel, last_input
 from fuzzfarm.harness.workers import sanitizer, uncaught_errors
+from fuzzfarm.harness.workers.protocol import channel, last_input
 
 _TAKEN: Final = (signal.SIGTERM, signal.SIGUSR1, signal.SIGVTALRM, signal.SIGPROF, signal.SIGALRM)
 """The signals that a worker handles. SIGALRM belongs to libFuzzer."""
 _CALLERS: Final = (
     "fuzzfarm.harness.",
     "fuzzfarm.targets.frontends.pytest.",
+    "fuzzfarm.targets.support.libraries.",
     "fuzzfarm.targets.toolkit.awaiting.",
     "fuzzfarm.targets.toolkit.event_loop.",
     "fuzzfarm.targets.toolkit.hypothesis_tests.",

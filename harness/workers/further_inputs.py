@@ -13,7 +13,7 @@ from collections.abc import Iterable
 from typing import Final
 
 from fuzzfarm.harness.failures.failure import Failure
-from fuzzfarm.harness.protocol.messages import FurtherInput
+from fuzzfarm.harness.workers.protocol.messages import FurtherInput
 
 ORDINARY: Final = (0, 2, 4, 16, 64)
 """The repeat from which on a run takes its next input. Distant ones have different parents."""

@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterator
 from types import CodeType, ModuleType
 from typing import Final
 
-from fuzzfarm.harness.protocol.spec import Spec
+from fuzzfarm.harness.workers.protocol.spec import Spec
 from fuzzfarm.targets.toolkit import caveats, large_growth
 from fuzzfarm.targets.toolkit.callbacks import Callback
 

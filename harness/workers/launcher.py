@@ -9,10 +9,10 @@ import os
 import pathlib
 import signal
 
-from fuzzfarm.harness.protocol.channel import Channel
-from fuzzfarm.harness.protocol.messages import Begun, Refused
-from fuzzfarm.harness.protocol.spec import read
 from fuzzfarm.harness.workers import confinement, limits
+from fuzzfarm.harness.workers.protocol.channel import Channel
+from fuzzfarm.harness.workers.protocol.messages import Begun, Refused
+from fuzzfarm.harness.workers.protocol.spec import read
 from fuzzfarm.targets.support.errors import MissingError
 
 

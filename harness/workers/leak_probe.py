@@ -21,7 +21,7 @@ from fuzzfarm.harness.workers.leak_detection import leak_site, resource_usage
 from fuzzfarm.harness.workers.leak_detection.leaks import FULL
 from fuzzfarm.harness.workers.leak_detection.resource_usage import Usage
 from fuzzfarm.harness.workers.loading import Loaded
-from fuzzfarm.harness.workers.timing.watchdog import Watch
+from fuzzfarm.harness.workers.timing.watchdog import Watchdog
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import input_sequences, resource
 
@@ -60,7 +60,7 @@ class _Growth:
     rate: float
 
 
-class Probe:
+class LeakProbe:
     """One attempt to confirm a leak. `record` is called with each input before it is executed."""
 
     def __init__(self, loaded: Loaded, record: Callable[[bytes], None]) -> None:
@@ -83,8 +83,8 @@ class Probe:
         inputs, expected = input_sequences.split(data), input_sequences.expected(data)
         assert expected is not None, "only repeated inputs are probed"
         resource.every = resource.NEVER
-        Watch(
-            self._loaded.check.timeout_s, self._count, Probe.execute.__code__, lambda: None
+        Watchdog(
+            self._loaded.check.timeout_s, self._count, LeakProbe.execute.__code__, lambda: None
         ).start()
         # A table that remembers each input grows only while the inputs differ.
         for stream in (itertools.cycle(inputs), _variations(inputs)):
@@ -93,7 +93,7 @@ class Probe:
             growth = self._follow(stream, expected)
             if growth is None:
                 continue
-            finder = leak_site.Finder(self.execute, stream, self._loaded.own)
+            finder = leak_site.LeakTracer(self.execute, stream, self._loaded.own)
             site = finder.find(growth.name, self._executions - before, growth.rate)
             if site is not None:
                 alone = len(inputs) > 1 and site.data in inputs and self._grows(site.data, growth)
@@ -256,7 +256,7 @@ def _variations(inputs: Sequence[bytes]) -> Iterator[bytes]:
         yield bytes(changed) + (chance.randbytes(4) if len(data) < 8 else b"")
 
 
-def _failure(growth: _Growth, site: leak_site.Site) -> Failure:
+def _failure(growth: _Growth, site: leak_site.LeakSite) -> Failure:
     message = resource_usage.per_execution(growth.name, growth.rate)
     about = resource_usage.NAMES[growth.name]
     lines = ["Allocated at (most recent call last):"]

@@ -13,7 +13,9 @@ from collections.abc import Callable, Collection, Sequence
 from typing import TYPE_CHECKING, Protocol
 
 from fuzzfarm.harness.changes import focus
-from fuzzfarm.harness.instrumentation import (
+from fuzzfarm.harness.workers import confinement, limits, sanitizer, server_guidance, startup
+from fuzzfarm.harness.workers.context import WorkerContext
+from fuzzfarm.harness.workers.instrumentation import (
     changed_statements,
     code_words,
     coverage,
@@ -24,16 +26,17 @@ from fuzzfarm.harness.instrumentation import (
     native_counters,
     omissions,
     preloaded,
-    stubs,
     sys_monitoring,
     variants,
 )
-from fuzzfarm.harness.instrumentation.patch_cache import CALLS, COUNTS, Hooks
-from fuzzfarm.harness.instrumentation.suspension import Bare
-from fuzzfarm.harness.instrumentation.variants import Rewrite, sources
-from fuzzfarm.harness.protocol.channel import Channel, send_soon
-from fuzzfarm.harness.protocol.evidence import Owed
-from fuzzfarm.harness.protocol.messages import (
+from fuzzfarm.harness.workers.instrumentation.patch_cache import CALLS, COUNTS, Hooks
+from fuzzfarm.harness.workers.instrumentation.suspension import Bare
+from fuzzfarm.harness.workers.instrumentation.variants import Rewrite, sources
+from fuzzfarm.harness.workers.leak_detection import leaks
+from fuzzfarm.harness.workers.loading import Loaded, load_job, send_limits
+from fuzzfarm.harness.workers.protocol.channel import Channel, send_soon
+from fuzzfarm.harness.workers.protocol.evidence import Owed
+from fuzzfarm.harness.workers.protocol.messages import (
     Apart,
     Begun,
     EnteredChange,
@@ -42,14 +45,10 @@ from fuzzfarm.harness.protocol.messages import (
     Refused,
     Suspicious,
 )
-from fuzzfarm.harness.protocol.spec import Spec, read
-from fuzzfarm.harness.workers import confinement, limits, sanitizer, server_guidance, startup
-from fuzzfarm.harness.workers.context import WorkerContext
-from fuzzfarm.harness.workers.leak_detection import leaks
-from fuzzfarm.harness.workers.loading import Loaded, load_job, send_limits
+from fuzzfarm.harness.workers.protocol.spec import Spec, read
 from fuzzfarm.harness.workers.timing import import_time
 from fuzzfarm.targets.discovery.registry import BUILT_IN
-from fuzzfarm.targets.support import operation_reports
+from fuzzfarm.targets.support import bytecode, operation_reports
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.toolkit import cpu_time, remarks, vocabulary
 from fuzzfarm.targets.toolkit.kinds import spelled
@@ -248,8 +247,9 @@ def expect_imports(spec: Spec) -> None:
 def hooks() -> Hooks:
     """Return the instrumentation hooks that work with the installed atheris and Python."""
     if not sys_monitoring.has_atheris():
+        sys_monitoring.report_changed_atheris()
         return CALLS
-    if stubs.IS_KNOWN:
+    if bytecode.IS_KNOWN:
         return COUNTS
     remarks.remark("subject uses atheris's slower instrumentation (Python is too new for ours)")
     return CALLS

@@ -9,10 +9,10 @@ import os
 import pathlib
 import signal
 
-from fuzzfarm.harness.protocol import answers
-from fuzzfarm.harness.protocol.spec import read
 from fuzzfarm.harness.workers import confinement, limits
 from fuzzfarm.harness.workers.loading import load_job
+from fuzzfarm.harness.workers.protocol import answers
+from fuzzfarm.harness.workers.protocol.spec import read
 from fuzzfarm.targets.support.errors import FarmError
 
 

@@ -9,32 +9,26 @@ import sys
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any, NamedTuple, Protocol, cast
 
-from fuzzfarm.harness.instrumentation import code_cache, import_hook
-from fuzzfarm.harness.instrumentation.patch_cache import CALLS, Hooks
-from fuzzfarm.harness.instrumentation.variants import Rewrite
-from fuzzfarm.harness.protocol import last_input
-from fuzzfarm.harness.protocol.channel import Channel, send_environment
-from fuzzfarm.harness.protocol.messages import Limits
-from fuzzfarm.harness.protocol.spec import Spec
-from fuzzfarm.harness.protocol.subjects import check_and_subject
 from fuzzfarm.harness.workers import detectors, forks, limits, uncaught_errors
+from fuzzfarm.harness.workers.instrumentation import code_cache, import_hook
+from fuzzfarm.harness.workers.instrumentation.patch_cache import CALLS, Hooks
+from fuzzfarm.harness.workers.instrumentation.variants import Rewrite
+from fuzzfarm.harness.workers.protocol import last_input
+from fuzzfarm.harness.workers.protocol.channel import Channel, send_environment
+from fuzzfarm.harness.workers.protocol.messages import Limits
+from fuzzfarm.harness.workers.protocol.spec import Spec
+from fuzzfarm.harness.workers.protocol.subjects import check_and_subject
 from fuzzfarm.targets.support import farm_packages, old_names
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.secrets import subject_environment
 from fuzzfarm.targets.toolkit import awaiting, faults, resource
 from fuzzfarm.targets.toolkit.callbacks import Callback
 from fuzzfarm.targets.toolkit.front_ends import CommonSettings
-from fuzzfarm.targets.toolkit.kinds import (
-    Check,
-    Inputs,
-    Running,
-    Subject,
-    spelled,
-)
+from fuzzfarm.targets.toolkit.kinds import Check, Inputs, Running, Subject, spelled
 from fuzzfarm.targets.toolkit.references import load, require_metadata
 
 if TYPE_CHECKING:
-    from fuzzfarm.harness.injection.watch import Watch as Detectors
+    from fuzzfarm.harness.workers.injection.watch import Detectors
     from fuzzfarm.targets.frontends.pytest.suite import TestSuite
 
 PYTEST = "fuzzfarm.targets.frontends.pytest"
@@ -134,6 +128,8 @@ def load_job(
     store = code_cache.folder()
     if store is not None and spec.package != PYTEST:  # a suite uses the directory that pytest reads
         os.environ.setdefault("HYPOTHESIS_STORAGE_DIRECTORY", str(store / code_cache.HYPOTHESIS))
+
+    # The import path, the injected bug and the import hook must precede the subject's import.
     chosen = spelled(spec.subject)
     check, subject = check_and_subject(spec)
     _choose_versions(spec, subject)
@@ -151,6 +147,8 @@ def load_job(
         from fuzzfarm.harness.workers import file_reads  # built-in targets start without it
 
         file_reads.follow(spec)
+
+    # This is the first step that runs the code under test.
     adapter = _adapter(subject, chosen.argument, f"subject {spec.subject} of {name}")
     if isinstance(adapter, Callback):
         check = _with_flags(check, adapter)
@@ -193,7 +191,7 @@ def send_limits(loaded: Loaded, channel: Channel) -> None:
 
 def _with_flags(check: Check, harness: Callback) -> Check:
     """Return the check with the limits that a harness has computed, and report unused flags."""
-    from fuzzfarm.harness.instrumentation import omissions
+    from fuzzfarm.harness.workers.instrumentation import omissions
     from fuzzfarm.targets.toolkit.binaries import companions
 
     reason = "fuzzfarm cannot take this from atheris.Setup; give it to `fuzz run` instead"
@@ -203,9 +201,9 @@ def _with_flags(check: Check, harness: Callback) -> Check:
 
 def _instrumenting_on_demand(loaded: Loaded, hooks: Hooks) -> Loaded:
     """Return the job with a check that instruments the modules that it executes."""
-    from fuzzfarm.harness.instrumentation.on_demand import Observer
+    from fuzzfarm.harness.workers.instrumentation.on_demand import ModuleObserver
 
-    observer = Observer(loaded.own, hooks, loaded.adapter)
+    observer = ModuleObserver(loaded.own, hooks, loaded.adapter)
     run = observer.wrap(loaded.run)
     return dataclasses.replace(loaded, run=run, has_reached=observer.has_reached)
 

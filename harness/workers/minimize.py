@@ -22,14 +22,8 @@ import threading
 import traceback
 from collections.abc import Callable
 
-from fuzzfarm.harness.early_start import CODE
 from fuzzfarm.harness.failures.failure import Failure, as_hang
-from fuzzfarm.harness.protocol import last_input
-from fuzzfarm.harness.protocol.batches import CAPACITY, TRY, TRY_APART, Batch, Commands, Want
-from fuzzfarm.harness.protocol.channel import Channel
-from fuzzfarm.harness.protocol.messages import InternalError, Other, Refused, Tried
-from fuzzfarm.harness.protocol.spec import Spec, read
-from fuzzfarm.harness.protocol.subjects import check_and_subject
+from fuzzfarm.harness.support.early_start import CODE
 from fuzzfarm.harness.workers import (
     confinement,
     limits,
@@ -43,7 +37,20 @@ from fuzzfarm.harness.workers.failure_paths import MAX_PATHS, path_of
 from fuzzfarm.harness.workers.failure_recorder import let_go
 from fuzzfarm.harness.workers.fork_watchdog import ASLEEP, BUSY, LOOK_S, WAITS, Vigil
 from fuzzfarm.harness.workers.loading import Loaded, load_job
-from fuzzfarm.harness.workers.timing.watchdog import Watch
+from fuzzfarm.harness.workers.protocol import last_input
+from fuzzfarm.harness.workers.protocol.batches import (
+    CAPACITY,
+    TRY,
+    TRY_APART,
+    Batch,
+    Commands,
+    Want,
+)
+from fuzzfarm.harness.workers.protocol.channel import Channel
+from fuzzfarm.harness.workers.protocol.messages import InternalError, Other, Refused, Tried
+from fuzzfarm.harness.workers.protocol.spec import Spec, read
+from fuzzfarm.harness.workers.protocol.subjects import check_and_subject
+from fuzzfarm.harness.workers.timing.watchdog import Watchdog
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.processes import waits
 from fuzzfarm.targets.toolkit import input_sequences, resource
@@ -311,7 +318,7 @@ class Warden:
 
         flags = os.O_WRONLY | os.O_CREAT | os.O_TRUNC
         sanitizer.write_faults_to(os.open(self._folder / "fault.txt", flags, 0o644))
-        Watch(self._want.limit_s, lambda: count, execute.__code__, lambda: None).start()
+        Watchdog(self._want.limit_s, lambda: count, execute.__code__, lambda: None).start()
         return probe
 
     def _of_death(self, code: int, hung: bool) -> tuple[str, Failure]:

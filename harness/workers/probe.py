@@ -8,10 +8,10 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from fuzzfarm.harness.protocol.channel import Channel
-from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.workers import lifecycle
 from fuzzfarm.harness.workers.loading import Loaded
+from fuzzfarm.harness.workers.protocol.channel import Channel
+from fuzzfarm.harness.workers.protocol.spec import Spec
 
 
 def load(spec: Spec, channel: Channel) -> Loaded | None:

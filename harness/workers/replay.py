@@ -3,7 +3,7 @@
 This process imports the subject and forks once per request. The fork runs one input and exits.
 Requests are JSON lines on stdin with the fields `job`, `check`, `input`, `folder`, `limited`
 (whether to limit memory) and `spare` (whether the outline should include spare steps). Replies go
-to the channel: `Begun` with the fork's PID, `Outcome` unless the fork died, and `Ended` with its
+to the channel: `Begun` with the fork's PID, `Replayed` unless the fork died, and `Ended` with its
 exit code.
 
 If the subject starts threads or opens a database on import, this process cannot be forked, so it
@@ -27,10 +27,6 @@ from typing import Any, TextIO
 from fuzzfarm.harness.failures.check_errors import check_error
 from fuzzfarm.harness.failures.failure import to_record
 from fuzzfarm.harness.failures.fingerprint import fingerprint
-from fuzzfarm.harness.protocol import case_log, last_input, outlines
-from fuzzfarm.harness.protocol.channel import Channel
-from fuzzfarm.harness.protocol.messages import Begun, Ended, InternalError, Outcome, Refused
-from fuzzfarm.harness.protocol.spec import Spec, read
 from fuzzfarm.harness.sandbox.attempts import UNFINISHED
 from fuzzfarm.harness.workers import (
     confinement,
@@ -46,8 +42,18 @@ from fuzzfarm.harness.workers import (
 from fuzzfarm.harness.workers.doubts import Doubts
 from fuzzfarm.harness.workers.failure_recorder import let_go
 from fuzzfarm.harness.workers.loading import Describer, Loaded, load_job, send_limits
+from fuzzfarm.harness.workers.protocol import case_log, last_input, outlines
+from fuzzfarm.harness.workers.protocol.channel import Channel
+from fuzzfarm.harness.workers.protocol.messages import (
+    Begun,
+    Ended,
+    InternalError,
+    Refused,
+    Replayed,
+)
+from fuzzfarm.harness.workers.protocol.spec import Spec, read
 from fuzzfarm.harness.workers.timing import import_time
-from fuzzfarm.harness.workers.timing.watchdog import Watch
+from fuzzfarm.harness.workers.timing.watchdog import Watchdog
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.platform import end_own_group
 from fuzzfarm.targets.toolkit import caveats, input_sequences, notes, remarks, resource
@@ -102,7 +108,7 @@ def execute_one(spec: Spec, loaded: Loaded, channel: Channel, request: dict[str,
         return None
 
     code: Any = execute.__code__
-    Watch(loaded.check.timeout_s, lambda: runs, code, lambda: None).start()
+    Watchdog(loaded.check.timeout_s, lambda: runs, code, lambda: None).start()
     with (folder / "fault.txt").open("w", encoding="utf-8") as fault:
         sanitizer.write_faults_to(fault.fileno())
         delayed = [*filter(servers.is_failure, map(execute, earlier))]
@@ -166,20 +172,20 @@ def _report(
             return
     failure = None if error is None else servers.failure_of(error)
     if failure is None:
-        channel.send(Outcome(None, None))
+        channel.send(Replayed(None, None))
     else:
-        channel.send(Outcome(to_record(failure), fingerprint(failure, loaded.own)))
+        channel.send(Replayed(to_record(failure), fingerprint(failure, loaded.own)))
 
 
 def _probe_for_leak(loaded: Loaded, channel: Channel, folder: pathlib.Path, row: bytes) -> None:
     """Repeat a sequence of inputs, and report whether they leak."""
-    from fuzzfarm.harness.workers.leak_probe import Probe  # few replays need it
+    from fuzzfarm.harness.workers.leak_probe import LeakProbe  # few replays need it
 
     memory = last_input.create(folder, len(row))
     try:
         with (folder / "fault.txt").open("w", encoding="utf-8") as fault:
             sanitizer.write_faults_to(fault.fileno())
-            leak = Probe(loaded, functools.partial(last_input.write, memory)).run(row)
+            leak = LeakProbe(loaded, functools.partial(last_input.write, memory)).run(row)
     except FarmError as error:
         channel.send(Refused(str(error), error.exit_code))
         return
@@ -188,10 +194,10 @@ def _probe_for_leak(loaded: Loaded, channel: Channel, folder: pathlib.Path, row:
         limits.lift_memory_limit()
         leak = None
     if leak is None:
-        channel.send(Outcome(None, None))
+        channel.send(Replayed(None, None))
     else:
         (folder / SMALLER).write_bytes(leak.smaller)
-        channel.send(Outcome(to_record(leak.failure), fingerprint(leak.failure, loaded.own)))
+        channel.send(Replayed(to_record(leak.failure), fingerprint(leak.failure, loaded.own)))
 
 
 def _record_notes(path: pathlib.Path) -> None:

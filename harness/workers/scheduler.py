@@ -23,7 +23,7 @@ MEMORY = 0.7
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Account:
+class TimeAccount:
     """The time that one job has used so far, and its discovery rate."""
 
     weight: float = 1.0
@@ -33,7 +33,7 @@ class Account:
     """The discoveries per second, smoothed over time slices."""
 
 
-def charge(account: Account, ran_s: float, discoveries: int, pull: float) -> Account:
+def charge(account: TimeAccount, ran_s: float, discoveries: int, pull: float) -> TimeAccount:
     """Return the account after a time slice of `ran_s` seconds with this many discoveries at this
     pull.
     """
@@ -48,7 +48,7 @@ def charge(account: Account, ran_s: float, discoveries: int, pull: float) -> Acc
     )
 
 
-def pulls(accounts: Sequence[Account]) -> list[float]:
+def pulls(accounts: Sequence[TimeAccount]) -> list[float]:
     """Return the pull of each account: its weight times its discovery bonus."""
     best = max((account.rate for account in accounts), default=0.0)
     return [
@@ -57,7 +57,9 @@ def pulls(accounts: Sequence[Account]) -> list[float]:
     ]
 
 
-def pick(accounts: Sequence[Account], waiting: Sequence[int], floor: float = FLOOR) -> int | None:
+def pick(
+    accounts: Sequence[TimeAccount], waiting: Sequence[int], floor: float = FLOOR
+) -> int | None:
     """Return the index of the waiting job that runs next, or None if no job is waiting.
 
     The lowest index wins a tie.

@@ -13,10 +13,10 @@ import time
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 
-from fuzzfarm.harness.instrumentation import code_words, omissions
-from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.workers import server_probes
+from fuzzfarm.harness.workers.instrumentation import code_words, omissions
 from fuzzfarm.harness.workers.loading import Loaded
+from fuzzfarm.harness.workers.protocol.spec import Spec
 from fuzzfarm.targets.toolkit import vocabulary
 
 if TYPE_CHECKING:

@@ -10,9 +10,9 @@ import sys
 from collections.abc import Callable, Sequence
 from typing import Any
 
-from fuzzfarm.harness.protocol import last_input
-from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.sandbox import policy
+from fuzzfarm.harness.workers.protocol import last_input
+from fuzzfarm.harness.workers.protocol.spec import Spec
 
 _REQUEST = "FUZZ_SERVER_PROBE_REQUEST"
 """The variable that `toolkit.servers.python_probe` reads. Most workers never import that module."""

@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 import atexit
-import contextlib
 import gc
 import sys
-from typing import Any, Final
+from typing import Final
 
-from fuzzfarm.harness.instrumentation import code_cache
+from fuzzfarm.harness.workers.instrumentation import code_cache
 
 YOUNG: Final = 150_000
 """The number of new objects between two garbage collections during start-up.
@@ -27,7 +26,7 @@ def begin() -> None:
     gc.set_threshold(YOUNG)
     atexit.register(gc.freeze)  # otherwise Python scans all objects several times at exit
     code_cache.keep()
-    from fuzzfarm.harness.instrumentation import dataclass_cache
+    from fuzzfarm.harness.workers.instrumentation import dataclass_cache
 
     dataclass_cache.keep()
 
@@ -38,13 +37,12 @@ def loaded() -> None:
 
     Objects created by imports are frozen and never scanned.
     """
-    entropy: Any = sys.modules.get("hypothesis.internal.entropy")
-    if hasattr(entropy, "deterministic_PRNG") and _FREEZES_ALL_DICTIONARIES:
+    if "hypothesis" in sys.modules and _FREEZES_ALL_DICTIONARIES:
+        from fuzzfarm.targets.support.libraries.hypothesis_internals import process
+
         # On first use, Hypothesis asks the garbage collector what refers to its random generator,
         # and warns if the referrer is frozen. Many suites turn that warning into an error.
-        # The function is private, so a release may have changed its signature.
-        with contextlib.suppress(TypeError), entropy.deterministic_PRNG():
-            pass
+        process.register_random_generator()
     gc.freeze()
     gc.set_threshold(*_USUAL)
     gc.enable()

@@ -16,8 +16,8 @@ from collections.abc import Callable, Iterator
 from types import CodeType, FrameType
 from typing import Any, Final, NamedTuple
 
-from fuzzfarm.harness.injection import callers
-from fuzzfarm.harness.instrumentation.changed_statements import ON_CALL
+from fuzzfarm.harness.workers.injection import callers
+from fuzzfarm.harness.workers.instrumentation.changed_statements import ON_CALL
 
 _OUTPUT: Final = re.compile(
     r"(?i)open|write.*|dump|print|flush|close|seek|fsync|unlink|remove|rename|makedirs|mkdir"

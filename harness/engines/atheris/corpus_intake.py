@@ -4,20 +4,19 @@ from __future__ import annotations
 
 import hashlib
 import pathlib
-import time
 from collections.abc import Iterable
 from typing import Final
 
-from fuzzfarm.harness.instrumentation.coverage import features_of
-from fuzzfarm.harness.protocol import later_seeds
-from fuzzfarm.harness.protocol.corpus_index import IDLE, NEEDED, SPENT
-from fuzzfarm.harness.search.loop import Outcome, Search
-from fuzzfarm.harness.workers.corpus.corpus_backlog import FIRST_S, Backlog, Item
+from fuzzfarm.harness.engines.byte_mutation.loop import ExecutionOutcome, Search
+from fuzzfarm.harness.workers.corpus.corpus_backlog import Backlog, SharedInput
+from fuzzfarm.harness.workers.instrumentation.coverage import features_of
+from fuzzfarm.harness.workers.protocol import later_seeds
+from fuzzfarm.harness.workers.protocol.corpus_index import IDLE, NEEDED, SPENT
 
-_FAILURES: Final = (Outcome.REPEAT, Outcome.NEW_FAILURE)
+_FAILURES: Final = (ExecutionOutcome.REPEAT, ExecutionOutcome.NEW_FAILURE)
 
 
-class Intake:
+class CorpusIntake:
     """The state of one worker's import of the shared corpus."""
 
     def __init__(self, backlog: Backlog, search: Search) -> None:
@@ -33,17 +32,14 @@ class Intake:
         return later_seeds.note(len(self.backlog.seeds))
 
     def begin(self, *, takes_all: bool) -> None:
-        """Run the first inputs. Unless it `takes_all`, leave most of a large corpus for later."""
-        items, until_s = self.backlog.first()[::-1], time.process_time() + FIRST_S
-        while items and (takes_all or time.process_time() < until_s):
-            item = items.pop()
+        """Run the first inputs. Unless it `takes_all`, leave a part of a large corpus for later."""
+        for item in self.backlog.first() if takes_all else self.backlog.opening():
             self.judge(item, *self._search.take(item.data))
-        self.backlog.put_back(items)
         while takes_all and self.backlog.has_waiting:
             self.take(self.backlog.portion())
         self.backlog.send()
 
-    def take(self, items: Iterable[Item]) -> None:
+    def take(self, items: Iterable[SharedInput]) -> None:
         """Run these inputs, offer them to the search, and record their verdicts."""
         for item in items:
             outcome, counters = self._search.take(item.data)
@@ -51,10 +47,10 @@ class Intake:
             if not item.needed:
                 self.judge(item, outcome, counters)
 
-    def judge(self, item: Item, outcome: Outcome | None, counters: bytes) -> None:
+    def judge(self, item: SharedInput, outcome: ExecutionOutcome | None, counters: bytes) -> None:
         """Record whether an input adds coverage to the stored inputs before it."""
-        fails = outcome in _FAILURES or outcome is Outcome.IGNORED
-        features = 0 if outcome is Outcome.REJECTED else features_of(counters)
+        fails = outcome in _FAILURES or outcome is ExecutionOutcome.IGNORED
+        features = 0 if outcome is ExecutionOutcome.REJECTED else features_of(counters)
         reached = self.reached | self.reached_failing if fails else self.reached
         verdict = NEEDED if features & ~reached else IDLE
         if fails:

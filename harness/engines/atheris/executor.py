@@ -8,16 +8,16 @@ import traceback
 from collections.abc import Callable
 from typing import Any, Final
 
+from fuzzfarm.harness.engines.byte_mutation.loop import ExecutionOutcome
+from fuzzfarm.harness.engines.byte_mutation.repeats import Repeats
 from fuzzfarm.harness.failures.failure import Hang
-from fuzzfarm.harness.instrumentation import coverage
-from fuzzfarm.harness.protocol import last_input
-from fuzzfarm.harness.protocol.messages import InternalError
-from fuzzfarm.harness.search.loop import Outcome
-from fuzzfarm.harness.search.repeats import Repeats
 from fuzzfarm.harness.workers import lifecycle
 from fuzzfarm.harness.workers.context import WorkerContext
 from fuzzfarm.harness.workers.failure_recorder import MAX_RECENT_BYTES, recent_inputs
+from fuzzfarm.harness.workers.instrumentation import coverage
 from fuzzfarm.harness.workers.lifecycle import INTERNAL_ERROR
+from fuzzfarm.harness.workers.protocol import last_input
+from fuzzfarm.harness.workers.protocol.messages import InternalError
 from fuzzfarm.harness.workers.server_guidance import Guide
 from fuzzfarm.harness.workers.uncaught_errors import noted as strays
 from fuzzfarm.harness.workers.uncaught_errors import raise_first
@@ -47,7 +47,9 @@ class Executor:
         self.largest_bytes = max(check.max_size_bytes, getattr(check, "max_resized_bytes", 0))
         self.recent = recent_inputs(min(MAX_RECENT_BYTES // max_size, 1000))
         self.recorder = context.recorder(self.recent)
-        self.repeats = Repeats(Outcome.IGNORED, [*map(bytes.fromhex, context.spec.fatal_inputs)])
+        self.repeats = Repeats(
+            ExecutionOutcome.IGNORED, [*map(bytes.fromhex, context.spec.fatal_inputs)]
+        )
         self.execution_s: Callable[[], float] = lambda: 0.0
         """A function that returns the usual cost of an execution."""
         self._is_harness = isinstance(context.loaded.adapter, Callback)
@@ -56,7 +58,7 @@ class Executor:
 
     def _closures(
         self, milestone: Callable[[int], int]
-    ) -> tuple[Callable[[bytes], Outcome | None], Callable[[], int], Callable[[], None]]:
+    ) -> tuple[Callable[[bytes], ExecutionOutcome | None], Callable[[], int], Callable[[], None]]:
         """Return functions that execute, count, and make the next execution a milestone.
 
         They are closures, to avoid lookups of attributes.
@@ -68,18 +70,19 @@ class Executor:
         failed, returned = self.failed, self.returned
         executions, next_milestone = 0, 1
 
-        def execute(data: bytes) -> Outcome | None:
+        def execute(data: bytes) -> ExecutionOutcome | None:
             nonlocal executions, next_milestone
             if executions + 1 == next_milestone:
                 next_milestone = milestone(next_milestone)
+            # The supervisor reads this shared memory if the input kills the process.
             size = len(data)
             memory[start : start + size] = data
-            header[0] = size + 1
+            header[0] = size + 1  # 0 means that no input has run
             header[1] = executions = executions + 1
             remember(data)
             try:
                 result = run(data, subject)
-                if strays:
+                if strays:  # errors that a thread or a callback has left uncaught
                     raise_first()
             except BaseException as error:  # every exception from the check is a finding
                 return failed(error, data)
@@ -100,17 +103,17 @@ class Executor:
 
         def passing_over(data: bytes, subject: Any) -> object:
             is_known = hashlib.sha256(data).hexdigest() in deadly
-            return Outcome.IGNORED if is_known else run(data, subject)
+            return ExecutionOutcome.IGNORED if is_known else run(data, subject)
 
         return passing_over
 
-    def returned(self, result: object) -> Outcome | None:
+    def returned(self, result: object) -> ExecutionOutcome | None:
         """Return the outcome that a check's return value stands for."""
         if type(result) is int:
-            return Outcome.REJECTED if result == REJECTED and self._is_harness else None
-        return result if isinstance(result, Outcome) else None
+            return ExecutionOutcome.REJECTED if result == REJECTED and self._is_harness else None
+        return result if isinstance(result, ExecutionOutcome) else None
 
-    def failed(self, error: BaseException, data: bytes) -> Outcome:
+    def failed(self, error: BaseException, data: bytes) -> ExecutionOutcome:
         """Record a failing execution."""
         channel = self._context.channel
         lifecycle.refuse(error, channel)
@@ -121,16 +124,17 @@ class Executor:
             os._exit(INTERNAL_ERROR)
         measurement, clock.failed = clock.failed, None
         if (fingerprint := self.recorder.latest) is None:
-            return Outcome.IGNORED
+            return ExecutionOutcome.IGNORED
         is_new = fingerprint not in self._fingerprints
         self._fingerprints.add(fingerprint)
+        # A known failure wastes time, so the search learns what its inputs look like and cost.
         if measurement is not None:
             measurement.crashes += is_new
         elif large_growth.REPEAT not in data:
             cost_s = EXPENSIVE_S if isinstance(error, Hang | MemoryError) else FAILURE_S
             clock.add(cost_s)
             self.repeats.failed(fingerprint, data, cost_s + self.execution_s())
-        return Outcome.NEW_FAILURE if is_new else Outcome.REPEAT
+        return ExecutionOutcome.NEW_FAILURE if is_new else ExecutionOutcome.REPEAT
 
 
 def _guided(guide: Guide, run: Run) -> Run:
@@ -144,6 +148,6 @@ def _guided(guide: Guide, run: Run) -> Run:
         edges = guide.end()
         for edge in edges or ():
             count(numbers.setdefault(edge, len(numbers) % SERVER_EDGES))
-        return Outcome.IGNORED if edges is None else result
+        return ExecutionOutcome.IGNORED if edges is None else result
 
     return guided

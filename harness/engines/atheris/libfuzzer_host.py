@@ -11,9 +11,9 @@ import pathlib
 from collections.abc import Callable, Sequence
 from typing import Any, Final
 
-from fuzzfarm.harness.instrumentation import code_words
-from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.workers import sanitizer
+from fuzzfarm.harness.workers.instrumentation import code_words
+from fuzzfarm.harness.workers.protocol.spec import Spec
 
 NEVER: Final = 1_000_000
 """A time limit that is never reached: libFuzzer's `-timeout=0` does not switch the limit off."""
@@ -30,10 +30,21 @@ def run(
     # libFuzzer refuses an empty file.
     dictionary.write_text(f"{code_words.to_dictionary(words)}\n", encoding="utf-8")
     arguments = [
-        *("fuzzfarm", f"-seed={spec.seed % 0xFFFFFFFF or 1}", f"-dict={dictionary}"),
-        *(f"-timeout={NEVER}", f"-report_slow_units={NEVER}", "-rss_limit_mb=0", "-detect_leaks=0"),
-        *("-verbosity=0", "-close_fd_mask=2", "-reload=0", "-entropic=0", "-cross_over=0"),
-        *("-max_len=1", f"-artifact_prefix={spec.folder}/", *flags),
+        "fuzzfarm",
+        f"-seed={spec.seed % 0xFFFFFFFF or 1}",
+        f"-dict={dictionary}",
+        f"-timeout={NEVER}",
+        f"-report_slow_units={NEVER}",
+        "-rss_limit_mb=0",
+        "-detect_leaks=0",
+        "-verbosity=0",
+        "-close_fd_mask=2",
+        "-reload=0",
+        "-entropic=0",
+        "-cross_over=0",
+        "-max_len=1",
+        f"-artifact_prefix={spec.folder}/",
+        *flags,
         *(f"-handle_{name}=0" for name in _SIGNALS),
     ]
     log_fd: int | None = os.dup(2)
@@ -63,15 +74,6 @@ def mutations() -> Callable[[bytes, int], bytes]:
 
     mutate: Callable[[bytes, int], bytes] = vars(atheris)["Mutate"]  # `Fuzz` has replaced it
     return mutate
-
-
-def tell(left: object, right: object) -> None:
-    """Report two compared values, which libFuzzer's mutator then uses."""
-    import atheris
-
-    from fuzzfarm.harness.instrumentation.string_hooks import EQUALS
-
-    vars(atheris)["_trace_cmp"](left, right, EQUALS, hash(right) & 0xFFFF, False)
 
 
 def _unused(*_arguments: object) -> bytes:

@@ -16,11 +16,11 @@ import sys
 from collections.abc import Iterator
 from typing import Final, NoReturn, cast
 
-from fuzzfarm.harness.engines.atheris.corpus_intake import Intake
+from fuzzfarm.harness.engines.atheris.corpus_intake import CorpusIntake
 from fuzzfarm.harness.engines.atheris.worker import AtherisWorker
-from fuzzfarm.harness.protocol.corpus_index import REACHED
 from fuzzfarm.harness.workers import lifecycle
-from fuzzfarm.harness.workers.corpus.corpus_backlog import Backlog, Item
+from fuzzfarm.harness.workers.corpus.corpus_backlog import Backlog, SharedInput
+from fuzzfarm.harness.workers.protocol.corpus_index import REACHED
 from fuzzfarm.targets.toolkit import resource
 
 COLLECT: Final = 50
@@ -33,7 +33,7 @@ class Everything(Backlog):
     at_others = False
     """Whether the inputs marked as needed, which run first, are finished."""
 
-    def portion(self) -> Iterator[Item]:
+    def portion(self) -> Iterator[SharedInput]:
         """Yield all inputs, and report their verdicts in batches."""
         others: list[str] = []
         while (name := self._unmeasured.take()) is not None:
@@ -69,7 +69,7 @@ class Measuring(AtherisWorker):
         return Everything(self._spec, self._channel, self._loaded.check.max_size_bytes)
 
     def _begin(self) -> NoReturn:
-        intake = cast(Intake, self._intake)
+        intake = cast(CorpusIntake, self._intake)
         everything = cast(Everything, intake.backlog)
         self._start()
         gc.disable()

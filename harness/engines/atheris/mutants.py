@@ -15,12 +15,12 @@ import time
 from collections.abc import Callable, Iterator
 from typing import Any, Final
 
-from fuzzfarm.harness.protocol.channel import Channel
-from fuzzfarm.harness.protocol.messages import Refused, Tried
-from fuzzfarm.harness.protocol.spec import read
-from fuzzfarm.harness.search.byte_mutations import ByteMutator
+from fuzzfarm.harness.engines.byte_mutation.byte_mutations import ByteMutator
 from fuzzfarm.harness.workers import confinement, limits
 from fuzzfarm.harness.workers.loading import load_job
+from fuzzfarm.harness.workers.protocol.channel import Channel
+from fuzzfarm.harness.workers.protocol.messages import Refused, Tried
+from fuzzfarm.harness.workers.protocol.spec import read
 from fuzzfarm.targets.frontends.pyharness.stand_in import atheris_or_stand_in
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.binaries import companions

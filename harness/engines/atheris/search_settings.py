@@ -8,12 +8,13 @@ from typing import Final
 
 from fuzzfarm.harness.engines.atheris import libfuzzer_host
 from fuzzfarm.harness.engines.atheris.executor import Executor
-from fuzzfarm.harness.instrumentation import sys_monitoring
-from fuzzfarm.harness.instrumentation.coverage import Counters
-from fuzzfarm.harness.search.byte_mutations import ByteMutator
-from fuzzfarm.harness.search.loop import Search, Subject
-from fuzzfarm.harness.search.strategies import Setup
+from fuzzfarm.harness.engines.byte_mutation.byte_mutations import ByteMutator
+from fuzzfarm.harness.engines.byte_mutation.loop import Search, Subject
+from fuzzfarm.harness.engines.byte_mutation.strategies import Setup
 from fuzzfarm.harness.workers.context import WorkerContext
+from fuzzfarm.harness.workers.instrumentation import sys_monitoring
+from fuzzfarm.harness.workers.instrumentation.coverage import Counters
+from fuzzfarm.targets.support.libraries import atheris_internals
 from fuzzfarm.targets.toolkit import dictionaries, vocabulary
 from fuzzfarm.targets.toolkit.binaries import companions
 from fuzzfarm.targets.toolkit.callbacks import Callback
@@ -29,7 +30,7 @@ SHORT_RUN: Final = 20_000
 """The number of executions below which a run times no large inputs, as one takes seconds."""
 
 
-class Settings:
+class SearchSettings:
     """The settings of one job."""
 
     def __init__(self, context: WorkerContext) -> None:
@@ -91,7 +92,7 @@ class Settings:
             grammar=loaded.mutate,
             trusts_grammar=self._check.rarely_blurred,
             harness=self._harness,
-            tell=libfuzzer_host.tell,
+            report_operands=atheris_internals.report_comparison,
             served=server.replacements if server else lambda _: (),
             steering=loaded.detectors.steering if loaded.detectors else None,
             resized_bytes=0 if is_limited else self._check.max_resized_bytes,

@@ -20,18 +20,26 @@ from typing import Any, Final
 
 from fuzzfarm.harness.changes import focus
 from fuzzfarm.harness.engines.atheris import libfuzzer_host
-from fuzzfarm.harness.engines.atheris.corpus_intake import Intake, files_in
+from fuzzfarm.harness.engines.atheris.corpus_intake import CorpusIntake, files_in
 from fuzzfarm.harness.engines.atheris.executor import Executor
-from fuzzfarm.harness.engines.atheris.search_settings import Settings
-from fuzzfarm.harness.instrumentation import (
+from fuzzfarm.harness.engines.atheris.search_settings import SearchSettings
+from fuzzfarm.harness.engines.byte_mutation.loop import EXECUTION_S, Search, Subject
+from fuzzfarm.harness.engines.byte_mutation.nearness import Nearness
+from fuzzfarm.harness.engines.byte_mutation.scheduler import Scheduler, Strategy
+from fuzzfarm.harness.engines.byte_mutation.strategies import strategies_of
+from fuzzfarm.harness.workers import lifecycle, limits
+from fuzzfarm.harness.workers.context import WorkerContext
+from fuzzfarm.harness.workers.corpus.corpus_backlog import Backlog
+from fuzzfarm.harness.workers.instrumentation import (
     coverage,
     late_imports,
     missing_coverage,
     sys_monitoring,
 )
-from fuzzfarm.harness.instrumentation.comparing import Comparing
-from fuzzfarm.harness.instrumentation.variants import sources
-from fuzzfarm.harness.protocol.messages import (
+from fuzzfarm.harness.workers.instrumentation.comparing import Comparing
+from fuzzfarm.harness.workers.instrumentation.variants import sources
+from fuzzfarm.harness.workers.lifecycle import INTERNAL_ERROR
+from fuzzfarm.harness.workers.protocol.messages import (
     IMPORTED,
     INITIAL,
     SEARCH,
@@ -40,16 +48,8 @@ from fuzzfarm.harness.protocol.messages import (
     Progress,
     Refused,
 )
-from fuzzfarm.harness.protocol.spec import Spec
-from fuzzfarm.harness.search.loop import EXECUTION_S, Search, Subject
-from fuzzfarm.harness.search.nearness import Nearness
-from fuzzfarm.harness.search.scheduler import Scheduler, Strategy
-from fuzzfarm.harness.search.strategies import strategies_of
-from fuzzfarm.harness.workers import lifecycle, limits
-from fuzzfarm.harness.workers.context import WorkerContext
-from fuzzfarm.harness.workers.corpus.corpus_backlog import Backlog
-from fuzzfarm.harness.workers.lifecycle import INTERNAL_ERROR
-from fuzzfarm.harness.workers.timing.watchdog import Watch
+from fuzzfarm.harness.workers.protocol.spec import Spec
+from fuzzfarm.harness.workers.timing.watchdog import Watchdog
 from fuzzfarm.targets.support import effort
 from fuzzfarm.targets.support.effort import clock
 from fuzzfarm.targets.support.errors import FarmError
@@ -75,23 +75,24 @@ class AtherisWorker:
             spec = dataclasses.replace(spec, measure=False)
         self._spec, self._channel, self._loaded = spec, context.channel, loaded
         self._leaks = context.leaks
-        self._settings = Settings(context)
+        self._settings = SearchSettings(context)
         self._executor = executor = Executor(context, self._settings.max_size, self._milestone)
-        if spec.deterministic or spec.executions >= 0:
+        if spec.deterministic or spec.executions >= 0:  # counted work makes the search repeatable
             clock.count(lambda: executor.count() * EXECUTION_S)
         self._counters = coverage.counters(always_counts=context.server is not None)
         self._search = Search(self._subject(), spec.seed, executor.repeats)
         executor.execution_s = lambda: self._search.execution_s
         self._nearness = Nearness(self._search, focus.read(spec.focus)) if spec.focus else None
-        self._intake = Intake(self._backlog(), self._search) if spec.store else None
+        self._intake = CorpusIntake(self._backlog(), self._search) if spec.store else None
         self._scheduler: Scheduler | None = None
         self._incidence = coverage.Incidence()
         self._limit = -1
         """The number of executions after which to stop, once the initial inputs have run."""
         self._reported_s = self._sampled_s = self._covered_s = self._looks_at_s = 0.0
-        self._features = 0
+        self._sent = (0, False)
+        """The features and `is_loading` of the latest message about coverage."""
         self._has_ticked = self._has_searched = False
-        self._watch = Watch(
+        self._watch = Watchdog(
             loaded.check.timeout_s,
             executor.count,
             executor.execute.__code__,
@@ -117,6 +118,7 @@ class AtherisWorker:
         """Fuzz until SIGTERM arrives or `Spec.executions` executions are done, and exit."""
         signal.signal(signal.SIGTERM, self._stop)
         if sys_monitoring.has_atheris():
+            # libFuzzer's mutations work only inside its callback, so it drives the steps.
             settings = self._settings
             libfuzzer_host.run(self._spec, settings.words, settings.libfuzzer_flags, self._step)
         while True:
@@ -187,9 +189,13 @@ class AtherisWorker:
         if search.sample and now_s - self._sampled_s >= SAMPLE_S:
             self._incidence.add(search.sample)
             search.sample, self._sampled_s = b"", now_s
-        if not self._has_ticked:
-            return
-        self._has_ticked, backlog = False, self._intake.backlog if self._intake else None
+        if self._has_ticked:
+            self._has_ticked = False
+            self._after_tick(now_s)
+
+    def _after_tick(self, now_s: float) -> None:
+        """Look for leaks and for other workers' inputs, which is not safe in a signal handler."""
+        backlog = self._intake.backlog if self._intake else None
         with self._by_the_clock():
             if self._leaks and not self._spec.deterministic and now_s >= self._looks_at_s:
                 self._looks_at_s = now_s + LOOK_S
@@ -210,20 +216,23 @@ class AtherisWorker:
 
     def _send_coverage(self, origin: str) -> None:
         search = self._search
-        if search.features == self._features and origin != INITIAL:
+        is_loading = self._intake is not None and self._intake.backlog.is_loading
+        if (search.features, is_loading) == self._sent and origin != INITIAL:
             return
-        self._features, self._covered_s = search.features, clock.now_s()
+        self._sent, self._covered_s = (search.features, is_loading), clock.now_s()
         edges, features = search.branches.bit_count(), search.features.bit_count()
-        self._channel.send(Coverage(edges, features, origin, self._executor.count()))
+        self._channel.send(Coverage(edges, features, origin, self._executor.count(), is_loading))
 
     def _milestone(self, execution: int) -> int:
         """Do what is due before this execution, and return the number of the next such one."""
-        if execution > self._limit >= 0:
+        has_limit = self._limit >= 0
+        if has_limit and execution > self._limit:
             self._reach_limit()
-        if execution.bit_count() == 1 and execution > 1 and self._leaks is not None:
+        is_power_of_two = execution.bit_count() == 1 and execution > 1
+        if is_power_of_two and self._leaks is not None:
             self._leaks.look()
         doubled = 1 << execution.bit_length()
-        return min(doubled, self._limit + 1) if self._limit >= 0 else doubled
+        return min(doubled, self._limit + 1) if has_limit else doubled
 
     def _reach_limit(self) -> None:
         self._executor.recorder.await_servers()
@@ -279,7 +288,9 @@ class AtherisWorker:
             has_reached=self._loaded.has_reached(),
             untested=remarks.untested_counts(),
             rejections=remarks.rejection_counts(),
-            strategies={it.name: it.totals() for it in accounts if it.executions},
+            strategies={
+                account.name: account.totals() for account in accounts if account.executions
+            },
             api=api,
             uncalled=uncalled,
         )

@@ -24,9 +24,17 @@ class ByteMutator:
         self._words = words
         self._others = others
         self._ways: tuple[Callable[[bytes], bytes], ...] = (
-            *(self._erase, self._insert_byte, self._insert_run, self._change_byte, self._flip_bit),
-            *(self._shuffle, self._change_digits, self._change_integer, self._copy_part),
-            *(self._cross_over, self._add_word),
+            self._erase,
+            self._insert_byte,
+            self._insert_run,
+            self._change_byte,
+            self._flip_bit,
+            self._shuffle,
+            self._change_digits,
+            self._change_integer,
+            self._copy_part,
+            self._cross_over,
+            self._add_word,
         )
 
     def __call__(self, data: bytes, max_size: int) -> bytes:

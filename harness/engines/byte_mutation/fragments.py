@@ -13,10 +13,10 @@ import itertools
 from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.harness.instrumentation.coverage import branches_of
-from fuzzfarm.harness.search.loop import Search
-from fuzzfarm.harness.search.pool import Entry
-from fuzzfarm.harness.search.tokens import tokens_of
+from fuzzfarm.harness.engines.byte_mutation.loop import Search
+from fuzzfarm.harness.engines.byte_mutation.pool import Entry
+from fuzzfarm.harness.engines.byte_mutation.tokens import tokens_of
+from fuzzfarm.harness.workers.instrumentation.coverage import branches_of
 from fuzzfarm.targets.support.effort import clock
 from fuzzfarm.targets.toolkit import vocabulary
 from fuzzfarm.targets.toolkit.generation.fields import Field
@@ -30,7 +30,7 @@ ANALYSIS: Final = 0.35
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Shape:
+class FragmentedField:
     """The fragments of a field, with a gap between each two. The first and the last are empty."""
 
     entry: Entry
@@ -45,7 +45,7 @@ class Fragments:
         self._search = search
         self._random = search.rng.random
         self._waiting: collections.deque[Entry] = collections.deque(maxlen=WAITING)
-        self._shapes: list[Shape] = []
+        self._shapes: list[FragmentedField] = []
         self._analysis: Iterator[None] = iter(())
         self._balance_s = 0.0
         search.listeners.append(self._notice)
@@ -102,13 +102,13 @@ class Fragments:
                     yield
         runs = (b"".join(run) for is_kept, run in itertools.groupby(tokens, bool) if is_kept)
         if parts := tuple(runs):
-            self._shapes.append(Shape(entry, field, (b"", *parts, b"")))
+            self._shapes.append(FragmentedField(entry, field, (b"", *parts, b"")))
 
-    def _shape(self) -> Shape:
+    def _shape(self) -> FragmentedField:
         """Return a random shape. Later ones reach deeper, and are preferred."""
         return self._shapes[-1 - int(self._random() ** 1.5 * len(self._shapes))]
 
-    def _fill(self, shape: Shape, _data: bytes, max_size: int) -> bytes:
+    def _fill(self, shape: FragmentedField, _data: bytes, max_size: int) -> bytes:
         chance, parts, words = self._random, [*shape.parts], vocabulary.words()
         for _ in range(1 + int(chance() ** 2 * 4)):
             at, way = 1 + int(chance() * (len(parts) - 1)), chance()

@@ -13,8 +13,8 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
-from fuzzfarm.harness.search.loop import Outcome, Search
-from fuzzfarm.harness.search.sizes import parent_field
+from fuzzfarm.harness.engines.byte_mutation.loop import ExecutionOutcome, Search
+from fuzzfarm.harness.engines.byte_mutation.sizes import parent_field
 from fuzzfarm.targets.support.effort import clock
 from fuzzfarm.targets.toolkit import drawing, growth, large_growth, resource
 from fuzzfarm.targets.toolkit.drawing import Draw
@@ -94,7 +94,7 @@ class GrowthSearch:
             outcome = self._search.time(large_growth.stored(way))
         if limit.is_reached:
             self._postponed.append((loop, way))
-        elif outcome in (Outcome.NEW_FAILURE, Outcome.REPEAT) and loop:
+        elif outcome in (ExecutionOutcome.NEW_FAILURE, ExecutionOutcome.REPEAT) and loop:
             self._slow.append(loop)
 
     def _screen(self, way: Large) -> None:
@@ -108,7 +108,7 @@ class GrowthSearch:
             outcome = self._search.attempt(grown, counts=True)
         finally:
             resource.every = every
-        if outcome not in (None, Outcome.REJECTED):
+        if outcome not in (None, ExecutionOutcome.REJECTED):
             return
         loop = int.from_bytes(self._search.subject.counters.copy().translate(_IN_LOOP), "little")
         known = self._waiting.get(loop)

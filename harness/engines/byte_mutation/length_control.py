@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from fuzzfarm.harness.search.loop import GROWTH_BYTES, Mutation, Search
+from fuzzfarm.harness.engines.byte_mutation.loop import GROWTH_BYTES, Mutation, Search
 from fuzzfarm.targets.support.effort import clock
 from fuzzfarm.targets.toolkit.generation.fields import Field
 

@@ -6,17 +6,17 @@ import re
 import string
 from typing import Final
 
-from fuzzfarm.harness.search.words import placed
+from fuzzfarm.harness.engines.byte_mutation.words import placed
 from fuzzfarm.targets.toolkit.drawing import Draw
 
 _SHAPES: Final = (
-    *("9", "99", "999", "-9", "9.9", "9e9", "9e999", "0x99", "9/9", "9.9.9", "9.9.9.9", "9%"),
-    *("9a", "9 a", "9a9a"),
-    *("9999-99-99", "99:99", "99:99:99", "9999-99-99T99:99:99", "+99:99"),
-    *("a", "aaa", "a.a", "a@a.a", "a://a/a", "a=a", "a: a", '"a"', "'a'", "<a>", "&#99;"),
-    *("\\u9999", "\\x99", "%99"),
-    *("()", "[]", "{}", "(a)", "[9, 9]", '{"a": 9}', "<a>a</a>"),
-)
+    "9", "99", "999", "-9", "9.9", "9e9", "9e999", "0x99", "9/9", "9.9.9", "9.9.9.9", "9%",
+    "9a", "9 a", "9a9a",
+    "9999-99-99", "99:99", "99:99:99", "9999-99-99T99:99:99", "+99:99",
+    "a", "aaa", "a.a", "a@a.a", "a://a/a", "a=a", "a: a", '"a"', "'a'", "<a>", "&#99;",
+    "\\u9999", "\\x99", "%99",
+    "()", "[]", "{}", "(a)", "[9, 9]", '{"a": 9}', "<a>a</a>",
+)  # fmt: skip
 """The literals that many formats share. Each `9` stands for a digit, and each `a` for a letter."""
 SAMPLES: Final = tuple(shape.replace("9", "1").encode() for shape in _SHAPES)
 """One literal of each shape."""

@@ -12,18 +12,19 @@ import enum
 import hashlib
 import pathlib
 import random
+import string
 from collections.abc import Callable, Sequence
 from typing import Final
 
-from fuzzfarm.harness.instrumentation.coverage import (
+from fuzzfarm.harness.engines.byte_mutation.pool import Entry, Pool
+from fuzzfarm.harness.engines.byte_mutation.repeats import Repeats
+from fuzzfarm.harness.engines.byte_mutation.scheduler import Scheduler
+from fuzzfarm.harness.workers.instrumentation.coverage import (
     LEAST_COUNTED,
     Counters,
     branches_of,
     features_of,
 )
-from fuzzfarm.harness.search.pool import Entry, Pool
-from fuzzfarm.harness.search.repeats import Repeats
-from fuzzfarm.harness.search.scheduler import Scheduler
 from fuzzfarm.targets.support.effort import Account, clock
 from fuzzfarm.targets.toolkit.generation.fields import Field
 
@@ -46,12 +47,12 @@ QUIET_S, QUIET_SHARE, PATIENT_S = 0.3, 0.1, 20.0
 """The search has slowed down if the latest `QUIET_S`, and that share of all effort, brought no new
 branch, and in any case after `PATIENT_S`.
 """
-_PRINTABLE: Final = bytes(
-    it if 32 <= it < 127 or 9 <= it <= 13 else 32 for it in (byte & 127 for byte in range(256))
-)
+_ASCII: Final = bytes(code if chr(code) in string.printable else ord(" ") for code in range(128))
+_PRINTABLE: Final = _ASCII * 2
+"""The translation of libFuzzer's `-only_ascii`: it drops the top bit, and blanks control codes."""
 
 
-class Outcome(enum.Enum):
+class ExecutionOutcome(enum.Enum):
     """The result of an execution that did not simply pass."""
 
     REJECTED = enum.auto()
@@ -61,7 +62,7 @@ class Outcome(enum.Enum):
     NEW_FAILURE = enum.auto()
 
 
-Execute = Callable[[bytes], Outcome | None]
+Execute = Callable[[bytes], ExecutionOutcome | None]
 
 
 @dataclasses.dataclass(frozen=True, slots=True, kw_only=True)
@@ -87,7 +88,7 @@ class Subject:
 class Search:
     """The state of the search, and the operations from which strategies are made."""
 
-    def __init__(self, subject: Subject, seed: int, repeats: Repeats[Outcome]) -> None:
+    def __init__(self, subject: Subject, seed: int, repeats: Repeats[ExecutionOutcome]) -> None:
         self.subject = subject
         self.rng = random.Random(seed)
         self.pool = Pool(self.rng)
@@ -143,13 +144,15 @@ class Search:
         while self._undescribed and clock.searching_s() - began_s < BATCH_S:
             self._describe(self._undescribed.pop())
         turn, before = scheduler.next(), self.subject.executions()
-        self.preparations.get(turn.strategy.name, int)()
+        if prepare := self.preparations.get(turn.strategy.name):
+            prepare()
         self._account, self._finds = turn.account, 0.0
         # Inputs with new hit counts are long and slow, so they wait until new branches are rare.
         most = 0.25 if self.has_slowed_down else LEAST_COUNTED
         self._credit += min(self._counters.counted_share(self.execution_s), most)
         self._is_counting = self._credit >= 1
-        self._credit -= self._is_counting
+        if self._is_counting:
+            self._credit -= 1
         self._switch()
         self._execute = self._repeats.guarded(self._execute_new)
         began_s = clock.searching_s()
@@ -159,7 +162,7 @@ class Search:
         clock.add(EXECUTION_S)  # a batch without executions must not be free
         cost_s = max(clock.searching_s() - began_s, 0.0)
         executions = self.subject.executions() - before
-        if executions >= FEWEST:
+        if executions >= FEWEST:  # a moving average, in which one slow input counts little
             self.execution_s += (min(cost_s / executions, BATCH_S) - self.execution_s) / 8
         turn.account.executions += executions
         scheduler.charge(turn, cost_s, self._finds)
@@ -210,17 +213,17 @@ class Search:
         self, entry: Entry, field: Field, mutation: Mutation, depth: int, limit: int = 0
     ) -> float:
         """Execute mutations of one field, of up to `limit` bytes, and return the effort so far."""
-        count = max(
-            min(int(min(VISIT_S, self._budget_s) / (entry.cost_s or VISIT_S)), MOST), FEWEST
-        )
-        execute, news, put = self._execute, self._counters.news, self._putter(field)
-        is_counting, clear, max_size = (
-            self._is_counting,
-            self._counters.clear,
-            self.subject.max_size,
-        )
+        affordable = int(min(VISIT_S, self._budget_s) / (entry.cost_s or VISIT_S))
+        count = max(min(affordable, MOST), FEWEST)
+        # The loop below runs for every execution, so it uses local variables.
+        execute, put = self._execute, self._putter(field)
+        news, clear = self._counters.news, self._counters.clear
+        is_counting, max_size = self._is_counting, self.subject.max_size
         start = content = data = field.data
-        limit, left = max(limit or min(max_size, len(start) + GROWTH_BYTES), len(start)), depth
+        if not limit:
+            limit = min(max_size, len(start) + GROWTH_BYTES)
+        limit = max(limit, len(start))
+        left = depth
         self.parent, began_s = entry, clock.searching_s()
         for _ in range(count):
             content = mutation(content, limit)
@@ -229,9 +232,10 @@ class Search:
                 clear()
             outcome = execute(data)
             left -= 1
+            # Most executions pass without a new branch, and need no further look.
             if (outcome or news or is_counting) and self._judge(data, outcome):
                 left = 0
-            if not left:
+            if not left:  # the chain of mutations starts again from the parent
                 content, left = start, depth
         clock.add(count * (entry.work_s + len(data) * BYTE_S))
         ended_s = clock.searching_s()
@@ -248,7 +252,7 @@ class Search:
             return lambda content: field.put(content).translate(_PRINTABLE)
         return None if field.put is bytes else field.put
 
-    def attempt(self, data: bytes, *, counts: bool = False) -> Outcome | None:
+    def attempt(self, data: bytes, *, counts: bool = False) -> ExecutionOutcome | None:
         """Execute one input, and keep it if it is new. With `counts`, the counters then have it."""
         if self.subject.is_ascii:
             data = data.translate(_PRINTABLE)
@@ -262,7 +266,7 @@ class Search:
         self._judge(data, outcome)
         return outcome
 
-    def measure(self, data: bytes) -> tuple[Outcome | None, bytes]:
+    def measure(self, data: bytes) -> tuple[ExecutionOutcome | None, bytes]:
         """Execute an input without keeping it, and return its outcome and its counters."""
         self._counters.count_all()
         self._counters.clear()
@@ -273,36 +277,37 @@ class Search:
             self._switch()
         return outcome, counters
 
-    def time(self, data: bytes) -> Outcome | None:
+    def time(self, data: bytes) -> ExecutionOutcome | None:
         """Execute an input that asks the check for a measurement of time. It is never kept."""
         outcome = self.subject.execute(data)
-        if outcome is Outcome.NEW_FAILURE and not clock.is_counted:
+        if outcome is ExecutionOutcome.NEW_FAILURE and not clock.is_counted:
             self._finds += NEW_CRASH
-        self._account.crashes += outcome is Outcome.NEW_FAILURE
+        if outcome is ExecutionOutcome.NEW_FAILURE:
+            self._account.crashes += 1
         self.resume()
         return outcome
 
-    def take(self, data: bytes) -> tuple[Outcome | None, bytes]:
+    def take(self, data: bytes) -> tuple[ExecutionOutcome | None, bytes]:
         """Execute a seed or a stored input, keep it if it is new, and return as `measure` does."""
         began_s = clock.searching_s()
         outcome, counters = self.measure(data)
-        if outcome is not Outcome.IGNORED:
+        if outcome is not ExecutionOutcome.IGNORED:
             # The empty input is never stored, so it must not make others look unnecessary.
-            judged = outcome if data else outcome or Outcome.REJECTED
+            judged = ExecutionOutcome.REJECTED if not data and outcome is None else outcome
             entry = self._offer(data, features_of(counters), branches_of(counters), judged)
             if entry is not None:
                 self._count(entry, counters, clock.searching_s() - began_s)
         return outcome, counters
 
-    def _judge(self, data: bytes, outcome: Outcome | None) -> bool:
+    def _judge(self, data: bytes, outcome: ExecutionOutcome | None) -> bool:
         """Keep an input if it is new, and return whether its chain of mutations ends."""
-        if outcome is Outcome.REPEAT:
+        if outcome is ExecutionOutcome.REPEAT:
             self.parent.repeats += 1
-        elif outcome is Outcome.NEW_FAILURE:
+        elif outcome is ExecutionOutcome.NEW_FAILURE:
             self._account.crashes += 1
             self._finds += NEW_CRASH
         branches = self._counters.take_news() if self._counters.news else 0
-        if outcome is Outcome.IGNORED or not data:
+        if outcome is ExecutionOutcome.IGNORED or not data:
             return True
         features, counters = branches, b""
         if self._is_counting and outcome is None:
@@ -311,7 +316,8 @@ class Search:
             if not (branches or features & ~self.features):
                 return self._shorten(data, features)
             taken = branches_of(counters)
-            features, branches = features | branches & ~taken, branches | taken
+            features |= branches & ~taken
+            branches |= taken
         entry = self._offer(data, features, branches, outcome)
         if entry is not None:
             self._finds += NEW_BRANCH if entry.first else NEW_COUNT
@@ -320,10 +326,10 @@ class Search:
             if outcome is None and len(data) <= self.subject.stored_size:
                 self._account.inputs += 1
                 self._write(entry, data)
-        return entry is not None or outcome not in (None, Outcome.REJECTED)
+        return entry is not None or outcome not in (None, ExecutionOutcome.REJECTED)
 
     def _offer(
-        self, data: bytes, features: int, branches: int, outcome: Outcome | None
+        self, data: bytes, features: int, branches: int, outcome: ExecutionOutcome | None
     ) -> Entry | None:
         """Add an input to the pool if it shows something new, and return its entry."""
         if outcome is None:
@@ -335,8 +341,8 @@ class Search:
             self.found_at = self.subject.executions()
         else:
             entry = Entry(data, 0, branches & ~self._seen, passes=False)
-            is_usable = outcome is Outcome.REJECTED or not self.subject.keeps_form
-            if not (entry.first or outcome is Outcome.NEW_FAILURE) or not is_usable:
+            is_usable = outcome is ExecutionOutcome.REJECTED or not self.subject.keeps_form
+            if not (entry.first or outcome is ExecutionOutcome.NEW_FAILURE) or not is_usable:
                 return None
         if entry.first:
             self._branch_at_s = clock.now_s()
@@ -388,10 +394,11 @@ class Search:
             entry.fields = self.subject.split(entry.data, self.subject.execute)
         if self._counters.news:
             self.resume()
-        for text in [it.data for it in entry.fields if it.weight] or [entry.data]:
+        for text in [field.data for field in entry.fields if field.weight] or [entry.data]:
             self.pool.add_text(text)
-        for listener in self.listeners if is_new else ():
-            listener(entry)
+        if is_new:
+            for listener in self.listeners:
+                listener(entry)
 
     def _measure_entry(self, entry: Entry) -> None:
         began_s = clock.searching_s()
@@ -399,7 +406,7 @@ class Search:
         self._count(entry, counters, clock.searching_s() - began_s)
         if outcome is None:
             features = features_of(counters)
-            entry.unique = entry.unique & features | features & ~self.features
+            entry.unique = (entry.unique & features) | (features & ~self.features)
             self.features |= features
             self.branches |= entry.branches
 

@@ -12,9 +12,9 @@ from collections.abc import Callable
 from typing import Any, Final
 
 from fuzzfarm.harness.changes.focus import FAR, Focus, Trace, Tracer
-from fuzzfarm.harness.instrumentation import changed_statements
-from fuzzfarm.harness.search.loop import Search
-from fuzzfarm.harness.search.pool import Entry
+from fuzzfarm.harness.engines.byte_mutation.loop import Search
+from fuzzfarm.harness.engines.byte_mutation.pool import Entry
+from fuzzfarm.harness.workers.instrumentation import changed_statements
 from fuzzfarm.targets.toolkit.large_growth import LARGE
 
 FIRST: Final = 32.0

@@ -11,10 +11,10 @@ import itertools
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Final
 
-from fuzzfarm.harness.instrumentation.comparing import Comparing
-from fuzzfarm.harness.search.loop import Search
-from fuzzfarm.harness.search.operand_forms import Replacement, forms_of, places
-from fuzzfarm.harness.search.pool import Entry
+from fuzzfarm.harness.engines.byte_mutation.loop import Search
+from fuzzfarm.harness.engines.byte_mutation.operand_forms import Replacement, forms_of, places
+from fuzzfarm.harness.engines.byte_mutation.pool import Entry
+from fuzzfarm.harness.workers.instrumentation.comparing import Comparing
 from fuzzfarm.targets.support.effort import clock
 from fuzzfarm.targets.toolkit.generation.fields import Field
 

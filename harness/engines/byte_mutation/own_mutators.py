@@ -7,8 +7,8 @@ import random
 from collections.abc import Callable
 from typing import Any, Final
 
-from fuzzfarm.harness.search.loop import Mutation, Search
-from fuzzfarm.harness.search.pool import Entry
+from fuzzfarm.harness.engines.byte_mutation.loop import Mutation, Search
+from fuzzfarm.harness.engines.byte_mutation.pool import Entry
 from fuzzfarm.targets.support.errors import FarmError, one_line
 from fuzzfarm.targets.toolkit.callbacks import Callback
 from fuzzfarm.targets.toolkit.grammar import Mutate
@@ -53,12 +53,12 @@ class TargetMutator:
 
 
 class HarnessMutator:
-    """The custom mutator and crossover of a harness. `tell` reports operands to libFuzzer."""
+    """The custom mutator and crossover of a harness. libFuzzer learns from `report_operands`."""
 
     def __init__(
-        self, search: Search, harness: Callback, tell: Callable[[object, object], None]
+        self, search: Search, harness: Callback, report_operands: Callable[[object, object], None]
     ) -> None:
-        self._search, self._harness, self._tell = search, harness, tell
+        self._search, self._harness, self._report_operands = search, harness, report_operands
         self._parent: Entry | None = None
         self._oversized = 0
 
@@ -67,7 +67,7 @@ class HarnessMutator:
         if (parent := self._search.parent) is not self._parent or self._search.rng.random() < 0.02:
             self._parent, pairs = parent, parent.operands
             for pair in self._search.rng.sample(pairs, min(len(pairs), TOLD)):
-                self._tell(*pair)
+                self._report_operands(*pair)
         return self._call("mutator", data, max_size)
 
     def cross(self, data: bytes, max_size: int) -> bytes:

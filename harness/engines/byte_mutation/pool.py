@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from typing import Any, Final
 
 from fuzzfarm.harness.changes.focus import Function, with_share
-from fuzzfarm.harness.instrumentation.coverage import branches_of
+from fuzzfarm.harness.workers.instrumentation.coverage import branches_of
 from fuzzfarm.targets.toolkit.generation.fields import Field
 
 _LEVELS: Final = 6

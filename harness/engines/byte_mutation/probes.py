@@ -6,11 +6,11 @@ import operator
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Final
 
-from fuzzfarm.harness.search.loop import Search
+from fuzzfarm.harness.engines.byte_mutation.loop import Search
 from fuzzfarm.targets.support.effort import clock
 
 if TYPE_CHECKING:
-    from fuzzfarm.harness.injection.steering import Steering, Values
+    from fuzzfarm.harness.workers.injection.steering import ProbeSteering, Values
 
 MOST: Final = 32
 """The number of probes in one batch."""
@@ -22,7 +22,7 @@ class Probes:
     def __init__(
         self,
         search: Search,
-        steering: Steering,
+        steering: ProbeSteering,
         split: Callable[[bytes], Values] = lambda data: (data,),
         join: Callable[[Values], bytes] = operator.itemgetter(0),
     ) -> None:

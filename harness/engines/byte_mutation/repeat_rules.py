@@ -19,7 +19,7 @@ _LENGTHS: Final = (1, 2, 3, 5)
 
 
 @dataclasses.dataclass(slots=True)
-class Rule:
+class RepeatRule:
     """Byte strings that together predict a known failure, and the record of that prediction."""
 
     parts: tuple[bytes, ...]
@@ -43,7 +43,7 @@ def outline(data: bytes) -> bytes:
     return b"\xf5%b\xf6" % data
 
 
-def learn(failing: Sequence[bytes], passing: Sequence[bytes]) -> Rule | None:
+def learn(failing: Sequence[bytes], passing: Sequence[bytes]) -> RepeatRule | None:
     """Return a rule that matches many failing outlines and hardly any passing one, or None.
 
     >>> learn([b"a{{b", b"{{", b"x{{{"], [b"{a}", b"b{", b"x"]).parts
@@ -74,5 +74,5 @@ def learn(failing: Sequence[bytes], passing: Sequence[bytes]) -> Rule | None:
         failing = [text for text in failing if best in text]
         passing = [text for text in passing if best in text]
         if len(passing) <= tolerated:
-            return Rule(tuple(parts))
+            return RepeatRule(tuple(parts))
     return None

@@ -12,8 +12,8 @@ import dataclasses
 from collections.abc import Callable, Sequence
 from typing import Final, Generic, TypeVar
 
-from fuzzfarm.harness.search import repeat_rules
-from fuzzfarm.harness.search.repeat_rules import Rule, outline
+from fuzzfarm.harness.engines.byte_mutation import repeat_rules
+from fuzzfarm.harness.engines.byte_mutation.repeat_rules import RepeatRule, outline
 from fuzzfarm.targets.support.effort import Account, clock
 
 PREDICTED: Final = 0.05
@@ -54,11 +54,11 @@ class Repeats(Generic[T]):
         if fatal:  # this process has used its effort so far for starting again
             self._predicted.spent_s = RESTART_S + clock.now_s()
         self._failures: dict[str, _Failure] = {}
-        self._rules: list[Rule] = []
+        self._rules: list[RepeatRule] = []
         self._passing: collections.deque[bytes] = collections.deque(maxlen=SAMPLE)
         self._samples = self._skips = 0
         self._failing = b""
-        self._rule: Rule | None = None
+        self._rule: RepeatRule | None = None
         """The rule that matches the input that is running."""
 
     def failed(self, fingerprint: str, data: bytes, cost_s: float) -> None:
@@ -97,7 +97,7 @@ class Repeats(Generic[T]):
         return execute_or_skip
 
     def _predicting(
-        self, execute: Callable[[bytes], T | None], data: bytes, rule: Rule
+        self, execute: Callable[[bytes], T | None], data: bytes, rule: RepeatRule
     ) -> T | None:
         self._skips += 1
         if self._predicted.left_s(PREDICTED) < 0 and self._skips < MOST_SKIPPED:
@@ -123,7 +123,7 @@ class Repeats(Generic[T]):
             if self._learn([*failure.examples]) is not None:
                 failure.examples.clear()
 
-    def _learn(self, examples: Sequence[bytes]) -> Rule | None:
+    def _learn(self, examples: Sequence[bytes]) -> RepeatRule | None:
         rule = repeat_rules.learn(examples, [*self._passing])
         if rule is not None:
             self._rules = [*self._rules[1 - MOST_RULES :], rule]

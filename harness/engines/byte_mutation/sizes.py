@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
-from fuzzfarm.harness.instrumentation import code_patterns
-from fuzzfarm.harness.instrumentation.import_hook import Finder
-from fuzzfarm.harness.instrumentation.variants import sources
-from fuzzfarm.harness.search.loop import Search
+from fuzzfarm.harness.engines.byte_mutation.loop import Search
+from fuzzfarm.harness.workers.instrumentation import code_patterns
+from fuzzfarm.harness.workers.instrumentation.import_hook import Finder
+from fuzzfarm.harness.workers.instrumentation.variants import sources
 from fuzzfarm.targets.support.effort import clock
 from fuzzfarm.targets.toolkit import drawing, large_growth, sizes
 from fuzzfarm.targets.toolkit.generation import records, size_mutations

@@ -8,28 +8,28 @@ import os
 from collections.abc import Callable, Iterator, Sequence
 from typing import TYPE_CHECKING, Final
 
-from fuzzfarm.harness.instrumentation.comparing import Comparing
-from fuzzfarm.harness.search import literals
-from fuzzfarm.harness.search.fragments import Fragments
-from fuzzfarm.harness.search.growth import GrowthSearch
-from fuzzfarm.harness.search.length_control import LengthControl
-from fuzzfarm.harness.search.loop import Mutation, Search
-from fuzzfarm.harness.search.operand_forms import Replacement
-from fuzzfarm.harness.search.operands import Operands
-from fuzzfarm.harness.search.own_mutators import HarnessMutator, TargetMutator
-from fuzzfarm.harness.search.probes import Probes
-from fuzzfarm.harness.search.scheduler import FLOOR, Strategy
-from fuzzfarm.harness.search.sizes import SizeSearch
-from fuzzfarm.harness.search.tokens import Recombiner
-from fuzzfarm.harness.search.values import Examples, Values
-from fuzzfarm.harness.search.words import Words
+from fuzzfarm.harness.engines.byte_mutation import literals
+from fuzzfarm.harness.engines.byte_mutation.fragments import Fragments
+from fuzzfarm.harness.engines.byte_mutation.growth import GrowthSearch
+from fuzzfarm.harness.engines.byte_mutation.length_control import LengthControl
+from fuzzfarm.harness.engines.byte_mutation.loop import Mutation, Search
+from fuzzfarm.harness.engines.byte_mutation.operand_forms import Replacement
+from fuzzfarm.harness.engines.byte_mutation.operands import Operands
+from fuzzfarm.harness.engines.byte_mutation.own_mutators import HarnessMutator, TargetMutator
+from fuzzfarm.harness.engines.byte_mutation.probes import Probes
+from fuzzfarm.harness.engines.byte_mutation.scheduler import FLOOR, Strategy
+from fuzzfarm.harness.engines.byte_mutation.sizes import SizeSearch
+from fuzzfarm.harness.engines.byte_mutation.tokens import Recombiner
+from fuzzfarm.harness.engines.byte_mutation.values import ValueMutations, WholeValues
+from fuzzfarm.harness.engines.byte_mutation.words import Words
+from fuzzfarm.harness.workers.instrumentation.comparing import Comparing
 from fuzzfarm.targets.toolkit import drawing
 from fuzzfarm.targets.toolkit.callbacks import Callback
 from fuzzfarm.targets.toolkit.generation import text_mutations
 from fuzzfarm.targets.toolkit.grammar import Mutate
 
 if TYPE_CHECKING:
-    from fuzzfarm.harness.injection.steering import Steering
+    from fuzzfarm.harness.workers.injection.steering import ProbeSteering
 
 WITHOUT: Final = "FUZZ_WITHOUT"
 """The environment variable that names strategies to switch off, for measuring what they add."""
@@ -52,10 +52,10 @@ class Setup:
     trusts_grammar: bool = False
     """Whether the check is slow, and its bugs need inputs that parse."""
     harness: Callback | None = None
-    tell: Callable[[object, object], None] = lambda _left, _right: None
+    report_operands: Callable[[object, object], None] = lambda _left, _right: None
     """A function that reports two compared values to `bytewise`."""
     served: Callable[[bytes], Sequence[Replacement]] = lambda _: ()
-    steering: Steering | None = None
+    steering: ProbeSteering | None = None
     resized_bytes: int = 0
     """The size up to which a part is resized to a boundary."""
     growth_share: float = 0.0
@@ -78,7 +78,7 @@ def _all(search: Search, setup: Setup) -> Iterator[Strategy]:
     comparing = Comparing(setup.own)
     operands = Operands(search, comparing, setup.served)
     if setup.harness is not None and search.subject.keeps_form:
-        own = HarnessMutator(search, setup.harness, setup.tell)
+        own = HarnessMutator(search, setup.harness, setup.report_operands)
         yield Strategy("harness mutator", _chains(search, own.mutate, setup.depth, 1), weight=20)
         if setup.harness.crossover is not None:
             yield Strategy("harness crossover", _chains(search, own.cross, 1, 1), weight=4)
@@ -115,7 +115,7 @@ def _mutations(search: Search, setup: Setup) -> Iterator[Strategy]:
         yield Strategy("blurred grammar", _chains(search, own.blur, 2, 1), 3 * scale, 8 * floor)
         yield Strategy("generation", _chains(search, own.generate, 1, 1), 1, 0.03)
     elif setup.harness is not None and setup.harness.crossover is not None:
-        cross = HarnessMutator(search, setup.harness, setup.tell).cross
+        cross = HarnessMutator(search, setup.harness, setup.report_operands).cross
         yield Strategy("harness crossover", _chains(search, cross, 1, 1))
     words, recombiner = Words(rng, setup.own, setup.dictionary), Recombiner(rng, search.pool.texts)
     for seed in setup.seeds:
@@ -130,8 +130,8 @@ def _mutations(search: Search, setup: Setup) -> Iterator[Strategy]:
 def _stages(search: Search, setup: Setup) -> Iterator[Strategy]:
     """Yield the strategies that keep a state, and choose their parents themselves."""
     scale = 0.1 if setup.trusts_grammar else 0.4 if setup.grammar else 1.0
-    fragments, values = Fragments(search), Values(search)
-    examples = Examples(search, setup.seeds, setup.dictionary)
+    fragments, values = Fragments(search), ValueMutations(search)
+    examples = WholeValues(search, setup.seeds, setup.dictionary)
     yield Strategy("fragments", fragments.step, 1.5 * scale, is_ready=fragments.is_ready)
     yield Strategy("values", values.step, 1, 0.03, values.is_ready)
     yield Strategy("examples", examples.step, 6, 0.1, examples.is_ready)

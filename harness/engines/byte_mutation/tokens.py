@@ -14,8 +14,13 @@ TOKEN: Final = re.compile(rb"[A-Za-z_]+|[0-9]+|[ \t]+|[\xc2-\xf4][\x80-\xbf]+|."
 WINDOW: Final = 160
 """The number of bytes of a long input that one mutation divides into tokens."""
 _BRACKETS: Final = (
-    *((b"(", b")"), (b"[", b"]"), (b"{", b"}"), (b"<", b">"), (b"<a>", b"</a>")),
-    *((b'"', b'"'), (b"'", b"'")),
+    (b"(", b")"),
+    (b"[", b"]"),
+    (b"{", b"}"),
+    (b"<", b">"),
+    (b"<a>", b"</a>"),
+    (b'"', b'"'),
+    (b"'", b"'"),
 )
 
 

@@ -7,9 +7,9 @@ import itertools
 from collections.abc import Hashable, Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.harness.search.literals import SAMPLES
-from fuzzfarm.harness.search.loop import Search
-from fuzzfarm.harness.search.pool import Entry
+from fuzzfarm.harness.engines.byte_mutation.literals import SAMPLES
+from fuzzfarm.harness.engines.byte_mutation.loop import Search
+from fuzzfarm.harness.engines.byte_mutation.pool import Entry
 from fuzzfarm.targets.support.effort import clock
 from fuzzfarm.targets.toolkit import vocabulary
 from fuzzfarm.targets.toolkit.generation.fields import Field
@@ -18,7 +18,7 @@ MOST_SITES: Final = 48
 MOST_WORDS: Final = 400
 
 
-class Values:
+class ValueMutations:
     """The mutations of numbers and options."""
 
     def __init__(self, search: Search) -> None:
@@ -54,7 +54,7 @@ class Values:
                 return
 
 
-class Examples:
+class WholeValues:
     """Puts each seed, literal and word, whole, into each place at which a value is read."""
 
     def __init__(self, search: Search, seeds: Sequence[bytes], entries: Sequence[bytes]) -> None:

@@ -14,11 +14,11 @@ import sys
 from collections.abc import Callable, Sequence
 from typing import Final
 
-from fuzzfarm.harness.instrumentation import code_patterns
-from fuzzfarm.harness.instrumentation.code_patterns import MOST_PATTERNS, Pattern
-from fuzzfarm.harness.instrumentation.import_hook import Finder
-from fuzzfarm.harness.instrumentation.variants import sources
-from fuzzfarm.harness.search.tokens import TOKEN
+from fuzzfarm.harness.engines.byte_mutation.tokens import TOKEN
+from fuzzfarm.harness.workers.instrumentation import code_patterns
+from fuzzfarm.harness.workers.instrumentation.code_patterns import MOST_PATTERNS, Pattern
+from fuzzfarm.harness.workers.instrumentation.import_hook import Finder
+from fuzzfarm.harness.workers.instrumentation.variants import sources
 from fuzzfarm.targets.support.effort import clock
 from fuzzfarm.targets.toolkit import vocabulary
 from fuzzfarm.targets.toolkit.generation import regex_samples

@@ -15,13 +15,13 @@ from hypothesis import HealthCheck, Phase, given, settings
 from hypothesis import strategies as st
 
 from fuzzfarm.harness.engines.choices.cases import Case, of_test
-from fuzzfarm.harness.protocol import last_input
 from fuzzfarm.harness.workers.loading import Loaded
+from fuzzfarm.harness.workers.protocol import last_input
 from fuzzfarm.targets.toolkit.hypothesis_tests import strategy_of
 from fuzzfarm.targets.toolkit.kinds import Fuzz
 
 
-class Drawn:
+class BytesCase:
     """A job's `Fuzz` check as a Hypothesis test. Each input is written to `memory` before it runs.
 
     `remember` receives each input of a `Generated` check.

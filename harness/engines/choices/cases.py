@@ -1,93 +1,74 @@
-"""Runs `Property` and `Machine` checks as Hypothesis tests on given choices.
-
-Hypothesis has no public way to run one test case from choices. This module calls
-`StateForActualGivenExecution.execute_once`, as Hypothesis's own `fuzz_one_input` does.
-"""
+"""Runs `Property` and `Machine` checks as Hypothesis tests on given choices."""
 
 from __future__ import annotations
 
-import collections
 import contextlib
 import functools
-import inspect
 import random
 import sys
 import traceback
-from collections.abc import Callable, Sequence, Sized
+from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
-import hypothesis.core
-from hypothesis.database import choices_from_bytes, choices_to_bytes
 from hypothesis.errors import StopTest, UnsatisfiedAssumption
-from hypothesis.reporting import with_reporter
 
 from fuzzfarm.harness.engines.choices import guidance, spare_steps
-from fuzzfarm.harness.engines.choices.internals import (
+from fuzzfarm.harness.engines.choices.meaning.recording import MeaningRecorder
+from fuzzfarm.harness.engines.choices.outline import Outliner
+from fuzzfarm.harness.workers import uncaught_errors
+from fuzzfarm.harness.workers.instrumentation.changed_statements import Watching
+from fuzzfarm.targets.support.libraries.hypothesis_internals import inspection
+from fuzzfarm.targets.support.libraries.hypothesis_internals.calls import DirectData
+from fuzzfarm.targets.support.libraries.hypothesis_internals.guided import (
     ConjectureData,
     Status,
+    choices_from_bytes,
+    choices_to_bytes,
+    executor_of,
+    printing_options,
     rules_of,
+    skip_exceptions,
     spare_random_states,
+    state_of,
+    with_reporter,
 )
-from fuzzfarm.harness.engines.choices.meaning.recording import Recorder
-from fuzzfarm.harness.engines.choices.outline import Outliner
-from fuzzfarm.harness.instrumentation.changed_statements import Watching
-from fuzzfarm.harness.workers import uncaught_errors
 from fuzzfarm.targets.toolkit import caveats, hypothesis_tests, notes
 from fuzzfarm.targets.toolkit.kinds import Machine, Property
 
 if TYPE_CHECKING:
-    from fuzzfarm.harness.injection.watch import Watch as Detectors
+    from fuzzfarm.harness.workers.injection.watch import Detectors
 
-_STEP: Final = "execute:rule:"
 MOST_DRAWS: Final = 200
 """The number of attempts to get past the strategies of a test that is to run on stored values."""
-
-
-class Steps(collections.defaultdict[str, float]):
-    """A replacement for Hypothesis's table of time per rule that also records the rules in
-    order."""
-
-    def __init__(self, picks: Sized = ()) -> None:
-        super().__init__(float)
-        self._picks = picks
-        self.order: list[str] = []
-        self.ends: list[int] = []
-        """The length that `picks` had after each step."""
-
-    def __setitem__(self, key: str, value: float) -> None:
-        super().__setitem__(key, value)
-        if key.startswith(_STEP):
-            self.order.append(key.removeprefix(_STEP))
-            self.ends.append(len(self._picks))
 
 
 class Case:
     """A Hypothesis test whose test cases are run one at a time.
 
-    `state` is Hypothesis's own `StateForActualGivenExecution`: the test with its arguments.
+    `state` is Hypothesis's own state of a call: the test with its arguments.
     """
 
     def __init__(self, state: Any, detectors: Detectors | None = None) -> None:
         self.detectors = detectors
-        self._state = state
+        self.state = state
         self._former_choices: Sequence[Any] = ()
         """The choices of rebuilt values, in which the detectors look for their payloads."""
+        self.held: tuple[BaseException, Sequence[Any]] | None = None
+        """A failure that the code around the test has to see first, and its choices."""
         self._skips = skips()
         self.skipped = ""
         """The reason for the test's most recent skip."""
-        known = inspect.signature(self._state.execute_once).parameters
-        # Hypothesis renamed the parameter `print_example` in 2026, so match it by prefix.
-        self._printing = {name: True for name in known if name.startswith("print_")}
+        self._printing = printing_options(state)
 
     @property
     def rules(self) -> frozenset[str]:
         """The names of the rules if the test runs a state machine, and otherwise an empty set."""
-        return rules_of(self._state.test)
+        return rules_of(self.state.test)
 
     def own_process(self) -> None:
         """Stop saving and restoring random states, because no other test will run in this
         process."""
-        spare_random_states(self._state)
+        spare_random_states(self.state)
 
     def execute(self, data: ConjectureData) -> Status:
         """Run one test case and return its status.
@@ -112,7 +93,7 @@ class Case:
         outliner = Outliner(data)
 
         def report(line: object) -> None:
-            if not getattr(data.hypothesis_runner, "notes_its_steps", False):
+            if not getattr(inspection.machine_of(data), "notes_its_steps", False):
                 emit(line)
 
         try:
@@ -140,18 +121,18 @@ class Case:
     def describe(self, stored: bytes, emit: Callable[[object], None]) -> None:
         """Run the test case that is serialized in `stored`, and describe it as `narrate` does."""
         choices = choices_from_bytes(stored)
-        with Recorder() as recorder:
+        with MeaningRecorder() as recorder:
             if recorder.is_rebuilding:
-                recorder.watch(self._state)
+                recorder.watch(self.state)
                 self.rebuild(choices or (), emit, recorder)
                 return
             guidance.require_choices(stored)
             if choices is not None:
-                recorder.watch(self._state)
+                recorder.watch(self.state)
                 self.narrate(choices, emit)
 
     def rebuild(
-        self, choices: Sequence[Any], emit: Callable[[object], None], recorder: Recorder
+        self, choices: Sequence[Any], emit: Callable[[object], None], recorder: MeaningRecorder
     ) -> None:
         """Call the test once with any test case, whose values the recorder replaces."""
         self._former_choices = choices
@@ -165,10 +146,13 @@ class Case:
 
     def _once(self, data: ConjectureData, **terms: bool) -> Status:
         try:
-            if self.detectors is None:
-                self._state.execute_once(data, **terms)
+            if isinstance(data, DirectData):
+                test = functools.partial(data.run, self.state)
             else:
-                test = functools.partial(self._state.execute_once, data, **terms)
+                test = functools.partial(executor_of(self.state), data, **terms)
+            if self.detectors is None:
+                test()
+            else:
                 self.detectors.run_test(test, lambda: (*data.choices, *self._former_choices))
             if uncaught_errors.noted:
                 uncaught_errors.raise_first()
@@ -184,7 +168,7 @@ class Case:
             caveats.not_run(f"the test is skipped ({self.skipped}): let it run")
             return Status.INVALID
         except Exception as error:  # only a changed Hypothesis is handled; the rest is raised
-            if guidance.is_mismatch(error):
+            if not isinstance(data, DirectData) and guidance.is_mismatch(error):
                 guidance.give_up(error)
             raise
         return Status.VALID
@@ -195,28 +179,20 @@ class Case:
         A test that draws as it runs is out of choices once it gets past its former failure.
         """
         codes = {frame.f_code for frame, _ in traceback.walk_tb(stop.__traceback__)}
-        has_begun = getattr(self._state.test, "__code__", None) in codes
+        has_begun = getattr(self.state.test, "__code__", None) in codes
         return not (has_begun and data.status == Status.OVERRUN)
 
 
 def skips() -> tuple[type[BaseException], ...]:
     """Return the exception types that mean "skipped" or "expected failure"."""
-    core: Any = hypothesis.core
-    found: tuple[type[BaseException], ...] = core.skip_exceptions_to_reraise()
-    outcomes = sys.modules.get("_pytest.outcomes")
-    return found if outcomes is None else (*found, outcomes.XFailed)
+    found = skip_exceptions()
+    pytest = sys.modules.get("pytest")
+    return found if pytest is None else (*found, pytest.xfail.Exception)
 
 
 def of_test(test: Any, detectors: Detectors | None = None) -> Case:
     """Return the `Case` for a `@given` test that takes no further arguments."""
-    return Case(_state_of(test), detectors)
-
-
-def _state_of(test: Any) -> Any:
-    """Return the Hypothesis state object in the closure of `test.hypothesis.fuzz_one_input`."""
-    function = test.hypothesis.fuzz_one_input
-    cells = zip(function.__code__.co_freevars, function.__closure__, strict=True)
-    return {name: cell.cell_contents for name, cell in cells}["state"]
+    return Case(state_of(test), detectors)
 
 
 def stored(data: ConjectureData) -> bytes:

@@ -8,10 +8,10 @@ from collections.abc import Callable
 
 from fuzzfarm.harness.engines.choices import compatibility, guidance, unicode_tables
 from fuzzfarm.harness.engines.choices.feedback import Feedback
-from fuzzfarm.harness.instrumentation import omissions, string_hooks
-from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.workers import lifecycle
 from fuzzfarm.harness.workers.context import WorkerContext
+from fuzzfarm.harness.workers.instrumentation import omissions, string_hooks
+from fuzzfarm.harness.workers.protocol.spec import Spec
 
 
 class _Guided:

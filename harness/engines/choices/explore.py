@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, Final
 from hypothesis.errors import StopTest
 
 from fuzzfarm.harness.changes import focus
-from fuzzfarm.harness.engines.choices.cases import Case, Steps
+from fuzzfarm.harness.engines.choices.cases import Case
 from fuzzfarm.harness.engines.choices.features import Features
 from fuzzfarm.harness.engines.choices.feedback import (
     Feature,
@@ -19,23 +19,26 @@ from fuzzfarm.harness.engines.choices.feedback import (
     branch_of,
     server_branches,
 )
-from fuzzfarm.harness.engines.choices.internals import ConjectureData, Status
 from fuzzfarm.harness.engines.choices.known_failures import KnownFailures
-from fuzzfarm.harness.engines.choices.lean_data import LeanData
-from fuzzfarm.harness.engines.choices.mutate import Mutator
+from fuzzfarm.harness.engines.choices.mutate import CaseMutator
 from fuzzfarm.harness.engines.choices.plain_runs import Tee
-from fuzzfarm.harness.engines.choices.pool import Entry, Pool
-from fuzzfarm.harness.engines.choices.provider import Bias, Guided, Recorder
+from fuzzfarm.harness.engines.choices.pool import CasePool, PooledCase
+from fuzzfarm.harness.engines.choices.provider import Bias, ChoiceRecorder, GuidedProvider
 from fuzzfarm.harness.engines.choices.rarity import Rarity
 from fuzzfarm.harness.engines.choices.sequences import Sequences
 from fuzzfarm.harness.engines.choices.trees import Token, Value, tree_of
 from fuzzfarm.harness.workers import servers
 from fuzzfarm.harness.workers.context import WorkerContext
+from fuzzfarm.targets.support.libraries.hypothesis_internals.guided import (
+    ConjectureData,
+    RuleLog,
+    Status,
+)
 from fuzzfarm.targets.support.secrets import subject_files
 from fuzzfarm.targets.toolkit import costs
 
 if TYPE_CHECKING:
-    from fuzzfarm.harness.injection.steering import Steering
+    from fuzzfarm.harness.workers.injection.steering import ProbeSteering
 
 FRESH: Final = 0.1
 """The fraction of all drawn choices that go to fully random test cases.
@@ -88,6 +91,9 @@ class Explorer:
     `keep` is called with each failure and its choices, and may return its fingerprint.
     """
 
+    fingerprint: str | None = None
+    """The fingerprint of the latest execution's failure, unless that has no verdict."""
+
     def __init__(
         self,
         case: Case,
@@ -98,7 +104,7 @@ class Explorer:
         words: Sequence[Value] = (),
         context: WorkerContext | None = None,
     ) -> None:
-        self.pool = Pool(rng)
+        self.pool = CasePool(rng)
         self.executions = 0
         self.finds = 0
         """The number of executions that had a new feature."""
@@ -119,10 +125,11 @@ class Explorer:
         """The share of the effort that goes into fully random test cases."""
         self.samples: list[bytes] = []
         """Valid inputs of the code under test, which are sometimes drawn as strings."""
-        self.recorder: Callable[[], Recorder | None] = lambda: None
-        """Returns, before each execution, the `Recorder` that writes down its choices."""
+        self.recorder: Callable[[], ChoiceRecorder | None] = lambda: None
+        """Returns, before each execution, the `ChoiceRecorder` that writes down its choices."""
         self.on_entry: Callable[[], None] = lambda: None
         """Is called when the latest execution has entered the pool with a new feature."""
+        self.latest_features: set[Feature] = set()
         self.known = KnownFailures()
         self._repeated = False
         """Whether the latest execution ended in a known failure."""
@@ -134,11 +141,10 @@ class Explorer:
         self._is_stale = False
         self._sequences = Sequences()
         self._early = EARLY if case.rules else 0
-        self._feedback = feedback
-        self._rng, self._keep = rng, keep
+        self.feedback, self._rng, self._keep = feedback, rng, keep
         self._data = ConjectureData.for_choices(())
-        self.mutator = Mutator(self.pool, rng, words)
-        self._features = Features(feedback)
+        self.mutator = CaseMutator(self.pool, rng, words)
+        self.features = Features(feedback)
         self._new = False
         """Whether the latest execution had a new feature."""
         self._guide, self._leaks = (context.server, context.leaks) if context else (None, None)
@@ -180,37 +186,37 @@ class Explorer:
         chance, repair = self._rng.random(), REPAIR_SUM if self._ends_at_a_sum() else REPAIR
         if found is None and (chance < ONWARD or (chance < repair and self._lost(entry))):
             self._data.freeze()
-            latest = tuple(subject_files.usable(self._feedback.operands[-_LATEST:]))
-            tokens = self.mutator.repair(Entry(tree_of(self._data), entry.size, latest))
+            latest = tuple(subject_files.usable(self.feedback.operands[-_LATEST:]))
+            tokens = self.mutator.repair(PooledCase(tree_of(self._data), entry.size, latest))
             found = None if tokens is None else self.attempt(tokens)
         return found
 
-    def measure(self, entry: Entry) -> ConjectureData | None:
+    def measure(self, entry: PooledCase) -> ConjectureData | None:
         """Run an entry again to record its comparisons, and return as `step` does."""
         found, entry.is_measured = self.replay(entry.choices), True
         self._note_comparisons(entry, self._data)
         return found
 
-    def _probe(self, steering: Steering) -> bool:
+    def _probe(self, steering: ProbeSteering) -> bool:
         """Run a test case with a canary for the injection detectors; return whether one was due."""
         choices = steering.probe(lambda: self._data.choices, self._rng.getrandbits(32))
         if choices is not None:
             with steering.probing():
-                self._run(ConjectureData.for_choices(choices, observer=self.recorder()), Steps())
+                self._run(ConjectureData.for_choices(choices, observer=self.recorder()), RuleLog())
         return choices is not None
 
     def _ends_at_a_sum(self) -> bool:
         """Return whether the last unequal comparison was of integers far enough apart to be
         checksums.
         """
-        left, right = self._feedback.operands[-1] if self._feedback.operands else (0, 0)
+        left, right = self.feedback.operands[-1] if self.feedback.operands else (0, 0)
         return type(left) is int and type(right) is int and abs(left - right) >= _SUMS_APART
 
-    def _lost(self, entry: Entry) -> bool:
+    def _lost(self, entry: PooledCase) -> bool:
         """Return whether a comparison that was equal for this entry was unequal in the latest
         execution.
         """
-        apart = self._feedback.apart
+        apart = self.feedback.apart
         return any(apart.get(site) for site in entry.reached)
 
     def attempt(self, tokens: Sequence[Token]) -> ConjectureData | None:
@@ -220,40 +226,40 @@ class Explorer:
         """
         return self._judge(*self._generate(tokens))
 
-    def skim(self, tokens: Sequence[Token], growth: float = 1.0) -> ConjectureData | None:
-        """Run a test case as `attempt` does, but faster, by looking only for new features.
+    def begin_direct(self, *, measures: bool) -> ChoiceRecorder | None:
+        """Count and prepare an execution that the caller runs, and return its recorder."""
+        if self._leaks is not None:
+            self._leaks.before_execution()
+        costs.reset()
+        self.feedback.begin(measures=measures)
+        self.executions += 1
+        return self.recorder()
 
-        Its new collections and strings are about `growth` times as long as usual.
-        """
-        with self._feedback.without_distances():
-            data, status, features = self._generate(tokens, growth)
-        if self.failed or (status is Status.VALID and not self.pool.covers(features)):
-            return self._judge(data, status, features, is_measured=False)
-        self._sample(features)
-        return None
+    def note_memory(self, size_bytes: int) -> None:
+        """Record memory that the search itself has taken, and that is therefore no leak."""
+        if self._leaks is not None:
+            self._leaks.own_bytes += size_bytes
 
-    def _sample(self, features: set[Feature]) -> None:
+    def add_sample(self, features: set[Feature]) -> None:
+        """Add the latest execution to `rarity`, if one is wanted."""
         if self.sample:
             self.sample = False
             self.rarity.add(features)
 
-    def _generate(
-        self, tokens: Sequence[Token], growth: float = 1.0
-    ) -> tuple[ConjectureData, Status, set[Feature]]:
+    def _generate(self, tokens: Sequence[Token]) -> tuple[ConjectureData, Status, set[Feature]]:
         if self._leaks is not None:
             self._leaks.before_execution()
         narrow = NARROW if self._rules else NARROW_OTHERS
         # Varied values find shallow bugs sooner, so the first test cases are never narrow.
         is_narrow = self.executions > EARLY // 2 and self._rng.random() < narrow
-        bias = Bias(is_narrow, self._rules, self.known.avoided, self.samples, growth)
-        kind = LeanData if LeanData.is_usable else ConjectureData
-        data = self._data = kind(
+        bias = Bias(is_narrow, self._rules, self.known.avoided, self.samples)
+        data = self._data = ConjectureData(
             random=self._rng,
-            provider=Guided,
+            provider=GuidedProvider,
             provider_kw={"tokens": tokens, "stop": STOP if tokens else 0.0, "bias": bias},
             observer=self.recorder(),
         )
-        steps = Steps(bias.picks)
+        steps = RuleLog(bias.picks)
         status, features = self._run(data, steps)
         if steps.order:
             features.update(self._sequences.features(steps.order, steps.ends, bias.picks))
@@ -266,7 +272,7 @@ class Explorer:
         if self._leaks is not None:
             self._leaks.before_execution()
         data = ConjectureData.for_choices(choices, observer=self.recorder())
-        return self._judge(data, *self._run(data, Steps()))
+        return self._judge(data, *self._run(data, RuleLog()))
 
     def adopt(self, data: ConjectureData) -> ConjectureData | None:
         """Run a test case of Hypothesis's own engine, and return as `step` does.
@@ -278,8 +284,8 @@ class Explorer:
         self._data, tree = data, data.observer
         tee: Any = Tee(tree, self.recorder())
         data.observer = tee
-        with self._feedback.without_distances():
-            status, features = self._run(data, Steps())
+        with self.feedback.without_distances():
+            status, features = self._run(data, RuleLog())
         if status is Status.INVALID and not data.frozen:
             with contextlib.suppress(StopTest):
                 data.mark_invalid()
@@ -292,7 +298,7 @@ class Explorer:
 
     def branches(self) -> frozenset[int]:
         """Return the branches that the latest execution took."""
-        return frozenset(map(branch_of, self._feedback.branches()))
+        return frozenset(map(branch_of, self.feedback.branches()))
 
     def execute(self, data: ConjectureData) -> Status:
         """Run a test case without adding it to the pool, and return its status.
@@ -300,7 +306,7 @@ class Explorer:
         The test's exceptions propagate.
         """
         recorder = self.recorder()
-        self._feedback.begin()
+        self.feedback.begin()
         self.executions += 1
         if recorder is not None and data.prefix:
             for choice in data.prefix:
@@ -308,12 +314,13 @@ class Explorer:
                     recorder.note(choice)
         return self.case.execute(data)
 
-    def _run(self, data: ConjectureData, steps: Steps) -> tuple[Status, set[Feature]]:
+    def _run(self, data: ConjectureData, steps: RuleLog) -> tuple[Status, set[Feature]]:
         """Run a test case, and return its status and its features."""
-        data._stateful_run_times = steps
+        steps.attach(data)
         costs.reset()
-        self._feedback.begin()
+        self.feedback.begin()
         self.executions += 1
+        self.fingerprint = None
         self.failed = self._repeated = self._is_worth_mutating = False
         if self._guide is not None:
             self._guide.begin()
@@ -323,14 +330,14 @@ class Explorer:
             fingerprint = self._keep(error, data)
             self._repeated = fingerprint is not None and self.known.is_repeat(fingerprint)
             self._is_worth_mutating = fingerprint is not None and is_cheap(error)
-            self.failed = True
+            self.failed, self.fingerprint = True, fingerprint
             status = Status.INTERESTING
         self.valid = self.valid or status in (Status.VALID, Status.INTERESTING)
         self.passed = data if status is Status.VALID else None
         if self.passed is not None and len(self.first_passed) < _KEPT_PASSING:
             self.first_passed[data.choices] = None
         self._spent += _EACH + len(data.nodes) + costs.spent()
-        features = self._features.of(data, steps)
+        features = self.latest_features = self.features.of(data, steps)
         if self._guide is not None:
             edges = self._guide.end()
             self._is_slow = edges is None
@@ -347,10 +354,10 @@ class Explorer:
     ) -> ConjectureData | None:
         pool = self.pool
         # Copy it, because finalizers and other threads may run the subject's code at any time.
-        apart = self._feedback.apart.copy()
+        apart = self.feedback.apart.copy()
         pool.see(features)
         self._new = False
-        self._sample(features)
+        self.add_sample(features)
         # A failing test case stays in the pool, though not in the corpus, until one that passes has
         # its features. Otherwise the code on the way to a bug would never be explored.
         is_usable = status in (Status.VALID, Status.INVALID) or self._is_worth_mutating
@@ -367,27 +374,26 @@ class Explorer:
         tree = tree_of(data)
         if not tree.values:
             return None
-        entry = Entry(tree, size, (), has_failed=self.failed, choices=data.choices)
+        entry = PooledCase(tree, size, (), has_failed=self.failed, choices=data.choices)
         self._note_comparisons(entry, data)
         entry.is_measured = is_measured
         if status is Status.VALID:
             self._weigh(entry, data)
         removed = pool.add(entry, won)
-        if self._leaks is not None:
-            self._leaks.own_bytes += entry.memory_bytes - sum(old.memory_bytes for old in removed)
+        self.note_memory(entry.memory_bytes - sum(old.memory_bytes for old in removed))
         if fresh:
             self.on_entry()
         return data if fresh and status is Status.VALID else None
 
-    def _note_comparisons(self, entry: Entry, data: ConjectureData) -> None:
+    def _note_comparisons(self, entry: PooledCase, data: ConjectureData) -> None:
         """Store the comparisons of the latest execution in its entry."""
-        own = subject_files.usable(self._feedback.operands[: 10 * _KEPT_OPERANDS])
+        own = subject_files.usable(self.feedback.operands[: 10 * _KEPT_OPERANDS])
         operands = dict.fromkeys([*self._server_operands(data), *own])
         entry.operands = tuple(operands)[:_KEPT_OPERANDS]
-        goals = self._feedback.apart.copy().items()
+        goals = self.feedback.apart.copy().items()
         entry.reached = frozenset(goal for goal, far in goals if far == 0 and type(goal) is int)
 
-    def _weigh(self, entry: Entry, data: ConjectureData) -> None:
+    def _weigh(self, entry: PooledCase, data: ConjectureData) -> None:
         """Record a test case's distance from changed code, which takes a run."""
         if self._tracer is None:
             return

@@ -1,7 +1,7 @@
 """Collects the coverage of one execution from atheris's instrumentation, without libFuzzer.
 
 Instrumented branches increment their own counters (see `branch_counts`). For every comparison,
-instrumented code looks up and calls `atheris._trace_cmp`. This module replaces that function with
+instrumented code looks up and calls a hook of atheris. This module replaces that function with
 one that compares the operands and records how close they were.
 """
 
@@ -11,13 +11,14 @@ import collections
 import contextlib
 import itertools
 import operator
-import sys
+import random
 from collections.abc import Callable, Hashable, Iterable, Iterator
 from typing import Any, Final
 
-from fuzzfarm.harness.instrumentation import branch_counts, string_hooks, sys_monitoring
-from fuzzfarm.harness.instrumentation.branch_counts import KIND_BITS
-from fuzzfarm.harness.instrumentation.comparisons import Compares
+from fuzzfarm.harness.workers.instrumentation import branch_counts, string_hooks, sys_monitoring
+from fuzzfarm.harness.workers.instrumentation.branch_counts import KIND_BITS
+from fuzzfarm.harness.workers.instrumentation.comparisons import Compares
+from fuzzfarm.targets.support.libraries import atheris_internals
 
 Feature = Hashable
 """Anything that an execution either shows or does not show: a branch (int), an event or a step."""
@@ -38,6 +39,14 @@ Larger differences are measured by their bit length.
 """
 _MEASURED: Final = frozenset({int, float, str, bytes})
 _TEXTS: Final = frozenset({str, bytes})
+_SEQUENCES: Final = frozenset({list, tuple})
+_COLLECTIONS: Final = _SEQUENCES | {set, frozenset, dict}
+_DIFFERING: Final = {which: string_hooks.OPERATORS[which] is operator.ne for which in _EQUALITY}
+"""The result of `==` and of `!=` for operands that differ."""
+_ITEMS: Final = 12
+"""The greatest length of sequences whose items are compared one by one."""
+_LOOKUPS: Final = 50
+_MEMBERS: Final = 300
 _FAR: Final = 1 << 30
 _OPERANDS: Final = 4000
 """The maximum number of comparisons recorded per execution.
@@ -103,41 +112,55 @@ class Feedback:
         For an ordering comparison, the location stands for the result True, and its bitwise
         complement for False.
         """
+        self.nearest: dict[Goal, Operands] = {}
+        """The operands that had the distance in `apart`."""
+        self.lookups: list[Operands] = []
+        """The items that were not in a collection, each with a random member of it."""
         self._measuring = self._comparing()
+        self._measures = True
+        self._answers: tuple[Any, ...] | None = None
 
     def branches(self) -> set[int]:
         """Return the branches taken, as features that include the hit-count bucket (see
         `_KINDS`)."""
-        called = collections.Counter(self.trail).items()
-        found = {branch << KIND_BITS | _KINDS[min(count, 255)] for branch, count in called}
+        found = self.called()
         return found.union(branch_counts.features(_KINDS)) if self._is_installed else found
+
+    def called(self) -> set[int]:
+        """Return the part of `branches` that has no inline counters."""
+        called = collections.Counter(self.trail).items()
+        return {branch << KIND_BITS | _KINDS[min(count, 255)] for branch, count in called}
+
+    def counts(self) -> bytes:
+        """Return the values of the inline counters, each of which keeps its position."""
+        return branch_counts.copy() if self._is_installed else b""
 
     def install(self) -> None:
         """Replace libFuzzer's hooks in all code that atheris instruments.
 
         Without atheris, receive branches from `sys.monitoring` instead.
         """
-        string_hooks.answer(*self.answers())
+        self._answers = self.answers()
+        string_hooks.answer(*self._answers)
         if not sys_monitoring.has_atheris():
             sys_monitoring.follow(self.trail.append)
             return
-        import atheris
-
         branch_counts.begin()
         self._is_installed = True
-        module: Any = atheris
-        module._trace_branch = self.trail.append
-        module._trace_cmp = self._measuring
+        atheris_internals.on_branch(self.trail.append)
+        atheris_internals.on_comparison(self._measuring)
 
     @contextlib.contextmanager
     def without_distances(self) -> Iterator[None]:
         """Within this context, let comparisons record neither their operands nor distances."""
-        hooks = vars(sys.modules["atheris"]) if self._is_installed else {}
-        hooks["_trace_cmp"] = _compare
+        if not self._is_installed:
+            yield
+            return
+        atheris_internals.on_comparison(_compare)
         try:
             yield
         finally:
-            hooks["_trace_cmp"] = self._measuring
+            atheris_internals.on_comparison(self._measuring)
 
     def answers(
         self,
@@ -147,15 +170,23 @@ class Feedback:
         """
         return self._containing(), self._asking(), self._comparing()
 
-    def begin(self) -> None:
-        """Discard the feedback of the previous execution."""
+    def begin(self, *, measures: bool = True) -> None:
+        """Discard the feedback of the previous execution.
+
+        Without `measures`, the next execution reports no comparisons, which makes it much faster.
+        """
+        if self._answers is not None and measures != self._measures:
+            self._measures = measures
+            string_hooks.answer(*self._answers if measures else ())
         if self._is_installed:
             self._long += len(self.operands) >= _OPERANDS
             self._may_stop = self._long % _FULLY != 0 and self._compares.prepare()
-            self._compares.enable(True)
+            self._compares.enable(measures)
             branch_counts.clear()
         else:
             sys_monitoring.resume()
+        self.nearest.clear()
+        self.lookups.clear()
         self.trail.clear()
         self.operands.clear()
         self.apart.clear()
@@ -167,12 +198,15 @@ class Feedback:
         It is a closure for speed, because it runs at every comparison.
         """
         note, known, closest = self.operands.append, self.operands, self.apart
+        nearest = self.nearest
         operators, ticks = string_hooks.OPERATORS, itertools.cycle(range(_SELDOM))
 
         def compare(left: Any, right: Any, which: int, site: int, _constant: bool) -> Any:
             result = operators[which](left, right)
             kind = type(left)
             if kind is not type(right) or kind not in _MEASURED:
+                if kind in _SEQUENCES and kind is type(right) and _DIFFERING.get(which) is result:
+                    self._compare_items(left, right, site)
                 return result
             if len(known) == _OPERANDS:
                 self._stop_if_allowed()
@@ -184,8 +218,7 @@ class Feedback:
                     self.boundaries.add(("boundary", site))
             elif kind is int:
                 apart = abs(left - right)
-                if apart > _COUNTED:
-                    apart = _COUNTED + apart.bit_length()
+                apart = apart if apart <= _COUNTED else _COUNTED + apart.bit_length()
             else:
                 apart = 1 if kind is float else _differing(left, right)
             if which not in _EQUALITY:
@@ -194,14 +227,29 @@ class Feedback:
                 closest[~site if result else site] = 0
                 site = site if result else ~site
                 if closest.get(site, _FAR) > apart + 1:
-                    closest[site] = apart + 1
+                    closest[site], nearest[site] = apart + 1, (left, right)
             elif apart < closest.get(site, _FAR):
-                closest[site] = apart
+                closest[site], nearest[site] = apart, (left, right)
             if apart and len(known) < _OPERANDS:
                 note((left, right))
             return result
 
         return compare
+
+    def _compare_items(self, left: Any, right: Any, site: int) -> None:
+        """Record in how many items two short sequences of plain values differ."""
+        if len(left) > _ITEMS or len(right) > _ITEMS:
+            return
+        apart, pair = abs(len(left) - len(right)), (len(left), len(right))
+        for one, other in zip(left, right, strict=False):
+            if one is other:
+                continue
+            if type(one) is not type(other) or type(one) not in _MEASURED:
+                apart += 1
+            elif one != other:
+                apart, pair = apart + 1, (one, other)
+        if apart < self.apart.get(site, _FAR):
+            self.apart[site], self.nearest[site] = apart, pair
 
     def _stop_if_allowed(self) -> None:
         if self._may_stop:
@@ -211,16 +259,23 @@ class Feedback:
     def _containing(self) -> Callable[[Any, Any], bool]:
         """Return the hook for `item in container`.
 
-        It records operands only for substring tests. The keys of lookup tables are already among
-        the words from the code, and would crowd out other operands.
+        It records operands only for substring tests, because the keys of lookup tables would crowd
+        out all others.
         """
-        note, known = self.operands.append, self.operands
+        note, known, lookups = self.operands.append, self.operands, self.lookups
+        chance = random.Random(0).random
 
         def contains(item: Any, container: Any) -> bool:
             if item in container:
                 return True
             if type(item) in _TEXTS and type(container) is type(item) and len(known) < _OPERANDS:
                 note((container, container + item))
+            elif len(lookups) < _LOOKUPS and type(container) in _COLLECTIONS:
+                # Keeping the collection itself would keep its objects alive.
+                position = int(chance() * min(len(container), _MEMBERS))
+                member = _member_at(container, position)
+                if type(member) is type(item) and type(item) in _MEASURED:
+                    lookups.append((item, member))
             return False
 
         return contains
@@ -250,6 +305,13 @@ class Feedback:
             return method(*given)
 
         return asks
+
+
+def _member_at(collection: Iterable[object], position: int) -> object:
+    try:
+        return next(itertools.islice(collection, position, None), None)
+    except RuntimeError:  # another thread has changed its size
+        return None
 
 
 def _compare(left: Any, right: Any, which: int, _site: int, _constant: bool) -> Any:

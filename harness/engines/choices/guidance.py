@@ -12,8 +12,10 @@ import sys
 import traceback
 from typing import Final, NoReturn
 
-from fuzzfarm.harness.protocol import last_input
+from fuzzfarm.harness.workers.protocol import last_input
 from fuzzfarm.targets.support.errors import MissingError
+from fuzzfarm.targets.support.libraries import mismatches
+from fuzzfarm.targets.support.libraries.hypothesis_internals import process
 from fuzzfarm.targets.support.stored_choices import bound_of
 from fuzzfarm.targets.support.unpatched import unpatched
 
@@ -22,20 +24,22 @@ OLDEST: Final = (6, 140)
 _MARKER: Final = "unguided.txt"
 """The file, in a worker's folder, with the error that has ended guidance in the middle of a run."""
 _PACKAGE: Final = "fuzzfarm.harness.engines.choices"
-_CALLED_BY_HYPOTHESIS: Final = (f"{_PACKAGE}.provider", f"{_PACKAGE}.internals")
+_ADAPTER: Final = "fuzzfarm.targets.support.libraries.hypothesis_internals"
+_CALLED_BY_HYPOTHESIS: Final = (f"{_PACKAGE}.provider", f"{_ADAPTER}.guided")
 """The modules below whose frames no code under test runs."""
-_CALLING_HYPOTHESIS: Final = (f"{_PACKAGE}.cases", f"{_PACKAGE}.outline")
+_CALLING_HYPOTHESIS: Final = (f"{_PACKAGE}.cases", f"{_PACKAGE}.outline", f"{_ADAPTER}.inspection")
 _READING_CHOICES: Final = (f"{_PACKAGE}.trees", f"{_PACKAGE}.values")
 """The modules that read Hypothesis's records of spans and constraints between test cases."""
 _SYMPTOMS: Final = (AttributeError, TypeError, LookupError, ImportError, NotImplementedError)
-_OUR_METHOD: Final = re.compile(r"(Guided|Recorder|Steps|Outliner|_Seeding)\.\w+\(\) ")
+_OUR_METHOD: Final = re.compile(
+    r"(GuidedProvider|ChoiceRecorder|RuleLog|Outliner|_Seeding)\.\w+\(\) "
+)
 _OWN: Final = re.compile(
     r"fuzzfarm(\.harness.*|\.reports(?!\.bench\.choices).*|\.triage.*"
     r"|\.targets\.(support|frontends\.pytest)\..+"
     r"|\.targets(\.\w+|\.(toolkit|support|discovery|frontends)\.\w+)?)?"
 )
 """A pattern for the farm's own modules. It does not match the modules inside a target's package."""
-_MAX_CAUSE: Final = 120
 
 
 def version() -> str:
@@ -52,11 +56,7 @@ def is_old() -> bool:
 
 def reason_of(error: BaseException) -> str:
     """Return the cause and the fix for an error from a changed private name."""
-    cause = re.sub(r" \(/.*", "", f"{type(error).__name__}: {error}".partition("\n")[0])
-    return (
-        f"its internals have changed ({cause[:_MAX_CAUSE]}); "
-        "upgrade fuzzfarm or pin an earlier Hypothesis"
-    )
+    return mismatches.reason_of(error, "Hypothesis")
 
 
 def is_mismatch(error: BaseException) -> bool:
@@ -74,7 +74,7 @@ def is_mismatch(error: BaseException) -> bool:
             return True
         if not _is_hypothesis(module):
             break
-    is_ours = type(getattr(error, "obj", None)).__module__.startswith(_PACKAGE)
+    is_ours = type(getattr(error, "obj", None)).__module__.startswith((_PACKAGE, _ADAPTER))
     return any(map(_is_hypothesis, modules[-1:])) and (
         is_ours or bool(_OUR_METHOD.match(str(error)))
     )
@@ -139,8 +139,5 @@ def pass_over_own_modules() -> None:
     """Stop Hypothesis from drawing constants from the farm's code, which it mistakes for user code
     in a source checkout.
     """
-    providers = sys.modules.get("hypothesis.internal.conjecture.providers")
-    seen = getattr(providers, "_seen_modules", None)
-    if isinstance(seen, set):
-        modules = list(sys.modules.items())
-        seen.update(id(module) for name, module in modules if _OWN.fullmatch(name))
+    modules = list(sys.modules.items())
+    process.ignore_constants_of(module for name, module in modules if _OWN.fullmatch(name))

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, cast
 
 from fuzzfarm.harness.engines.choices import compatibility, guidance, unicode_tables
 from fuzzfarm.harness.failures import ownership
-from fuzzfarm.harness.instrumentation import import_hook, stale_bytecode
+from fuzzfarm.harness.workers.instrumentation import import_hook, stale_bytecode
 from fuzzfarm.harness.workers.loading import Describer, Loaded, LoadRequest
 
 if TYPE_CHECKING:
@@ -44,7 +44,7 @@ def load_suite(loaded: Loaded, request: LoadRequest) -> Loaded:
 
     def ready() -> None:
         stale_bytecode.reject_in_pytest()
-        ownership.current = ownership.Project(str(suite.root), suite.installed())
+        ownership.current = ownership.SuiteProject(str(suite.root), suite.installed())
         # Hypothesis warns about test cases that run before its pytest plugin is loaded.
         if compatibility.problem(of_suite=True):
             from fuzzfarm.harness.engines.choices.unguided.calls import PublicInterceptor
@@ -60,7 +60,9 @@ def load_suite(loaded: Loaded, request: LoadRequest) -> Loaded:
     suite.collect()
 
     def adopt_libraries() -> None:
-        ownership.current = ownership.Project(str(suite.root), suite.installed(), suite.libraries)
+        ownership.current = ownership.SuiteProject(
+            str(suite.root), suite.installed(), suite.libraries
+        )
         if request.instrumented and suite.libraries and not compatibility.problem(of_suite=True):
             import_hook.install(suite.libraries, request.rewrite, request.hooks)
 
@@ -73,11 +75,11 @@ def load_suite(loaded: Loaded, request: LoadRequest) -> Loaded:
     if compatibility.problem(of_suite=True):
         from fuzzfarm.harness.engines.choices.unguided import suite_cases as unguided_cases
 
-        case = unguided_cases.OfSuite(suite, loaded.detectors)
+        case = unguided_cases.UnguidedSuiteCases(suite, loaded.detectors)
     else:
         from fuzzfarm.harness.engines.choices.suites import suite_cases
 
-        case = suite_cases.OfSuite(suite, loaded.detectors)
+        case = suite_cases.GuidedSuiteCases(suite, loaded.detectors)
     return dataclasses.replace(
         loaded,
         run=case.run,

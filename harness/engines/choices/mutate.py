@@ -8,8 +8,8 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final
 
 from fuzzfarm.harness.engines.choices.feedback import Operands
-from fuzzfarm.harness.engines.choices.pool import Entry, Pool
-from fuzzfarm.harness.engines.choices.trees import Close, Span, Token, Value
+from fuzzfarm.harness.engines.choices.pool import CasePool, PooledCase
+from fuzzfarm.harness.engines.choices.trees import Span, SpanEnd, Token, Value
 from fuzzfarm.harness.engines.choices.values import Values, gap, moved, replaced
 
 _COPIED: Final = 0.2
@@ -46,24 +46,41 @@ _OF_SPANS: Final = {
 _WAYS: Final = {**_OF_VALUES, **_OF_SPANS}
 
 
-class Mutator:
+class CaseMutator:
     """A mutator of the test cases in a pool. `words` are constants from the code under test."""
 
-    def __init__(self, pool: Pool, rng: random.Random, words: Sequence[Value] = ()) -> None:
+    def __init__(self, pool: CasePool, rng: random.Random, words: Sequence[Value] = ()) -> None:
         self._pool = pool
         self._rng = rng
         self._words, self._known_words = words, len(words)
         self._change = Values(rng, words)
         self._yields = Yields(_WAYS)
+        self._operators: dict[str, Callable[[PooledCase, list[Token]], list[Token] | None]] = {
+            "compared": self._compared,
+            "values": self._values,
+            "words_in": self._words_in,
+            "blend": self._blend,
+            "longer": self._longer,
+            "again": self._again,
+            "splice": self._splice,
+            "delete": self._delete,
+            "repeat": self._repeat,
+            "insert": self._insert,
+            "swap": self._swap,
+            "cross": self._cross,
+            "nest": self._nest,
+            "hoist": self._hoist,
+            "options": self._options,
+        }
 
-    def repair(self, entry: Entry) -> list[Token] | None:
+    def repair(self, entry: PooledCase) -> list[Token] | None:
         """Repair a mutant by replacing a value with the operand that it is now compared with.
 
         Return None if no such value is found.
         """
         return self._compared(entry, list(entry.tree.tokens))
 
-    def mutate(self, entry: Entry) -> list[Token]:
+    def mutate(self, entry: PooledCase) -> list[Token]:
         """Mutate an entry with a randomly chosen operator, and return the tokens of the new test
         case.
         """
@@ -87,17 +104,16 @@ class Mutator:
         """Record whether the latest result of `mutate` had a new feature."""
         self._yields.count(fresh)
 
-    def way(self, name: str, entry: Entry) -> list[Token] | None:
+    def way(self, name: str, entry: PooledCase) -> list[Token] | None:
         """Apply the mutation operator `name`.
 
         Return the new tokens, or None if it does not apply.
         """
-        way: Callable[[Entry, list[Token]], list[Token] | None] = getattr(self, f"_{name}")
-        return way(entry, list(entry.tree.tokens))
+        return self._operators[name](entry, list(entry.tree.tokens))
 
     # Operators on values
 
-    def _compared(self, entry: Entry, tokens: list[Token]) -> list[Token] | None:
+    def _compared(self, entry: PooledCase, tokens: list[Token]) -> list[Token] | None:
         """Replace a value that failed a comparison with the operand that it was compared with."""
         rng = self._rng
         if not entry.operands:
@@ -131,7 +147,7 @@ class Mutator:
                 return tokens
         return None
 
-    def _operands(self, entry: Entry) -> Operands:
+    def _operands(self, entry: PooledCase) -> Operands:
         """Return an operand pair of the entry.
 
         Each pair is used once in both orders before any repeats.
@@ -144,7 +160,7 @@ class Mutator:
         left, right = self._rng.choice(entry.operands)
         return (left, right) if self._rng.random() < 0.5 else (right, left)
 
-    def _values(self, entry: Entry, tokens: list[Token]) -> list[Token]:
+    def _values(self, entry: PooledCase, tokens: list[Token]) -> list[Token]:
         for _ in range(1 + int(self._rng.expovariate(1.0))):
             index = self._rng.choice(entry.tree.values)
             node, value = entry.tree.nodes[index], tokens[index]
@@ -153,10 +169,10 @@ class Mutator:
                 if copied is not None:
                     tokens[index] = copied
                 else:
-                    tokens[index] = self._change.changed(node, value, entry.operands)
+                    tokens[index] = self._change.changed(node.constraints, value, entry.operands)
         return tokens
 
-    def _copied(self, entry: Entry, index: int) -> Value | None:
+    def _copied(self, entry: PooledCase, index: int) -> Value | None:
         """Sometimes return another value of this test case with the same type and constraints, so
         that related steps share a key.
 
@@ -175,7 +191,7 @@ class Mutator:
         ]
         return self._rng.choice(alike) if alike else None
 
-    def _words_in(self, entry: Entry, tokens: list[Token]) -> list[Token] | None:
+    def _words_in(self, entry: PooledCase, tokens: list[Token]) -> list[Token] | None:
         """Insert words from the code at the start, at the end or anywhere in a string."""
         rng = self._rng
         texts = [at for at in entry.tree.values if isinstance(tokens[at], str | bytes)]
@@ -185,7 +201,7 @@ class Mutator:
         tokens[at] = self._change.with_words(tokens[at])
         return tokens
 
-    def _blend(self, entry: Entry, tokens: list[Token]) -> list[Token] | None:
+    def _blend(self, entry: PooledCase, tokens: list[Token]) -> list[Token] | None:
         """Replace the end of a string with the end of a string from a random pool entry."""
         rng = self._rng
         at = rng.choice(entry.tree.values)
@@ -201,7 +217,7 @@ class Mutator:
         tokens[at] = text[: gap(len(text), rng)] + donor[rng.randrange(len(donor)) :]
         return tokens
 
-    def _options(self, entry: Entry, tokens: list[Token]) -> list[Token] | None:
+    def _options(self, entry: PooledCase, tokens: list[Token]) -> list[Token] | None:
         """Redraw many flags and small choices at once, to combine rare data with other options."""
         options = [at for at in entry.tree.values if _is_option(entry.tree.nodes[at])]
         if len(options) < 2:
@@ -214,21 +230,21 @@ class Mutator:
 
     # Operators on spans
 
-    def _span(self, entry: Entry) -> Span | None:
+    def _span(self, entry: PooledCase) -> Span | None:
         return self._rng.choice(entry.tree.spans) if entry.tree.spans else None
 
-    def _longer(self, entry: Entry, tokens: list[Token]) -> list[Token] | None:
+    def _longer(self, entry: PooledCase, tokens: list[Token]) -> list[Token] | None:
         """Extend the test case by removing its last span, if that span only marks the end of a
         sequence.
         """
         ends = [span for span in entry.tree.spans if span.parent == 0]
         if not ends or ends[-1].end - ends[-1].begin > _STOP or ends[-1].end != len(tokens) - 1:
             return None
-        if not isinstance(tokens[ends[-1].begin + 1], bool | Close):
+        if not isinstance(tokens[ends[-1].begin + 1], bool | SpanEnd):
             return None
         return tokens[: ends[-1].begin]
 
-    def _again(self, entry: Entry, tokens: list[Token]) -> list[Token] | None:
+    def _again(self, entry: PooledCase, tokens: list[Token]) -> list[Token] | None:
         """Redraw one span at random, or everything from that span on."""
         span = self._span(entry)
         if span is None:
@@ -238,7 +254,7 @@ class Mutator:
         tokens[span.begin + 1 : span.end - 1] = [None] * (span.end - span.begin - 2)
         return tokens
 
-    def _splice(self, entry: Entry, tokens: list[Token]) -> list[Token] | None:
+    def _splice(self, entry: PooledCase, tokens: list[Token]) -> list[Token] | None:
         """Replace a span with a span of the same strategy from any pool entry."""
         span = self._span(entry)
         others = self._pool.spans(span.label) if span else []
@@ -248,7 +264,7 @@ class Mutator:
         tokens[span.begin : span.end] = other.tree.tokens[begin:end]
         return tokens
 
-    def _insert(self, entry: Entry, tokens: list[Token]) -> list[Token] | None:
+    def _insert(self, entry: PooledCase, tokens: list[Token]) -> list[Token] | None:
         """Insert a span from any pool entry before or after a span of the same strategy."""
         span = self._span(entry)
         others = self._pool.spans(span.label) if span else []
@@ -259,14 +275,14 @@ class Mutator:
         tokens[where:where] = other.tree.tokens[begin:end]
         return tokens
 
-    def _delete(self, entry: Entry, tokens: list[Token]) -> list[Token] | None:
+    def _delete(self, entry: PooledCase, tokens: list[Token]) -> list[Token] | None:
         span = self._span(entry)
         if span is None:
             return None
         del tokens[span.begin : span.end]
         return tokens
 
-    def _repeat(self, entry: Entry, tokens: list[Token]) -> list[Token] | None:
+    def _repeat(self, entry: PooledCase, tokens: list[Token]) -> list[Token] | None:
         """Duplicate a span, next to itself or next to a sibling of the same strategy."""
         span = self._span(entry)
         if span is None:
@@ -276,7 +292,7 @@ class Mutator:
         tokens[where:where] = tokens[span.begin : span.end]
         return tokens
 
-    def _swap(self, entry: Entry, tokens: list[Token]) -> list[Token] | None:
+    def _swap(self, entry: PooledCase, tokens: list[Token]) -> list[Token] | None:
         span = self._span(entry)
         alike = _siblings(entry, span) if span else []
         if len(alike) < 2:
@@ -290,7 +306,7 @@ class Mutator:
             *tokens[second.end :],
         ]
 
-    def _nest(self, entry: Entry, tokens: list[Token]) -> list[Token] | None:
+    def _nest(self, entry: PooledCase, tokens: list[Token]) -> list[Token] | None:
         """Nest the value of a recursive strategy inside itself, possibly several levels at once.
 
         The span is wrapped in the tokens that already enclose it, or in tokens that enclose a span
@@ -323,7 +339,7 @@ class Mutator:
         inner = self._rng.choice(first)
         return other.tree.tokens[begin : inner.begin], other.tree.tokens[inner.end : end]
 
-    def _hoist(self, entry: Entry, tokens: list[Token]) -> list[Token] | None:
+    def _hoist(self, entry: PooledCase, tokens: list[Token]) -> list[Token] | None:
         """Replace a span with a span of the same strategy that is nested inside it."""
         span = self._span(entry)
         within = _within(entry, span.label, span.begin, span.end) if span else []
@@ -333,7 +349,7 @@ class Mutator:
         tokens[span.begin : span.end] = tokens[inner.begin : inner.end]
         return tokens
 
-    def _cross(self, entry: Entry, tokens: list[Token]) -> list[Token] | None:
+    def _cross(self, entry: PooledCase, tokens: list[Token]) -> list[Token] | None:
         """Cross over: replace everything from a span on with the tail of another pool entry."""
         span = self._span(entry)
         others = self._pool.spans(span.label) if span else []
@@ -387,7 +403,7 @@ def _is_option(node: Any) -> bool:
     )
 
 
-def _siblings(entry: Entry, span: Span) -> list[Span]:
+def _siblings(entry: PooledCase, span: Span) -> list[Span]:
     """Return the spans with the same strategy and parent as this span, including the span
     itself."""
     return [
@@ -397,7 +413,7 @@ def _siblings(entry: Entry, span: Span) -> list[Span]:
     ]
 
 
-def _within(entry: Entry, label: int, begin: int, end: int) -> list[Span]:
+def _within(entry: PooledCase, label: int, begin: int, end: int) -> list[Span]:
     """Return the spans with this label that lie strictly between two token positions."""
     return [
         one
@@ -410,7 +426,7 @@ def _holds(one: Span, other: Span) -> bool:
     return one.begin < other.begin and other.end < one.end
 
 
-def _around(entry: Entry, span: Span) -> Frame | None:
+def _around(entry: PooledCase, span: Span) -> Frame | None:
     """Return the tokens between a span and the nearest enclosing span of the same strategy, or
     None.
     """

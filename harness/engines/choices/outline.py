@@ -10,10 +10,14 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from hypothesis.database import choices_to_bytes
-
-from fuzzfarm.harness.engines.choices.internals import ITEM, ConjectureData, Rule, RuleStrategy
-from fuzzfarm.harness.protocol.outlines import Item, Outline
+from fuzzfarm.harness.workers.protocol.outlines import Item, Outline
+from fuzzfarm.targets.support.libraries.hypothesis_internals.guided import (
+    ITEM,
+    ConjectureData,
+    Rule,
+    RuleStrategy,
+    choices_to_bytes,
+)
 
 
 class Outliner:

@@ -9,26 +9,12 @@ from typing import Any, Final
 from hypothesis import HealthCheck, Phase, Verbosity, settings
 from hypothesis.errors import Flaky
 
-from fuzzfarm.harness.engines.choices.internals import ConjectureData, ConjectureRunner
-from fuzzfarm.harness.engines.choices.provider import Recorder
+from fuzzfarm.harness.engines.choices.provider import ChoiceRecorder
+from fuzzfarm.targets.support.libraries.hypothesis_internals.guided import ConjectureData
+from fuzzfarm.targets.support.libraries.hypothesis_internals.runs import PausingRunner
 
 LATER_EXAMPLES: Final = 200
 """The number of test cases of each run after the first."""
-
-
-class _Runner(ConjectureRunner):
-    """Hypothesis's engine, which can pause and then continues with all that it has learnt."""
-
-    goes_on: Callable[[], bool]
-    calls_before = 0
-
-    def should_generate_more(self) -> bool:
-        """Return whether to generate another test case now. Each call of `run` makes progress."""
-        return self.has_more() and (self.call_count == self.calls_before or self.goes_on())
-
-    def has_more(self) -> bool:
-        """Return whether the run is unfinished."""
-        return super().should_generate_more() and not self.tree.is_exhausted
 
 
 class PlainRuns:
@@ -50,19 +36,16 @@ class PlainRuns:
 
     def run(self, goes_on: Callable[[], bool]) -> None:
         """Generate test cases until the current run is complete or `goes_on` returns False."""
-        runner = self._runner
-        runner.goes_on, runner.calls_before = goes_on, runner.call_count
         try:
-            runner.run()
-            if runner.has_more() and runner.call_count > runner.calls_before:
+            if self._runner.resume(goes_on):
                 return
-            self.is_exhausted = runner.tree.is_exhausted
+            self.is_exhausted = self._runner.has_tried_everything()
         except Flaky:
             self.is_exhausted = False  # the test draws differently each time
         self.finished += 1
         self._runner = self._new_runner(LATER_EXAMPLES, self._rng)
 
-    def _new_runner(self, examples: int, rng: random.Random) -> _Runner:
+    def _new_runner(self, examples: int, rng: random.Random) -> PausingRunner:
         options = settings(
             backend="hypothesis",
             database=None,
@@ -72,20 +55,20 @@ class PlainRuns:
             suppress_health_check=list(HealthCheck),
             verbosity=Verbosity.normal,
         )
-        return _Runner(self._run_case, settings=options, random=rng)
+        return PausingRunner(self._run_case, settings=options, random=rng)
 
     def _run_case(self, data: ConjectureData) -> None:
         self._execute(data)
 
 
 class Tee:
-    """An observer that passes choices to Hypothesis's tree of test cases, and to a `Recorder`.
+    """An observer that passes choices to Hypothesis's tree of test cases, and to a recorder.
 
     The tree rejects a test that draws differently than before. That is no failure of the test case,
     so the error is kept in `flaky` instead of being raised.
     """
 
-    def __init__(self, tree: Any, recorder: Recorder | None) -> None:
+    def __init__(self, tree: Any, recorder: ChoiceRecorder | None) -> None:
         self.flaky: Flaky | None = None
         self._tree, self._recorder = tree, recorder
 

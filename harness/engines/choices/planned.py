@@ -5,14 +5,14 @@ from __future__ import annotations
 import random
 from typing import Any
 
-from fuzzfarm.harness.engines.choices.bytes_case import Drawn
+from fuzzfarm.harness.engines.choices.bytes_case import BytesCase
 from fuzzfarm.harness.engines.choices.explore import Explorer
-from fuzzfarm.harness.engines.choices.internals import ConjectureData
 from fuzzfarm.harness.engines.choices.search import Surroundings
-from fuzzfarm.harness.injection.hints import Hints
+from fuzzfarm.harness.workers.injection.hints import SinkHints
 from fuzzfarm.harness.workers.lifecycle import refuse
+from fuzzfarm.targets.support.libraries.hypothesis_internals.guided import ConjectureData
 from fuzzfarm.targets.support.secrets import subject_files
-from fuzzfarm.targets.toolkit.planners import Outcome, Planner
+from fuzzfarm.targets.toolkit.planners import Planner, PlanOutcome
 from fuzzfarm.targets.toolkit.references import load
 
 
@@ -22,7 +22,7 @@ class Planned:
     def __init__(
         self,
         reference: str,
-        drawn: Drawn,
+        drawn: BytesCase,
         explorer: Explorer,
         around: Surroundings,
         rng: random.Random,
@@ -32,13 +32,13 @@ class Planned:
         self._drawn, self._explorer, self._around = drawn, explorer, around
         self._canaries: list[tuple[Any, Any]] = []
         if loaded.detectors is not None:
-            loaded.detectors.steering = Hints(lambda *pair: self._canaries.append(pair))
+            loaded.detectors.steering = SinkHints(lambda *pair: self._canaries.append(pair))
 
     def step(self) -> bytes | None:
         """Run the planner's next input, and return it if it has reached new coverage."""
         data, is_trial, is_shrunk = self._planner.propose()
         if is_trial:
-            self._observe(Outcome(data, False, self._try(data)))
+            self._observe(PlanOutcome(data, False, self._try(data)))
             return None
         return data if self.run(data, may_replace=is_shrunk) else None
 
@@ -51,10 +51,10 @@ class Planned:
         around.recorder.takes_smaller = may_replace
         is_new = self._explorer.replay(choices) is not None
         failure = around.recorder.latest if self._explorer.failed else None
-        self._observe(Outcome(data, is_new, failure, self._operands))
+        self._observe(PlanOutcome(data, is_new, failure, self._operands))
         return is_new
 
-    def _observe(self, outcome: Outcome) -> None:
+    def _observe(self, outcome: PlanOutcome) -> None:
         if self._planner.has_written():
             self._around.recorder.keep_write(outcome.data)
         self._planner.observe(outcome)

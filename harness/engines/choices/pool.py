@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from fuzzfarm.harness.changes.focus import Function, with_share
 from fuzzfarm.harness.engines.choices.feedback import Feature, Goal, Operands, branch_of, is_again
-from fuzzfarm.harness.engines.choices.sequences import Run
+from fuzzfarm.harness.engines.choices.sequences import RuleSequence
 from fuzzfarm.harness.engines.choices.states import Fact
 from fuzzfarm.harness.engines.choices.trees import Tree
 
@@ -54,7 +54,7 @@ class Near:
 
 
 @dataclasses.dataclass(slots=True, eq=False)
-class Entry:
+class PooledCase:
     """A test case in the pool."""
 
     tree: Tree
@@ -90,36 +90,36 @@ class Entry:
         return 400 * (10 + len(self.tree.tokens) + len(self.operands) + len(self.reached))
 
 
-_WEIGHTS: Final[dict[type, float]] = {Near: 2.0, Fact: 0.2, Run: 0.01}
+_WEIGHTS: Final[dict[type, float]] = {Near: 2.0, Fact: 0.2, RuleSequence: 0.01}
 """The weight of other kinds of feature, relative to a branch that was seen equally often.
 
 Facts and runs of rules weigh little because there may be many.
 """
 
 
-class Pool:
+class CasePool:
     """The test cases to mutate, and the entry that owns each feature."""
 
     def __init__(self, rng: random.Random) -> None:
         self._rng = rng
-        self._owners: dict[Feature, Entry] = {}
-        self._of_passing: set[Feature] = set()
+        self._owners: dict[Feature, PooledCase] = {}
+        self._of_passing: set[int] = set()
         self._apart: dict[Goal, float] = {}
         self._seen: collections.Counter[Feature] = collections.Counter()
         self._tried: collections.Counter[Goal] = collections.Counter()
         """The number of executions that reached each goal's location since one last came closer to
         it.
         """
-        self._weighed: list[Entry] = []
+        self._weighed: list[PooledCase] = []
         self._weights: list[float] = []
         """The cumulative weights of the entries in `_weighed`."""
         self._picks = 0
-        self._spans_by_label: dict[int, list[tuple[Entry, int, int]]] = collections.defaultdict(
-            list
+        self._spans_by_label: dict[int, list[tuple[PooledCase, int, int]]] = (
+            collections.defaultdict(list)
         )
         self._gone = 0
         """The number of removed entries whose spans are still in the span index."""
-        self.entries: list[Entry] = []
+        self.entries: list[PooledCase] = []
 
     def __len__(self) -> int:
         return len(self.entries)
@@ -144,16 +144,21 @@ class Pool:
 
     def passing_with(self, branches: Collection[int]) -> list[tuple[Any, ...]]:
         """Return a passing test case for each of these branches that has one, the rarest first."""
-        owners: dict[int, Entry] = {}
+        owners: dict[int, PooledCase] = {}
         for feature in sorted(self._owners, key=self._seen.__getitem__, reverse=True):
             entry = self._owners[feature]
             if type(feature) is int and branch_of(feature) in branches and not entry.size[0]:
                 owners.setdefault(branch_of(feature), entry)
         return [entry.choices for entry in dict.fromkeys(reversed(owners.values()))]
 
-    def covers(self, features: set[Feature]) -> bool:
-        """Return whether passing test cases have had all these features, apart from runs."""
-        return all(type(feature) is Run for feature in features - self._of_passing)
+    @property
+    def passing_branches(self) -> int:
+        """The number of branches that passing test cases have taken."""
+        return len(self._of_passing)
+
+    def covers(self, branches: frozenset[int]) -> bool:
+        """Return whether passing test cases have taken all these branches."""
+        return branches <= self._of_passing
 
     def see(self, features: Iterable[Feature]) -> None:
         """Count the features of one execution."""
@@ -172,7 +177,9 @@ class Pool:
         for feature in features:
             owner = self._owners.get(feature)
             is_new = owner is None or (owner.has_failed and not size[0])
-            if is_new and type(feature) is not Run:  # runs are too many to store in the corpus
+            if (
+                is_new and type(feature) is not RuleSequence
+            ):  # runs are too many to store in the corpus
                 fresh = True
             if owner is None or size < owner.size:
                 won.append(feature)
@@ -198,7 +205,7 @@ class Pool:
         if owner is not None:
             owner.owned -= 1
 
-    def add(self, entry: Entry, won: Iterable[Feature]) -> list[Entry]:
+    def add(self, entry: PooledCase, won: Iterable[Feature]) -> list[PooledCase]:
         """Add an entry as the owner of the features in `won`.
 
         Remove and return the entries that own no feature any more.
@@ -210,8 +217,8 @@ class Pool:
                 before.owned -= 1
             self._owners[feature] = entry
             entry.owned += 1
-            if not entry.size[0]:
-                self._of_passing.add(feature)
+            if type(feature) is int and not entry.size[0]:
+                self._of_passing.add(branch_of(feature))
             weight += self._weight(feature, entry)
         gone = [other for other in self.entries if not other.owned]
         if gone:
@@ -224,7 +231,7 @@ class Pool:
         self._index_spans(entry)
         return gone
 
-    def pick(self) -> Entry:
+    def pick(self) -> PooledCase:
         """Return a random entry, favouring entries with rare features."""
         if self._picks <= 0:
             self._weigh()
@@ -233,9 +240,9 @@ class Pool:
 
     def _weigh(self) -> None:
         weight_of: dict[int, float] = collections.defaultdict(float)
-        of_runs: list[tuple[Entry, float]] = []
+        of_runs: list[tuple[PooledCase, float]] = []
         for feature, entry in self._owners.items():
-            if type(feature) is Run:
+            if type(feature) is RuleSequence:
                 of_runs.append((entry, self._weight(feature, entry)))
             else:
                 weight_of[id(entry)] += self._weight(feature, entry)
@@ -248,7 +255,7 @@ class Pool:
         self._weights = list(itertools.accumulate(shared))
         self._picks = _OLD
 
-    def _weight(self, feature: Feature, entry: Entry) -> float:
+    def _weight(self, feature: Feature, entry: PooledCase) -> float:
         """Return the weight that an entry gets for owning this feature."""
         count = self._tried[feature.goal] if type(feature) is Near else self._seen[feature]
         weight = _WEIGHTS.get(type(feature), 1.0) * float(max(count, 1) ** -_FAMILIAR)
@@ -259,7 +266,7 @@ class Pool:
         weight *= entry.nearness * (1 - entry.repeats / (entry.mutants + 2)) ** 2
         return weight * (_UNFIT if unfit else 1.0) / (1 + choices / _LONG) / (1 + size / _HEAVY)
 
-    def spans(self, label: int) -> list[tuple[Entry, int, int]]:
+    def spans(self, label: int) -> list[tuple[PooledCase, int, int]]:
         """Return the spans with this label in all entries, as (entry, begin, end)."""
         if self._gone > len(self.entries):
             self._gone = 0
@@ -268,6 +275,6 @@ class Pool:
                 self._index_spans(entry)
         return self._spans_by_label.get(label, [])
 
-    def _index_spans(self, entry: Entry) -> None:
+    def _index_spans(self, entry: PooledCase) -> None:
         for span in entry.tree.spans:
             self._spans_by_label[span.label].append((entry, span.begin, span.end))

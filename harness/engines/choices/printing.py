@@ -12,7 +12,12 @@ from typing import Any, Final
 from hypothesis import __version__
 from hypothesis import strategies as st
 
-from fuzzfarm.harness.engines.choices.internals import encode_failure, nicerepr
+from fuzzfarm.targets.support.libraries.hypothesis_internals.guided import (
+    encode_failure,
+    nicerepr,
+    parts_of,
+    prints_arguments,
+)
 
 LONGEST: Final = 2000
 """The maximum length in characters of the arguments of an `@example` line."""
@@ -30,7 +35,7 @@ def examples(state: Any, emit: Callable[[object], None]) -> Iterator[None]:
 
     No line is produced if values are drawn inside the test, or if their `repr` is not Python code.
     """
-    given = state.stuff.given_kwargs
+    given = parts_of(state).strategies
     test = state.test
     interactive = any(_is_interactive(strategy) for strategy in given.values())
 
@@ -43,7 +48,7 @@ def examples(state: Any, emit: Callable[[object], None]) -> Iterator[None]:
                 emit(f"@example({shown})")
         return test(*arguments, **named)
 
-    if not state.print_given_args:  # a state machine prints its steps instead
+    if not prints_arguments(state):
         yield
         return
     state.test = telling

@@ -9,18 +9,17 @@ import mmap
 from collections.abc import Hashable, Mapping, Sequence
 from typing import Any, Final
 
-from hypothesis.database import choices_to_bytes
-
-from fuzzfarm.harness.engines.choices.internals import (
-    ITEM,
+from fuzzfarm.harness.engines.choices.known_failures import Pick
+from fuzzfarm.harness.engines.choices.trees import CLOSE, SpanStart, Token
+from fuzzfarm.harness.workers.protocol import last_input
+from fuzzfarm.targets.support.libraries.hypothesis_internals.guided import (
     ConjectureData,
     DataObserver,
     HypothesisProvider,
     choice_permitted,
+    choices_to_bytes,
+    random_of,
 )
-from fuzzfarm.harness.engines.choices.known_failures import Pick
-from fuzzfarm.harness.engines.choices.trees import CLOSE, Open, Token
-from fuzzfarm.harness.protocol import last_input
 from fuzzfarm.targets.toolkit import costs
 
 _RARE: Final = 1e-3
@@ -44,8 +43,6 @@ _STRAY: Final = 0.05
 """The probability that a draw of a narrow test case ignores its limit."""
 _SAMPLED: Final = 0.5
 """The probability that a new string is one of the samples, if there are any."""
-_GROWN: Final = 60
-"""The number of values after which a test case stops growing, as nested collections multiply."""
 _REDRAWS: Final = 3
 """The number of attempts to draw a value that no known failure needs."""
 
@@ -62,13 +59,11 @@ class Bias:
     """The probability with which each of some values is drawn again."""
     samples: Sequence[bytes] = ()
     """The strings to draw in addition to random ones."""
-    growth: float = 1.0
-    """The factor by which new collections and strings are longer than usual."""
     picks: list[Pick] = dataclasses.field(default_factory=list)
     """The values that the test case has drawn so far, except for the ends of sequences."""
 
 
-class Guided(HypothesisProvider):
+class GuidedProvider(HypothesisProvider):
     """A Hypothesis provider that reads choices from a tree, span by span.
 
     `stop` is the probability of True for a very unlikely boolean for which the tree has no value.
@@ -84,6 +79,7 @@ class Guided(HypothesisProvider):
         bias: Bias | None = None,
     ) -> None:
         super().__init__(data)
+        self._rng = random_of(self)
         self._bias = bias or Bias()
         self._label = 0
         """The label of the span that began last, which identifies the strategy that is drawing."""
@@ -119,7 +115,7 @@ class Guided(HypothesisProvider):
             return
         if self._at < self._count:
             token = self._tokens[self._at]
-            if type(token) is Open and token.label == label:
+            if type(token) is SpanStart and token.label == label:
                 self._at += 1
                 return
         self._lost = 1
@@ -135,7 +131,7 @@ class Guided(HypothesisProvider):
             at += 1
             if token is CLOSE:
                 depth -= 1
-            elif type(token) is Open:
+            elif type(token) is SpanStart:
                 depth += 1
         self._at = at
 
@@ -144,7 +140,7 @@ class Guided(HypothesisProvider):
         if self._lost or self._within or self._at >= self._count:
             return None
         value = self._tokens[self._at]
-        if value is CLOSE or type(value) is Open:
+        if value is CLOSE or type(value) is SpanStart:
             return None
         self._at += 1
         if type(value) is not kind:
@@ -160,10 +156,8 @@ class Guided(HypothesisProvider):
         if value is None:
             if 0 < p < _RARE and not self._within and self._is_too_costly():
                 return True
-            if self._stop and 0 < p < _RARE and not self._within and self._random is not None:
-                return self._random.random() < self._stop
-            if self._label == ITEM and 0 < p < 1 and self._may_grow():
-                return super().draw_boolean(1 - (1 - p) / self._bias.growth)
+            if self._stop and 0 < p < _RARE and not self._within and self._rng is not None:
+                return self._rng.random() < self._stop
             value = super().draw_boolean(p)
         if p == 0.5 and not self._within:  # a flag, and not the end of a sequence
             site = (self._label, len(self._bias.picks) if not self._bias.rules else 0)
@@ -216,9 +210,6 @@ class Guided(HypothesisProvider):
             self._within = True
             try:
                 value = usual(*args, **kwargs)
-                if kind in (str, bytes) and self._may_grow():
-                    for _ in range(round(self._bias.growth) - 1):
-                        value = (value + usual(*args, **kwargs))[: kwargs.get("max_size")]
             finally:
                 self._within = False
         earlier.append(value)
@@ -230,28 +221,25 @@ class Guided(HypothesisProvider):
     def _is_too_costly(self) -> bool:
         """Return whether to stop, so that each doubling of the cost gets about the same effort."""
         before, self._cost = self._cost, costs.spent()
-        if self._cost <= before or self._random is None:
+        if self._cost <= before or self._rng is None:
             return False
-        return self._random.random() > (costs.TYPICAL + before) / (costs.TYPICAL + self._cost)
-
-    def _may_grow(self) -> bool:
-        return self._bias.growth > 1 and len(self._bias.picks) < _GROWN
+        return self._rng.random() > (costs.TYPICAL + before) / (costs.TYPICAL + self._cost)
 
     def _sample(self, kind: type, constraints: Any) -> Any:
         """Sometimes return one of the samples as text or bytes, and otherwise None."""
-        if self._random is None or self._random.random() >= _SAMPLED:
+        if self._rng is None or self._rng.random() >= _SAMPLED:
             return None
-        data = self._random.choice(self._bias.samples)
+        data = self._rng.choice(self._bias.samples)
         value = data.decode(errors="replace") if kind is str else data
         return value if choice_permitted(value, constraints) else None
 
     def _avoids(self, pick: Pick) -> bool:
         chance = self._bias.avoided.get(pick) if self._bias.avoided else None
-        return chance is not None and self._random is not None and self._random.random() < chance
+        return chance is not None and self._rng is not None and self._rng.random() < chance
 
     def _reused(self, site: Hashable, earlier: Sequence[Any], constraints: Any) -> Any:
         """Sometimes return a value that this test case has drawn before, and otherwise None."""
-        rng, bias = self._random, self._bias
+        rng, bias = self._rng, self._bias
         if not earlier or rng is None:
             return None
         # Hypothesis itself limits a test case to some of the rules.
@@ -292,7 +280,7 @@ def _number(value: int) -> bytes:
     return choices_to_bytes((value,))
 
 
-class Recorder(DataObserver):
+class ChoiceRecorder(DataObserver):
     """An observer that writes each choice to the last-input file, where it survives a process
     crash.
     """
@@ -312,6 +300,13 @@ class Recorder(DataObserver):
         if end <= len(self._memory):
             self._memory[self._at : end] = encoded
             self._at = end
+            self._header[0] = end - last_input.HEADER_BYTES + 1
+
+    def replace(self, encoded: bytearray) -> None:
+        """Write all serialized choices so far, for a test case that does not call `note`."""
+        end = self._at + len(encoded)
+        if end <= len(self._memory):
+            self._memory[self._at : end] = encoded
             self._header[0] = end - last_input.HEADER_BYTES + 1
 
     def draw_boolean(self, value: bool, **_terms: Any) -> None:

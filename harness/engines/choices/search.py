@@ -12,26 +12,32 @@ import traceback
 from collections.abc import Callable, Sequence
 from typing import Any, Final
 
-from hypothesis.database import choices_to_bytes
-
 from fuzzfarm.harness.engines.choices import cases
 from fuzzfarm.harness.engines.choices.cases import Case
+from fuzzfarm.harness.engines.choices.direct.catalog import Catalog
 from fuzzfarm.harness.engines.choices.explore import Explorer, is_cheap
-from fuzzfarm.harness.engines.choices.failures.examples import SHRINK_S, Examples, Tools
+from fuzzfarm.harness.engines.choices.failures.examples import (
+    SHRINK_S,
+    ExampleTools,
+    FailureExamples,
+)
 from fuzzfarm.harness.engines.choices.failures.study import Study
-from fuzzfarm.harness.engines.choices.feedback import Feedback
+from fuzzfarm.harness.engines.choices.feedback import Feedback, branch_of
 from fuzzfarm.harness.engines.choices.guidance import pass_over_own_modules
-from fuzzfarm.harness.engines.choices.internals import ConjectureData
-from fuzzfarm.harness.engines.choices.provider import Recorder
+from fuzzfarm.harness.engines.choices.provider import ChoiceRecorder
 from fuzzfarm.harness.engines.choices.shrink import Shrunk
 from fuzzfarm.harness.engines.choices.trees import Value
 from fuzzfarm.harness.failures import ownership
 from fuzzfarm.harness.failures.case_report import Cause
-from fuzzfarm.harness.instrumentation.jumps import JumpTracer
-from fuzzfarm.harness.protocol.messages import InternalError
 from fuzzfarm.harness.workers.context import WorkerContext
 from fuzzfarm.harness.workers.failure_recorder import FailureRecorder, let_go
+from fuzzfarm.harness.workers.instrumentation.jumps import JumpTracer
 from fuzzfarm.harness.workers.lifecycle import INTERNAL_ERROR, refuse
+from fuzzfarm.harness.workers.protocol.messages import InternalError
+from fuzzfarm.targets.support.libraries.hypothesis_internals.guided import (
+    ConjectureData,
+    choices_to_bytes,
+)
 from fuzzfarm.targets.toolkit import vocabulary
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -80,6 +86,11 @@ class Surroundings:
         """The tracer of the code under test."""
         return JumpTracer(functools.partial(ownership.is_under_test, own=self.context.loaded.own))
 
+    @functools.cached_property
+    def catalog(self) -> Catalog:
+        """The drawers for direct execution."""
+        return Catalog(random.Random(self.context.spec.seed), self.words)
+
     def deadline(self, seconds: float) -> Callable[[], bool]:
         """Return a test of whether `seconds` of work have passed, or the worker has to stop."""
         used_s = self.clock(time.process_time)
@@ -101,7 +112,7 @@ Form = Callable[[bytes], bytes]
 """A function that converts the serialized choices of the latest execution to the input to store."""
 
 
-class Search:
+class CaseSearch:
     """The search for one test.
 
     `form` converts a test case to the input to store. `name` is the prefix of the choices in the
@@ -127,23 +138,32 @@ class Search:
         self._name = name
         self._form = form
         self._smaller = smaller
-        self._failures: dict[str, Examples] = {}
+        self._failures: dict[str, FailureExamples] = {}
         self._shrinking_s = SHRINK_SHARE * HEAD_START_S if around.is_time_limited else -SHRINK_S
         """The seconds that count against the share of time for shrinking."""
         self._shrinking_executions = 0
+        self._stored_branches: set[int] = set()
         self.fingerprints: set[str] = set()
         """The fingerprints of this test's failures."""
+        self.is_time_limited = around.is_time_limited
+        self.remark = ""
+        """A note on the way in which the test runs."""
         self.explorer = Explorer(
             case, around.feedback, rng, self._keep, words=around.words, context=around.context
         )
         self.explorer.recorder = self._record
         first_s = FIRST_SHRINK_S if around.is_time_limited else SHRINK_S
-        self._tools = Tools(
+        self._tools = ExampleTools(
             self.explorer, self._keep_if_new, form, self._report, around.deadline, first_s
         )
         self._study = Study(self.explorer, around.tracer, self._keep_if_new)
         for fingerprint in around.known_failures:
             self.explorer.known.know(fingerprint)
+
+    @property
+    def catalog(self) -> Catalog:
+        """The drawers for direct execution, which all searches of the worker share."""
+        return self._around.catalog
 
     @property
     def tried(self) -> int:
@@ -162,7 +182,7 @@ class Search:
             return "nothing was tested, because assume() or filter() rejected every test case"
         seen = explorer.pool.has_seen
         idle = sorted(rule for rule in explorer.case.rules if not seen(("step", rule)))
-        return f"rules that never ran: {', '.join(idle)}" if idle else ""
+        return f"rules that never ran: {', '.join(idle)}" if idle else self.remark
 
     def step(self) -> bytes | None:
         """Run one more test case.
@@ -180,7 +200,20 @@ class Search:
         entries = self.explorer.pool.entries
         return bool(entries) and entries[-1] is not latest
 
-    def unfinished(self) -> list[Examples]:
+    def count_repeat(self, fingerprint: str) -> None:
+        """Count a further occurrence of a failure, unless the test is expected to have it."""
+        if fingerprint in self.fingerprints:
+            self._around.recorder.count(fingerprint)
+
+    def claim_branches(self) -> bool:
+        """Count the latest test case as stored, and return whether it passed with a new branch."""
+        if self.explorer.failed:
+            return False
+        before, features = len(self._stored_branches), self.explorer.latest_features
+        self._stored_branches.update(branch_of(it) for it in features if type(it) is int)
+        return len(self._stored_branches) > before
+
+    def unfinished(self) -> list[FailureExamples]:
         """Return the failures that have a test case to shrink or to trace."""
         return [examples for examples in self._failures.values() if examples.has_work]
 
@@ -199,12 +232,12 @@ class Search:
             self._around.recorder.keep_example(shrunk.error, shrunk.input, cause or Cause())
         self._smaller(choices_to_bytes(shrunk.choices))
 
-    def _record(self) -> Recorder | None:
+    def _record(self) -> ChoiceRecorder | None:
         around = self._around
         around.executions += 1
         if around.memory is None:
             return None
-        return Recorder(around.memory, around.executions, self._name)
+        return ChoiceRecorder(around.memory, around.executions, self._name)
 
     def _keep(self, error: BaseException, data: ConjectureData) -> str | None:
         # A named test is from a user's suite, where even a FarmError is a test failure.
@@ -248,7 +281,7 @@ class Search:
             is_known = fingerprint in around.known_failures
             if is_studied or not is_known:
                 study = self._study if is_studied else None
-                self._failures[fingerprint] = Examples(
+                self._failures[fingerprint] = FailureExamples(
                     fingerprint, data.choices, self._tools, study
                 )
         if fingerprint in self._failures:

@@ -19,7 +19,7 @@ MAX_STEPS: Final = 8
 """The length up to which a test case has such features. Longer ones have many by chance."""
 
 
-class Run(NamedTuple):
+class RuleSequence(NamedTuple):
     """Rules that ran in this order with one value, and with no other use of it in between."""
 
     rules: tuple[str, ...]
@@ -29,11 +29,11 @@ class Sequences:
     """The orders of rules that a search has seen."""
 
     def __init__(self) -> None:
-        self._seen: set[Run] = set()
+        self._seen: set[RuleSequence] = set()
 
     def features(
         self, rules: Sequence[str], ends: Sequence[int], picks: Sequence[Pick]
-    ) -> list[Run]:
+    ) -> list[RuleSequence]:
         """Return the features of a test case. `ends` has the number of picks after each rule."""
         if len(rules) > MAX_STEPS:
             return []
@@ -43,7 +43,9 @@ class Sequences:
             arguments = dict.fromkeys(it for it in picks[begin:end] if it[0] != picks[begin][0])
             for pick in arguments or (None, *filter(None, users)):
                 users.setdefault(pick, []).append(rule)
-        found = [Run(tuple(names[-LONGEST:])) for names in users.values() if len(names) > 1]
+        found = [
+            RuleSequence(tuple(names[-LONGEST:])) for names in users.values() if len(names) > 1
+        ]
         if len(self._seen) < MAX_RUNS:
             self._seen.update(found)
         return [run for run in found if run in self._seen]

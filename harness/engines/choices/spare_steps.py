@@ -10,8 +10,12 @@ from typing import Any, Final
 from hypothesis import given
 from hypothesis import strategies as st
 
-from fuzzfarm.harness.engines.choices.internals import ConjectureData, Rule, Status
 from fuzzfarm.harness.engines.choices.outline import step
+from fuzzfarm.targets.support.libraries.hypothesis_internals.guided import (
+    ConjectureData,
+    Rule,
+    Status,
+)
 
 DRAWS: Final = 48
 """The number of times that the arguments of each rule are drawn."""

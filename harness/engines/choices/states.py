@@ -13,9 +13,10 @@ import enum
 import functools
 import types
 from collections.abc import Hashable
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
-from hypothesis.stateful import RuleBasedStateMachine
+from fuzzfarm.targets.support.libraries.hypothesis_internals.guided import MACHINE_ATTRIBUTES
+from fuzzfarm.targets.support.libraries.hypothesis_internals.inspection import BUNDLED_VALUES
 
 DEEPEST: Final = 4
 """The maximum depth of attributes and items that are inspected below the machine."""
@@ -24,6 +25,7 @@ MOST_VALUES: Final = 60
 MOST_OF_ONE: Final = 20
 """The number of distinct values above which a location counts as data and stops yielding
 features."""
+MAX_PHASES: Final = 600
 MAX_PATHS: Final = 200
 _ITEMS: Final = 4
 """The number of items, counted from the end, that are inspected in a container."""
@@ -39,9 +41,6 @@ _SETS: Final = frozenset({set, frozenset})
 _MAPPINGS: Final = frozenset({dict, collections.defaultdict, collections.OrderedDict})
 _CONTAINERS: Final = _SEQUENCES | _SETS | _MAPPINGS
 _OPAQUE: Final = frozenset({types.ModuleType, types.FunctionType, types.MethodType, float, complex})
-_BUNDLED: Final = "names_to_values"
-_OWN: Final = frozenset(RuleBasedStateMachine.__init__.__code__.co_names)
-"""The attributes that Hypothesis itself uses to run a state machine."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -52,6 +51,15 @@ class Fact:
     value: Hashable
 
 
+class Phase(NamedTuple):
+    """A rough view of a whole state: its names and flags, and which other values are empty.
+
+    State that an operation forgot to reset shows as a new combination of familiar facts.
+    """
+
+    values: tuple[Hashable, ...]
+
+
 class States:
     """A filter that separates state from data by the number of distinct values seen at each
     location.
@@ -59,12 +67,36 @@ class States:
 
     def __init__(self) -> None:
         self._values: dict[str, set[Hashable]] = {}
+        self._phases: set[Phase] = set()
 
     def features(self, machine: object) -> list[Fact]:
         """Return the facts of the machine's current state, except those at locations that hold
         data.
         """
         return [fact for fact in facts_of(machine) if self._counts(fact)]
+
+    def phases(self, machine: object) -> list[Phase]:
+        """Return the phase of the machine and of its objects, unless there are too many."""
+        values: list[Hashable] = []
+        for name, held in _attributes(machine):
+            if name in MACHINE_ATTRIBUTES or type(held) in _OPAQUE:
+                continue
+            if (rough := self._roughly(name, held)) is not None:
+                values.append(rough)
+            else:
+                parts = _attributes(held)[:MOST_OF_ONE]
+                values += [self._roughly(f"{name}.{inner}", part) for inner, part in parts]
+        phase = Phase(tuple(values))
+        if len(self._phases) < MAX_PHASES:
+            self._phases.add(phase)
+        return [phase] if phase in self._phases else []
+
+    def _roughly(self, place: str, value: Any) -> Hashable | None:
+        kind = type(value)
+        if kind in _CONTAINERS or kind in (int, bytes, bytearray):
+            return bool(value)
+        small = _small(value)
+        return small if small is None or self._counts(Fact(place, small)) else True
 
     def _counts(self, fact: Fact) -> bool:
         values = self._values.get(fact.place)
@@ -82,9 +114,9 @@ def facts_of(machine: object) -> list[Fact]:
     found: list[Fact] = []
     seen: set[int] = {id(machine)}
     level = [
-        (name, [*value.values()] if name == _BUNDLED else value)
+        (name, [*value.values()] if name == BUNDLED_VALUES else value)
         for name, value in _attributes(machine)
-        if name not in _OWN or name == _BUNDLED
+        if name not in MACHINE_ATTRIBUTES or name == BUNDLED_VALUES
     ]
     left = MOST_VALUES
     for depth in range(DEEPEST):

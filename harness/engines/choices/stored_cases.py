@@ -4,25 +4,29 @@ from __future__ import annotations
 
 import errno
 import hashlib
+import math
 import pathlib
-import time
 from collections.abc import Iterator
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
-from fuzzfarm.harness.protocol.channel import Channel
-from fuzzfarm.harness.protocol.corpus_index import IDLE, NEEDED, SPENT
-from fuzzfarm.harness.protocol.spec import Spec
-from fuzzfarm.harness.workers.corpus.corpus_backlog import FIRST_S, Backlog, Item
+from fuzzfarm.harness.workers.corpus.corpus_backlog import Backlog, SharedInput
+from fuzzfarm.harness.workers.protocol.channel import Channel
+from fuzzfarm.harness.workers.protocol.corpus_index import IDLE, NEEDED, SPENT
+from fuzzfarm.harness.workers.protocol.spec import Spec
 
 if TYPE_CHECKING:
-    from fuzzfarm.harness.engines.choices.search import Search
+    from fuzzfarm.harness.engines.choices.search import CaseSearch
+
+KEPT_SHARE: Final = 0.8
+"""The part of its capacity to which a full corpus is reduced, which leaves room for new finds."""
 
 
-class Shelf:
+class CaseStore:
     """A reader and writer of test cases.
 
     It reads the shared corpus in portions, or the job's corpus folder all at once if there is no
-    shared corpus.
+    shared corpus. A corpus that has reached `Spec.capacity` keeps only the test cases that add a
+    branch, because it would otherwise grow until a slow test does nothing but replay it.
     """
 
     def __init__(self, spec: Spec, channel: Channel, max_size_bytes: int) -> None:
@@ -33,6 +37,9 @@ class Shelf:
         self._inputs = [*map(pathlib.Path, spec.inputs)]
         self._folders = [*map(pathlib.Path, spec.seeds)]
         self._backlog = Backlog(spec, channel, max_size_bytes) if spec.store else None
+        self._capacity = spec.capacity or math.inf
+        self._count = self._backlog.needed if self._backlog else 0
+        self._was_full = self._count >= self._capacity
         if self._corpus is not None and self._backlog is None:
             self._folders.append(self._corpus)
 
@@ -48,28 +55,36 @@ class Shelf:
                     self._known.add(sha256)
                     yield data
 
-    def first(self) -> Iterator[Item]:
-        """Yield the first corpus test cases for `FIRST_S` CPU seconds.
-
-        The rest follow in portions.
-        """
+    def first(self) -> Iterator[SharedInput]:
+        """Yield the first corpus test cases. The rest follow in portions."""
         if self._backlog is not None:
-            items = self._backlog.first()
-            end_s = time.process_time() + FIRST_S
-            while items and time.process_time() < end_s:
-                yield items.pop(0)
-            self._backlog.put_back(items)
+            # A few large test cases have the branches of many small ones.
+            yield from self._backlog.opening(largest_first=self._was_full)
 
-    def portion(self) -> Iterator[Item]:
+    @property
+    def is_loading(self) -> bool:
+        """Whether a test case that earlier runs needed has yet to be handed out."""
+        return self._backlog is not None and self._backlog.is_loading
+
+    def portion(self) -> Iterator[SharedInput]:
         """Yield the next portion of corpus test cases, if one is due."""
         if self._backlog is not None and self._backlog.is_due():
             yield from self._backlog.portion()
 
-    def judge(self, item: Item, search: Search, *, added: bool) -> None:
+    def judge(self, item: SharedInput, search: CaseSearch, *, added: bool) -> None:
         """Record the verdict on the test case that `search` has just replayed."""
+        adds_branch = added and search.claim_branches()
+        if self._was_full and not adds_branch and self._count > KEPT_SHARE * self._capacity:
+            added = False
+        self._count -= item.needed and not added
         self.record(item, added=added, failed=search.explorer.failed)
 
-    def record(self, item: Item, *, added: bool, failed: bool) -> None:
+    def drop(self, item: SharedInput) -> None:
+        """Record that a test case that earlier runs needed has no use any more."""
+        self._count -= 1
+        self.record(item, added=False, failed=False)
+
+    def record(self, item: SharedInput, *, added: bool, failed: bool) -> None:
         """Record whether a stored input has added coverage, or has failed."""
         if self._backlog is not None and item.name:
             passed = NEEDED if added else IDLE
@@ -79,6 +94,12 @@ class Shelf:
         """Send the supervisor the verdicts recorded since the last call."""
         if self._backlog is not None:
             self._backlog.send()
+
+    def offer(self, data: bytes, search: CaseSearch) -> None:
+        """Store the test case that `search` has just found, if it is worth its replays."""
+        if search.claim_branches() or self._count < self._capacity:
+            self._count += 1
+            self.store(data)
 
     def store(self, data: bytes) -> None:
         """Put a test case into the corpus."""

@@ -7,14 +7,22 @@ list of values would be misaligned from the first change on.
 from __future__ import annotations
 
 import dataclasses
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 
-from fuzzfarm.harness.engines.choices.internals import ChoiceNode, ConjectureData
+from fuzzfarm.targets.support.libraries.hypothesis_internals.guided import (
+    CHOICE,
+    DISCARDED,
+    KEPT,
+    LABELS,
+    ChoiceNode,
+    ConjectureData,
+    span_record_of,
+)
 
 Value = int | float | bool | str | bytes
 
 
-class Open:
+class SpanStart:
     """The token that starts a span. Its label identifies the strategy that drew the span."""
 
     __slots__ = ("label",)
@@ -23,26 +31,20 @@ class Open:
         self.label = label
 
 
-class Close:
+class SpanEnd:
     """The token that ends a span."""
 
 
-CLOSE: Final = Close()
-Token = Value | Open | Close | None
+CLOSE: Final = SpanEnd()
+Token = Value | SpanStart | SpanEnd | None
 """An element of a flattened tree. None stands for a value that is to be redrawn."""
 
-CHOICE, DISCARDED, KEPT = 3, 1, 2
-LABELS = 4
-"""The lowest number in Hypothesis's span trail that starts a span.
-
-The excess over it is the label's index.
-"""
-_opens: dict[int, Open] = {}
+_opens: dict[int, SpanStart] = {}
 
 
 class Span(NamedTuple):
-    """The tokens from `begin` up to but excluding `end`, including the span's `Open` and
-    `Close`."""
+    """The tokens from `begin` up to but excluding `end`, including the span's `SpanStart` and
+    `SpanEnd`."""
 
     label: int
     begin: int
@@ -69,8 +71,7 @@ def tree_of(data: ConjectureData) -> Tree:
     """Return the tree of an executed test case, without forced choices and draws that a filter
     discarded.
     """
-    # A `LeanData` is its own record.
-    record: Any = data if hasattr(data, "trail") else vars(data)["_ConjectureData__span_record"]
+    record = span_record_of(data)
     tokens: list[Token] = []
     nodes: list[ChoiceNode | None] = []
     begun: list[int] = []
@@ -98,10 +99,10 @@ def tree_of(data: ConjectureData) -> Tree:
     return Tree(tokens, nodes, _spans(tokens), values)
 
 
-def _open(label: int) -> Open:
+def _open(label: int) -> SpanStart:
     found = _opens.get(label)
     if found is None:
-        found = _opens[label] = Open(label)
+        found = _opens[label] = SpanStart(label)
     return found
 
 
@@ -110,11 +111,11 @@ def _spans(tokens: list[Token]) -> list[Span]:
     begun: list[int] = []
     found: list[Span] = []
     for index, token in enumerate(tokens):
-        if type(token) is Open:
+        if type(token) is SpanStart:
             begun.append(index)
         elif token is CLOSE:
             begin = begun.pop()
             opened = tokens[begin]
-            if begun and type(opened) is Open:
+            if begun and type(opened) is SpanStart:
                 found.append(Span(opened.label, begin, index + 1, begun[-1]))
     return found

@@ -7,33 +7,13 @@ new checkout would build them again.
 from __future__ import annotations
 
 import functools
-import importlib
-import pathlib
-from typing import Any
 
-from fuzzfarm.harness.instrumentation import code_cache
+from fuzzfarm.harness.workers.instrumentation import code_cache
+from fuzzfarm.targets.support.libraries.hypothesis_internals import process
 
 
 @functools.cache
 def share() -> None:
     """Keep the tables in the user's cache. Do nothing if Hypothesis's internals have changed."""
-    try:
-        charmap: Any = importlib.import_module("hypothesis.internal.charmap")
-        usual = charmap.storage_directory
-    except (ImportError, AttributeError):
-        return
-    cache = code_cache.portable_folder()
-    if cache is None:
-        return
-    home = cache / code_cache.HYPOTHESIS
-
-    def storage_directory(*names: str, **options: Any) -> Any:
-        found = usual(*names, **options)
-        if isinstance(found, pathlib.Path):  # older releases
-            return home.joinpath(*names)
-        try:
-            return type(found)(home.joinpath(*names), home_directory=home)
-        except TypeError:
-            return found
-
-    charmap.storage_directory = storage_directory
+    if cache := code_cache.portable_folder():
+        process.store_unicode_tables_in(cache / code_cache.HYPOTHESIS)

@@ -7,10 +7,9 @@ import random
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Final
 
+from fuzzfarm.harness.engines.byte_mutation.operand_forms import binary_forms
 from fuzzfarm.harness.engines.choices.feedback import Operands
-from fuzzfarm.harness.engines.choices.internals import ChoiceNode
 from fuzzfarm.harness.engines.choices.trees import Value
-from fuzzfarm.harness.search.operand_forms import binary_forms
 
 _SMALL: Final = 0.3
 """The probability that a new byte is a small number, as type tags and lengths usually are."""
@@ -45,7 +44,7 @@ class Values:
         self._characters = sorted({*_DIGITS, *"".join(known.get(str, ()))})
         self._bytes = sorted({*_DIGITS.encode(), *b"".join(known.get(bytes, ()))})
 
-    def changed(self, node: ChoiceNode, value: Value, operands: Sequence[Operands]) -> Value | None:
+    def changed(self, constraints: Any, value: Value, operands: Sequence[Operands]) -> Value | None:
         """Return a mutated value for this choice, or None if it should be redrawn."""
         rng = self._rng
         if isinstance(value, bool):
@@ -61,7 +60,6 @@ class Values:
             inserted: Any = rng.choice(known)
             longer: Value = value[:position] + inserted + value[position:]
             return longer
-        constraints: Any = node.constraints
         match value:
             case int():
                 return _integer(value, constraints, rng)

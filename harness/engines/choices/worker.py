@@ -6,52 +6,70 @@ coverage with the same messages as the atheris engine, so a run handles both ali
 
 from __future__ import annotations
 
+import functools
 import os
 import random
 import signal
 import time
 from typing import Final
 
-from hypothesis.database import choices_from_bytes
-
-from fuzzfarm.harness.engines.choices.bytes_case import Drawn
+from fuzzfarm.harness.engines.choices import cases
+from fuzzfarm.harness.engines.choices.bytes_case import BytesCase
 from fuzzfarm.harness.engines.choices.cases import Case
+from fuzzfarm.harness.engines.choices.explore import EARLY
 from fuzzfarm.harness.engines.choices.feedback import Feedback
+from fuzzfarm.harness.engines.choices.mixture import Mixture
 from fuzzfarm.harness.engines.choices.planned import Planned
-from fuzzfarm.harness.engines.choices.search import MANY, Search, Surroundings, words
-from fuzzfarm.harness.engines.choices.stored_cases import Shelf
-from fuzzfarm.harness.instrumentation import missing_coverage
-from fuzzfarm.harness.protocol import last_input
-from fuzzfarm.harness.protocol.messages import IMPORTED, INITIAL, SEARCH, Coverage, Progress
+from fuzzfarm.harness.engines.choices.search import (
+    COUNTED_PER_S,
+    MANY,
+    CaseSearch,
+    Surroundings,
+    words,
+)
+from fuzzfarm.harness.engines.choices.stored_cases import CaseStore
 from fuzzfarm.harness.workers import limits
 from fuzzfarm.harness.workers.context import WorkerContext
-from fuzzfarm.harness.workers.corpus.corpus_backlog import Item
+from fuzzfarm.harness.workers.corpus.corpus_backlog import SharedInput
 from fuzzfarm.harness.workers.failure_recorder import recent_inputs
-from fuzzfarm.harness.workers.timing.watchdog import Watch
+from fuzzfarm.harness.workers.instrumentation import missing_coverage
+from fuzzfarm.harness.workers.protocol import last_input
+from fuzzfarm.harness.workers.protocol.messages import IMPORTED, INITIAL, SEARCH, Coverage, Progress
+from fuzzfarm.harness.workers.timing.clock import now_s
+from fuzzfarm.harness.workers.timing.watchdog import Watchdog
+from fuzzfarm.targets.support.libraries.hypothesis_internals.guided import (
+    ConjectureData,
+    choices_from_bytes,
+)
 from fuzzfarm.targets.toolkit import deviations, remarks, vocabulary
 
 REPORT_S: Final = 0.5
 """The wall-clock seconds between two progress messages."""
+LOADED_PER_REPORT: Final = 20
+"""The stored inputs between two messages about coverage, in case the run ends among them."""
 FRESH_GENERATED: Final = 0.7
 """The share of random test cases for a `Generated` check, which is slow and has few features."""
 RECENT_GENERATED: Final = 1000
 """The number of inputs of a `Generated` check that are kept, in case a failure needs their data."""
+FIRST_CASES: Final = 10
+"""The test cases before direct execution begins, in which a check starts any server it has."""
 REJECTED: Final = "assume() or filter() reject every test case; loosen the condition"
 
 
 class ChoicesWorker:
-    """The state of a worker that runs one `Search`."""
+    """The state of a worker that runs one `CaseSearch`."""
 
     def __init__(self, context: WorkerContext) -> None:
         spec, channel, loaded = context.spec, context.channel, context.loaded
         self._spec = spec
         self._channel = channel
         self._loaded = loaded
-        self._shelf = Shelf(spec, channel, loaded.check.max_size_bytes)
+        self._shelf = CaseStore(spec, channel, loaded.check.max_size_bytes)
         folder = context.folder
         recent = recent_inputs(RECENT_GENERATED)
         self._recorder = context.recorder(recent)
         self._reported_s = 0.0
+        self._is_counted = spec.deterministic or spec.executions >= 0
         feedback = Feedback(loaded.own)
         feedback.install()
         memory = last_input.create(folder, loaded.check.max_size_bytes)
@@ -62,15 +80,15 @@ class ChoicesWorker:
         around.known_failures = spec.known_failures
         self._used_s = around.clock(time.process_time)
         rng = random.Random(spec.seed)
-        self._drawn: Drawn | None = None
+        self._drawn: BytesCase | None = None
         self._planned: Planned | None = None
         if isinstance(loaded.case, Case):
             around.finds_causes = not spec.package.startswith("fuzzfarm.")
-            self._search = Search(loaded.case, around, rng)
+            self._search = CaseSearch(loaded.case, around, rng)
         elif loaded.inputs.strategy is not None:
             around.memory = None
-            drawn = self._drawn = Drawn(loaded, memory, recent.append)
-            self._search = Search(drawn.case, around, rng, form=lambda _: drawn.value)
+            drawn = self._drawn = BytesCase(loaded, memory, recent.append)
+            self._search = CaseSearch(drawn.case, around, rng, form=lambda _: drawn.value)
             if drawn.is_generated:
                 self._search.explorer.fresh_share = FRESH_GENERATED
             if planner := getattr(loaded.check, "planner", None):
@@ -78,7 +96,7 @@ class ChoicesWorker:
         else:
             raise ValueError(f"{spec.job} is not a check that this engine can run")
         self._search.explorer.case.own_process()
-        self._watch = Watch(
+        self._watch = Watchdog(
             loaded.check.timeout_s,
             lambda: self._search.explorer.executions,
             Case.execute.__code__,
@@ -120,28 +138,49 @@ class ChoicesWorker:
 
         This never returns.
         """
-        spec, search, shelf = self._spec, self._search, self._shelf
+        search, shelf = self._search, self._shelf
         self._watch.start()
         signal.signal(signal.SIGTERM, self._leave)
         limits.limit_memory(self._loaded.check.memory_mib)
         self._channel.send_ready()
         for data in shelf.begin():
             self._replay(data)
-        for item in shelf.first():
+        for number, item in enumerate(shelf.first(), 1):
             self._take(item)
+            if number % LOADED_PER_REPORT == 0:
+                self._report_coverage(IMPORTED)
         self._report_coverage(INITIAL)
-        while spec.executions < 0 or search.tried < spec.executions:
-            kept = (self._planned or search).step()
-            if kept is not None:
-                shelf.store(kept)
-                self._report_coverage(SEARCH)
+        early = search.tried + (EARLY if self._is_counted else FIRST_CASES)
+        while self._goes_on():
+            if self._drawn is None and search.tried >= early:
+                self._mixture.run_batch(self._goes_on)
+            elif (kept := (self._planned or search).step()) is not None:
+                self._store(kept)
             if self._planned is None:  # a planner shrinks its own inputs
                 search.shrink(self._used_s(), self._used_s)
-            if sum(map(self._take, shelf.portion())):
+            was_loading = shelf.is_loading
+            if sum(map(self._take, shelf.portion())) or was_loading != shelf.is_loading:
                 self._report_coverage(IMPORTED)
         self._recorder.await_servers()
         self.report()
         self._loaded.wind_down(lambda: os._exit(0))
+
+    @functools.cached_property
+    def _mixture(self) -> Mixture:
+        def keep(data: ConjectureData) -> None:
+            self._store(cases.stored(data))
+
+        def counted_s() -> float:
+            return self._search.tried / COUNTED_PER_S
+
+        return Mixture(self._search, keep, counted_s if self._is_counted else now_s)
+
+    def _goes_on(self) -> bool:
+        return self._spec.executions < 0 or self._search.tried < self._spec.executions
+
+    def _store(self, data: bytes) -> None:
+        self._shelf.offer(data, self._search)
+        self._report_coverage(SEARCH)
 
     def _leave(self, _number: int, _frame: object) -> None:
         """Send the pending verdicts, so that no input has to be measured again, and exit."""
@@ -149,7 +188,7 @@ class ChoicesWorker:
             self._shelf.send()
         self._loaded.wind_down(lambda: os._exit(0))
 
-    def _take(self, item: Item) -> bool:
+    def _take(self, item: SharedInput) -> bool:
         added = self._replay(item.data)
         if added is not None:
             self._shelf.judge(item, self._search, added=added)
@@ -171,4 +210,5 @@ class ChoicesWorker:
 
     def _report_coverage(self, origin: str) -> None:
         pool, executions = self._search.explorer.pool, self._search.explorer.executions
-        self._channel.send(Coverage(pool.branches, pool.features, origin, executions))
+        is_loading = self._shelf.is_loading
+        self._channel.send(Coverage(pool.branches, pool.features, origin, executions, is_loading))

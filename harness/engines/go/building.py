@@ -12,7 +12,7 @@ import time
 from typing import Any, Final
 
 from fuzzfarm.harness.engines.go import overlay
-from fuzzfarm.harness.home import write_atomic
+from fuzzfarm.harness.support.home import write_atomic
 from fuzzfarm.targets.discovery.selection import Selected
 from fuzzfarm.targets.frontends.gofuzz import source
 from fuzzfarm.targets.frontends.gofuzz.settings import GoSettings

@@ -16,7 +16,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
 from fuzzfarm.harness.engines.go import launching
-from fuzzfarm.harness.engines.libfuzzer.process import Process, Stopwatch
+from fuzzfarm.harness.engines.libfuzzer.process import BinaryProcess, Stopwatch
 
 ROUNDS: Final = 8
 """The number of times that the runs must differ, so that no flaky failure looks like ours."""
@@ -33,7 +33,7 @@ _SYMPTOM: Final = re.compile(
 )
 
 
-class Verdict(enum.IntEnum):
+class GoVerdict(enum.IntEnum):
     """The result of the comparison, which is also the exit code that the coordinator expects."""
 
     GENUINE = 0
@@ -44,7 +44,7 @@ class Verdict(enum.IntEnum):
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Run:
+class GoExecution:
     """The result of running the test binary on one input."""
 
     code: int | None
@@ -66,13 +66,15 @@ class Control:
     variables: Mapping[str, str]
     on_poll: Callable[[], None] = lambda: None
 
-    def compare(self, report: str, hooked: Run | None = None) -> tuple[Verdict, Run | None]:
+    def compare(
+        self, report: str, hooked: GoExecution | None = None
+    ) -> tuple[GoVerdict, GoExecution | None]:
         """Judge the failure in `report`, and return the run without hooks if the failure is ours.
 
         `hooked` is the replay that has printed the report, if it came from one.
         """
         if _MEMORY in report:  # Go has no such limit, and the input could exhaust the machine
-            return Verdict.GENUINE, None
+            return GoVerdict.GENUINE, None
         limit_s = int(self.variables["FUZZFARM_TIMEOUT_MS"]) / 1000
         if OVERFLOW in report:
             limit_s = SET_UP_S
@@ -80,21 +82,21 @@ class Control:
             limit_s = min(limit_s / 2, HANG_S)
         hooked = hooked or self._run(self.variables, limit_s)
         if hooked.code == 0:
-            return Verdict.PASSES, None
+            return GoVerdict.PASSES, None
         for rounds_left in reversed(range(1 if OVERFLOW in report else ROUNDS)):
             plain = self._run(launching.without_hooks(self.variables), limit_s)
             if plain.code is None or (plain.code != 0 and hooked.symptoms <= plain.symptoms):
-                return Verdict.GENUINE, None
+                return GoVerdict.GENUINE, None
             if rounds_left and (hooked := self._run(self.variables, limit_s)).code == 0:
-                return Verdict.GENUINE, None
-        return Verdict.OURS, plain
+                return GoVerdict.GENUINE, None
+        return GoVerdict.OURS, plain
 
-    def _run(self, variables: Mapping[str, str], limit_s: float) -> Run:
+    def _run(self, variables: Mapping[str, str], limit_s: float) -> GoExecution:
         """Run the input for at most `limit_s` seconds, without counting the test's set-up."""
         # Go's largest stack needs 768 MiB while it grows.
         most_mib = int(self.variables["FUZZFARM_MEMORY_MIB"]) + 1024
         code, allowed_s, has_started = None, SET_UP_S, False
-        with contextlib.closing(Process(self.command, variables)) as process:
+        with contextlib.closing(BinaryProcess(self.command, variables)) as process:
             watch = Stopwatch(process.pid)
             while code is None and watch.read() < allowed_s and watch.resident_mib < most_mib:
                 code = process.wait()
@@ -104,7 +106,7 @@ class Control:
                     watch, allowed_s, has_started = Stopwatch(process.pid), limit_s, True
                 if OVERFLOW.encode() in output:  # printing its stack would take seconds
                     break
-            return Run(code, process.text)
+            return GoExecution(code, process.text)
 
 
 def main(arguments: list[str]) -> int:

@@ -12,11 +12,11 @@ from collections.abc import Collection, Sequence
 from typing import Final
 
 from fuzzfarm.harness.engines.go import launching, mirror, reports
-from fuzzfarm.harness.engines.libfuzzer.process import Process, Stopwatch
-from fuzzfarm.harness.protocol import answers
-from fuzzfarm.harness.protocol.spec import read
-from fuzzfarm.harness.protocol.subjects import check_and_subject
+from fuzzfarm.harness.engines.libfuzzer.process import BinaryProcess, Stopwatch
 from fuzzfarm.harness.workers import confinement, limits
+from fuzzfarm.harness.workers.protocol import answers
+from fuzzfarm.harness.workers.protocol.spec import read
+from fuzzfarm.harness.workers.protocol.subjects import check_and_subject
 from fuzzfarm.harness.workers.timing.clock import now_s
 from fuzzfarm.targets.frontends.gofuzz import edited_files
 from fuzzfarm.targets.frontends.gofuzz.settings import GoSettings
@@ -121,7 +121,7 @@ class _Run:
         variables = os.environ | launching.variables(settings, check.timeout_s, self._folder)
         command = [*launching.binary(settings), *flags]
         output, rest, limit_s, code = _Output(), b"", SET_UP_S, None
-        with contextlib.closing(Process(command, variables)) as process:
+        with contextlib.closing(BinaryProcess(command, variables)) as process:
             watch = Stopwatch(process.pid)
             while code is None and watch.read() < limit_s and watch.resident_mib < check.memory_mib:
                 code, count = process.wait(), len(output.started)

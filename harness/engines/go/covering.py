@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any, Final
 
 from fuzzfarm.harness.engines.go import building
-from fuzzfarm.harness.engines.hit_counts import FileHits, Function, Hits
+from fuzzfarm.harness.engines.hit_counts import FileHits, FunctionHits, Hits
 from fuzzfarm.targets.frontends.gofuzz.settings import GoSettings
 from fuzzfarm.targets.frontends.libfuzzer.build_settings import with_settings
 
@@ -77,5 +77,5 @@ def _file(path: pathlib.Path, blocks: Mapping[Block, int]) -> FileHits:
     for (line, found), limit in zip(starts.items(), [*starts, len(source) + 1][1:], strict=True):
         if body := next((it for it in ordered if line <= it[0] < limit), None):
             name = b".".join(filter(None, found.groups())).decode()
-            functions.append(Function(line, name, blocks[body]))
+            functions.append(FunctionHits(line, name, blocks[body]))
     return FileHits(str(path), lines, {}, tuple(functions))

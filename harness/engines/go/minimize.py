@@ -13,13 +13,13 @@ import tempfile
 from typing import Final
 
 from fuzzfarm.harness.engines.go import launching, mirror, reports
-from fuzzfarm.harness.engines.go.control import OVERFLOW, Control, Run
-from fuzzfarm.harness.protocol import batches
-from fuzzfarm.harness.protocol.batches import Want
-from fuzzfarm.harness.protocol.channel import Channel
-from fuzzfarm.harness.protocol.spec import read
-from fuzzfarm.harness.protocol.subjects import check_and_subject
+from fuzzfarm.harness.engines.go.control import OVERFLOW, Control, GoExecution
 from fuzzfarm.harness.workers import confinement, limits
+from fuzzfarm.harness.workers.protocol import batches
+from fuzzfarm.harness.workers.protocol.batches import Want
+from fuzzfarm.harness.workers.protocol.channel import Channel
+from fuzzfarm.harness.workers.protocol.spec import read
+from fuzzfarm.harness.workers.protocol.subjects import check_and_subject
 from fuzzfarm.targets.frontends.gofuzz.settings import GoSettings
 
 QUICK_STACK_MIB: Final = 8
@@ -56,7 +56,7 @@ class Candidates:
             text = log.read().decode(errors="replace")
         # A shorter input may recurse deeply enough for our stack limit, but not for Go's.
         is_doubtful = OVERFLOW in text and settings.has_hooks and is_apart
-        if is_doubtful and Control(command, variables).compare(text, Run(code, text))[1]:
+        if is_doubtful and Control(command, variables).compare(text, GoExecution(code, text))[1]:
             return ""
         return want.name_of(reports.failure_of(text, code, settings), ())
 

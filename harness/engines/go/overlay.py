@@ -10,7 +10,7 @@ import json
 import pathlib
 from typing import Final
 
-from fuzzfarm.harness.home import write_atomic
+from fuzzfarm.harness.support.home import write_atomic
 
 _HOOKS: Final = pathlib.Path(__file__).with_name("hooks")
 _EDITS: Final = {

@@ -17,17 +17,17 @@ import weakref
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, Final
 
-from fuzzfarm.harness import early_start
 from fuzzfarm.harness.engines.external_program import ExternalProgram
 from fuzzfarm.harness.engines.go import launching, mirror, reports, scratch
 from fuzzfarm.harness.engines.interface import Command, Setting
 from fuzzfarm.harness.failures.failure import Failure, to_record
 from fuzzfarm.harness.failures.fingerprint import fingerprint
-from fuzzfarm.harness.protocol import messages
-from fuzzfarm.harness.protocol.corpus_index import IDLE, NEEDED, REACHED, SPENT
-from fuzzfarm.harness.protocol.messages import Message, Progress, Refused
-from fuzzfarm.harness.protocol.spec import Spec
+from fuzzfarm.harness.support import early_start
 from fuzzfarm.harness.workers.further_inputs import FurtherInputs
+from fuzzfarm.harness.workers.protocol import messages
+from fuzzfarm.harness.workers.protocol.corpus_index import IDLE, NEEDED, REACHED, SPENT
+from fuzzfarm.harness.workers.protocol.messages import Message, Progress, Refused
+from fuzzfarm.harness.workers.protocol.spec import Spec
 from fuzzfarm.harness.workers.replay import CAVEATS
 from fuzzfarm.targets.frontends.gofuzz import edited_files, source
 from fuzzfarm.targets.frontends.gofuzz.settings import GoSettings
@@ -172,11 +172,17 @@ class Fuzzer(_GoProgram):
         text = "" if spec.plain_mutations else "\n".join(word.hex() for word in words)
         (self.root / "words").write_text(text, encoding="ascii")
         return [
-            *("/bin/sh", "-c", 'cd "$0" && exec "$@"', str(self.package)),
+            "/bin/sh",
+            "-c",
+            'cd "$0" && exec "$@"',
+            str(self.package),
             *launching.binary(self.settings),
-            *("-test.run=^$", f"-test.fuzz=^{self.function}$", "-test.parallel=1"),
+            "-test.run=^$",
+            f"-test.fuzz=^{self.function}$",
+            "-test.parallel=1",
             # Go's minimizer accepts any failure, so it would slip from one bug to another.
-            *(f"-test.fuzzcachedir={self._cache.parent}", "-test.fuzzminimizetime=0x"),
+            f"-test.fuzzcachedir={self._cache.parent}",
+            "-test.fuzzminimizetime=0x",
             *([f"-test.fuzztime={max(spec.executions, 1)}x"] if spec.executions >= 0 else []),
         ]
 
@@ -261,7 +267,7 @@ class Fuzzer(_GoProgram):
         self._fingerprints.setdefault(group, identity)
         if size < self._smallest.get(identity, size + 1):
             self._smallest[identity] = size
-            yield messages.Occurrence(identity, to_record(failure), str(path))
+            yield messages.FailureSeen(identity, to_record(failure), str(path))
         data = path.read_bytes()
         if report := self._further.of_native(identity, failure, data, is_novel=is_novel):
             yield report

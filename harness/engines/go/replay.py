@@ -14,12 +14,12 @@ from collections.abc import Callable, Sequence
 from typing import BinaryIO, Final
 
 from fuzzfarm.harness.engines.go import launching
-from fuzzfarm.harness.engines.go.control import Control, Run
-from fuzzfarm.harness.engines.libfuzzer.process import Process
-from fuzzfarm.harness.protocol.channel import Channel
-from fuzzfarm.harness.protocol.messages import Begun, Progress, Refused
-from fuzzfarm.harness.protocol.spec import read
+from fuzzfarm.harness.engines.go.control import Control, GoExecution
+from fuzzfarm.harness.engines.libfuzzer.process import BinaryProcess
 from fuzzfarm.harness.workers import confinement, limits
+from fuzzfarm.harness.workers.protocol.channel import Channel
+from fuzzfarm.harness.workers.protocol.messages import Begun, Progress, Refused
+from fuzzfarm.harness.workers.protocol.spec import read
 from fuzzfarm.targets.support.errors import FarmError
 
 HEARTBEAT_S: Final = 0.5
@@ -38,16 +38,16 @@ def _heartbeat(channel: Channel) -> Callable[[], None]:
     return beat
 
 
-def _first_run(command: Sequence[str], channel: Channel, log: BinaryIO) -> Run:
+def _first_run(command: Sequence[str], channel: Channel, log: BinaryIO) -> GoExecution:
     """Run the input under the supervisor's limits, and pass its output on."""
-    with contextlib.closing(Process(command, os.environ)) as process:
+    with contextlib.closing(BinaryProcess(command, os.environ)) as process:
         channel.send(Begun(process.pid))
         while True:
             code = process.wait()
             log.write(process.read()[0])
             log.flush()
             if code is not None:
-                return Run(code, process.text)
+                return GoExecution(code, process.text)
 
 
 def main(arguments: list[str]) -> int:

@@ -9,8 +9,8 @@ import pathlib
 from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.harness.protocol.corpus_index import IDLE, NEEDED, SPENT, CorpusIndex
-from fuzzfarm.harness.protocol.spec import Spec
+from fuzzfarm.harness.workers.protocol.corpus_index import IDLE, NEEDED, SPENT, CorpusIndex
+from fuzzfarm.harness.workers.protocol.spec import Spec
 from fuzzfarm.targets.frontends.gofuzz import edited_files
 
 _PREFIX: Final = "initial-"

@@ -10,10 +10,10 @@ import shutil
 from collections.abc import Collection, Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.harness.engines.hit_counts import FileHits, Function
+from fuzzfarm.harness.engines.hit_counts import FileHits, FunctionHits
 from fuzzfarm.harness.engines.libfuzzer import block_flow
 from fuzzfarm.harness.engines.libfuzzer.block_flow import Instruction
-from fuzzfarm.harness.engines.libfuzzer.coverage_run import Module
+from fuzzfarm.harness.engines.libfuzzer.coverage_run import CoveredBinary
 from fuzzfarm.harness.engines.libfuzzer.llvm_tools import output_of, without_hashes
 from fuzzfarm.harness.failures.native import symbolizer
 from fuzzfarm.targets.support.errors import MissingError
@@ -24,7 +24,7 @@ _GENERATED: Final = re.compile(r"\w+\.module_[cd]tor|_GLOBAL__sub_I_|__cxx_globa
 """The names of the functions that the compiler adds."""
 
 
-def lines_of(module: Module, reached: Collection[int]) -> list[FileHits]:
+def lines_of(module: CoveredBinary, reached: Collection[int]) -> list[FileHits]:
     """Return the coverage of a module, given the indices of the counters that were hit.
 
     Raise MissingError if a tool is missing.
@@ -32,7 +32,7 @@ def lines_of(module: Module, reached: Collection[int]) -> list[FileHits]:
     counters = dict.fromkeys(module.elf.blocks, False)
     counters |= {module.elf.blocks[index]: True for index in reached}
     lines = collections.defaultdict[str, dict[int, tuple[bool, int]]](dict)
-    functions = collections.defaultdict[str, dict[str, Function]](dict)
+    functions = collections.defaultdict[str, dict[str, FunctionHits]](dict)
     for _, piece in itertools.groupby(_functions(module), lambda it: it.start // _PIECE_BYTES):
         ran, is_pinned = set[int](), dict[int, bool]()
         for code in _disassembled(module, [*piece]):
@@ -42,8 +42,8 @@ def lines_of(module: Module, reached: Collection[int]) -> list[FileHits]:
             count = int(address in ran)
             # The optimizer moves other instructions out of branches, so the pinned ones decide.
             lines[file][line] = max(lines[file].get(line, (False, 0)), (is_pinned[address], count))
-            known = functions[file].get(name, Function(line, name, 0))
-            functions[file][name] = Function(min(known.line, line), name, known.calls | count)
+            known = functions[file].get(name, FunctionHits(line, name, 0))
+            functions[file][name] = FunctionHits(min(known.line, line), name, known.calls | count)
     return [
         FileHits(
             file, {at: it[1] for at, it in found.items()}, {}, _named(functions[file].values())
@@ -52,11 +52,11 @@ def lines_of(module: Module, reached: Collection[int]) -> list[FileHits]:
     ]
 
 
-def _named(functions: Collection[Function]) -> tuple[Function, ...]:
+def _named(functions: Collection[FunctionHits]) -> tuple[FunctionHits, ...]:
     return tuple(it._replace(name=without_hashes(it.name)) for it in functions if it.name)
 
 
-def _functions(module: Module) -> list[range]:
+def _functions(module: CoveredBinary) -> list[range]:
     """Return the addresses of each function that has counters."""
     starts = set(module.elf.blocks)
     symbols = module.elf.symbols or module.elf.unnamed_functions
@@ -64,7 +64,7 @@ def _functions(module: Module) -> list[range]:
     return [*dict.fromkeys(range(it.address, it.address + it.size) for it in own)]
 
 
-def _disassembled(module: Module, functions: Sequence[range]) -> Iterator[list[Instruction]]:
+def _disassembled(module: CoveredBinary, functions: Sequence[range]) -> Iterator[list[Instruction]]:
     objdump = _required(shutil.which("objdump") or shutil.which("llvm-objdump"), "objdump")
     bounds = f"--start-address={functions[0].start}", f"--stop-address={functions[-1].stop}"
     text = output_of(objdump, "-d", "--no-show-raw-insn", *bounds, module.path)
@@ -74,7 +74,7 @@ def _disassembled(module: Module, functions: Sequence[range]) -> Iterator[list[I
         yield code[first:last]
 
 
-def _frames(module: Module, addresses: Sequence[int]) -> Iterator[tuple[int, str, str, int]]:
+def _frames(module: CoveredBinary, addresses: Sequence[int]) -> Iterator[tuple[int, str, str, int]]:
     """Yield the function, file and line of each address, and those of the calls that inline it."""
     tool = _required(symbolizer.find_program(), "addr2line")
     stdin = "".join(f"{it:#x}\n" for it in addresses)

@@ -10,7 +10,7 @@ import shutil
 import subprocess
 from typing import Final
 
-from fuzzfarm.harness.instrumentation import code_cache
+from fuzzfarm.harness.workers.instrumentation import code_cache
 
 _FLAGS: Final = ("-O2", "-std=gnu11", "-shared", "-fPIC", "-U_FORTIFY_SOURCE", "-Wl,-z,now")
 _COMPILERS: Final = ("cc", "gcc", "clang")

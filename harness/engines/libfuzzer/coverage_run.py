@@ -15,10 +15,10 @@ from typing import Any, Final, NamedTuple
 
 from fuzzfarm.harness.engines.libfuzzer.binary import Binary
 from fuzzfarm.harness.engines.libfuzzer.merging import Merge
-from fuzzfarm.harness.protocol import answers
-from fuzzfarm.harness.protocol.spec import read
-from fuzzfarm.harness.protocol.subjects import check_and_subject
 from fuzzfarm.harness.workers import confinement, limits
+from fuzzfarm.harness.workers.protocol import answers
+from fuzzfarm.harness.workers.protocol.spec import read
+from fuzzfarm.harness.workers.protocol.subjects import check_and_subject
 from fuzzfarm.harness.workers.timing.clock import now_s
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.binaries import elf
@@ -32,19 +32,19 @@ BATCH: Final = 500
 _TABLE: Final = re.compile(r"(\d+) \[0x([0-9a-f]+),")
 
 
-class Module(NamedTuple):
+class CoveredBinary(NamedTuple):
     """A binary or one of its shared libraries."""
 
     path: str
     elf: elf.Elf
 
 
-def modules_of(binary: Binary) -> list[Module]:
+def modules_of(binary: Binary) -> list[CoveredBinary]:
     """Return the binary, followed by the shared libraries that were built with it."""
     search_path = binary.variables.get("LD_LIBRARY_PATH", "")
     libraries = binary.elf.own_libraries(pathlib.Path(binary.path).parent, search_path)
     paths = dict.fromkeys((binary.path, *(str(it.resolve()) for it in libraries)))
-    return [Module(path, found) for path in paths if (found := elf.read(path))]
+    return [CoveredBinary(path, found) for path in paths if (found := elf.read(path))]
 
 
 class _Run:

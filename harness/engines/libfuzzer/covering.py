@@ -17,8 +17,8 @@ from fuzzfarm.harness.engines.hit_counts import FileHits, Hits, merged
 from fuzzfarm.harness.engines.interface import CoverageTask
 from fuzzfarm.harness.engines.libfuzzer import block_lines, compiling, coverage_run, llvm_tools
 from fuzzfarm.harness.engines.libfuzzer.binary import Binary
-from fuzzfarm.harness.engines.libfuzzer.coverage_run import REGIONS, Module
-from fuzzfarm.harness.engines.libfuzzer.llvm_tools import ToolError, Tools
+from fuzzfarm.harness.engines.libfuzzer.coverage_run import REGIONS, CoveredBinary
+from fuzzfarm.harness.engines.libfuzzer.llvm_tools import LlvmTools, ToolError
 from fuzzfarm.targets.frontends.libfuzzer import cargo_build, coverage_build
 from fuzzfarm.targets.frontends.libfuzzer.build_settings import with_settings
 from fuzzfarm.targets.frontends.libfuzzer.settings import BinarySettings
@@ -40,7 +40,7 @@ class _Plan(NamedTuple):
     """The binary to run, and how its counters can be read."""
 
     binary: str
-    tools: Sequence[Tools]
+    tools: Sequence[LlvmTools]
     fix: str
     """The advice if the lines have to be derived from basic blocks."""
     copy: coverage_build.Copy | None = None
@@ -112,7 +112,9 @@ def _rust_plan(task: CoverageTask, binary: str) -> _Plan:
         return _Plan(binary, (), f"make the build work with -Cinstrument-coverage ({error})")
 
 
-def _exact(plan: _Plan, modules: Sequence[Module], folder: pathlib.Path) -> list[FileHits] | None:
+def _exact(
+    plan: _Plan, modules: Sequence[CoveredBinary], folder: pathlib.Path
+) -> list[FileHits] | None:
     """Return the source-based coverage, or None if there is none that the tools can read."""
     paths = [it.path for it in modules if it.elf.addresses(REGIONS)]
     for tools in plan.tools if paths else ():

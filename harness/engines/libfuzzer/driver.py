@@ -10,11 +10,11 @@ from collections.abc import Callable
 from typing import Final
 
 from fuzzfarm.harness.engines.libfuzzer.binary import Binary
-from fuzzfarm.harness.protocol.channel import Channel
-from fuzzfarm.harness.protocol.messages import Begun, InternalError, Progress, Refused
-from fuzzfarm.harness.protocol.spec import Spec, read
-from fuzzfarm.harness.protocol.subjects import check_and_subject
 from fuzzfarm.harness.workers import confinement, limits
+from fuzzfarm.harness.workers.protocol.channel import Channel
+from fuzzfarm.harness.workers.protocol.messages import Begun, InternalError, Progress, Refused
+from fuzzfarm.harness.workers.protocol.spec import Spec, read
+from fuzzfarm.harness.workers.protocol.subjects import check_and_subject
 from fuzzfarm.targets.support.errors import FarmError
 
 INTERNAL_ERROR: Final = 70

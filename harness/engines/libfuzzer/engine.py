@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from fuzzfarm.harness.engines.hit_counts import Hits
     from fuzzfarm.harness.engines.interface import CoverageTask, MakeProgram
     from fuzzfarm.harness.failures.failure import Failure
-    from fuzzfarm.harness.protocol.spec import Spec
+    from fuzzfarm.harness.workers.protocol.spec import Spec
     from fuzzfarm.targets.discovery.selection import Selected
 
 NO_PRELOAD: Final = "FUZZ_NO_PRELOAD"

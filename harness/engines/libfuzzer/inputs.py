@@ -12,16 +12,16 @@ import time
 from collections.abc import Iterable
 from typing import Final
 
-from fuzzfarm.harness.protocol import later_seeds
-from fuzzfarm.harness.protocol.corpus_index import CLAIMED, IDLE, NEEDED, SPENT, CorpusIndex
-from fuzzfarm.harness.protocol.spec import Spec
+from fuzzfarm.harness.workers.protocol import later_seeds
+from fuzzfarm.harness.workers.protocol.corpus_index import CLAIMED, IDLE, NEEDED, SPENT, CorpusIndex
+from fuzzfarm.harness.workers.protocol.spec import Spec
 
 ADOPTION_S: Final = 3.0
 """The time within which the supervisor moves a published input to the corpus."""
 _SHA1_DIGITS: Final = 40
 
 
-class Inputs:
+class PrivateCorpus:
     """A worker's private copy of the corpus, which it can change without affecting others."""
 
     def __init__(self, spec: Spec) -> None:

@@ -42,7 +42,7 @@ def output_of(*command: str, stdin: str = "") -> str:
     return os.fsdecode(ended.stdout)
 
 
-class Tools(NamedTuple):
+class LlvmTools(NamedTuple):
     """The paths of llvm-profdata and llvm-cov from one release of LLVM."""
 
     profdata: str
@@ -65,7 +65,7 @@ class Tools(NamedTuple):
         return [*from_lcov(text)]
 
 
-def installed(*first: pathlib.Path) -> Iterator[Tools]:
+def installed(*first: pathlib.Path) -> Iterator[LlvmTools]:
     """Yield the tools in these folders, on PATH, and next to clang, with or without a version."""
     clang = shutil.which("clang")
     folders = [*first, *map(pathlib.Path, os.get_exec_path())]
@@ -75,7 +75,7 @@ def installed(*first: pathlib.Path) -> Iterator[Tools]:
         cov = path.with_name(path.name.replace("profdata", "cov"))
         if os.access(cov, os.X_OK) and cov.resolve() not in seen:
             seen.add(cov.resolve())
-            yield Tools(str(path), str(cov))
+            yield LlvmTools(str(path), str(cov))
 
 
 def demangled(names: Sequence[str]) -> dict[str, str]:

@@ -4,18 +4,21 @@ from __future__ import annotations
 
 import json
 import pathlib
-from collections.abc import Callable, Iterable, Sequence
+import time
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.harness.engines.libfuzzer import driver
 from fuzzfarm.harness.engines.libfuzzer.binary import Binary
 from fuzzfarm.harness.engines.libfuzzer.merging import Merge
-from fuzzfarm.harness.protocol.channel import Channel
-from fuzzfarm.harness.protocol.corpus_index import IDLE, NEEDED, REACHED, SPENT, CorpusIndex
-from fuzzfarm.harness.protocol.messages import Measured
-from fuzzfarm.harness.protocol.spec import Spec
+from fuzzfarm.harness.workers.corpus.corpus_backlog import FEW
+from fuzzfarm.harness.workers.protocol.channel import Channel
+from fuzzfarm.harness.workers.protocol.corpus_index import IDLE, NEEDED, REACHED, SPENT, CorpusIndex
+from fuzzfarm.harness.workers.protocol.messages import Measured
+from fuzzfarm.harness.workers.protocol.spec import Spec
 from fuzzfarm.targets.support.errors import FarmError
 
+REVIEW_SHARE: Final = 0.2
 _VERDICTS_PER_MESSAGE: Final = 500
 
 
@@ -25,17 +28,46 @@ def by_size(paths: Iterable[pathlib.Path]) -> list[pathlib.Path]:
 
 
 def new_features(
-    binary: Binary, files: Sequence[pathlib.Path], folder: pathlib.Path, on_poll: Callable[[], None]
+    binary: Binary,
+    files: Sequence[pathlib.Path],
+    folder: pathlib.Path,
+    on_poll: Callable[[], None],
+    seen: set[bytes] | None = None,
 ) -> list[int | None]:
-    """Return how many features each file adds to those before it, or None if it fails."""
+    """Return how many features each file adds to those before it, or None if it fails.
+
+    `seen` holds the features of earlier files, and receives the new ones.
+    """
     lines = Merge(binary, folder, on_poll).run(files)
     counts: list[int | None] = [None] * len(files)
-    seen: set[bytes] = set()
+    seen = set() if seen is None else seen
     for _, index, *features in (words for words in lines if words[:1] == [b"FT"]):
         before = len(seen)
         seen.update(features)
         counts[int(index)] = len(seen) - before
     return counts
+
+
+def review(spec: Spec, binary: Binary, on_poll: Callable[[], None]) -> Iterator[dict[str, str]]:
+    """Yield new verdicts on the stored inputs, smallest first, within a part of `Spec.load_s`."""
+    known, skipped = CorpusIndex(pathlib.Path(spec.index)).news(), set(spec.deadly)
+    stored = (it for it in pathlib.Path(spec.store).glob("?" * 64) if it.name not in skipped)
+    files = by_size(path for path in stored if known.get(path.name) not in (IDLE, SPENT))
+    if len(files) <= FEW:
+        return
+    seen, size = set[bytes](), FEW
+    until_s = time.monotonic() + REVIEW_SHARE * spec.load_s
+    while files and time.monotonic() < until_s:
+        batch, files, size = files[:size], files[size:], min(2 * size, _VERDICTS_PER_MESSAGE)
+        counts = new_features(binary, batch, pathlib.Path(spec.folder), on_poll, seen)
+        if not seen:  # the search reports a binary without coverage
+            return
+        # A failing input gets no verdict, so that the search runs and reports it.
+        yield {
+            path.name: NEEDED if count else IDLE
+            for path, count in zip(batch, counts, strict=True)
+            if count == 0 or (count and known.get(path.name) != NEEDED)
+        }
 
 
 def _measure(spec: Spec, channel: Channel, binary: Binary) -> int:

@@ -8,7 +8,7 @@ import pathlib
 from collections.abc import Callable, Sequence
 
 from fuzzfarm.harness.engines.libfuzzer.binary import NO_TIMEOUT, Binary
-from fuzzfarm.harness.engines.libfuzzer.process import Process, Stopwatch
+from fuzzfarm.harness.engines.libfuzzer.process import BinaryProcess, Stopwatch
 from fuzzfarm.harness.engines.libfuzzer.runner import START_LIMIT_S, DoesNotStart
 
 
@@ -51,7 +51,7 @@ class Merge:
         ]
         command = binary.command(str(control.parent), *flags)
         size, limit_s = control.stat().st_size, START_LIMIT_S
-        with contextlib.closing(Process(command, self.variables)) as process:
+        with contextlib.closing(BinaryProcess(command, self.variables)) as process:
             watch = Stopwatch(process.pid)
             while (code := process.wait()) is None and watch.read() < limit_s:
                 process.read()

@@ -10,18 +10,18 @@ from typing import Final
 
 from fuzzfarm.harness.engines.libfuzzer import driver
 from fuzzfarm.harness.engines.libfuzzer.binary import Binary
-from fuzzfarm.harness.engines.libfuzzer.runner import Runner
-from fuzzfarm.harness.protocol import batches
-from fuzzfarm.harness.protocol.batches import Want
-from fuzzfarm.harness.protocol.channel import Channel
-from fuzzfarm.harness.protocol.spec import Spec
+from fuzzfarm.harness.engines.libfuzzer.runner import BinaryRunner
+from fuzzfarm.harness.workers.protocol import batches
+from fuzzfarm.harness.workers.protocol.batches import Want
+from fuzzfarm.harness.workers.protocol.channel import Channel
+from fuzzfarm.harness.workers.protocol.spec import Spec
 
 _CUSTOM_MUTATOR: Final = "LLVMFuzzerCustomMutator"
 
 
 def _serve(spec: Spec, channel: Channel, binary: Binary) -> int:
     folder = pathlib.Path(spec.folder)
-    runner = Runner(binary, folder, lambda: None)
+    runner = BinaryRunner(binary, folder, lambda: None)
 
     def name_of(data: bytes, want: Want, is_apart: bool) -> str:
         needs_leaks = not want.fingerprint or "leak" in want.fingerprint.lower()

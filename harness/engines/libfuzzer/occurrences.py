@@ -11,10 +11,10 @@ from collections.abc import Callable, Hashable
 from fuzzfarm.harness.failures.failure import Failure, to_record
 from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.harness.failures.unnamed import MAX_REPORTED, Variety
-from fuzzfarm.harness.protocol.channel import Channel
-from fuzzfarm.harness.protocol.messages import Judged, Judging, Occurrence
 from fuzzfarm.harness.workers.failure_recorder import is_worth_it
 from fuzzfarm.harness.workers.further_inputs import FurtherInputs
+from fuzzfarm.harness.workers.protocol.channel import Channel
+from fuzzfarm.harness.workers.protocol.messages import FailureSeen, Judged, Judging
 
 
 @dataclasses.dataclass(slots=True)
@@ -23,7 +23,7 @@ class _Named:
     failure: Failure
 
 
-class Occurrences:
+class BinaryFailures:
     """The failures of one worker. A key stands for a stack of addresses, and is never stored."""
 
     def __init__(self, folder: pathlib.Path, channel: Channel, *, is_thorough: bool) -> None:
@@ -71,7 +71,7 @@ class Occurrences:
             self._smallest[fingerprint] = min(len(data), self._smallest.get(fingerprint, len(data)))
             path = self._folder / f"failure-{next(self._numbers)}"
             path.write_bytes(data)
-            self._channel.send(Occurrence(fingerprint, to_record(named.failure), str(path)))
+            self._channel.send(FailureSeen(fingerprint, to_record(named.failure), str(path)))
         if report := self._further.of_native(fingerprint, named.failure, data, is_novel=is_new):
             self._channel.send(report)
 

@@ -57,7 +57,7 @@ _INPUT: Final = _SHARED.size + _HISTORY_BYTES
 """The position of the current input in the shared memory."""
 
 
-class Mode(enum.IntEnum):
+class PreloadMode(enum.IntEnum):
     """The task of the library in one process."""
 
     FUZZ = 0
@@ -65,7 +65,7 @@ class Mode(enum.IntEnum):
     SERVE = 2
 
 
-class Kind(enum.IntEnum):
+class EventKind(enum.IntEnum):
     """The kind of an event."""
 
     MODULE = 0
@@ -125,11 +125,17 @@ class Preload:
             return None
         return cls(binary, library)
 
-    def variables(self, mode: Mode, events: int, shared: int, requests: int) -> dict[str, str]:
+    def variables(
+        self, mode: PreloadMode, events: int, shared: int, requests: int
+    ) -> dict[str, str]:
         """Return the environment variables that load the library, given its descriptors."""
-        binary, is_fuzzing = self._binary, mode == Mode.FUZZ
+        binary, is_fuzzing = self._binary, mode == PreloadMode.FUZZ
         numbers = [
-            *(mode, events, shared, requests, binary.check.max_size_bytes),
+            mode,
+            events,
+            shared,
+            requests,
+            binary.check.max_size_bytes,
             int(binary.check.timeout_s * 1000),
             is_fuzzing and binary.finds_leaks,
             not binary.prints_stacks,

@@ -11,7 +11,13 @@ import time
 from collections.abc import Mapping, Sequence
 from typing import Final
 
-from fuzzfarm.harness.engines.libfuzzer.preload import Event, Kind, Mode, Preload, take_events
+from fuzzfarm.harness.engines.libfuzzer.preload import (
+    Event,
+    EventKind,
+    Preload,
+    PreloadMode,
+    take_events,
+)
 from fuzzfarm.harness.engines.libfuzzer.stacks import Modules
 from fuzzfarm.harness.workers import limits
 from fuzzfarm.targets.support.errors import MissingError
@@ -27,7 +33,7 @@ _BUSY_BYTES: Final = 32 << 10
 """The size of a read after which the next one follows at once."""
 
 
-class Process:
+class BinaryProcess:
     """A process whose stdout and stderr are collected. Close it after use."""
 
     def __init__(
@@ -35,7 +41,7 @@ class Process:
         command: Sequence[str],
         variables: Mapping[str, str],
         preload: Preload | None = None,
-        mode: Mode = Mode.WATCH,
+        mode: PreloadMode = PreloadMode.WATCH,
         shared: int = 0,
     ) -> None:
         self.output = bytearray()
@@ -88,7 +94,7 @@ class Process:
         self._unread += data
         events = []
         for event in take_events(self._unread):
-            if event.kind == Kind.MODULE:
+            if event.kind == EventKind.MODULE:
                 self.modules.add(os.fsdecode(event.data), *event.stack)
             else:
                 events.append(event)

@@ -18,12 +18,12 @@ from typing import Final
 from fuzzfarm.harness.engines.libfuzzer import driver, typed_input
 from fuzzfarm.harness.engines.libfuzzer.binary import NO_TIMEOUT, Binary
 from fuzzfarm.harness.engines.libfuzzer.engine import FAILURE_FILE
-from fuzzfarm.harness.engines.libfuzzer.process import Process, Stopwatch
-from fuzzfarm.harness.engines.libfuzzer.runner import DoesNotStart, Runner
+from fuzzfarm.harness.engines.libfuzzer.process import BinaryProcess, Stopwatch
+from fuzzfarm.harness.engines.libfuzzer.runner import BinaryRunner, DoesNotStart
 from fuzzfarm.harness.failures.failure import to_record
-from fuzzfarm.harness.protocol.channel import Channel
-from fuzzfarm.harness.protocol.messages import Begun, Ended
-from fuzzfarm.harness.protocol.spec import PASSED, UNLOADABLE, Spec
+from fuzzfarm.harness.workers.protocol.channel import Channel
+from fuzzfarm.harness.workers.protocol.messages import Begun, Ended
+from fuzzfarm.harness.workers.protocol.spec import PASSED, UNLOADABLE, Spec
 
 IDLE_S: Final = 5.0
 """The time after which a process without a request exits, and frees its symbolizer's memory."""
@@ -32,7 +32,7 @@ IDLE_S: Final = 5.0
 def _serve(spec: Spec, channel: Channel, binary: Binary) -> int:
     folder, heartbeat = pathlib.Path(spec.folder), driver.Heartbeat(channel)
     files, clean = spec.inputs, _surroundings(binary)
-    with contextlib.closing(Runner(binary, folder, heartbeat)) as runner:
+    with contextlib.closing(BinaryRunner(binary, folder, heartbeat)) as runner:
         while True:
             code = _replay(files, runner, binary, folder, heartbeat)
             channel.send(Ended(code))
@@ -54,7 +54,7 @@ def _surroundings(binary: Binary) -> list[int]:
 
 def _replay(
     files: Sequence[str],
-    runner: Runner,
+    runner: BinaryRunner,
     binary: Binary,
     folder: pathlib.Path,
     on_poll: Callable[[], None],
@@ -85,7 +85,7 @@ def _passing(
     if not files:
         return 0
     command = binary.command(str(folder), f"-timeout={NO_TIMEOUT}", *files)
-    with contextlib.closing(Process(command, binary.environment(leaks=True))) as process:
+    with contextlib.closing(BinaryProcess(command, binary.environment(leaks=True))) as process:
         watch = Stopwatch(process.pid)
         while (code := process.wait()) is None and watch.read() < binary.check.timeout_s:
             process.read()

@@ -11,11 +11,17 @@ from typing import Final
 
 from fuzzfarm.harness.engines.libfuzzer import stacks
 from fuzzfarm.harness.engines.libfuzzer.binary import Binary
-from fuzzfarm.harness.engines.libfuzzer.preload import Event, Kind
+from fuzzfarm.harness.engines.libfuzzer.preload import Event, EventKind
 from fuzzfarm.harness.failures.exit_cause import cause_of
 from fuzzfarm.harness.failures.failure import MAX_TEXT, Failure
 from fuzzfarm.harness.failures.fingerprint import where
-from fuzzfarm.harness.failures.native.frame_lines import FRAME, Location, Symbol, line, unsymbolized
+from fuzzfarm.harness.failures.native.frame_lines import (
+    FRAME,
+    CodeAddress,
+    Symbol,
+    line,
+    unsymbolized,
+)
 from fuzzfarm.harness.failures.native.symbolizer import Symbolizer, symbolized
 
 _DEADLY: Final = re.compile(r"==\d+== ?ERROR: libFuzzer: deadly signal\n")
@@ -44,7 +50,7 @@ class Reports:
         named = (it["rest"] for it in FRAME.finditer(output) if it["named"])
         return code, errors, stack or tuple(named)[:_NAMED_FRAMES]
 
-    def deepen_key(self, stack: Sequence[Location], failure: Failure) -> bool:
+    def deepen_key(self, stack: Sequence[CodeAddress], failure: Failure) -> bool:
         """Extend the key of a stack to the frame that names its failure. Return whether it grew.
 
         Otherwise the first bug that fails through several helpers would hide all others.
@@ -77,12 +83,12 @@ class Reports:
             self._parsed[key] = self.of_exit(output, code)
         return self._parsed[key]
 
-    def of_event(self, output: str, event: Event, stack: Sequence[Location]) -> Failure:
+    def of_event(self, output: str, event: Event, stack: Sequence[CodeAddress]) -> Failure:
         """Return the failure for a stack from the preloaded library, in a sanitizer's words."""
         error = "libFuzzer: deadly signal"
-        if event.kind == Kind.OVERFLOW:
+        if event.kind == EventKind.OVERFLOW:
             error = "AddressSanitizer: stack-overflow"
-        elif event.kind == Kind.SIGNAL and event.detail == signal.SIGSEGV:
+        elif event.kind == EventKind.SIGNAL and event.detail == signal.SIGSEGV:
             error = "AddressSanitizer: SEGV on unknown address"
         before = _DEADLY.split(output)[0]
         frames = "".join(line(number, it, Symbol()) for number, it in enumerate(stack))
@@ -91,14 +97,14 @@ class Reports:
             return failure
         return dataclasses.replace(failure, text=failure.text.replace("AddressSanitizer: ", ""))
 
-    def of_hang(self, output: str, samples: Sequence[Sequence[Location]]) -> Failure:
+    def of_hang(self, output: str, samples: Sequence[Sequence[CodeAddress]]) -> Failure:
         """Return the failure of a process that was ended for exceeding the time limit."""
         error = f"timeout after {math.ceil(self._binary.check.timeout_s)} seconds"
         from fuzzfarm.harness.failures.native.blame import in_loop  # it takes long to import
 
         return in_loop(self._of_limit(error, output, samples))
 
-    def of_memory(self, output: str, samples: Sequence[Sequence[Location]], mib: int) -> Failure:
+    def of_memory(self, output: str, samples: Sequence[Sequence[CodeAddress]], mib: int) -> Failure:
         """Return the failure of a process that was ended for exceeding the memory limit."""
         error = f"out-of-memory (used: {mib}Mb; limit: {self._binary.check.memory_mib}Mb)"
         return self._of_limit(error, output, samples)
@@ -107,7 +113,7 @@ class Reports:
         """End the symbolizer."""
         self._symbolizer.close()
 
-    def _symbols_at(self, location: Location) -> list[Symbol]:
+    def _symbols_at(self, location: CodeAddress) -> list[Symbol]:
         """Return the symbolizer's result, or else the name in the binary's symbol table."""
         if location.module.startswith("/proc/"):  # the preloaded library is no part of the binary
             return []
@@ -120,7 +126,9 @@ class Reports:
         names = self.functions.names_at(location.offset) if is_binary else []
         return [Symbol(min(names, default=""))]
 
-    def _of_limit(self, error: str, output: str, samples: Sequence[Sequence[Location]]) -> Failure:
+    def _of_limit(
+        self, error: str, output: str, samples: Sequence[Sequence[CodeAddress]]
+    ) -> Failure:
         """Return a failure in the innermost function that all samples of the stack contain.
 
         Without samples, the output has the stack that libFuzzer printed when it was aborted.

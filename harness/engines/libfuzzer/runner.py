@@ -13,8 +13,15 @@ from collections.abc import Callable, Sequence
 from typing import Final
 
 from fuzzfarm.harness.engines.libfuzzer.binary import NO_TIMEOUT, Binary
-from fuzzfarm.harness.engines.libfuzzer.preload import NO_PIPE, Event, Kind, Mode, Preload, Shared
-from fuzzfarm.harness.engines.libfuzzer.process import POLL_S, Process, Stopwatch
+from fuzzfarm.harness.engines.libfuzzer.preload import (
+    NO_PIPE,
+    Event,
+    EventKind,
+    Preload,
+    PreloadMode,
+    Shared,
+)
+from fuzzfarm.harness.engines.libfuzzer.process import POLL_S, BinaryProcess, Stopwatch
 from fuzzfarm.harness.engines.libfuzzer.reports import Reports, last_words
 from fuzzfarm.harness.failures.exit_cause import cause_of
 from fuzzfarm.harness.failures.failure import Failure
@@ -48,7 +55,7 @@ class DoesNotStart(FarmError):
 class _Execution:
     """The observations of one process that runs one input."""
 
-    def __init__(self, process: Process, pid: int | None) -> None:
+    def __init__(self, process: BinaryProcess, pid: int | None) -> None:
         self.process, self.pid = process, pid
         self.code: int | None = None
         self.samples = collections.deque[tuple[int, ...]](maxlen=_SAMPLES)
@@ -61,12 +68,12 @@ class _Execution:
         self.code = self.process.wait(for_events=is_fork)
         output, events = self.process.read()
         for event in events:
-            if event.kind == Kind.BEGAN:
+            if event.kind == EventKind.BEGAN:
                 self.pid, self.has_started = event.detail, True
-            elif event.kind == Kind.ENDED:
+            elif event.kind == EventKind.ENDED:
                 self.code = os.waitstatus_to_exitcode(event.detail)
                 output += self.process.read()[0]
-            elif event.kind == Kind.SAMPLE:
+            elif event.kind == EventKind.SAMPLE:
                 # Later samples would show the handler that prints the report.
                 self.samples += [event.stack] if event.stack and not self.is_late else []
             else:
@@ -82,7 +89,7 @@ class _Execution:
                 os.kill(self.pid, number)
 
 
-class Runner:
+class BinaryRunner:
     """Runs inputs one at a time. `on_poll` is called regularly while it waits."""
 
     def __init__(self, binary: Binary, folder: pathlib.Path, on_poll: Callable[[], None]) -> None:
@@ -92,7 +99,7 @@ class Runner:
         """The library, or None if it is unavailable or has failed."""
         self._can_fork, self._capacity = True, binary.check.max_size_bytes
         self._shared = Shared(self._capacity)
-        self._server: Process | None = None
+        self._server: BinaryProcess | None = None
         folder.mkdir(parents=True, exist_ok=True)
         self._input = folder / "candidate"
         # libFuzzer's limits use wall time and a thread, so the stopwatch replaces them.
@@ -137,7 +144,7 @@ class Runner:
         variables = self._binary.environment(leaks=leaks)
         if self.preload is None and not self._binary.prints_stacks:
             variables["RUST_BACKTRACE"] = "1"
-        with contextlib.closing(Process(command, variables, preload)) as process:
+        with contextlib.closing(BinaryProcess(command, variables, preload)) as process:
             return self._watch(_Execution(process, process.pid), limit_s, is_fork=False)
 
     def _located(self, failure: Failure, limit_s: float) -> Failure:
@@ -184,10 +191,12 @@ class Runner:
             return self.reports.like_exit(server.text, execution.code)
         return self._failure(execution)
 
-    def _start_server(self) -> Process:
+    def _start_server(self) -> BinaryProcess:
         self._input.write_bytes(b"")
         variables = self._binary.environment(leaks=False)
-        return Process(self._command, variables, self.preload, Mode.SERVE, self._shared.fd)
+        return BinaryProcess(
+            self._command, variables, self.preload, PreloadMode.SERVE, self._shared.fd
+        )
 
     def close(self) -> None:
         """End the helper processes."""

@@ -9,20 +9,22 @@ from typing import Final
 
 from fuzzfarm.harness.engines import libfuzzer_output
 from fuzzfarm.harness.engines.libfuzzer.preload import Event, Shared
-from fuzzfarm.harness.engines.libfuzzer.process import Process, Stopwatch
-from fuzzfarm.harness.protocol.messages import Coverage
+from fuzzfarm.harness.engines.libfuzzer.process import BinaryProcess, Stopwatch
+from fuzzfarm.harness.workers.protocol.messages import Coverage
 
 _STATUS: Final = re.compile(rb"#(\d+)\t[^\n]*\n")
 _TOTAL: Final = re.compile(rb"stat::number_of_executed_units: (\d+)\n")
 _ARTIFACTS: Final = ("crash-*", "leak-*", "oom-*", "timeout-*")
 
 
-class Session:
+class BinarySession:
     """The state of one process. `shared` is None if it runs without the preloaded library."""
 
-    def __init__(self, process: Process, shared: Shared | None) -> None:
+    def __init__(self, process: BinaryProcess, shared: Shared | None) -> None:
         self.process, self.shared = process, shared
         self.has_started = self.has_coverage = False
+        self.has_executed = False
+        """Whether an execution has begun, and the output that preceded it has been read."""
         self.began_s = time.monotonic()
         self.clock = Stopwatch(process.pid)
         self.clock.read()
@@ -44,6 +46,8 @@ class Session:
 
     def read(self) -> tuple[bytes, list[Coverage], list[Event]]:
         """Return the new output, the coverage that it reports, and the new events."""
+        # The process goes on while its output is read, so a later count may be ahead of that.
+        had_begun = self.executions > 0
         output, events = self.process.read()
         lines, _, rest = (self._rest + output).rpartition(b"\n")
         lines, self._rest = lines + b"\n", rest[-200:]
@@ -60,6 +64,7 @@ class Session:
                 self.load_s = self.clock.read()
         if total := _TOTAL.search(lines):
             self._printed_executions = int(total[1])
+        self.has_executed = had_begun or self._printed_executions > 0
         return output, coverage, events
 
     def stalled_s(self) -> tuple[float, float]:

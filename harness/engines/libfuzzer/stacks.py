@@ -8,7 +8,7 @@ import re
 from collections.abc import Iterable, Sequence
 from typing import Final
 
-from fuzzfarm.harness.failures.native.frame_lines import Location, unsymbolized
+from fuzzfarm.harness.failures.native.frame_lines import CodeAddress, unsymbolized
 from fuzzfarm.targets.toolkit.binaries.elf import RUNTIME, Elf
 
 _SYSTEM: Final = re.compile(
@@ -34,10 +34,10 @@ class Modules:
         start, end, base = addresses
         self._ranges.add((start, end, base, name or self._binary))
 
-    def locate(self, stack: Iterable[int]) -> list[Location]:
+    def locate(self, stack: Iterable[int]) -> list[CodeAddress]:
         """Return the locations of the addresses that lie in a known module."""
         return [
-            Location(name, address - base)
+            CodeAddress(name, address - base)
             for address in stack
             for start, end, base, name in self._ranges
             if start <= address < end
@@ -50,7 +50,7 @@ class Functions:
     def __init__(self, path: str, elf: Elf) -> None:
         self._path, self._elf = path, elf
         self.are_unnamed = not elf.addresses(".symtab") and not elf.section(".gnu_debuglink")
-        self._depths: dict[tuple[Location, ...], int] = {}
+        self._depths: dict[tuple[CodeAddress, ...], int] = {}
         """The length that a key needs, for each one that has turned out to be too short."""
 
     def names_at(self, offset: int) -> list[str]:
@@ -60,14 +60,14 @@ class Functions:
         aliases = symbols[max(end - 4, 0) : end]
         return [it.name for it in aliases if offset < it.address + it.size]
 
-    def is_own(self, location: Location) -> bool:
+    def is_own(self, location: CodeAddress) -> bool:
         """Return whether a location is known to be in the code under test."""
         if location.module != self._path:
             return not _SYSTEM.search(location.module)
         names = self.names_at(location.offset)
         return bool(names) and not any(map(RUNTIME.match, names))
 
-    def key(self, stack: Sequence[Location], *, is_overflow: bool) -> tuple[Location, ...]:
+    def key(self, stack: Sequence[CodeAddress], *, is_overflow: bool) -> tuple[CodeAddress, ...]:
         """Return the part of a stack that is the same whenever one failure repeats.
 
         Failures with different keys may still get the same crash ID.
@@ -80,7 +80,7 @@ class Functions:
             key = tuple(stack[: self._depths[key]])
         return key
 
-    def deepen(self, stack: Sequence[Location], depth: int) -> bool:
+    def deepen(self, stack: Sequence[CodeAddress], depth: int) -> bool:
         """Make the keys of stacks like this one `depth` frames long. Return whether they grow."""
         key = self.key(stack, is_overflow=False)
         if depth > len(key):
@@ -88,9 +88,9 @@ class Functions:
         return depth > len(key)
 
 
-def first_stack(report: str) -> list[Location]:
+def first_stack(report: str) -> list[CodeAddress]:
     """Return the first stack in a report."""
-    stack: list[Location] = []
+    stack: list[CodeAddress] = []
     for number, location in unsymbolized(report):
         if stack and number == 0:
             break

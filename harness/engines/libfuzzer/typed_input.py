@@ -8,7 +8,7 @@ import textwrap
 from typing import Final
 
 from fuzzfarm.harness.engines.libfuzzer.binary import Binary
-from fuzzfarm.harness.engines.libfuzzer.runner import Runner
+from fuzzfarm.harness.engines.libfuzzer.runner import BinaryRunner
 from fuzzfarm.harness.failures.failure import Failure
 
 VARIABLE: Final = "RUST_LIBFUZZER_DEBUG_PATH"
@@ -18,7 +18,7 @@ _MOST_BYTES: Final = 4000
 
 
 def added_to(
-    failure: Failure, data: bytes, binary: Binary, runner: Runner, folder: pathlib.Path
+    failure: Failure, data: bytes, binary: Binary, runner: BinaryRunner, folder: pathlib.Path
 ) -> Failure:
     """Return the failure with the typed input after its report, if the target has one."""
     if not binary.elf.mentions(VARIABLE.encode()):

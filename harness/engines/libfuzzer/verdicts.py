@@ -9,14 +9,14 @@ from collections.abc import Hashable, Iterable, Sequence
 from typing import Final
 
 from fuzzfarm.harness.engines.libfuzzer.binary import Binary
-from fuzzfarm.harness.engines.libfuzzer.occurrences import Occurrences
-from fuzzfarm.harness.engines.libfuzzer.preload import Event, Kind
-from fuzzfarm.harness.engines.libfuzzer.runner import Runner
-from fuzzfarm.harness.engines.libfuzzer.session import Session
+from fuzzfarm.harness.engines.libfuzzer.occurrences import BinaryFailures
+from fuzzfarm.harness.engines.libfuzzer.preload import Event, EventKind
+from fuzzfarm.harness.engines.libfuzzer.runner import BinaryRunner
+from fuzzfarm.harness.engines.libfuzzer.session import BinarySession
 from fuzzfarm.harness.engines.libfuzzer.stacks import first_stack
 from fuzzfarm.harness.failures.exit_cause import cause_of
 from fuzzfarm.harness.failures.failure import Failure
-from fuzzfarm.harness.failures.native.frame_lines import Location
+from fuzzfarm.harness.failures.native.frame_lines import CodeAddress
 
 LOCATING_S: Final = 0.3
 """The time for which an input that is known to hang runs again, to show where it hangs."""
@@ -37,7 +37,7 @@ _HANG: Final = Failure("hang", "Hang", "the time limit was exceeded", text=_NOT_
 class Verdicts:
     """Replays new failures in a clean process, and passes the real ones on to `occurrences`."""
 
-    def __init__(self, binary: Binary, runner: Runner, occurrences: Occurrences) -> None:
+    def __init__(self, binary: Binary, runner: BinaryRunner, occurrences: BinaryFailures) -> None:
         self._binary, self._runner, self._occurrences = binary, runner, occurrences
         self._false_alarms = self._fruitless_leak_checks = 0
         self._keys: dict[Hashable, Hashable] = {}
@@ -67,10 +67,10 @@ class Verdicts:
         """Do without the library from now on, because it has disturbed the target."""
         self._fault = fault
 
-    def judge_event(self, session: Session, event: Event, executions: int) -> bool:
+    def judge_event(self, session: BinarySession, event: Event, executions: int) -> bool:
         """Handle a failure after which the process has continued, and return whether it is real."""
         key = self._latest_key = self._key(session, event)
-        is_leak = event.kind == Kind.LEAK
+        is_leak = event.kind == EventKind.LEAK
 
         def name() -> Failure | None:
             failure = (
@@ -84,19 +84,21 @@ class Verdicts:
             session.abandoned += 1
         return is_real
 
-    def _with_key(self, stack: Sequence[Location], failure: Failure | None) -> Failure | None:
+    def _with_key(self, stack: Sequence[CodeAddress], failure: Failure | None) -> Failure | None:
         """Return a new failure, after making sure that its key will not match other bugs."""
         if failure is not None and self._runner.reports.deepen_key(stack, failure):
             self._keys.clear()
         return failure
 
-    def _key(self, session: Session, event: Event) -> Hashable:
+    def _key(self, session: BinarySession, event: Event) -> Hashable:
         raw = (session.process.pid, *event[:3])
         if raw not in self._keys:
             if len(self._keys) > _CACHED_STACKS:
                 self._keys.clear()
             stack = session.process.modules.locate(event.stack)
-            key = self._runner.reports.functions.key(stack, is_overflow=event.kind == Kind.OVERFLOW)
+            key = self._runner.reports.functions.key(
+                stack, is_overflow=event.kind == EventKind.OVERFLOW
+            )
             self._keys[raw] = (event.kind, event.detail, key)
         return self._keys[raw]
 
@@ -108,16 +110,16 @@ class Verdicts:
         self._fruitless_leak_checks += failure is None
         return failure
 
-    def _reproduce(self, session: Session, event: Event, key: Hashable) -> Failure | None:
+    def _reproduce(self, session: BinarySession, event: Event, key: Hashable) -> Failure | None:
         if session.must_end:  # the process is already known to be damaged
             return None
         timeout_s = self._binary.check.timeout_s
-        limit_s = min(LOCATING_S, timeout_s) if event.kind == Kind.HANG else timeout_s
+        limit_s = min(LOCATING_S, timeout_s) if event.kind == EventKind.HANG else timeout_s
         # Symbolizing takes time, too, so the input is announced first and its name later.
         self._occurrences.announce(event.data, _unnamed(event))
         stack = session.process.modules.locate(event.stack)
         seen = self._runner.reports.of_event("", event, stack)
-        if event.kind != Kind.HANG:
+        if event.kind != EventKind.HANG:
             self._occurrences.announce(event.data, seen)
         failure = self._runner.run(event.data, limit_s, leaks=False)
         if failure is not None:
@@ -126,14 +128,14 @@ class Verdicts:
         if preload and stack and stack[0].offset in preload.optional_traps:
             preload.optional_traps.remove(stack[0].offset)
             return None
-        if event.kind == Kind.HANG:
+        if event.kind == EventKind.HANG:
             self._false_alarms += 1
             return None
         session.must_end = True
         return self._explain(session, key, event.data, seen)
 
     def _explain(
-        self, session: Session, key: Hashable, data: bytes, seen: Failure
+        self, session: BinarySession, key: Hashable, data: bytes, seen: Failure
     ) -> Failure | None:
         """Return a failure whose input passes by itself, if the unmodified binary has shown it.
 
@@ -159,14 +161,14 @@ class Verdicts:
         self._occurrences.announce(data, seen)
         return self._runner.run(data, self._binary.check.timeout_s)
 
-    def hand_over(self, session: Session, events: Iterable[Event]) -> None:
+    def hand_over(self, session: BinarySession, events: Iterable[Event]) -> None:
         """Announce one input for each unknown failure, because this worker has to stop."""
         for key, event in {self._key(session, event): event for event in events}.items():
             if key != self._latest_key and not self._occurrences.is_known(key):
-                seen = None if event.kind == Kind.LEAK else _unnamed(event)
+                seen = None if event.kind == EventKind.LEAK else _unnamed(event)
                 self._occurrences.announce(event.data, seen)
 
-    def judge_stall(self, session: Session, data: bytes) -> bool:
+    def judge_stall(self, session: BinarySession, data: bytes) -> bool:
         """Handle an execution that slept or ignored the timer, and return whether it is real."""
         replay = functools.partial(self._replay, data, _HANG)
         is_real = self._occurrences.add(("stall", data), data, replay)
@@ -179,7 +181,7 @@ class Verdicts:
         if data is not None:
             self._occurrences.add(("suspect", data), data, lambda: self._replay(data, None))
 
-    def judge_exit(self, session: Session, code: int, data: bytes) -> bool:
+    def judge_exit(self, session: BinarySession, code: int, data: bytes) -> bool:
         """Handle a failure that ended the process, and return whether it is real."""
         reports, output = self._runner.reports, session.process.text
         output = output[output.rfind("\tINITED ") + 1 :]
@@ -207,5 +209,5 @@ def _function(failure: Failure) -> str:
 
 def _unnamed(event: Event) -> Failure:
     """Return the failure of an event without its stack, which would have to be symbolized."""
-    cause = cause_of(-event.detail) if event.kind == Kind.SIGNAL else "fatal error"
-    return _HANG if event.kind == Kind.HANG else Failure("death", cause, text=_NOT_REPLAYED)
+    cause = cause_of(-event.detail) if event.kind == EventKind.SIGNAL else "fatal error"
+    return _HANG if event.kind == EventKind.HANG else Failure("death", cause, text=_NOT_REPLAYED)

@@ -6,7 +6,7 @@ import pathlib
 from typing import Final
 
 from fuzzfarm.harness.engines.libfuzzer.binary import Binary
-from fuzzfarm.harness.protocol.spec import Spec
+from fuzzfarm.harness.workers.protocol.spec import Spec
 from fuzzfarm.targets.toolkit import dictionaries
 from fuzzfarm.targets.toolkit.binaries.constants import short_constants, strings
 

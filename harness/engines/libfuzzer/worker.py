@@ -14,19 +14,19 @@ from typing import Final
 
 from fuzzfarm.harness.engines.libfuzzer import driver, measure, notes, words
 from fuzzfarm.harness.engines.libfuzzer.binary import NO_TIMEOUT, Binary
-from fuzzfarm.harness.engines.libfuzzer.inputs import Inputs
-from fuzzfarm.harness.engines.libfuzzer.occurrences import Occurrences
-from fuzzfarm.harness.engines.libfuzzer.preload import GIVE_UP, NO_PIPE, Event, Mode, Shared
-from fuzzfarm.harness.engines.libfuzzer.process import Process
+from fuzzfarm.harness.engines.libfuzzer.inputs import PrivateCorpus
+from fuzzfarm.harness.engines.libfuzzer.occurrences import BinaryFailures
+from fuzzfarm.harness.engines.libfuzzer.preload import GIVE_UP, NO_PIPE, Event, PreloadMode, Shared
+from fuzzfarm.harness.engines.libfuzzer.process import BinaryProcess
 from fuzzfarm.harness.engines.libfuzzer.reports import last_words
-from fuzzfarm.harness.engines.libfuzzer.runner import NO_PTRACE, DoesNotStart, Runner
-from fuzzfarm.harness.engines.libfuzzer.session import Session
+from fuzzfarm.harness.engines.libfuzzer.runner import NO_PTRACE, BinaryRunner, DoesNotStart
+from fuzzfarm.harness.engines.libfuzzer.session import BinarySession
 from fuzzfarm.harness.engines.libfuzzer.verdicts import Verdicts
 from fuzzfarm.harness.failures.exit_cause import EXTERNAL, cause_of
-from fuzzfarm.harness.protocol import later_seeds
-from fuzzfarm.harness.protocol.channel import Channel
-from fuzzfarm.harness.protocol.messages import Measured, Progress
-from fuzzfarm.harness.protocol.spec import Spec
+from fuzzfarm.harness.workers.protocol import later_seeds
+from fuzzfarm.harness.workers.protocol.channel import Channel
+from fuzzfarm.harness.workers.protocol.messages import Measured, Progress
+from fuzzfarm.harness.workers.protocol.spec import Spec
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.binaries.companions import SEARCH_FLAGS
 
@@ -67,13 +67,13 @@ class _Worker:
         self._is_stopping = self._is_ready = False
         signal.signal(signal.SIGTERM, lambda *_: setattr(self, "_is_stopping", True))
         self._chance = random.Random(spec.seed)
-        self._inputs = Inputs(spec)
-        self._runner = Runner(binary, self._folder / "replay", self._while_waiting)
-        self._occurrences = Occurrences(self._folder, channel, is_thorough=spec.deterministic)
+        self._inputs = PrivateCorpus(spec)
+        self._runner = BinaryRunner(binary, self._folder / "replay", self._while_waiting)
+        self._occurrences = BinaryFailures(self._folder, channel, is_thorough=spec.deterministic)
         self._verdicts = Verdicts(binary, self._runner, self._occurrences)
         self._shared = Shared(binary.check.max_size_bytes)
         self._dictionary = words.dictionary(spec, binary)
-        self._session: Session | None = None
+        self._session: BinarySession | None = None
         self._events = collections.deque[Event]()
         """The failures that the fuzzing process has reported, and that are not judged yet."""
         self._earlier_executions = self._logged_bytes = self._empty_starts = self._exchanged = 0
@@ -89,6 +89,7 @@ class _Worker:
         """Fuzz until the executions are used up or the supervisor stops the worker."""
         try:
             with contextlib.suppress(_Stopped):
+                self._review_corpus()
                 while not self._is_stopping and not 0 <= self._spec.executions <= self._executions:
                     self._fuzz_once()
         finally:
@@ -102,6 +103,15 @@ class _Worker:
     @property
     def _executions(self) -> int:
         return self._earlier_executions + (self._session.executions if self._session else 0)
+
+    def _review_corpus(self) -> None:
+        """Report the stored inputs that have become redundant, which libFuzzer never does."""
+        if not (self._spec.measure and self._spec.load_s):
+            return
+        # The search reports a binary that does not start, and another run may remove a file.
+        with contextlib.suppress(DoesNotStart, FileNotFoundError):
+            for verdicts in measure.review(self._spec, self._binary, self._while_waiting):
+                self._channel.send(Measured(verdicts, ()))
 
     def _fuzz_once(self) -> None:
         """Run one process to its end, with the whole corpus if there is time for that."""
@@ -132,7 +142,7 @@ class _Worker:
                 # The unmodified binary gets as many executions to show the same failure.
                 self._earlier_executions = before
 
-    def _start(self, *, is_whole: bool) -> Session:
+    def _start(self, *, is_whole: bool) -> BinarySession:
         spec, binary, inputs = self._spec, self._binary, self._inputs
         flags = {name: binary.flags[name] for name in SEARCH_FLAGS if name in binary.flags}
         flags |= {"seed": self._chance.randrange(1, 1 << 31), "print_final_stats": 1}
@@ -157,8 +167,8 @@ class _Worker:
         arguments += [f"-dict={self._dictionary}"] if self._dictionary else []
         command = binary.command(spec.folder, *arguments, *map(str, folders))
         self._shared.reset()
-        process = Process(command, variables, preload, Mode.FUZZ, self._shared.fd)
-        return Session(process, self._shared if preload else None)
+        process = BinaryProcess(command, variables, preload, PreloadMode.FUZZ, self._shared.fd)
+        return BinarySession(process, self._shared if preload else None)
 
     def _share(self) -> float:
         return QUICK_LOAD_S / 2 / self._load_s
@@ -177,7 +187,7 @@ class _Worker:
                 inputs.keep([path])
             path.unlink(missing_ok=True)
 
-    def _follow(self, session: Session, *, is_whole: bool) -> int | None:
+    def _follow(self, session: BinarySession, *, is_whole: bool) -> int | None:
         """Relay a process's progress. Return its exit code, or None if it has to be replaced."""
         timeout_s = self._binary.check.timeout_s
         while True:
@@ -205,7 +215,7 @@ class _Worker:
                 path.replace(self._inputs.unmeasured / path.name)
         return code
 
-    def _is_due_for_refresh(self, session: Session) -> bool:
+    def _is_due_for_refresh(self, session: BinarySession) -> bool:
         limit_s = max(REFRESH_S, 5 * LOAD_FACTOR * (session.load_s or math.inf))
         return (
             bool(session.abandoned)
@@ -213,16 +223,16 @@ class _Worker:
             and session.clock.cpu_s > limit_s
         )
 
-    def _read(self, session: Session) -> None:
+    def _read(self, session: BinarySession) -> None:
         output, coverage, events = session.read()
         if self._logged_bytes < MAX_LOG_BYTES:
             self._logged_bytes += os.write(1, output)
-        if session.executions and not session.has_coverage:
+        if session.has_executed and not session.has_coverage:
             raise FarmError(
                 f"{self._binary.path} records no coverage: compile its sources with "
                 "-fsanitize=fuzzer or -fsanitize=fuzzer-no-link"
             )
-        if session.executions and not self._is_ready:
+        if session.executions and session.has_coverage and not self._is_ready:
             self._is_ready = True
             self._channel.send_ready()
             self._report()
@@ -236,7 +246,7 @@ class _Worker:
             if is_real and (session.load_s is None or session.abandoned < 1000):
                 self._inputs.exclude(event.data)
 
-    def _hand_over(self, session: Session) -> None:
+    def _hand_over(self, session: BinarySession) -> None:
         """Leave the failures that came too late, and a slow execution, to the supervisor."""
         self._verdicts.hand_over(session, [*self._events, *session.read()[2]])
         data, code = session.last_input(self._folder), session.process.wait(0)
@@ -244,7 +254,7 @@ class _Worker:
         if data is not None and (has_failed or session.stalled_s()[0] > SLOW_S):
             self._occurrences.announce(data, None)
 
-    def _explain_end(self, session: Session, code: int | None) -> None:
+    def _explain_end(self, session: BinarySession, code: int | None) -> None:
         """Handle the end of a process. Raise FarmError if another start would end the same way."""
         data, output = session.last_input(self._folder), session.process.text
         if code is None or (code == 0 and data is None and session.executions):
@@ -268,11 +278,11 @@ class _Worker:
         elif code != GIVE_UP and cause_of(code) not in EXTERNAL:
             self._explain_loss(session, code)
 
-    def _is_unblamed(self, session: Session) -> bool:
+    def _is_unblamed(self, session: BinarySession) -> bool:
         """Return whether the next process would run in the same way as this one."""
         return session.shared is None or self._verdicts.can_continue
 
-    def _explain_loss(self, session: Session, code: int) -> None:
+    def _explain_loss(self, session: BinarySession, code: int) -> None:
         """Handle a process that has failed without leaving an input."""
         output = session.process.text
         if session.load_s is not None and (session.abandoned or "out-of-memory" in output):

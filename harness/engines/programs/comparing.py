@@ -11,15 +11,15 @@ import signal
 import time
 from typing import Final
 
+from fuzzfarm.harness.engines.byte_mutation.scheduler import Strategy
 from fuzzfarm.harness.engines.programs.differences import comparisons
-from fuzzfarm.harness.engines.programs.differences.comparisons import Log, Side
+from fuzzfarm.harness.engines.programs.differences.comparisons import DiffLog, Side
 from fuzzfarm.harness.engines.programs.differences.investigation import Investigation
 from fuzzfarm.harness.engines.programs.differences.observing import ComparingSession
 from fuzzfarm.harness.engines.programs.model.knowledge import EFFECTS
 from fuzzfarm.harness.engines.programs.processes import observer
 from fuzzfarm.harness.engines.programs.search.recorded_calls import CALL_S
 from fuzzfarm.harness.engines.programs.searching import ProgramsWorker
-from fuzzfarm.harness.search.scheduler import Strategy
 from fuzzfarm.harness.workers.context import WorkerContext
 from fuzzfarm.targets.frontends.pyfunction.programs.program import dumps
 from fuzzfarm.targets.frontends.pyfunction.programs.recording import stored
@@ -48,7 +48,7 @@ class ComparingWorker(ProgramsWorker):
             signal.pthread_sigmask(signal.SIG_SETMASK, mask)
         super().__init__(context)
         assert self._nearness is not None, "a comparison has a focus"
-        self._log = Log(context.spec.comparison)
+        self._log = DiffLog(context.spec.comparison)
         self._investigation = Investigation(
             self._comparing, self._nearness, self._base, self._log, self._new_crash
         )

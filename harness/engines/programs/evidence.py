@@ -6,9 +6,9 @@ import collections
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Final
 
-from fuzzfarm.harness.engines.programs.search.session import Session
-from fuzzfarm.harness.protocol.evidence import Owed
-from fuzzfarm.harness.protocol.messages import Evidence
+from fuzzfarm.harness.engines.programs.search.session import ProgramSession
+from fuzzfarm.harness.workers.protocol.evidence import Owed
+from fuzzfarm.harness.workers.protocol.messages import Evidence
 from fuzzfarm.targets.frontends.pyfunction.programs.api import Member
 from fuzzfarm.targets.frontends.pyfunction.programs.subject import Calls
 
@@ -21,7 +21,9 @@ NOT_CALLED: Final = "no call was generated"
 class CallEvidence:
     """The state of one worker. A callable that had to be left out does not count as tested."""
 
-    def __init__(self, calls: Calls, session: Session, send: Callable[[Evidence], object]) -> None:
+    def __init__(
+        self, calls: Calls, session: ProgramSession, send: Callable[[Evidence], object]
+    ) -> None:
         self._calls, self._send = calls, send
         self._called, self._left_out = session.called, session.knowledge.left_out
         # The constructor of a single method is only a means to call that method.

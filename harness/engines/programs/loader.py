@@ -7,8 +7,8 @@ import functools
 from typing import Any, cast
 
 from fuzzfarm.harness.engines.programs import failed_imports, stored_signatures
-from fuzzfarm.harness.instrumentation import variants
 from fuzzfarm.harness.workers import confinement, stored_values
+from fuzzfarm.harness.workers.instrumentation import variants
 from fuzzfarm.harness.workers.loading import Loaded, LoadRequest
 from fuzzfarm.targets.frontends.pyfunction.programs import texts
 from fuzzfarm.targets.toolkit.doubts import HEAD

@@ -25,23 +25,23 @@ TRACING_FACTOR: Final = 3
 """The multiple of `record-seconds` that tests get while they are traced."""
 
 
-class Output(NamedTuple):
+class RecorderOutput(NamedTuple):
     """The bytes that the recorder has written, and a warning if it had to be stopped."""
 
     data: bytes
     problem: str = ""
 
 
-class Request(NamedTuple):
+class RecordingRequest(NamedTuple):
     """The package whose tests are to be recorded."""
 
     subject: Subject
     version: str | None
-    record: Callable[[dict[str, Any]], Output]
+    record: Callable[[dict[str, Any]], RecorderOutput]
     """A function that runs the recorder with a task."""
 
 
-def of_ordinary_tests(request: Request, log: pathlib.Path) -> stored.Recording:
+def of_ordinary_tests(request: RecordingRequest, log: pathlib.Path) -> stored.Recording:
     """Return a new recording without the Hypothesis tests, and write the tests' arcs to a log."""
     found = sources.of(request.subject, request.version)
     if found is None:
@@ -54,7 +54,7 @@ def of_ordinary_tests(request: Request, log: pathlib.Path) -> stored.Recording:
 
 
 def current_file(
-    request: Request,
+    request: RecordingRequest,
     folder: pathlib.Path,
     release: str,
     warn: Callable[[str], object],
@@ -99,7 +99,7 @@ def _project_of(task: dict[str, Any]) -> str:
     return masking.current().local.project
 
 
-def _new_lines(request: Request, task: dict[str, Any]) -> list[bytes]:
+def _new_lines(request: RecordingRequest, task: dict[str, Any]) -> list[bytes]:
     """Run the recorder, and return the lines that may be stored."""
     output = request.record(task)
     lines = [line + b"\n" for line in output.data.split(b"\n")]

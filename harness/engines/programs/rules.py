@@ -123,19 +123,19 @@ class Rank(enum.IntEnum):
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Verdict:
+class RuleVerdict:
     """All rules that apply to a failure."""
 
     reasons: tuple[Reason, ...] = ()
 
     @classmethod
-    def of(cls, *reasons: Reason | None) -> Verdict:
+    def of(cls, *reasons: Reason | None) -> RuleVerdict:
         """Return the verdict for the reasons that are not None."""
         return cls(tuple(filter(None, reasons)))
 
-    def plus(self, *reasons: Reason | None) -> Verdict:
+    def plus(self, *reasons: Reason | None) -> RuleVerdict:
         """Return the verdict with further reasons."""
-        return Verdict.of(*self.reasons, *reasons)
+        return RuleVerdict.of(*self.reasons, *reasons)
 
     def having(self, *effects: Effect) -> list[Reason]:
         """Return the reasons with one of these effects."""
@@ -182,4 +182,4 @@ class Verdict:
 
 
 WORST: Final = (Rank.REJECTED, 0)
-"""The `Verdict.order` of every rejection."""
+"""The `RuleVerdict.order` of every rejection."""

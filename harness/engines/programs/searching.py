@@ -14,20 +14,20 @@ from typing import Any, Final
 
 from fuzzfarm.harness.engines.atheris.corpus_intake import files_in
 from fuzzfarm.harness.engines.atheris.worker import AtherisWorker
+from fuzzfarm.harness.engines.byte_mutation.loop import ExecutionOutcome, Subject
+from fuzzfarm.harness.engines.byte_mutation.scheduler import Strategy
 from fuzzfarm.harness.engines.programs.evidence import CallEvidence
 from fuzzfarm.harness.engines.programs.model import mixins
 from fuzzfarm.harness.engines.programs.model.extension_points import functions_in
 from fuzzfarm.harness.engines.programs.search.interruptions import Interrupted
 from fuzzfarm.harness.engines.programs.search.rests import Rests
-from fuzzfarm.harness.engines.programs.search.session import Session
+from fuzzfarm.harness.engines.programs.search.session import ProgramSession
 from fuzzfarm.harness.engines.programs.search.strategies import CallSearch
 from fuzzfarm.harness.failures.failure import Hang
-from fuzzfarm.harness.instrumentation import late_imports, variants
-from fuzzfarm.harness.protocol.messages import InternalError, Over
-from fuzzfarm.harness.search.loop import Outcome, Subject
-from fuzzfarm.harness.search.scheduler import Strategy
 from fuzzfarm.harness.workers import confinement, lifecycle
 from fuzzfarm.harness.workers.context import WorkerContext
+from fuzzfarm.harness.workers.instrumentation import late_imports, variants
+from fuzzfarm.harness.workers.protocol.messages import InternalError, Over
 from fuzzfarm.targets.frontends.pyfunction.programs.program import loads
 from fuzzfarm.targets.frontends.pyfunction.programs.recording import stored
 from fuzzfarm.targets.support.errors import FarmError
@@ -76,37 +76,37 @@ class ProgramsWorker(AtherisWorker):
         if used := [member for member in members if member.name in names]:
             self._calls.targets = used
 
-    def _new_session(self, context: WorkerContext, rng: random.Random) -> Session:
+    def _new_session(self, context: WorkerContext, rng: random.Random) -> ProgramSession:
         loaded = context.loaded
-        return Session(
+        return ProgramSession(
             self._calls, rng, lambda data: loaded.run(data, loaded.adapter), self._failed
         )
 
-    def _execute(self, data: bytes, _subject: object) -> Outcome | None:
+    def _execute(self, data: bytes, _subject: object) -> ExecutionOutcome | None:
         try:
             return self._session.execute(data)
         except (Hang, MemoryError, Interrupted):  # it has hit the search itself
             if not data.startswith(HEAD):
                 raise
-            return Outcome.IGNORED
+            return ExecutionOutcome.IGNORED
         except Exception as error:
             if isinstance(error, FarmError) or not data.startswith(HEAD):
                 raise
             self._channel.send(InternalError(traceback.format_exc()))
             os._exit(lifecycle.INTERNAL_ERROR)
 
-    def _failed(self, error: BaseException, data: bytes) -> Outcome:
+    def _failed(self, error: BaseException, data: bytes) -> ExecutionOutcome:
         self._executor.recent.clear()  # a failure that needs earlier programs is not worth a report
         return self._executor.failed(error, data)
 
     def _subject(self) -> Subject:
         subject = super()._subject()
 
-        def execute(data: bytes) -> Outcome | None:
+        def execute(data: bytes) -> ExecutionOutcome | None:
             if self._is_report_due:
                 self._report_between_programs()
             if len(data) > subject.max_size:
-                return Outcome.IGNORED
+                return ExecutionOutcome.IGNORED
             return subject.execute(data)
 
         return dataclasses.replace(subject, execute=execute, split=self._split)

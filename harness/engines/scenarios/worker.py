@@ -5,10 +5,10 @@ from __future__ import annotations
 import sys
 import time
 
-from fuzzfarm.harness.protocol.messages import Test
 from fuzzfarm.harness.workers import lifecycle
 from fuzzfarm.harness.workers.context import WorkerContext
 from fuzzfarm.harness.workers.executions import NO_VERDICT, Executions
+from fuzzfarm.harness.workers.protocol.messages import Test
 from fuzzfarm.targets.toolkit import machine_load, remarks
 from fuzzfarm.targets.toolkit.kinds import Suite
 from fuzzfarm.targets.toolkit.references import load

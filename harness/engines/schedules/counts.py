@@ -5,7 +5,7 @@ from __future__ import annotations
 import collections
 from collections.abc import Mapping
 
-from fuzzfarm.harness.engines.schedules.pool import Result
+from fuzzfarm.harness.engines.schedules.pool import ScheduleResult
 
 
 class Counts:
@@ -23,7 +23,7 @@ class Counts:
         self._faults: collections.Counter[str] = collections.Counter()
         self._operations: collections.Counter[str] = collections.Counter()
 
-    def add(self, result: Result, *, is_repeat: bool) -> None:
+    def add(self, result: ScheduleResult, *, is_repeat: bool) -> None:
         """Count a finished trial."""
         outcome = "failed" if result.failures else "undecided" if result.undecided else "passed"
         self._trials[outcome] += 1

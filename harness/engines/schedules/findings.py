@@ -8,12 +8,12 @@ import pathlib
 from collections.abc import Sequence
 from typing import Final
 
-from fuzzfarm.harness.engines.schedules.pool import Result
+from fuzzfarm.harness.engines.schedules.pool import ScheduleResult
 from fuzzfarm.harness.failures.failure import Failure, to_record
 from fuzzfarm.harness.failures.fingerprint import fingerprint
-from fuzzfarm.harness.protocol.channel import Channel
-from fuzzfarm.harness.protocol.messages import Reproduced
-from fuzzfarm.harness.protocol.spec import Spec
+from fuzzfarm.harness.workers.protocol.channel import Channel
+from fuzzfarm.harness.workers.protocol.messages import Reproduced
+from fuzzfarm.harness.workers.protocol.spec import Spec
 from fuzzfarm.targets.frontends.cluster.schedules import Schedule
 from fuzzfarm.targets.frontends.cluster.shrinking import Shrinker
 
@@ -30,7 +30,7 @@ class _Finding:
     trials: int = 0
 
 
-class Findings:
+class ScheduleFindings:
     """The findings of a worker, by fingerprint."""
 
     def __init__(self, spec: Spec, channel: Channel) -> None:
@@ -48,7 +48,7 @@ class Findings:
         """Whether a finding is being confirmed or shrunk."""
         return bool(self._open)
 
-    def add(self, result: Result) -> None:
+    def add(self, result: ScheduleResult) -> None:
         """Apply a trial to all open findings, and report their state, so that none can be lost."""
         failures = {fingerprint(it, ()): (key, it) for key, it in result.failures.items()}
         self.counts.update(failures.keys() & self._seen)  # storing a crash counts the first

@@ -13,8 +13,8 @@ import traceback
 from collections.abc import Iterator
 
 from fuzzfarm.harness.failures.failure import Failure
-from fuzzfarm.harness.protocol import channel
 from fuzzfarm.harness.workers import limits, servers
+from fuzzfarm.harness.workers.protocol import channel
 from fuzzfarm.targets.frontends.cluster.outcomes import Verdict
 from fuzzfarm.targets.frontends.cluster.replaying import errors
 from fuzzfarm.targets.frontends.cluster.schedules import Schedule
@@ -29,7 +29,7 @@ TOO_LONG = "a trial did not end within its time limit: look for a client call wi
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Result:
+class ScheduleResult:
     """The result of one trial."""
 
     schedule: Schedule
@@ -50,7 +50,7 @@ class _Fork:
     deadline_s: float
 
 
-class Pool:
+class TrialPool:
     """The trials that are running. Their processes end with this one."""
 
     def __init__(self, settings: ClusterSettings, timeout_s: float) -> None:
@@ -78,13 +78,15 @@ class Pool:
         writer.close()
         self._forks[reader] = _Fork(pid, schedule, time.monotonic() + self._timeout_s)
 
-    def finished(self, wait_s: float) -> Iterator[Result]:
+    def finished(self, wait_s: float) -> Iterator[ScheduleResult]:
         """Yield the results that arrive within `wait_s`, and end the trials that are overdue."""
         ready = multiprocessing.connection.wait(list(self._forks), wait_s)
         for reader, fork in list(self._forks.items()):
             if reader not in ready and time.monotonic() < fork.deadline_s:
                 continue
-            result = Result(fork.schedule, undecided=(DISTURBED if reader in ready else TOO_LONG,))
+            result = ScheduleResult(
+                fork.schedule, undecided=(DISTURBED if reader in ready else TOO_LONG,)
+            )
             with reader, contextlib.suppress(EOFError, OSError):  # the fork was killed
                 result = reader.recv() if reader in ready else result
             del self._forks[reader]
@@ -107,15 +109,15 @@ def _unwind(_number: int, _frame: object) -> None:
     sys.exit()
 
 
-def _tried(settings: ClusterSettings, schedule: Schedule) -> Result:
+def _tried(settings: ClusterSettings, schedule: Schedule) -> ScheduleResult:
     try:
         verdict = _verdict(settings, schedule)
         failures = {key: servers.failure_of(it) for key, it in errors(schedule, verdict).items()}
     except FarmError as error:
-        return Result(schedule, refusal=error)
+        return ScheduleResult(schedule, refusal=error)
     except Exception:  # our own bug must not look like a failure of the cluster
-        return Result(schedule, bug=traceback.format_exc())
-    return Result(schedule, failures, verdict.undecided, dict(verdict.counts))
+        return ScheduleResult(schedule, bug=traceback.format_exc())
+    return ScheduleResult(schedule, failures, verdict.undecided, dict(verdict.counts))
 
 
 def _verdict(settings: ClusterSettings, schedule: Schedule) -> Verdict:

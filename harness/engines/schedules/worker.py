@@ -10,13 +10,13 @@ import time
 from typing import Final
 
 from fuzzfarm.harness.engines.schedules.counts import Counts
-from fuzzfarm.harness.engines.schedules.findings import Findings
-from fuzzfarm.harness.engines.schedules.pool import Pool, Result
-from fuzzfarm.harness.protocol import last_input
-from fuzzfarm.harness.protocol.channel import Channel
-from fuzzfarm.harness.protocol.messages import InternalError, LeftOut, Over, Progress
+from fuzzfarm.harness.engines.schedules.findings import ScheduleFindings
+from fuzzfarm.harness.engines.schedules.pool import ScheduleResult, TrialPool
 from fuzzfarm.harness.workers import lifecycle
 from fuzzfarm.harness.workers.context import WorkerContext
+from fuzzfarm.harness.workers.protocol import last_input
+from fuzzfarm.harness.workers.protocol.channel import Channel
+from fuzzfarm.harness.workers.protocol.messages import InternalError, LeftOut, Over, Progress
 from fuzzfarm.targets.frontends.cluster import generating, replaying
 from fuzzfarm.targets.frontends.cluster.running import can_partition
 from fuzzfarm.targets.frontends.cluster.schedules import CUTS, Schedule
@@ -44,8 +44,8 @@ class ScheduleWorker:
         self._faults = _possible_faults(settings, channel)
         self._schedules = generating.schedules(settings.nodes, self._faults, spec.seed)
         self._at_once = replaying.trials_at_once(settings)
-        self._pool = Pool(settings, loaded.check.timeout_s)
-        self._findings = Findings(spec, channel)
+        self._pool = TrialPool(settings, loaded.check.timeout_s)
+        self._findings = ScheduleFindings(spec, channel)
         self._counts = Counts()
         self._generated: list[Schedule] = []
         """The running trials that belong to the search, and not to a finding."""
@@ -93,7 +93,7 @@ class ScheduleWorker:
                 self._generated.append(schedule)
             self._pool.start(schedule)
 
-    def _take(self, result: Result) -> None:
+    def _take(self, result: ScheduleResult) -> None:
         if result.bug:
             self._channel.send(InternalError(result.bug))
             os._exit(lifecycle.INTERNAL_ERROR)

@@ -3,9 +3,9 @@
 import pytest
 
 from fuzzfarm.harness.engines.programs.model.knowledge import EFFECTS
-from fuzzfarm.harness.protocol.evidence import Owed
 from fuzzfarm.harness.revisions.diff.tests.projects import BRIEFLY, edit, events, repository
 from fuzzfarm.harness.tests.evidence import with_evidence
+from fuzzfarm.harness.workers.protocol.evidence import Owed
 
 pytestmark = pytest.mark.integration
 

@@ -179,9 +179,10 @@ def test_the_guard_allows_other_uses_of_names(source):
 @pytest.mark.integration
 def test_only_engines_and_front_ends_test_names():
     assert name_tests.counts() == {
-        # These three mean the installed distribution atheris, and not the engine.
-        "harness/doctor/machine.py": 1,
-        "harness/project_python/conflicts.py": 1,
+        # These four mean the installed distribution atheris, and not the engine.
+        "harness/commands/doctor/libraries.py": 1,
+        "harness/workers/instrumentation/sys_monitoring.py": 1,
+        "harness/planning/project_python/conflicts.py": 1,
         "targets/support/farm_packages.py": 1,
         # These two start the forks, and so depend on the field itself.
         "harness/jobs/fork_servers.py": 1,

@@ -4,9 +4,9 @@ import os
 
 import pytest
 
-from fuzzfarm.harness.protocol.evidence import Owed
 from fuzzfarm.harness.revisions.diff.tests.projects import repository
 from fuzzfarm.harness.tests.evidence import with_evidence
+from fuzzfarm.harness.workers.protocol.evidence import Owed
 from fuzzfarm.targets.discovery import requirements
 
 pytestmark = pytest.mark.integration

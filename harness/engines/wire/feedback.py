@@ -13,7 +13,7 @@ SMALL_BUCKETS: Final = 4
 """The number of classes of hit counts below 8. Higher counts mostly follow an input's length."""
 
 
-class Feedback(Protocol):
+class WireFeedback(Protocol):
     """A measure of what the latest exchange has reached."""
 
     @property

@@ -9,17 +9,17 @@ import time
 from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.harness.engines.choices.stored_cases import Shelf
+from fuzzfarm.harness.engines.choices.stored_cases import CaseStore
 from fuzzfarm.harness.engines.wire import words
 from fuzzfarm.harness.engines.wire.feedback import Edges, Replies
 from fuzzfarm.harness.engines.wire.mutations import MOST_BYTES
 from fuzzfarm.harness.engines.wire.placement import Placement
-from fuzzfarm.harness.engines.wire.search import Search
-from fuzzfarm.harness.instrumentation import code_words
-from fuzzfarm.harness.protocol.messages import IMPORTED, INITIAL, SEARCH, Coverage
+from fuzzfarm.harness.engines.wire.search import WireSearch
 from fuzzfarm.harness.workers.context import WorkerContext
-from fuzzfarm.harness.workers.corpus.corpus_backlog import Item
+from fuzzfarm.harness.workers.corpus.corpus_backlog import SharedInput
 from fuzzfarm.harness.workers.executions import Executions
+from fuzzfarm.harness.workers.instrumentation import code_words
+from fuzzfarm.harness.workers.protocol.messages import IMPORTED, INITIAL, SEARCH, Coverage
 from fuzzfarm.targets.toolkit import remarks
 from fuzzfarm.targets.toolkit.wire import dialogs, seed_files
 from fuzzfarm.targets.toolkit.wire.dialogs import PASSWORD, SEND, Dialog, Message
@@ -33,7 +33,7 @@ _STEPS: Final = 32
 """The number of steps between two looks at the clock and the shared corpus."""
 
 
-class Guided:
+class GuidedWireWorker:
     """The state of a worker whose subject is a `Player`."""
 
     def __init__(self, context: WorkerContext, runner: Executions) -> None:
@@ -42,19 +42,19 @@ class Guided:
         self._player: Player = loaded.adapter
         self._most_bytes = loaded.check.max_size_bytes
         self._deadly = frozenset(spec.deadly)
-        self._shelf = Shelf(spec, channel, self._most_bytes)
+        self._shelf = CaseStore(spec, channel, self._most_bytes)
         self._restart_s = time.monotonic() + RESTART_S
         self._next_words = 0
 
     @functools.cached_property
-    def _search(self) -> Search:
+    def _search(self) -> WireSearch:
         self._execute(())  # only a running server shows whether it is instrumented
         server, spec = self._player.server, self._spec
         coverage = server.coverage if server.coverage and server.coverage.kind else None
         found = coverage.words() if coverage else words.of_program(server.settings)
         known = code_words.without_secrets(tuple(found), spec.secrets)
         feedback = Edges(coverage) if coverage else Replies()
-        return Search(self._execute, feedback, self._keep, random.Random(spec.seed), known)
+        return WireSearch(self._execute, feedback, self._keep, random.Random(spec.seed), known)
 
     def fuzz(self, generated: Iterator[bytes] | None) -> None:
         """Fuzz until the process ends. `generated` yields the sequences of a boofuzz graph."""
@@ -72,7 +72,8 @@ class Guided:
                 if generated is not None:
                     self._search.offer(dialogs.read(next(generated)))
                 self._search.step()
-            if sum(map(self._take, self._shelf.portion())):
+            was_loading = self._shelf.is_loading
+            if sum(map(self._take, self._shelf.portion())) or was_loading:
                 self._report(IMPORTED)
             self._learn_words()
             self._restart_if_due()
@@ -105,7 +106,7 @@ class Guided:
         self._shelf.store(dialogs.write(dialog))
         self._report(SEARCH)
 
-    def _take(self, item: Item) -> bool:
+    def _take(self, item: SharedInput) -> bool:
         try:
             dialog = dialogs.read(item.data)
         except ValueError:
@@ -117,7 +118,8 @@ class Guided:
     def _report(self, origin: str) -> None:
         feedback = self._search.feedback
         edges = feedback.edges if isinstance(feedback, Edges) else 0
-        self._channel.send(Coverage(edges, self._search.features, origin))
+        is_loading = self._shelf.is_loading
+        self._channel.send(Coverage(edges, self._search.features, origin, is_loading=is_loading))
 
     def _restart_if_due(self) -> None:
         began_s = time.monotonic()

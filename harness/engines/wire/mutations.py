@@ -8,8 +8,8 @@ import re
 from collections.abc import Callable, Sequence
 from typing import Final, TypeVar
 
-from fuzzfarm.harness.engines.wire.words import TOKEN, Words
-from fuzzfarm.harness.search.byte_mutations import ByteMutator
+from fuzzfarm.harness.engines.byte_mutation.byte_mutations import ByteMutator
+from fuzzfarm.harness.engines.wire.words import TOKEN, WordList
 from fuzzfarm.targets.toolkit.generation import length_fields
 from fuzzfarm.targets.toolkit.wire.dialogs import CLOSE, SEND, Dialog, Message
 
@@ -20,27 +20,27 @@ MOST_BYTES: Final = 1 << 15
 MOST_KNOWN: Final = 4096
 _NUMBER: Final = re.compile(rb"-?[0-9]+")
 _LIMITS: Final = (
-    *(0, 0, 1, 1, 2, 3, 5, 10, 100, 1000, -1, -1, -2, 10**6, 10**20),
+    0, 0, 1, 1, 2, 3, 5, 10, 100, 1000, -1, -1, -2, 10**6, 10**20,
     *(2**bits + step for bits in (7, 8, 10, 15, 16, 20, 31, 32, 63, 64) for step in (-1, 0)),
-    *(2**31 - 2, 2**63 - 2, -(2**31), -(2**63)),
-)
+    2**31 - 2, 2**63 - 2, -(2**31), -(2**63),
+)  # fmt: skip
 _SIZES: Final = (9, 17, 33, 65, 129, 251, 257, 1025, 4097, 16385)
 _ENDINGS: Final = (b"\r\n", b"\r\n", b"\n", b"\r\n\r\n", b"\0", b"")
 _HEADER_SIZES: Final = (4, 8, 16, 24, 32)
 _ROUNDS: Final = (1, 1, 1, 1, 2, 2, 3, 5)
 
 
-class Mutator:
+class SequenceMutator:
     """A source of new sequences, which learns messages and words from the ones that are kept."""
 
     def __init__(self, rng: random.Random, program_words: Sequence[bytes]) -> None:
         self._rng, self._random = rng, rng.random
-        self.words = Words()
+        self.words = WordList()
         """The words of kept messages and their replies."""
-        self.operands = Words()
+        self.operands = WordList()
         """The words with which the server has compared parts of a message."""
         self._program = program_words
-        self._messages = Words()
+        self._messages = WordList()
         self._dialogs: list[Dialog] = []
         self._current: list[Message] = []
         self._bytes = ByteMutator(rng, self.words.all, self._messages.all)
@@ -49,13 +49,24 @@ class Mutator:
             *(self._replace_token,) * 4,
             *(self._add_token,) * 3,
             *(self._change_number,) * 2,
-            *(self._drop_token, self._stretch_token, self._change_length, self._graft),
-            *(self._change_letter, self._clear_rest),
+            self._drop_token,
+            self._stretch_token,
+            self._change_length,
+            self._graft,
+            self._change_letter,
+            self._clear_rest,
         )
         self._moves: tuple[Callable[[list[Message], int], None], ...] = (
             *(self._insert,) * 4,
-            *(self._drop, self._drop, self._repeat, self._swap, self._splice, self._splice),
-            *(self._split, self._join, self._other_client),
+            self._drop,
+            self._drop,
+            self._repeat,
+            self._swap,
+            self._splice,
+            self._splice,
+            self._split,
+            self._join,
+            self._other_client,
         )
 
     def learn(self, dialog: Dialog) -> None:

@@ -10,8 +10,8 @@ import re
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.harness.engines.wire.words import Words
-from fuzzfarm.harness.search.operand_forms import places
+from fuzzfarm.harness.engines.byte_mutation.operand_forms import places
+from fuzzfarm.harness.engines.wire.words import WordList
 from fuzzfarm.targets.toolkit.generation import length_fields
 from fuzzfarm.targets.toolkit.wire.dialogs import SEND, Dialog, Message
 
@@ -35,7 +35,7 @@ _Change = tuple[Dialog, int, int, int, bytes]
 class Replacements:
     """The replacements that are still to be tried, each once in each context."""
 
-    def __init__(self, rng: random.Random, words: Words) -> None:
+    def __init__(self, rng: random.Random, words: WordList) -> None:
         self._rng, self._words = rng, words
         self._waiting: collections.deque[_Change] = collections.deque(maxlen=MOST_WAITING)
         self._tried: set[int] = set()

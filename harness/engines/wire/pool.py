@@ -12,7 +12,7 @@ _RIVALS: Final = 3
 
 
 @dataclasses.dataclass(slots=True)
-class Entry:
+class PooledSequence:
     """A kept sequence. `spent` is the cost of its mutations so far, in ordinary executions."""
 
     dialog: Dialog
@@ -21,21 +21,23 @@ class Entry:
     spent: float = 5.0
 
 
-class Pool:
+class SequencePool:
     """The kept sequences. Those whose mutations are slow or kill the server are chosen less."""
 
     def __init__(self, rng: random.Random) -> None:
         self._random = rng.random
-        self._entries = [Entry((), 0, 1.0)]  # mutations of the empty sequence invent messages
+        self._entries = [
+            PooledSequence((), 0, 1.0)
+        ]  # mutations of the empty sequence invent messages
         self._dialogs: set[Dialog] = set()
 
-    def add(self, entry: Entry) -> None:
+    def add(self, entry: PooledSequence) -> None:
         """Add an entry, whose share of the time is in proportion to its weight."""
         if entry.dialog not in self._dialogs:  # it may reach more in another state of the server
             self._dialogs.add(entry.dialog)
             self._entries.append(entry)
 
-    def choose(self) -> Entry:
+    def choose(self) -> PooledSequence:
         """Return the one of a few random entries that has had the least of its share."""
         entries = self._entries
         rivals = [entries[int(self._random() * len(entries))] for _ in range(_RIVALS)]

@@ -8,11 +8,11 @@ import time
 from collections.abc import Callable, Collection, Sequence
 from typing import Final, NamedTuple
 
-from fuzzfarm.harness.engines.wire.feedback import Feedback
+from fuzzfarm.harness.engines.wire.feedback import WireFeedback
 from fuzzfarm.harness.engines.wire.haste import Haste, hastened
-from fuzzfarm.harness.engines.wire.mutations import Mutator
+from fuzzfarm.harness.engines.wire.mutations import SequenceMutator
 from fuzzfarm.harness.engines.wire.operands import Replacements
-from fuzzfarm.harness.engines.wire.pool import Entry, Pool
+from fuzzfarm.harness.engines.wire.pool import PooledSequence, SequencePool
 from fuzzfarm.harness.engines.wire.throttle import Throttle
 from fuzzfarm.harness.engines.wire.trimming import Trimmer
 from fuzzfarm.targets.toolkit.wire.dialogs import RECEIVE, Dialog
@@ -37,7 +37,7 @@ Execute = Callable[[Dialog], Exchange | None]
 """A function that runs a sequence, and returns None if it failed."""
 
 
-class Trial(NamedTuple):
+class WireExecution(NamedTuple):
     """The result of one execution. `cost` is counted in ordinary executions."""
 
     exchange: Exchange | None
@@ -46,7 +46,7 @@ class Trial(NamedTuple):
     is_slow: bool = False
 
 
-class Search:
+class WireSearch:
     """A pool of sequences, and the loop that mutates them.
 
     `keep` receives each sequence that the search adds to the pool.
@@ -55,14 +55,18 @@ class Search:
     def __init__(
         self,
         execute: Execute,
-        feedback: Feedback,
+        feedback: WireFeedback,
         keep: Callable[[Dialog], None],
         rng: random.Random,
         words: Sequence[bytes],
     ) -> None:
         self._execute, self.feedback, self._keep = execute, feedback, keep
         self._random = rng.random
-        self._mutator, self._pool, self._throttle = Mutator(rng, words), Pool(rng), Throttle(rng)
+        self._mutator, self._pool, self._throttle = (
+            SequenceMutator(rng, words),
+            SequencePool(rng),
+            Throttle(rng),
+        )
         self._replacements = Replacements(rng, self._mutator.operands)
         self._strikes: collections.Counter[int] = collections.Counter()
         self._haste = Haste()
@@ -137,25 +141,25 @@ class Search:
             self._add(dialog, ())
         return confirmed is not None
 
-    def _run(self, dialog: Dialog) -> Trial:
+    def _run(self, dialog: Dialog) -> WireExecution:
         began_s = time.monotonic()
         exchange = self._execute(hastened(dialog) if self._is_hasty else dialog)
         took_s = time.monotonic() - began_s
         if exchange is None or exchange.is_void:
             self._throttle.charge(dialog, FAILURE_COST)
-            return Trial(None, (), FAILURE_COST)
+            return WireExecution(None, (), FAILURE_COST)
         if exchange.is_held:
             self._throttle.charge(dialog, HELD_COST)
-            return Trial(exchange, (), HELD_COST, is_slow=True)
+            return WireExecution(exchange, (), HELD_COST, is_slow=True)
         steps = len(dialog) + 2
         each_s = took_s / steps
         usual_s = self._usual_s or min(each_s, SLOW_S)
         self._usual_s = usual_s * (1.02 if each_s > usual_s else 0.98)
         is_slow = took_s > SLOW_S and each_s > SLOW_FACTOR * usual_s
         cost = HELD_COST if is_slow else steps / 4
-        return Trial(exchange, self.feedback.new_features(exchange), cost, is_slow)
+        return WireExecution(exchange, self.feedback.new_features(exchange), cost, is_slow)
 
-    def _confirmed(self, dialog: Dialog, first: Trial) -> Trial | None:
+    def _confirmed(self, dialog: Dialog, first: WireExecution) -> WireExecution | None:
         """Run a sequence again, and return the features that repeat, unless it is slow."""
         again = self._run(dialog)
         if again.exchange is None or again.exchange.is_held:
@@ -185,7 +189,7 @@ class Search:
         self.features += len(known.union(stable))
         # A sequence that only repeats known edges more often is a poor start for mutations.
         is_new = self.feedback.edges > edges or not stable
-        self._pool.add(Entry(dialog, _size(dialog), 1.0 if is_new else 0.2))
+        self._pool.add(PooledSequence(dialog, _size(dialog), 1.0 if is_new else 0.2))
         self._mutator.learn(dialog)
         for connection in trial.exchange.connections if trial.exchange else ():
             for reply in connection.received[:8]:

@@ -19,7 +19,7 @@ _SCRIPTS: Final = (".py", ".js", ".mjs", ".rb", ".pl", ".lua", ".php")
 _MOST_BYTES: Final = 1 << 22
 
 
-class Words:
+class WordList:
     """A bounded list of distinct words."""
 
     def __init__(self, words: Iterable[bytes] = ()) -> None:

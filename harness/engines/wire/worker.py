@@ -15,7 +15,7 @@ import pathlib
 import sys
 from collections.abc import Iterator
 
-from fuzzfarm.harness.engines.wire.guided import Guided
+from fuzzfarm.harness.engines.wire.guided import GuidedWireWorker
 from fuzzfarm.harness.workers import lifecycle
 from fuzzfarm.harness.workers.context import WorkerContext
 from fuzzfarm.harness.workers.executions import Executions
@@ -40,7 +40,7 @@ class WireWorker:
         self._most_bytes = loaded.check.max_size_bytes
         self._executions = Executions(context)
         is_guided = isinstance(loaded.adapter, Player)
-        self._guided = Guided(context, self._executions) if is_guided else None
+        self._guided = GuidedWireWorker(context, self._executions) if is_guided else None
 
     def fuzz(self) -> None:
         """Fuzz until SIGTERM arrives or `Spec.executions` executions are done.

@@ -1,6 +1,6 @@
 """Runs exported test files in the sandbox of their job, each in a process of its own.
 
-The arguments are a specification file with their paths, and `Options` as JSON.
+The arguments are a specification file with their paths, and `ExportRunOptions` as JSON.
 """
 
 from __future__ import annotations
@@ -16,16 +16,16 @@ import types
 from collections.abc import Iterator
 from typing import Any, Final, NamedTuple
 
-from fuzzfarm.harness.protocol import answers
-from fuzzfarm.harness.protocol.spec import Spec, read
 from fuzzfarm.harness.workers import confinement, limits
+from fuzzfarm.harness.workers.protocol import answers
+from fuzzfarm.harness.workers.protocol.spec import Spec, read
 from fuzzfarm.targets.support import descriptors
 
 PASSING_CODES: Final = (42, 43)
 """The exit codes of its own process with which a test passes."""
 
 
-class Style(enum.StrEnum):
+class RunStyle(enum.StrEnum):
     """The way to run a file. Only the tests of a suite need pytest to be installed."""
 
     SUITE = enum.auto()
@@ -34,10 +34,10 @@ class Style(enum.StrEnum):
     """The test starts its own file. A new interpreter would lack the sandbox's guard."""
 
 
-class Options(NamedTuple):
+class ExportRunOptions(NamedTuple):
     """The way in which each of the files is run."""
 
-    style: Style
+    style: RunStyle
     limit_s: float
     memory_mib: int
     has_generated_calls: bool
@@ -56,7 +56,7 @@ class Ending(enum.StrEnum):
     PASSED = enum.auto()
 
 
-class Result(NamedTuple):
+class ExportResult(NamedTuple):
     """An outcome, with one line about its cause and the traceback."""
 
     ending: Ending
@@ -65,16 +65,16 @@ class Result(NamedTuple):
 
 
 def main(arguments: list[str]) -> int:
-    """Answer with the `Result` of each file."""
+    """Answer with the `ExportResult` of each file."""
     limits.die_with_parent()
     limits.no_core_file()
     spec, (style, *others) = read(pathlib.Path(arguments[0])), json.loads(arguments[1])
-    options = Options(Style(style), *others)
+    options = ExportRunOptions(RunStyle(style), *others)
     limits.configure(spec.memory_limit)
     # `python -m pytest` would find the modules in the working directory, too.
     sys.path += [*spec.sys_path, str(pathlib.Path.cwd())]
     confinement.begin_loading(spec)
-    if options.style is Style.SUITE:
+    if options.style is RunStyle.SUITE:
         import hypothesis  # noqa: F401 - the forks share these imports
         import pytest  # noqa: F401
     results = []
@@ -93,22 +93,22 @@ def main(arguments: list[str]) -> int:
     return 0
 
 
-def _result_of(exit_code: int | None, folder: pathlib.Path, limit_s: float) -> Result:
+def _result_of(exit_code: int | None, folder: pathlib.Path, limit_s: float) -> ExportResult:
     if answer := answers.read(folder):
-        return Result(**answer)
+        return ExportResult(**answer)
     if exit_code is None:
-        return Result(Ending.UNKNOWN, f"it was still running after {limit_s:g} s")
-    return Result(Ending.PASSED if exit_code in PASSING_CODES else Ending.DIED)
+        return ExportResult(Ending.UNKNOWN, f"it was still running after {limit_s:g} s")
+    return ExportResult(Ending.PASSED if exit_code in PASSING_CODES else Ending.DIED)
 
 
-def _answer(spec: Spec, options: Options, file: str, folder: pathlib.Path) -> None:
+def _answer(spec: Spec, options: ExportRunOptions, file: str, folder: pathlib.Path) -> None:
     limits.die_with_parent()
     # A server that the test leaves behind would keep the command's pipes open.
     descriptors.discard(sys.stdout.fileno())
     descriptors.discard(sys.stderr.fileno())
     confinement.begin_executing(spec, folder)
     limits.limit_unwatched_memory(options.memory_mib)
-    run = _run_pytest if options.style is Style.SUITE else _run_file
+    run = _run_pytest if options.style is RunStyle.SUITE else _run_file
     try:
         result = run(file, options)
     except BaseException as error:  # importing the code under test may raise anything
@@ -117,7 +117,7 @@ def _answer(spec: Spec, options: Options, file: str, folder: pathlib.Path) -> No
     os._exit(0)  # the test's threads must not delay the end
 
 
-def _run_file(file: str, options: Options) -> Result:
+def _run_file(file: str, options: ExportRunOptions) -> ExportResult:
     sys.argv = [file]
     module = types.ModuleType(pathlib.Path(file).stem)
     module.__file__ = file
@@ -126,29 +126,29 @@ def _run_file(file: str, options: Options) -> Result:
     if options.has_generated_calls:
         confinement.forbid_programs()
     try:
-        getattr(module, "main" if options.style is Style.PROGRAM else module.__name__)()
+        getattr(module, "main" if options.style is RunStyle.PROGRAM else module.__name__)()
     except BaseException as error:  # a hang and pytest's skip are no `Exception`
         return _of_error(error, Ending.FAILED)
-    return Result(Ending.PASSED)
+    return ExportResult(Ending.PASSED)
 
 
-def _of_error(error: BaseException, ending: Ending) -> Result:
+def _of_error(error: BaseException, ending: Ending) -> ExportResult:
     if blocked := confinement.blocked_attempt(error):
-        return Result(Ending.UNKNOWN, blocked)
+        return ExportResult(Ending.UNKNOWN, blocked)
     name, message = type(error).__name__, str(error).strip().partition("\n")[0]
     if name in ("Skipped", "SkipTest", "XFailed"):
-        return Result(Ending.SKIPPED, message)
-    return Result(ending, f"{name}: {message}", "".join(traceback.format_exception(error)))
+        return ExportResult(Ending.SKIPPED, message)
+    return ExportResult(ending, f"{name}: {message}", "".join(traceback.format_exception(error)))
 
 
-def _run_pytest(file: str, options: Options) -> Result:
+def _run_pytest(file: str, options: ExportRunOptions) -> ExportResult:
     """Run a file with the project's configuration, as if pytest had found it there."""
     import pytest
 
     from fuzzfarm.targets.frontends.pytest import plugin_options, plugins
     from fuzzfarm.targets.frontends.pytest.watcher import keep_quiet
 
-    results: list[Result] = []
+    results: list[ExportResult] = []
 
     class Observer:
         @pytest.hookimpl(hookwrapper=True)
@@ -171,15 +171,14 @@ def _run_pytest(file: str, options: Options) -> Result:
                 error = call.excinfo.value
                 results.append(_of_error(error.__cause__ or error, Ending.BROKEN))
 
-        @pytest.hookimpl(tryfirst=True)
-        def pytest_runtest_makereport(self, item: Any, call: Any) -> None:
-            # The errors of a unittest case reach `call` only later.
-            caught = next(iter(getattr(item, "_excinfo", None) or ()), call.excinfo)
-            if caught:
+        @pytest.hookimpl(hookwrapper=True, trylast=True)
+        def pytest_runtest_makereport(self, call: Any) -> Iterator[None]:
+            yield  # this hook adds the errors of a unittest case to `call`
+            if caught := call.excinfo:
                 ending = Ending.BROKEN if call.when == "setup" else Ending.FAILED
                 results.append(_of_error(caught.value, ending))
             elif call.when == "call":
-                results.append(Result(Ending.PASSED))
+                results.append(ExportResult(Ending.PASSED))
 
     arguments = [
         "--tb=no",
@@ -189,5 +188,5 @@ def _run_pytest(file: str, options: Options) -> Result:
         "-Wignore:Module already imported:pytest.PytestAssertRewriteWarning",
     ]
     code = pytest.main(arguments, [Observer()])
-    nothing = Result(Ending.UNKNOWN, f"pytest ran no test, and exited with code {int(code)}")
+    nothing = ExportResult(Ending.UNKNOWN, f"pytest ran no test, and exited with code {int(code)}")
     return min(results, key=lambda result: list(Ending).index(result.ending), default=nothing)

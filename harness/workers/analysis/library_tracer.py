@@ -15,7 +15,7 @@ from types import CodeType, FrameType
 from typing import NamedTuple
 
 from fuzzfarm.harness.workers.analysis import arc_log, defaults
-from fuzzfarm.harness.workers.analysis.suite_log import Entry, Writer
+from fuzzfarm.harness.workers.analysis.suite_log import SuiteEvent, Writer
 
 Filter = Callable[[str, str], bool]
 """A function that takes a module's name and file, and returns whether to observe it."""
@@ -40,7 +40,7 @@ class LibraryTracer:
         self._functions: dict[int, _Function] = {}
         self._reached: set[tuple[str, str]] = set()
         self._is_loading = True
-        self._held: list[tuple[Entry, str, tuple[object, ...]]] = []
+        self._held: list[tuple[SuiteEvent, str, tuple[object, ...]]] = []
 
     def start(self) -> None:
         """Start or resume tracing. Python stops it when a timeout or deep recursion hits it."""
@@ -53,11 +53,13 @@ class LibraryTracer:
         self.modules = {file: name for file, name in [*self.modules.items()] if wants(name, file)}
         for kind, file, values in self._held:
             if file in self.modules:
-                self._log.add(Entry.LOADING_ARC if kind is Entry.ARC else kind, file, *values)
+                self._log.add(
+                    SuiteEvent.LOADING_ARC if kind is SuiteEvent.ARC else kind, file, *values
+                )
         self._held.clear()
         self._functions.clear()  # so that an arc is logged again when a test takes it
 
-    def _note(self, kind: Entry, file: str, *values: object) -> None:
+    def _note(self, kind: SuiteEvent, file: str, *values: object) -> None:
         if self._is_loading:
             self._held.append((kind, file, values))
         else:
@@ -78,7 +80,7 @@ class LibraryTracer:
 
     def _enter(self, frame: FrameType, file: str) -> arc_log.Tracer | None:
         if self.test and (self.test, file) not in self._reached:
-            self._log.add(Entry.REACHED, self.test, file)
+            self._log.add(SuiteEvent.REACHED, self.test, file)
             self._reached.add((self.test, file))
         code = frame.f_code
         function = self._functions.get(id(code))
@@ -90,15 +92,15 @@ class LibraryTracer:
             arguments = frame.f_locals
             for name, default in [*function.unvaried.items()]:
                 if not defaults.is_default(arguments.get(name), default):
-                    self._note(Entry.VARIED, file, code.co_firstlineno, name)
+                    self._note(SuiteEvent.VARIED, file, code.co_firstlineno, name)
                     function.unvaried.pop(name, None)
         return function.arcs.follow(frame)
 
     def _first_call(self, frame: FrameType, code: CodeType, file: str) -> _Function:
         optional = defaults.of_code(code, frame.f_globals)
         for name in optional:
-            self._note(Entry.OPTIONAL, file, code.co_firstlineno, name)
-        on_arc = functools.partial(self._note, Entry.ARC, file)
+            self._note(SuiteEvent.OPTIONAL, file, code.co_firstlineno, name)
+        on_arc = functools.partial(self._note, SuiteEvent.ARC, file)
         return _Function(arc_log.Follower(code, on_arc), optional)
 
 
@@ -117,7 +119,7 @@ class CallerTracer:
     @contextlib.contextmanager
     def tracing(self, caller: str) -> Iterator[None]:
         """Log the new arcs of the block under this name."""
-        self._log.add(Entry.STARTED, caller)
+        self._log.add(SuiteEvent.STARTED, caller)
         self._tracer.start()
         try:
             yield

@@ -16,12 +16,12 @@ import sys
 import threading
 from typing import TYPE_CHECKING, Final
 
-from fuzzfarm.harness.protocol import answers, last_input
-from fuzzfarm.harness.protocol.spec import Spec, read
-from fuzzfarm.harness.protocol.subjects import check_and_subject
 from fuzzfarm.harness.workers import confinement, limits, server_probes
 from fuzzfarm.harness.workers.analysis import arc_log, time_limit
 from fuzzfarm.harness.workers.loading import Loaded, load_job
+from fuzzfarm.harness.workers.protocol import answers, last_input
+from fuzzfarm.harness.workers.protocol.spec import Spec, read
+from fuzzfarm.harness.workers.protocol.subjects import check_and_subject
 from fuzzfarm.harness.workers.timing.clock import now_s
 from fuzzfarm.targets.discovery.registry import open_target
 from fuzzfarm.targets.support.errors import FarmError

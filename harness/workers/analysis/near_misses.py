@@ -6,8 +6,8 @@ import re
 from collections.abc import Callable, Generator, Sequence
 from typing import Any, Final, TypeVar
 
-from fuzzfarm.harness.protocol.outlines import Outline
 from fuzzfarm.harness.workers.loading import Loaded
+from fuzzfarm.harness.workers.protocol.outlines import Outline
 from fuzzfarm.targets.support.chunk_removal import without_chunks
 from fuzzfarm.targets.support.stored_choices import choices_from_bytes, choices_to_bytes
 

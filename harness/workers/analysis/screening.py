@@ -11,11 +11,11 @@ import os
 import pathlib
 import signal
 
-from fuzzfarm.harness.protocol import answers
-from fuzzfarm.harness.protocol.spec import Spec, read
 from fuzzfarm.harness.workers import confinement, limits, startup
 from fuzzfarm.harness.workers.analysis import time_limit
 from fuzzfarm.harness.workers.loading import load_job
+from fuzzfarm.harness.workers.protocol import answers
+from fuzzfarm.harness.workers.protocol.spec import Spec, read
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import resource
 

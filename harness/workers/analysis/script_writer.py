@@ -11,10 +11,10 @@ import json
 import pathlib
 import sys
 
-from fuzzfarm.harness.protocol import answers, last_input
-from fuzzfarm.harness.protocol.spec import read
 from fuzzfarm.harness.workers import confinement, limits
 from fuzzfarm.harness.workers.loading import load_job
+from fuzzfarm.harness.workers.protocol import answers, last_input
+from fuzzfarm.harness.workers.protocol.spec import read
 from fuzzfarm.targets.frontends.pyfunction.exporting import Failed, script_of
 from fuzzfarm.targets.support.errors import FarmError
 

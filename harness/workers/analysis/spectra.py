@@ -26,13 +26,13 @@ from typing import Final
 
 from fuzzfarm.harness.failures import ownership
 from fuzzfarm.harness.failures.fingerprint import fingerprint
-from fuzzfarm.harness.instrumentation.jumps import JumpTracer, Step
-from fuzzfarm.harness.protocol import last_input, spectra
-from fuzzfarm.harness.protocol.spec import Spec, read
-from fuzzfarm.harness.protocol.spectra import Failing, Jump, Request, Spectrum
 from fuzzfarm.harness.workers import confinement, limits, servers, startup
 from fuzzfarm.harness.workers.analysis.near_misses import variants_of
+from fuzzfarm.harness.workers.instrumentation.jumps import JumpTracer, Step
 from fuzzfarm.harness.workers.loading import Loaded, load_job
+from fuzzfarm.harness.workers.protocol import last_input, spectra
+from fuzzfarm.harness.workers.protocol.spec import Spec, read
+from fuzzfarm.harness.workers.protocol.spectra import CrashToExamine, Jump, SpectraRequest, Spectrum
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import resource
 
@@ -68,7 +68,7 @@ class _AbandonedError(BaseException):
 class _Study:
     """The executions for one request, and their results."""
 
-    def __init__(self, spec: Spec, request: Request) -> None:
+    def __init__(self, spec: Spec, request: SpectraRequest) -> None:
         self._spec, self._request = spec, request
         self._folder = pathlib.Path(spec.folder)
         self._own: tuple[str, ...] = ()
@@ -136,7 +136,7 @@ class _Study:
                     break
             yield True
 
-    def _examine(self, failing: Failing) -> Iterator[bool]:
+    def _examine(self, failing: CrashToExamine) -> Iterator[bool]:
         """Trace a crash's input and its variants, and yield after each portion but the last."""
         data = pathlib.Path(failing.input).read_bytes()
         features, fingerprint = self._execute(failing.check, data)

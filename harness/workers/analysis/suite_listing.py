@@ -13,10 +13,10 @@ import signal
 import sys
 from typing import Final
 
-from fuzzfarm.harness.instrumentation import stale_bytecode
-from fuzzfarm.harness.protocol import answers
-from fuzzfarm.harness.protocol.spec import read
 from fuzzfarm.harness.workers import confinement, limits
+from fuzzfarm.harness.workers.instrumentation import stale_bytecode
+from fuzzfarm.harness.workers.protocol import answers
+from fuzzfarm.harness.workers.protocol.spec import read
 from fuzzfarm.targets.frontends.pytest import listing
 from fuzzfarm.targets.support import old_names
 from fuzzfarm.targets.support.errors import FarmError

@@ -14,7 +14,7 @@ import pathlib
 from typing import Any
 
 
-class Entry(enum.StrEnum):
+class SuiteEvent(enum.StrEnum):
     """The kinds of entries. Each docstring lists the values."""
 
     PROJECT = "project"
@@ -49,7 +49,7 @@ class Entry(enum.StrEnum):
     """A test, and the reason why it could not run, which is usually empty."""
 
 
-Entries = collections.defaultdict[Entry, list[tuple[Any, ...]]]
+Entries = collections.defaultdict[SuiteEvent, list[tuple[Any, ...]]]
 
 
 class Writer:
@@ -59,7 +59,7 @@ class Writer:
         self._descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o600)
         self._write, self._encode = os.write, json.JSONEncoder().encode
 
-    def add(self, kind: Entry, *values: object) -> None:
+    def add(self, kind: SuiteEvent, *values: object) -> None:
         """Append an entry."""
         self._write(self._descriptor, f"{self._encode([kind, *values])}\n".encode())
 
@@ -68,7 +68,7 @@ def read(path: pathlib.Path) -> Entries:
     """Return the values of the entries of each kind, in their order."""
     entries: Entries = collections.defaultdict(list)
     for kind, *values in _in_order(path):
-        entries[Entry(kind)].append(tuple(values))
+        entries[SuiteEvent(kind)].append(tuple(values))
     return entries
 
 
@@ -76,9 +76,9 @@ def arcs_by_test(path: pathlib.Path) -> dict[str, list[tuple[str, int, int]]]:
     """Return the file and the lines of each arc, under the test that was the first to take it."""
     arcs, test = collections.defaultdict(list), ""
     for kind, *values in _in_order(path):
-        if kind == Entry.STARTED:
+        if kind == SuiteEvent.STARTED:
             (test,) = values
-        elif kind == Entry.ARC:
+        elif kind == SuiteEvent.ARC:
             file, start, end = values
             arcs[test].append((file, start, end))
     return arcs

@@ -1,6 +1,7 @@
 """Feeds the shared corpus to one worker: some inputs at the start, and the rest while it fuzzes.
 
-The subject's corpus index records which inputs this run or an earlier one has measured. While
+The subject's corpus index records which inputs this run or an earlier one has measured. Those that
+were needed run first, smallest first, which shows the ones that have become redundant. While other
 inputs are waiting, the worker spends half of its time on them, in small portions.
 """
 
@@ -16,17 +17,26 @@ import time
 from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.harness.protocol import later_seeds
-from fuzzfarm.harness.protocol.channel import Channel
-from fuzzfarm.harness.protocol.corpus_index import CLAIMED, IDLE, NEEDED, SHARED, SPENT, CorpusIndex
-from fuzzfarm.harness.protocol.messages import Measured
-from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.workers.corpus.corpus_shares import Shares
+from fuzzfarm.harness.workers.protocol import later_seeds
+from fuzzfarm.harness.workers.protocol.channel import Channel
+from fuzzfarm.harness.workers.protocol.corpus_index import (
+    CLAIMED,
+    IDLE,
+    NEEDED,
+    SHARED,
+    SPENT,
+    CorpusIndex,
+)
+from fuzzfarm.harness.workers.protocol.messages import Measured
+from fuzzfarm.harness.workers.protocol.spec import Spec
 from fuzzfarm.harness.workers.timing.clock import now_s
 from fuzzfarm.harness.workers.timing.watchdog import TICK_S
 
 FIRST: Final = 1000
-"""The maximum number of inputs that a worker starts with."""
+"""The maximum number of inputs that a worker starts with, unless it has `Spec.load_s`."""
+LOAD_BYTES: Final = 32 << 20
+"""The limit on the size of the needed inputs that it starts with otherwise."""
 FIRST_S: Final = 0.5
 """The CPU seconds that a worker spends on its first inputs before it starts fuzzing."""
 PORTION_S: Final = 0.02
@@ -34,13 +44,13 @@ PORTION_S: Final = 0.02
 LOOK_S: Final = 1.0
 """The wall-clock seconds between two checks for inputs that other workers have found."""
 AGAIN: Final = 8
-"""The number of inputs, excluded after failing, that a worker retries in case the subject was
-fixed.
-"""
+"""The number of excluded inputs that may fail again before a worker stops retrying them."""
 AGAIN_S: Final = 30.0
 """The CPU seconds for which a worker fuzzes before those retries, each of which may hang or kill
 the process.
 """
+CHANGED_S: Final = 1.0
+"""The seconds that failing retries may take before then, if the code has changed."""
 FEW: Final = 64
 """The corpus size up to which all inputs are kept, even those that add no coverage."""
 NAME_LENGTH: Final = 64
@@ -51,7 +61,7 @@ Files with other names are ignored until the supervisor imports them.
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Item:
+class SharedInput:
     """An input from the shared corpus.
 
     `needed` means that the input was measured and adds coverage for the subject. `is_recent` means
@@ -100,20 +110,25 @@ class Backlog:
         claimed = [name for name in names if verdicts.get(name) == CLAIMED]
         unknown = [name for name in names if name not in verdicts]
         spent = [name for name in names if verdicts.get(name) == SPENT]
-        self._again = collections.deque(spent[:AGAIN] if self.measures else ())
+        self._again = collections.deque(spent if self.measures else ())
         self._again_s = time.process_time() + AGAIN_S
+        self._early_s = CHANGED_S if spec.is_changed else 0.0
+        self._retried: set[str] = set()
+        """The excluded inputs that were handed out, and have not passed since."""
+        self._load_s = spec.load_s
         # A small corpus is useful to every run, so concurrent runs do not divide it between them.
         locks = index_path.with_name(f".{index_path.name}.shares")
         shared = self.measures and not self._are_few
         self._unmeasured = Shares(locks if shared else None, claimed + unknown)
 
-    def first(self) -> list[Item]:
+    def first(self) -> list[SharedInput]:
         """Return the inputs to start with, smallest first.
 
         Needed inputs are chosen first, and unmeasured inputs fill the list up to `FIRST`.
         """
-        items: list[Item] = []
-        while len(items) < FIRST:
+        items: list[SharedInput] = []
+        spare_bytes = LOAD_BYTES if self._load_s else 0
+        while len(items) < FIRST or (self._needed and spare_bytes > 0):
             needed = bool(self._needed)
             name = self._needed.popleft() if needed else self._unmeasured.take()
             if name is None:
@@ -121,11 +136,37 @@ class Backlog:
             item = self._take(name, needed)
             if item is not None:
                 items.append(item)
+                spare_bytes -= len(item.data)
         if not self.measures:
             self._unmeasured = Shares(None, ())  # another worker measures and reports them
         return sorted(items, key=lambda item: (len(item.data), item.name))
 
-    def put_back(self, items: list[Item]) -> None:
+    def opening(self, *, largest_first: bool = False) -> Iterator[SharedInput]:
+        """Yield those of the first inputs for which there is time, and keep the rest for later."""
+        items = self.first()[::-1] if largest_first else self.first()
+        began_s, began_cpu_s, later = now_s(), time.process_time(), []
+        for item in items:
+            cpu_s = time.process_time() - began_cpu_s
+            # Searching earlier would only find the branches of the needed inputs again.
+            is_owed = item.needed and self._load_s and now_s() - began_s < self._load_s
+            if cpu_s < FIRST_S or is_owed:
+                yield item
+            else:
+                later.append(item)
+        self.put_back(later[::-1])
+        self.send()
+
+    @property
+    def needed(self) -> int:
+        """The number of waiting inputs that earlier runs needed."""
+        return len(self._needed)
+
+    @property
+    def is_loading(self) -> bool:
+        """Whether an input that earlier runs needed has yet to run."""
+        return bool(self._needed or (self._again and self._early_s > 0))
+
+    def put_back(self, items: list[SharedInput]) -> None:
         """Put inputs back at the front of their queues, to be run later."""
         for item in items:
             self._seen.discard(item.name)
@@ -148,7 +189,7 @@ class Backlog:
         """Whether any input or seed has yet to run."""
         return bool(self._new_finds or self._needed or self._unmeasured or self.seeds)
 
-    def portion(self) -> Iterator[Item]:
+    def portion(self) -> Iterator[SharedInput]:
         """Yield waiting inputs for `PORTION_S` seconds.
 
         The next portion is due after a pause as long as this one took.
@@ -163,24 +204,34 @@ class Backlog:
             name = queue.popleft() if needed else self._unmeasured.take()
             if name is None and self._tries_again():
                 name = self._again.popleft()
+                self._retried.add(name)
             if name is None and not self.seeds:
                 break
             item = self._take(name, needed, queue is self._new_finds) if name else self._seed()
             if item is not None:
+                handed_s = now_s()
                 yield item
+                if item.name in self._retried:
+                    self._early_s -= now_s() - handed_s
         end_s = time.process_time()
         self._rest_until_s = end_s + (end_s - began_s)
         self.send()
 
     def _tries_again(self) -> bool:
-        return bool(self._again) and time.process_time() >= self._again_s
+        if not self._again or self._early_s > 0:
+            return bool(self._again)
+        return len(self._retried) < AGAIN and time.process_time() >= self._again_s
 
-    def judge(self, item: Item, verdict: str) -> None:
+    def judge(self, item: SharedInput, verdict: str) -> None:
         """Record the subject's verdict on an input that this backlog has handed out."""
+        if verdict != SPENT:
+            self._retried.discard(item.name)
         if verdict == IDLE and self._are_few:
             verdict = NEEDED
         if self.measures and not item.is_seed and not (item.needed and verdict == NEEDED):
             self._verdicts[item.name] = verdict
+        if len(self._verdicts) >= FIRST:  # one message for a whole corpus might be too long
+            self.send()
 
     def know(self, name: str) -> None:
         """Mark an input as found by this worker, so that it is never loaded from the corpus."""
@@ -206,7 +257,7 @@ class Backlog:
                 self._seen.add(name)
         self._unmeasured.retry()
 
-    def _seed(self) -> Item | None:
+    def _seed(self) -> SharedInput | None:
         """Read the next seed. Return None if it is gone, or must be skipped."""
         try:
             data = read_plain(self.seeds.popleft(), self._max_size_bytes)
@@ -214,9 +265,9 @@ class Backlog:
             return None
         if data is None or (name := hashlib.sha256(data).hexdigest()) in self._seen:
             return None
-        return Item(name, data, needed=False, is_seed=True)
+        return SharedInput(name, data, needed=False, is_seed=True)
 
-    def _take(self, name: str, needed: bool, is_recent: bool = False) -> Item | None:
+    def _take(self, name: str, needed: bool, is_recent: bool = False) -> SharedInput | None:
         """Read an input. Return None if it was already loaded, has been deleted, or does not match
         its hash.
         """
@@ -235,7 +286,7 @@ class Backlog:
         if data is None or hashlib.sha256(data).hexdigest() != name:
             self._damaged.append(name)
             return None
-        return Item(name, data, needed, is_recent)
+        return SharedInput(name, data, needed, is_recent)
 
 
 def read_plain(path: str, max_size_bytes: int) -> bytes | None:

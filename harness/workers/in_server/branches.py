@@ -11,8 +11,9 @@ import types
 from collections.abc import Callable, Sequence
 from typing import Any, Final
 
-from fuzzfarm.harness.injection import canaries
-from fuzzfarm.harness.instrumentation import (
+from fuzzfarm.harness.workers.in_server.own_code import OwnCode
+from fuzzfarm.harness.workers.injection import canaries
+from fuzzfarm.harness.workers.instrumentation import (
     code_words,
     first_calls,
     import_hook,
@@ -20,9 +21,9 @@ from fuzzfarm.harness.instrumentation import (
     sys_monitoring,
     variants,
 )
-from fuzzfarm.harness.instrumentation.patch_cache import CALLS
-from fuzzfarm.harness.instrumentation.variants import Source
-from fuzzfarm.harness.workers.in_server.own_code import OwnCode
+from fuzzfarm.harness.workers.instrumentation.patch_cache import CALLS
+from fuzzfarm.harness.workers.instrumentation.variants import SubjectModule
+from fuzzfarm.targets.support.libraries import atheris_internals
 from fuzzfarm.targets.toolkit.servers.coverage.python_channel import Channel
 
 _TABLES: Final = frozenset({dict, set, frozenset, tuple, list})
@@ -35,7 +36,7 @@ _AHEAD_S: Final = 0.1
 """The CPU seconds for which each fork may be delayed, until all functions are instrumented."""
 
 
-class Probe(import_hook.Finder):
+class BranchProbe(import_hook.Finder):
     """The import finder for the server's own code, and the hooks that this code calls."""
 
     def __init__(self, own: OwnCode, channel: Channel) -> None:
@@ -71,7 +72,7 @@ class Probe(import_hook.Finder):
             self._is_hooked = True
             self._hook()
         plain = import_hook.plain_code(name, path)
-        source = Source(name, path, plain, string_hooks.rewritten, has_fixed_numbers=True)
+        source = SubjectModule(name, path, plain, string_hooks.rewritten, has_fixed_numbers=True)
         code = source.instrument(CALLS)
         self._channel.add_words(code_words.best(code_words.words_of_code(code)))
         if "pickle" in code.co_names:  # an ordinary input raises no audit event in `pickle.loads`
@@ -103,7 +104,8 @@ class Probe(import_hook.Finder):
         os.register_at_fork(before=self._before_fork)
         string_hooks.answer(self._contains, self._asks, self._compares)
         if sys_monitoring.has_atheris():
-            vars(sys.modules["atheris"]).update(_trace_branch=took, _trace_cmp=self._compares)
+            atheris_internals.on_branch(took)
+            atheris_internals.on_comparison(self._compares)
             return
         sys_monitoring.follow(lambda branch: took(hash((branch, 0))))
         if sys_monitoring.MONITORING is None:
@@ -145,7 +147,7 @@ class Probe(import_hook.Finder):
 class _Loader(importlib.machinery.SourceFileLoader):
     """Loads a module of the server with instrumentation."""
 
-    def __init__(self, name: str, path: str, probe: Probe) -> None:
+    def __init__(self, name: str, path: str, probe: BranchProbe) -> None:
         super().__init__(name, path)
         self._probe = probe
 

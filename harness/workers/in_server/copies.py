@@ -17,8 +17,8 @@ def start() -> None:
     given = policy.from_json(text)
 
     def is_chosen(path: str) -> bool:
-        from fuzzfarm.harness.protocol import last_input  # few servers write to the project
         from fuzzfarm.harness.workers import confinement
+        from fuzzfarm.harness.workers.protocol import last_input  # few servers write to the project
 
         data = last_input.read(pathlib.Path(folder)) if folder else None
         return confinement.is_chosen(path, data, given)

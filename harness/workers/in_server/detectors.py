@@ -9,12 +9,12 @@ import traceback
 from types import FrameType
 from typing import Any
 
-from fuzzfarm.harness.injection.evidence import Evidence
-from fuzzfarm.harness.injection.hints import Hints
-from fuzzfarm.harness.injection.paths import Paths
-from fuzzfarm.harness.injection.sinks import Sink
-from fuzzfarm.harness.injection.watch import Settings, Watch
-from fuzzfarm.harness.protocol import last_input
+from fuzzfarm.harness.workers.injection.evidence import InjectionEvidence
+from fuzzfarm.harness.workers.injection.hints import SinkHints
+from fuzzfarm.harness.workers.injection.paths import Paths
+from fuzzfarm.harness.workers.injection.sinks import DangerousCall
+from fuzzfarm.harness.workers.injection.watch import Detectors, DetectorSettings
+from fuzzfarm.harness.workers.protocol import last_input
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.servers.coverage.python_channel import Channel
 from fuzzfarm.targets.toolkit.servers.reports import DETECTED
@@ -26,20 +26,20 @@ class _ProvenPaths(Paths):
     """Stops only the canary, because the target `path` must see what a server does with `..`."""
 
     def _examine(
-        self, which: slice, evidence: Evidence, caller: FrameType, *arguments: Any
-    ) -> Sink | None:
+        self, which: slice, evidence: InjectionEvidence, caller: FrameType, *arguments: Any
+    ) -> DangerousCall | None:
         sink = super()._examine(which, evidence, caller, *arguments)
         return sink and sink._replace(is_suspect=False)
 
 
-class ServerWatch(Watch):
+class ServerWatch(Detectors):
     """The detectors of a server. `folder` is where its worker records the current input."""
 
     def __init__(self, kinds: tuple[str, ...], channel: Channel, folder: pathlib.Path) -> None:
-        super().__init__(Settings(kinds, _ProvenPaths((), str), (), False, 0), [])
+        super().__init__(DetectorSettings(kinds, _ProvenPaths((), str), (), False, 0), [])
         self._channel = channel
         self._offered: set[bytes] = set()
-        self.steering = Hints(self._offer)
+        self.steering = SinkHints(self._offer)
         self._input = lambda: (last_input.read(folder) or b"",)
 
     def _offer(self, word: bytes, replacement: bytes) -> None:

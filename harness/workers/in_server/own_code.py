@@ -11,6 +11,7 @@ from typing import Final
 
 from fuzzfarm.targets.support.web_applications import named_in
 
+_FARM: Final = re.compile(r"/fuzzfarm/(harness|targets/support/libraries)/")
 _LIBRARY: Final = re.compile(r"/(?:site|dist)-packages/")
 
 
@@ -29,7 +30,7 @@ class OwnCode:
     @functools.cache  # noqa: B019 - a process has one such object
     def __contains__(self, path: object) -> bool:
         file = os.path.realpath(str(path))
-        if str(path).startswith("<") or "/fuzzfarm/harness/" in str(path):
+        if str(path).startswith("<") or _FARM.search(str(path)):
             return False
         is_installed = _LIBRARY.search(file) or file.startswith(self._environments)
         if file.startswith(self._project) and not is_installed:

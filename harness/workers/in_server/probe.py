@@ -10,9 +10,9 @@ import sys
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from fuzzfarm.harness.instrumentation import stale_bytecode
 from fuzzfarm.harness.sandbox import audit
 from fuzzfarm.harness.workers.in_server.own_code import OwnCode
+from fuzzfarm.harness.workers.instrumentation import stale_bytecode
 from fuzzfarm.targets.toolkit.servers.coverage.python_channel import Channel
 from fuzzfarm.targets.toolkit.servers.coverage.shared_memory import SEGMENT
 from fuzzfarm.targets.toolkit.servers.python_probe import VARIABLE
@@ -54,6 +54,6 @@ def start() -> None:
 
         if request["python"] == sys.implementation.cache_tag:  # atheris is compiled for one version
             sys.meta_path.append(_Lent(request["packages"]))
-        branches.Probe(own, channel).install()
+        branches.BranchProbe(own, channel).install()
         # A script that only starts a server in another language opens no socket.
         audit.listen(["socket.bind"], lambda *_: channel.announce())

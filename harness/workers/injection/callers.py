@@ -12,16 +12,25 @@ from fuzzfarm.harness.failures.ownership import is_standard
 from fuzzfarm.targets.support.private_copies import usual_module
 
 _MACHINERY: Final = (
-    *("fuzzfarm.harness.", "fuzzfarm.targets.support.", "fuzzfarm.targets.toolkit."),
-    *("hypothesis.", "atheris.", "coverage."),
-    *("importlib._bootstrap", "_frozen_importlib", "zipimport.", "linecache.", "traceback."),
-    *("collections.", "dataclasses."),
+    "fuzzfarm.harness.",
+    "fuzzfarm.targets.support.",
+    "fuzzfarm.targets.toolkit.",
+    "hypothesis.",
+    "atheris.",
+    "coverage.",
+    "importlib._bootstrap",
+    "_frozen_importlib",
+    "zipimport.",
+    "linecache.",
+    "traceback.",
+    "collections.",
+    "dataclasses.",
 )
 """The modules whose calls are never examined. The last two generate code from validated names."""
-_WATCH: Final = "fuzzfarm.harness.injection.watch"
+_WATCH: Final = "fuzzfarm.harness.workers.injection.watch"
 """The module whose frame begins an execution."""
 _WORKERS: Final = (
-    "fuzzfarm.harness.search.own_mutators",
+    "fuzzfarm.harness.engines.byte_mutation.own_mutators",
     "fuzzfarm.harness.workers.loading",
     "fuzzfarm.targets.support.platform.portable",
 )

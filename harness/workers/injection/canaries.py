@@ -27,20 +27,49 @@ def _encoded(*texts: str) -> tuple[bytes, ...]:
 
 
 SHELL: Final = _encoded(
-    *(f"$({NAME})", f";{NAME} ", f"'$({NAME})'", f"`{NAME}`", f"'`{NAME}`'", f"\n{NAME} "),
-    *(f"|{NAME} ", f"&{NAME} ", f"';{NAME} '", f'";{NAME} "', f"'\n{NAME} '", f"{NAME} ", NAME),
+    f"$({NAME})",
+    f";{NAME} ",
+    f"'$({NAME})'",
+    f"`{NAME}`",
+    f"'`{NAME}`'",
+    f"\n{NAME} ",
+    f"|{NAME} ",
+    f"&{NAME} ",
+    f"';{NAME} '",
+    f'";{NAME} "',
+    f"'\n{NAME} '",
+    f"{NAME} ",
+    NAME,
 )
 """Commands for unquoted text and both kinds of quotes, with each separator that a filter may miss.
 """
 CODE: Final = _encoded(
-    *(CALL, f"(0).{CALL}", f"'+{CALL}+'", f'"+{CALL}+"', f"+{CALL}", f"x,{CALL}", f"{{{CALL}}}"),
-    *(f"'+(0).{CALL}+'", f'"+(0).{CALL}+"', f"\n{CALL}\n", f"x={CALL}#", f"'''+{CALL}+'''"),
+    CALL,
+    f"(0).{CALL}",
+    f"'+{CALL}+'",
+    f'"+{CALL}+"',
+    f"+{CALL}",
+    f"x,{CALL}",
+    f"{{{CALL}}}",
+    f"'+(0).{CALL}+'",
+    f'"+(0).{CALL}+"',
+    f"\n{CALL}\n",
+    f"x={CALL}#",
+    f"'''+{CALL}+'''",
     f'"""+{CALL}+"""',
 )
 PATHS: Final = _encoded(
-    *(CLIMB, f"/{CLIMB}", f"./{CLIMB}", f"/{NAME}", f"../../../{CLIMB}", f"x/../{CLIMB}"),
-    *("/".join([".."] * 12) + EXISTING, EXISTING),
-    *(CLIMB.replace("../", "....//"), CLIMB.replace("..", "%2e%2e"), CLIMB.replace("/", "\\")),
+    CLIMB,
+    f"/{CLIMB}",
+    f"./{CLIMB}",
+    f"/{NAME}",
+    f"../../../{CLIMB}",
+    f"x/../{CLIMB}",
+    "/".join([".."] * 12) + EXISTING,
+    EXISTING,
+    CLIMB.replace("../", "....//"),
+    CLIMB.replace("..", "%2e%2e"),
+    CLIMB.replace("/", "\\"),
 )
 _PICKLES: Final = _encoded(f"c{NAME}\n{NAME}\n.", f"cbuiltins\n{NAME}\n.")
 PICKLES: Final = (*_PICKLES, *(binascii.b2a_base64(it, newline=False) for it in _PICKLES))

@@ -37,7 +37,7 @@ def as_bytes(text: str | bytes) -> bytes:
         return text.encode("utf-8", "surrogatepass")
 
 
-class Evidence:
+class InjectionEvidence:
     """The input of an execution, and the frames of the code under test that make a call."""
 
     def __init__(self, values: Iterable[object], frames: list[FrameType]) -> None:

@@ -10,23 +10,23 @@ import re
 from collections.abc import Callable, Hashable
 from typing import Final
 
-from fuzzfarm.harness.injection.evidence import as_bytes
-from fuzzfarm.harness.injection.sinks import Sink
-from fuzzfarm.harness.injection.steering import Steering, Values
+from fuzzfarm.harness.workers.injection.evidence import as_bytes
+from fuzzfarm.harness.workers.injection.sinks import DangerousCall
+from fuzzfarm.harness.workers.injection.steering import ProbeSteering, Values
 
 _WORD: Final = re.compile(rb"[A-Za-z0-9]{2,24}")
 _MOST_WORDS: Final = 3
 _MOST_TEXT: Final = 4096
 
 
-class Hints(Steering):
+class SinkHints(ProbeSteering):
     """Passes each word of the input that reaches a sink to `offer`, with each replacement."""
 
     def __init__(self, offer: Callable[[bytes, bytes], object]) -> None:
         super().__init__(0, {})
         self._offer = offer
 
-    def reached(self, key: Hashable, sink: Sink, values: Values) -> None:
+    def reached(self, key: Hashable, sink: DangerousCall, values: Values) -> None:
         """Offer the canaries in place of the longest such words, and after them.
 
         Without any such word, the sink may have received an empty value.

@@ -9,14 +9,24 @@ from collections.abc import Callable, Iterable
 from types import FrameType
 from typing import Any, Final
 
-from fuzzfarm.harness.injection import canaries
-from fuzzfarm.harness.injection.evidence import Evidence, as_bytes
-from fuzzfarm.harness.injection.sinks import Sink
 from fuzzfarm.harness.sandbox.policy import is_within
+from fuzzfarm.harness.workers.injection import canaries
+from fuzzfarm.harness.workers.injection.evidence import InjectionEvidence, as_bytes
+from fuzzfarm.harness.workers.injection.sinks import DangerousCall
 
 _ONE_PATH: Final = (
-    *("open", "os.listdir", "os.scandir", "os.remove", "os.rmdir", "os.truncate", "os.chmod"),
-    *("os.chown", "os.utime", "os.mkdir", "shutil.rmtree", "sqlite3.connect"),
+    "open",
+    "os.listdir",
+    "os.scandir",
+    "os.remove",
+    "os.rmdir",
+    "os.truncate",
+    "os.chmod",
+    "os.chown",
+    "os.utime",
+    "os.mkdir",
+    "shutil.rmtree",
+    "sqlite3.connect",
 )
 _TWO_PATHS: Final = ("os.rename", "os.link", "shutil.copyfile", "shutil.copytree", "shutil.move")
 _KIND: Final = "path traversal"
@@ -37,7 +47,7 @@ class Paths:
         self.has_roots = bool(self._roots)
         self.canaries = (*map(as_bytes, declared), *canaries.PATHS)
 
-    def events(self) -> dict[str, Callable[..., Sink | None]]:
+    def events(self) -> dict[str, Callable[..., DangerousCall | None]]:
         """Return the function that examines each audit event."""
         return {
             **dict.fromkeys(_ONE_PATH, functools.partial(self._examine, slice(1))),
@@ -46,8 +56,8 @@ class Paths:
         }
 
     def _examine(
-        self, which: slice, evidence: Evidence, caller: FrameType, *arguments: Any
-    ) -> Sink | None:
+        self, which: slice, evidence: InjectionEvidence, caller: FrameType, *arguments: Any
+    ) -> DangerousCall | None:
         paths = [os.fsdecode(it) for it in arguments[which] if not isinstance(it, int | None)]
         paths = [path for path in paths if "\0" not in path]
         if not paths:
@@ -59,11 +69,13 @@ class Paths:
             else:
                 left, is_proven = _leaves_own_folder(path, evidence, caller)
             if is_proven:
-                return Sink(path, (), (_KIND, f"the input leads out of {left}"))
+                return DangerousCall(path, (), (_KIND, f"the input leads out of {left}"))
             is_suspect = is_suspect or bool(left)
-        return Sink("\0".join(paths), self.canaries, is_suspect=is_suspect)
+        return DangerousCall("\0".join(paths), self.canaries, is_suspect=is_suspect)
 
-    def _leaves_roots(self, path: str, evidence: Evidence, caller: FrameType) -> tuple[str, bool]:
+    def _leaves_roots(
+        self, path: str, evidence: InjectionEvidence, caller: FrameType
+    ) -> tuple[str, bool]:
         """Return the roots if the input seems to lead out of them, and whether that is proven."""
         has_canary = canaries.NAME in path.lower() or _is_existing_canary(path, evidence)
         name = os.path.basename(path)
@@ -94,7 +106,7 @@ class Paths:
         return self._original(real)
 
 
-def is_chosen(path: str, evidence: Evidence, known: str) -> bool:
+def is_chosen(path: str, evidence: InjectionEvidence, known: str) -> bool:
     """Return whether the input seems to supply a part of a path that `known` does not contain."""
     if _foreign_parent(path, evidence) >= 0:
         return True
@@ -108,7 +120,9 @@ def is_chosen(path: str, evidence: Evidence, known: str) -> bool:
     return is_whole or any(map(evidence.is_foreign_word, names | long))
 
 
-def _leaves_own_folder(path: str, evidence: Evidence, caller: FrameType) -> tuple[str, bool]:
+def _leaves_own_folder(
+    path: str, evidence: InjectionEvidence, caller: FrameType
+) -> tuple[str, bool]:
     """Return a phrase if the input seems to climb out of a folder that the code put before it.
 
     Also return whether that is proven. A path that is the input alone has no such folder.
@@ -134,11 +148,11 @@ def _leaves_own_folder(path: str, evidence: Evidence, caller: FrameType) -> tupl
     return "the folder that the code joins it to", is_proven
 
 
-def _is_existing_canary(path: str, evidence: Evidence) -> bool:
+def _is_existing_canary(path: str, evidence: InjectionEvidence) -> bool:
     return path.endswith(canaries.EXISTING) and evidence.is_foreign(canaries.EXISTING)
 
 
-def _foreign_parent(path: str, evidence: Evidence) -> int:
+def _foreign_parent(path: str, evidence: InjectionEvidence) -> int:
     """Return the index of the first `..` that seems to come from the input, or -1."""
     for found in _PARENT.finditer(path):
         rest = path[found.start() :]

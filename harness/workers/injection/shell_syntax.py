@@ -14,10 +14,10 @@ from typing import Final
 _SHELLS: Final = frozenset(("sh", "bash", "dash", "ash", "zsh", "ksh", "mksh"))
 _RUNNERS: Final = frozenset(
     (
-        *("!", "{", "if", "then", "elif", "else", "while", "until", "do", "time", "exec"),
-        *("env", "nohup", "nice", "sudo", "xargs"),
+        "!", "{", "if", "then", "elif", "else", "while", "until", "do", "time", "exec",
+        "env", "nohup", "nice", "sudo", "xargs",
     )
-)
+)  # fmt: skip
 """The keywords and programs that run the word after them."""
 _ASSIGNMENT: Final = re.compile(r"[A-Za-z_]\w*=")
 _COMMAND_OPTION: Final = re.compile(r"-[a-z]*c[a-z]*")

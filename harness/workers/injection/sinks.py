@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import NamedTuple
 
 
-class Sink(NamedTuple):
+class DangerousCall(NamedTuple):
     """One call that would be dangerous if the input controlled it."""
 
     text: str | bytes

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from fuzzfarm.harness.injection.paths import Paths
-from fuzzfarm.harness.injection.watch import Settings, Watch
+from fuzzfarm.harness.workers.injection.paths import Paths
+from fuzzfarm.harness.workers.injection.watch import Detectors, DetectorSettings
 
 
 def detecting(
@@ -18,7 +18,7 @@ def detecting(
     """
 
     def call(*arguments: Any) -> None:
-        watch = Watch(Settings(kinds, Paths(roots, str), (), False, 0), [])
+        watch = Detectors(DetectorSettings(kinds, Paths(roots, str), (), False, 0), [])
         try:
             watch.run_test(lambda: function(*arguments), lambda: arguments)
         finally:

@@ -15,8 +15,8 @@ import sys
 from collections.abc import Callable, Hashable, Iterator, Mapping
 from typing import Any, Final
 
-from fuzzfarm.harness.injection.evidence import SEVEN_BITS, as_bytes
-from fuzzfarm.harness.injection.sinks import Sink
+from fuzzfarm.harness.workers.injection.evidence import SEVEN_BITS, as_bytes
+from fuzzfarm.harness.workers.injection.sinks import DangerousCall
 
 Values = tuple[Any, ...]
 """An input: its bytes alone, or the choices of a Hypothesis test case."""
@@ -49,7 +49,7 @@ class _Site:
     is_proven: bool = False
 
 
-class Steering:
+class ProbeSteering:
     """The probes of one check."""
 
     def __init__(self, max_size_bytes: int, unseen: Mapping[str, tuple[bytes, ...]]) -> None:
@@ -69,7 +69,7 @@ class Steering:
         self._sites: dict[Hashable, _Site] = {}
         self._rng = random.Random()
 
-    def reached(self, key: Hashable, sink: Sink, values: Values) -> None:
+    def reached(self, key: Hashable, sink: DangerousCall, values: Values) -> None:
         """Record that an input has reached a sink, and plan probes at ever longer intervals."""
         if self.is_probing or not sink.canaries:
             return
@@ -81,7 +81,7 @@ class Steering:
             if site.hits >= site.due and not site.is_proven:
                 self._plan(site, sink)
 
-    def _plan(self, site: _Site, sink: Sink) -> None:
+    def _plan(self, site: _Site, sink: DangerousCall) -> None:
         values = site.values
         spans = _received(values, sink)
         site.due = 2 * site.hits if spans else site.hits + 1 + site.hits // 8
@@ -162,7 +162,7 @@ def _alone(values: Values, canaries: tuple[bytes, ...]) -> Iterator[Values]:
         yield _with(values, index, _ASCII + canary + _NUMBERS)
 
 
-def _received(values: Values, sink: Sink) -> list[_Span]:
+def _received(values: Values, sink: DangerousCall) -> list[_Span]:
     """Return the longest parts of the input that the sink has received."""
     text = as_bytes(sink.text[:_MAX_TEXT]).translate(SEVEN_BITS).lower()
     found = [(at, *span) for at, data in _strings(values) for span in _fragments(data, text)]

@@ -13,12 +13,12 @@ from collections.abc import Callable, Iterable
 from types import FrameType
 from typing import Any, Final, NamedTuple
 
-from fuzzfarm.harness.injection import callers, canaries, commands, pickles, python_code
-from fuzzfarm.harness.injection.evidence import Evidence
-from fuzzfarm.harness.injection.paths import Paths
-from fuzzfarm.harness.injection.sinks import Sink
-from fuzzfarm.harness.injection.steering import Steering, Values
 from fuzzfarm.harness.sandbox import audit
+from fuzzfarm.harness.workers.injection import callers, canaries, commands, pickles, python_code
+from fuzzfarm.harness.workers.injection.evidence import InjectionEvidence
+from fuzzfarm.harness.workers.injection.paths import Paths
+from fuzzfarm.harness.workers.injection.sinks import DangerousCall
+from fuzzfarm.harness.workers.injection.steering import ProbeSteering, Values
 from fuzzfarm.targets.toolkit import remarks
 from fuzzfarm.targets.toolkit.oracles import Violation, shown
 
@@ -29,14 +29,14 @@ WITHHELD: Final = (
 _SITE_DEPTH: Final = 3
 """The number of innermost calls of the tested code that distinguish the sites to be probed."""
 
-Examine = Callable[..., Sink | None]
+Examine = Callable[..., DangerousCall | None]
 
 
 class Stopped(BaseException):
     """The exception that replaces a dangerous call in the main thread."""
 
 
-class Settings(NamedTuple):
+class DetectorSettings(NamedTuple):
     """The configuration of the detectors for one check."""
 
     kinds: tuple[str, ...]
@@ -48,10 +48,10 @@ class Settings(NamedTuple):
     max_size_bytes: int
 
 
-class Watch:
+class Detectors:
     """The detectors of one check. `late` receives the findings of threads that outlive an input."""
 
-    def __init__(self, settings: Settings, late: list[BaseException]) -> None:
+    def __init__(self, settings: DetectorSettings, late: list[BaseException]) -> None:
         tables = {
             "shell": commands.EVENTS,
             "eval": python_code.EVENTS,
@@ -68,7 +68,7 @@ class Watch:
             unseen |= {"pickle": canaries.PICKLES, "yaml": canaries.YAML}
         if "path" in settings.kinds and settings.paths.has_roots:
             unseen["os"] = settings.paths.canaries
-        self.steering = Steering(settings.max_size_bytes, unseen)
+        self.steering = ProbeSteering(settings.max_size_bytes, unseen)
         self._input: bytes | Callable[[], Values] | None = None
         """The latest input, or a function that returns its values. It is None while loading."""
         self._outcome: Violation | str | None = None
@@ -167,7 +167,7 @@ class Watch:
             return False
         values = self._input() if callable(self._input) else (self._input,)
         kind, examine = self._events[event]
-        sink = examine(Evidence(values, tested), caller, *arguments)
+        sink = examine(InjectionEvidence(values, tested), caller, *arguments)
         if sink is None:
             return False
         site = (kind, *((it.f_code.co_filename, it.f_lineno) for it in tested[:_SITE_DEPTH]))

@@ -31,7 +31,7 @@ Python builds a longer tuple item by item, which is slow.
 """
 
 
-class Branch:
+class BranchCounter:
     """The counter of one branch. `number` identifies it in this process."""
 
     __slots__ = ("hits", "number", "place")
@@ -52,7 +52,7 @@ class Branch:
             _found.append(self)
         return 0
 
-    def __reduce__(self) -> tuple[Callable[[int], Branch], tuple[int]]:
+    def __reduce__(self) -> tuple[Callable[[int], BranchCounter], tuple[int]]:
         """Support copying and pickling, because subjects may copy a function with all its
         constants.
         """
@@ -69,40 +69,40 @@ class _Group:
     """The result of `read` if none of the branches was taken."""
 
 
-_functions: Final[dict[tuple[Hashable, int], list[Branch]]] = {}
+_functions: Final[dict[tuple[Hashable, int], list[BranchCounter]]] = {}
 """The branches of each function, keyed by its identity and its number of branches."""
-_found: Final[list[Branch]] = []
+_found: Final[list[BranchCounter]] = []
 """The branches that were just reached for the first time and are not in a group yet."""
 newly_reached: Final[Sized] = _found
 """A live view that is not empty if the current execution has reached a new branch."""
-news: Final[list[Branch]] = []
+news: Final[list[BranchCounter]] = []
 """The branches that have reported a hit since the last `take_news`."""
-_reached: Final[list[Branch]] = []
-_imported: Final[set[Branch]] = set()
+_reached: Final[list[BranchCounter]] = []
+_imported: Final[set[BranchCounter]] = set()
 _groups: Final[list[_Group]] = []
-_called: Final[dict[int, Branch]] = {}
+_called: Final[dict[int, BranchCounter]] = {}
 """The branches that are counted by a call of `hit`."""
 _ZEROS: Final = tuple(bytes(size) for size in range(GROUP + 1))
 
 
-def _numbered(number: int) -> Branch:
+def _numbered(number: int) -> BranchCounter:
     every = itertools.chain.from_iterable(_functions.values())
     return next(branch for branch in every if branch.number == number)
 
 
-def branches_of(function: Hashable, size: int, reserve: Callable[[], int]) -> list[Branch]:
+def branches_of(function: Hashable, size: int, reserve: Callable[[], int]) -> list[BranchCounter]:
     """Return the `size` branches of a function, which are the same for each version of its code.
 
     `reserve` returns an unused number.
     """
     if (function, size) not in _functions:
-        _functions[function, size] = [Branch(reserve()) for _ in range(size)]
+        _functions[function, size] = [BranchCounter(reserve()) for _ in range(size)]
     return _functions[function, size]
 
 
 def hit(number: int) -> None:
     """Count a branch that has no inline counter."""
-    branch = _called.get(number) or _called.setdefault(number, Branch(number))
+    branch = _called.get(number) or _called.setdefault(number, BranchCounter(number))
     branch.hits = MORE[branch.hits]
 
 
@@ -153,12 +153,12 @@ def watch_others(known: int) -> None:
         _reached[place].hits = _reached[place]
 
 
-def save() -> dict[Branch, Any]:
+def save() -> dict[BranchCounter, Any]:
     """Return the counts of the current execution so far."""
     return {branch: branch.hits for branch in (*_reached, *_found)}
 
 
-def restore(saved: dict[Branch, Any]) -> None:
+def restore(saved: dict[BranchCounter, Any]) -> None:
     """Forget what was counted since `save` returned these counts."""
     for branch in _reached:
         branch.hits = saved.get(branch, 0)
@@ -197,7 +197,7 @@ def _take_in() -> None:
         _groups.append(_group(_reached[first : first + GROUP]))
 
 
-def _group(branches: list[Branch]) -> _Group:
+def _group(branches: list[BranchCounter]) -> _Group:
     def function_of(code: types.CodeType) -> Any:
         constants = (branches[int(one)] if type(one) is str else one for one in code.co_consts)
         return types.FunctionType(code.replace(co_consts=tuple(constants)), {})

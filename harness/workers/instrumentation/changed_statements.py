@@ -16,8 +16,8 @@ from types import CodeType, FrameType
 from typing import Any, Final
 
 from fuzzfarm.harness.changes.focus import Function, Point, RealPaths, lines_by_function, scope_of
-from fuzzfarm.harness.instrumentation import sys_monitoring
-from fuzzfarm.harness.instrumentation.sys_monitoring import MONITORING
+from fuzzfarm.harness.workers.instrumentation import sys_monitoring
+from fuzzfarm.harness.workers.instrumentation.sys_monitoring import MONITORING
 
 TraceFunction = Callable[[FrameType, Any, Any], Any]
 Run = Callable[[bytes, Any], object]

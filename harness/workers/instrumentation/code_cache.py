@@ -24,7 +24,7 @@ import types
 from collections.abc import Callable, Iterator
 from typing import Any, Final
 
-from fuzzfarm.harness.instrumentation import stale_bytecode
+from fuzzfarm.harness.workers.instrumentation import stale_bytecode
 from fuzzfarm.targets.support.user_cache import LISTINGS, SEEDS
 from fuzzfarm.targets.support.user_cache import folder as folder  # noqa: PLC0414 - a re-export
 from fuzzfarm.targets.support.user_cache import (
@@ -50,7 +50,7 @@ PACKAGES: Final = "packages"
 """The part of the folder with the farm's packages for other versions of Python."""
 LINKS: Final = "links"
 """The part of the folder through which a project's interpreter imports the farm."""
-_FARM: Final = __file__.removesuffix("harness/instrumentation/code_cache.py")
+_FARM: Final = __file__.removesuffix("harness/workers/instrumentation/code_cache.py")
 _DAY_S: Final = 86400.0
 _HEADER: Final = 16
 """The size of a .pyc header: Python's magic number, flags, and the time and size of the source."""

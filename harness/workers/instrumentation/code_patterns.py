@@ -10,7 +10,7 @@ import types
 from collections.abc import Iterable, Iterator
 from typing import Any, Final
 
-from fuzzfarm.harness.instrumentation import code_words
+from fuzzfarm.harness.workers.instrumentation import code_words
 
 Pattern = tuple[str | bytes, int]
 """The text and the flags of a regular expression."""

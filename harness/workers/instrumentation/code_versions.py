@@ -9,9 +9,9 @@ import types
 from collections.abc import Callable, Iterable
 from typing import Any, Final
 
-from fuzzfarm.harness.instrumentation import exclusions, first_calls, variants
-from fuzzfarm.harness.instrumentation.import_hook import Finder
-from fuzzfarm.harness.instrumentation.variants import Function
+from fuzzfarm.harness.workers.instrumentation import exclusions, first_calls, variants
+from fuzzfarm.harness.workers.instrumentation.import_hook import Finder
+from fuzzfarm.harness.workers.instrumentation.variants import PatchedFunction
 
 GROWTH: Final = 1.5
 """The factor by which the known code has to grow before all objects are searched again."""
@@ -25,7 +25,7 @@ class Versions:
     """
 
     def __init__(
-        self, prefixes: tuple[str, ...], read: Callable[[Function], types.CodeType]
+        self, prefixes: tuple[str, ...], read: Callable[[PatchedFunction], types.CodeType]
     ) -> None:
         self._finder = Finder(prefixes)
         self._read = read
@@ -54,7 +54,7 @@ class Versions:
             self._searched = len(self._others)
             self._pair(all_functions())
 
-    def _add(self, function: Function) -> None:
+    def _add(self, function: PatchedFunction) -> None:
         code, other = function.instrument(), self._read(function)
         for own, changed in ((code, other), *exclusions.pairs(code, other)):
             if own.co_freevars == changed.co_freevars and own != changed:

@@ -8,9 +8,9 @@ import types
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any, Final
 
-from fuzzfarm.harness.instrumentation import string_hooks
-from fuzzfarm.harness.instrumentation.code_versions import Versions
-from fuzzfarm.harness.instrumentation.variants import Function, sources
+from fuzzfarm.harness.workers.instrumentation import string_hooks
+from fuzzfarm.harness.workers.instrumentation.code_versions import Versions
+from fuzzfarm.harness.workers.instrumentation.variants import PatchedFunction, sources
 from fuzzfarm.targets.support.secrets import subject_files
 
 MOST_PAIRS: Final = 2000
@@ -27,7 +27,7 @@ class Comparing:
     """That version for the modules below `own`. It counts branches only if `is_traced`."""
 
     def __init__(self, own: tuple[str, ...], *, is_traced: bool = False) -> None:
-        def read(function: Function) -> types.CodeType:
+        def read(function: PatchedFunction) -> types.CodeType:
             hooks = function.source.hooks if is_traced else None
             return function.version(string_hooks.wholly_rewritten, hooks)
 

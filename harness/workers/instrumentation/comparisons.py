@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import types
 
-from fuzzfarm.harness.instrumentation.code_versions import Versions
-from fuzzfarm.harness.instrumentation.variants import Function
+from fuzzfarm.harness.workers.instrumentation.code_versions import Versions
+from fuzzfarm.harness.workers.instrumentation.variants import PatchedFunction
 
 
-def _quiet(function: Function) -> types.CodeType:
+def _quiet(function: PatchedFunction) -> types.CodeType:
     """Return a version with the same branches that does not report its comparisons."""
     source = function.source
     return function.version(source.rewrite, source.hooks._replace(compares=False))

@@ -8,11 +8,12 @@ from __future__ import annotations
 import bisect
 import sys
 from collections.abc import Callable, Sized
-from typing import Any, Protocol
+from typing import Protocol
 
-from fuzzfarm.harness.instrumentation import branch_counts, native_counters, sys_monitoring
-from fuzzfarm.harness.instrumentation.traced_counts import TracedCounters
+from fuzzfarm.harness.workers.instrumentation import branch_counts, native_counters, sys_monitoring
+from fuzzfarm.harness.workers.instrumentation.traced_counts import TracedCounters
 from fuzzfarm.targets.discovery.registry import BUILT_IN
+from fuzzfarm.targets.support.libraries import atheris_internals
 
 _BUCKET_STARTS = (1, 2, 3, 4, 8, 16, 32, 128)
 _BUCKET_OF = bytes(
@@ -111,9 +112,7 @@ class InlineCounters:
 
     def begin(self) -> None:
         """Start counting. `atheris.Fuzz` replaces the hook, so call this after it."""
-        import atheris
-
-        vars(atheris)["_trace_branch"] = branch_counts.hit
+        atheris_internals.on_branch(branch_counts.hit)
         branch_counts.begin()
 
     def take_news(self) -> int:
@@ -168,9 +167,4 @@ def extra_counters(size: int) -> Callable[[int], None]:
         global _extra
         first, _extra = _extra, _extra + size
         return lambda index: sys_monitoring.reach(first + index)
-    import atheris
-
-    native: Any = atheris
-    numbers = [native._reserve_counter() for _ in range(size)]
-    # Look the hook up on each call, because the choices engine replaces it.
-    return lambda index: native._trace_branch(numbers[index])
+    return atheris_internals.new_branches(size)

@@ -16,7 +16,7 @@ import types
 import zlib
 from typing import Any
 
-from fuzzfarm.harness.instrumentation import code_cache
+from fuzzfarm.harness.workers.instrumentation import code_cache
 
 
 def keep() -> None:

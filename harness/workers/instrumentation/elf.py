@@ -10,7 +10,7 @@ from fuzzfarm.targets.toolkit.binaries import elf
 _SANITIZED: Final = (b"\0__asan_init\0", b"\0__ubsan_handle_")
 
 
-class Library(NamedTuple):
+class SanitizedLibrary(NamedTuple):
     """A shared library that needs a sanitizer's runtime."""
 
     counters_at: int
@@ -21,7 +21,7 @@ class Library(NamedTuple):
     """The shared runtime that it is linked to, such as gcc's `libasan.so.8`, or empty."""
 
 
-def instrumented(path: str) -> Library | None:
+def instrumented(path: str) -> SanitizedLibrary | None:
     """Return the facts about a library, or None if it is an ordinary one or cannot be read."""
     file = elf.read(path)
     if file is None or not (names := file.section(".dynstr")):
@@ -32,4 +32,4 @@ def instrumented(path: str) -> Library | None:
         return None
     runtime = re.search(rb"\0(libasan\.so[.\d]*)\0", names)
     size = counters.stop - counters.start  # `len` overflows on the size in a damaged file
-    return Library(counters.start, size, runtime[1].decode() if runtime else "")
+    return SanitizedLibrary(counters.start, size, runtime[1].decode() if runtime else "")

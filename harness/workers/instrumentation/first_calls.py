@@ -13,7 +13,7 @@ import sys
 from collections.abc import Callable
 from typing import Final
 
-from fuzzfarm.harness.instrumentation import branch_counts
+from fuzzfarm.harness.workers.instrumentation import branch_counts
 from fuzzfarm.targets.support.effort import clock
 from fuzzfarm.targets.support.unpatched import Patches
 
@@ -21,7 +21,7 @@ EXTRA_DEPTH: Final = 1000
 """The calls that may be nested while instrumenting, beyond the subject's recursion limit."""
 
 _lock = _thread.RLock()
-"""The lock for atheris's module, in which `patcher` replaces classes."""
+"""The lock for atheris's module, in which its adapter replaces classes."""
 _suspended: Final[list[int]] = []
 """The threads in which stubs run the plain code."""
 _current_thread: Final = _thread.get_ident

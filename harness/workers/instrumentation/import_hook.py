@@ -13,9 +13,9 @@ import types
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any, Final
 
-from fuzzfarm.harness.instrumentation import late_imports, native_counters, omissions
-from fuzzfarm.harness.instrumentation.patch_cache import CALLS, Hooks
-from fuzzfarm.harness.instrumentation.variants import Rewrite, Source
+from fuzzfarm.harness.workers.instrumentation import late_imports, native_counters, omissions
+from fuzzfarm.harness.workers.instrumentation.patch_cache import CALLS, Hooks
+from fuzzfarm.harness.workers.instrumentation.variants import Rewrite, SubjectModule
 from fuzzfarm.targets.support.unpatched import unpatched
 
 COMPILED: Final = (
@@ -43,7 +43,7 @@ class Loader(importlib.machinery.SourceFileLoader):
     def get_code(self, fullname: str) -> types.CodeType:
         """Return the instrumented code of the module."""
         path = self.get_filename(fullname)
-        source = Source(self.name, path, plain_code(self.name, path), self._rewrite)
+        source = SubjectModule(self.name, path, plain_code(self.name, path), self._rewrite)
         return source.instrument(self._hooks)
 
     @property
@@ -172,10 +172,9 @@ def install_project(
     pytest's own finder comes first. It rewrites the assertions of tests and of packages that have a
     plugin, so these are instrumented where pytest executes them.
     """
-    from _pytest.assertion import rewrite as rewriting
-
     from fuzzfarm.targets.frontends.pytest.distribution import local_modules
     from fuzzfarm.targets.support.inventory.package_files import is_test
+    from fuzzfarm.targets.support.libraries import pytest_internals
 
     finder = ProjectFinder((*modules, *local_modules()), is_own, rewrite, hooks)
 
@@ -183,15 +182,14 @@ def install_project(
         name, path = namespace["__name__"], code.co_filename
         # Instrumenting thousands of tests that do not use Hypothesis would waste time.
         if finder.wants(name, path) and (_uses_hypothesis(code) or not is_test(name, path)):
-            source = Source(name, path, code)
+            source = SubjectModule(name, path, code)
             late_imports.observed(lambda: exec(source.instrument(hooks), namespace))()
         else:
             exec(code, namespace)
 
-    theirs = [isinstance(other, rewriting.AssertionRewritingHook) for other in sys.meta_path]
+    theirs = [pytest_internals.is_rewriting_finder(other) for other in sys.meta_path]
     sys.meta_path.insert(theirs.index(True) + 1 if any(theirs) else 0, finder)
-    module: Any = rewriting
-    module.exec = execute
+    pytest_internals.execute_modules_with(execute)
 
 
 def _uses_hypothesis(code: types.CodeType) -> bool:

@@ -9,7 +9,7 @@ import ast
 import types
 from typing import Final
 
-from fuzzfarm.harness.instrumentation import exclusions
+from fuzzfarm.harness.workers.instrumentation import exclusions
 
 REASON: Final = "numba compiles such code from its bytecode, so it runs without coverage"
 _PACKAGE: Final = "numba"

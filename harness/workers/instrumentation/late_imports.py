@@ -10,7 +10,7 @@ import contextlib
 from collections.abc import Callable, Iterator
 from typing import Any, TypeVar, cast
 
-from fuzzfarm.harness.instrumentation import branch_counts, traced_counts
+from fuzzfarm.harness.workers.instrumentation import branch_counts, traced_counts
 from fuzzfarm.targets.support.unpatched import unpatched
 
 Function = TypeVar("Function", bound=Callable[..., None])

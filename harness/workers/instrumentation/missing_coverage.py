@@ -6,7 +6,7 @@ import importlib.machinery
 import sys
 import types
 
-from fuzzfarm.harness.instrumentation import native_counters, omissions
+from fuzzfarm.harness.workers.instrumentation import native_counters, omissions
 
 _NATIVE = tuple(importlib.machinery.EXTENSION_SUFFIXES)
 

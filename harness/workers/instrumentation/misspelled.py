@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Sequence
 
-from fuzzfarm.harness.instrumentation import omissions
+from fuzzfarm.harness.workers.instrumentation import omissions
 
 
 def report(names: Sequence[str], *, alternatives: bool) -> None:

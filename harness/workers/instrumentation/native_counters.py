@@ -8,9 +8,9 @@ import sys
 from collections.abc import Iterable
 from typing import Final
 
-from fuzzfarm.harness.instrumentation import elf
+from fuzzfarm.harness.workers.instrumentation import elf
 
-_libraries: Final[dict[str, elf.Library]] = {}
+_libraries: Final[dict[str, elf.SanitizedLibrary]] = {}
 _addresses: Final[dict[str, int]] = {}
 """The address of the counters of each library that is loaded."""
 _modules = 0

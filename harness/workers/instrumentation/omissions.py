@@ -7,11 +7,11 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final, Literal
 
-from fuzzfarm.harness.protocol.channel import Channel
-from fuzzfarm.harness.protocol.messages import LeftOut
+from fuzzfarm.harness.workers.protocol.channel import Channel
+from fuzzfarm.harness.workers.protocol.messages import LeftOut
 
 Kind = Literal[
-    "test", "package", "module", "function", "guidance", "server", "provider", "argument"
+    "test", "package", "module", "function", "guidance", "direct", "server", "provider", "argument"
 ]
 _channel: Channel | None = None
 _reported: Final[list[LeftOut]] = []

@@ -15,7 +15,7 @@ from collections.abc import Callable
 from types import FrameType
 from typing import Any, Final
 
-from fuzzfarm.harness.instrumentation import (
+from fuzzfarm.harness.workers.instrumentation import (
     branch_counts,
     late_imports,
     missing_coverage,
@@ -23,10 +23,10 @@ from fuzzfarm.harness.instrumentation import (
     preloaded,
     traced_counts,
 )
-from fuzzfarm.harness.instrumentation.code_words import file_of, namespaces
-from fuzzfarm.harness.instrumentation.import_hook import Finder
-from fuzzfarm.harness.instrumentation.patch_cache import Hooks
-from fuzzfarm.harness.instrumentation.variants import sources
+from fuzzfarm.harness.workers.instrumentation.code_words import file_of, namespaces
+from fuzzfarm.harness.workers.instrumentation.import_hook import Finder
+from fuzzfarm.harness.workers.instrumentation.patch_cache import Hooks
+from fuzzfarm.harness.workers.instrumentation.variants import sources
 from fuzzfarm.targets.toolkit.callbacks import Callback
 from fuzzfarm.targets.toolkit.large_growth import LARGE
 
@@ -54,7 +54,7 @@ They are instrumented only if the subject names them.
 _NO_HARNESS: Final = Callback(function=len, flags={})
 
 
-class Observer:
+class ModuleObserver:
     """The state of on-demand instrumentation for one subject, which may be a harness."""
 
     def __init__(self, own: tuple[str, ...], hooks: Hooks, adapter: object) -> None:

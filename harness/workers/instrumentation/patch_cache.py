@@ -14,20 +14,16 @@ import dis
 import functools
 import hashlib
 import importlib.util
-import itertools
 import marshal
 import pathlib
 import types
 from collections.abc import Callable, Hashable
 from typing import Any, Final, NamedTuple
 
-from fuzzfarm.harness.instrumentation import code_cache, patcher
-from fuzzfarm.harness.instrumentation.branch_counts import MORE, branches_of
+from fuzzfarm.harness.workers.instrumentation import code_cache
+from fuzzfarm.harness.workers.instrumentation.branch_counts import MORE, branches_of
+from fuzzfarm.targets.support.libraries import atheris_internals
 
-_MODULE: Final = "\0the module atheris\0"
-_FIRST: Final = 0x5A17_F02D_CAFE << 64
-_MOST: Final = 1 << 32
-"""The size of the range of placeholder numbers that starts at `_FIRST`."""
 _COMPARE: Final = dis.opmap["COMPARE_OP"]
 
 
@@ -66,29 +62,18 @@ def patched(
     All versions of one `owner` share their inline counters. `reserve` returns an unused number for
     a branch or a comparison. This raises whatever atheris raises.
     """
-    import atheris
-
     if _COMPARE not in code.co_code[::2]:  # the engines can then share the patch
         hooks = hooks._replace(compares=False)
     patch = _cached_patch(code, hooks)
     branches = branches_of(owner, patch.branches, reserve) if patch.branches else []
-
-    def settled(constant: Any) -> Any:
-        if type(constant) is int and 0 <= constant - patcher.BRANCH < len(branches):
-            return branches[constant - patcher.BRANCH]
-        if type(constant) is int and 0 <= constant - _FIRST < _MOST:
-            return reserve()
-        if constant == patcher.TABLE:
-            return MORE
-        return atheris if constant == _MODULE else constant
-
+    added = atheris_internals.settled(patch.added_constants, branches, MORE, reserve)
     return code.replace(
         co_code=patch.instructions,
         co_linetable=patch.line_table,
         co_exceptiontable=patch.exception_table,
         co_names=patch.names,
         co_stacksize=patch.stack_size,
-        co_consts=(*code.co_consts, *map(settled, patch.added_constants)),
+        co_consts=(*code.co_consts, *added),
     )
 
 
@@ -99,9 +84,7 @@ def digest_of(*files: str) -> str:
 
 
 def _cached_patch(code: types.CodeType, hooks: Hooks) -> _Patch:
-    from atheris import instrument_bytecode, version_dependent
-
-    makers = (instrument_bytecode.__file__, version_dependent.__file__, __file__, patcher.__file__)
+    makers = (*atheris_internals.patching_files(), __file__)
     shape = (code.co_names, len(code.co_consts), code.co_stacksize, code.co_firstlineno)
     tables = (code.co_linetable, code.co_exceptiontable)
     folder = code_cache.portable_folder()
@@ -119,25 +102,15 @@ def _cached_patch(code: types.CodeType, hooks: Hooks) -> _Patch:
 
 def _new_patch(code: types.CodeType, hooks: Hooks) -> _Patch:
     """Patch code with atheris, using placeholders."""
-    import atheris
-
-    module: Any = atheris
-    # Without the constants, atheris neither reuses one of them nor patches nested functions.
-    bare = code.replace(co_consts=(...,) * len(code.co_consts))
-    reserve, numbers = module._reserve_counter, itertools.count(_FIRST)
-    module._reserve_counter = lambda: next(numbers)
-    try:
-        with patcher.own_ways(counts=hooks.counts) as branches:
-            new: types.CodeType = module.patch_code(bare, hooks.compares)
-    finally:
-        module._reserve_counter = reserve
-    added = new.co_consts[len(code.co_consts) :]
+    new, added, branches = atheris_internals.patch(
+        code, counts=hooks.counts, compares=hooks.compares
+    )
     return _Patch(
         instructions=new.co_code,
         line_table=new.co_linetable,
         exception_table=new.co_exceptiontable,
         names=new.co_names,
         stack_size=new.co_stacksize,
-        added_constants=tuple(_MODULE if constant is module else constant for constant in added),
-        branches=next(branches),
+        added_constants=added,
+        branches=branches,
     )

@@ -11,16 +11,16 @@ import types
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Final
 
-from fuzzfarm.harness.instrumentation import (
+from fuzzfarm.harness.workers.instrumentation import (
     code_versions,
     code_words,
     exclusions,
     import_hook,
     omissions,
 )
-from fuzzfarm.harness.instrumentation.import_hook import Finder, ProjectFinder
-from fuzzfarm.harness.instrumentation.patch_cache import Hooks
-from fuzzfarm.harness.instrumentation.variants import Rewrite, Source, sources
+from fuzzfarm.harness.workers.instrumentation.import_hook import Finder, ProjectFinder
+from fuzzfarm.harness.workers.instrumentation.patch_cache import Hooks
+from fuzzfarm.harness.workers.instrumentation.variants import Rewrite, SubjectModule, sources
 from fuzzfarm.targets.support.effort import clock
 from fuzzfarm.targets.support.inventory.package_files import is_test
 from fuzzfarm.targets.support.processes.handlers import is_nested
@@ -30,7 +30,16 @@ CHANGED: Final = (
     "disable that, for example with pytest's `-p no:NAME`"
 )
 MACHINERY: Final = "the farm itself needs such code to instrument and to observe the subject"
-_MACHINERY: Final = Finder(("__main__", "atheris", "fuzzfarm.harness", "importlib", "signal"))
+_MACHINERY: Final = Finder(
+    (
+        "__main__",
+        "atheris",
+        "fuzzfarm.harness",
+        "fuzzfarm.targets.support.libraries",
+        "importlib",
+        "signal",
+    )
+)
 Handler = Callable[[int, types.FrameType | None], None]
 
 _shared: Final[list[tuple[Any, types.CodeType]]] = []
@@ -99,8 +108,8 @@ def _missed(finder: Finder) -> Iterator[tuple[str, str, dict[str, Any]]]:
 
 def _source_of(
     name: str, path: str, rewrite: Rewrite | None, functions: list[Any]
-) -> Source | None:
-    """Return the `Source` of the module with these functions, or report that it has none."""
+) -> SubjectModule | None:
+    """Return the `SubjectModule` of the module with these functions, or report that it has none."""
     try:
         plain = import_hook.plain_code(name, path)
     except (OSError, SyntaxError, ValueError):  # it is in an archive, or not written in Python
@@ -109,7 +118,7 @@ def _source_of(
     # A frozen module has no file name, and a replay must show the same frames.
     files = {function.__code__.co_filename for function in functions}
     frozen = [file for file in files if file.startswith("<frozen ")]
-    return Source(name, path, _renamed(plain, frozen[0]) if frozen else plain, rewrite)
+    return SubjectModule(name, path, _renamed(plain, frozen[0]) if frozen else plain, rewrite)
 
 
 def _renamed(code: types.CodeType, file: str) -> types.CodeType:
@@ -117,7 +126,7 @@ def _renamed(code: types.CodeType, file: str) -> types.CodeType:
     return exclusions.replaced(code, lambda inner: _renamed(inner, file)).replace(co_filename=file)
 
 
-def _instrument(source: Source, hooks: Hooks, functions: list[Any]) -> list[str]:
+def _instrument(source: SubjectModule, hooks: Hooks, functions: list[Any]) -> list[str]:
     """Replace the code of a module's functions. Return the names of those that were modified."""
     source.instrument(hooks)
     # Code objects compare by content, so code that was modified has no match and is left alone.

@@ -10,8 +10,6 @@ from __future__ import annotations
 
 import importlib.machinery
 import os
-import pathlib
-import types
 from typing import Any, Final
 
 _STANDARD_LIBRARY: Final = os.__file__.removesuffix("os.py")
@@ -56,17 +54,6 @@ def reject_on_import() -> None:
 
 def reject_in_pytest() -> None:
     """Make pytest rewrite a test module again if the bytecode that it has cached is stale."""
-    from _pytest.assertion import rewrite
+    from fuzzfarm.targets.support.libraries import pytest_internals
 
-    module: Any = rewrite
-    usual = getattr(module, "_read_pyc", None)
-    if usual is None:  # the function is private, so a later pytest may lack it
-        return
-
-    def read(source: pathlib.Path, bytecode: pathlib.Path, *more: Any) -> types.CodeType | None:
-        if is_stale(str(bytecode), str(source)):
-            return None
-        code: types.CodeType | None = usual(source, bytecode, *more)
-        return code
-
-    module._read_pyc = read
+    pytest_internals.reject_cached_bytecode(is_stale)

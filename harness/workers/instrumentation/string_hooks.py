@@ -10,12 +10,12 @@ from __future__ import annotations
 import ast
 import builtins
 import operator
-import sys
 import zlib
 from collections.abc import Callable, Iterator
 from typing import Any, Final
 
-from fuzzfarm.harness.instrumentation import sys_monitoring
+from fuzzfarm.harness.workers.instrumentation import sys_monitoring
+from fuzzfarm.targets.support.bytecode import FLAG_BITS
 
 _CONTAINS: Final = "_fuzz_contains"
 _ASKS: Final = "_fuzz_asks"
@@ -47,11 +47,8 @@ is a constant)`.
 """
 _SIGNS: Final = (ast.Lt, ast.LtE, ast.Eq, ast.NotEq, ast.Gt, ast.GtE)
 _ORDER: Final = (operator.lt, operator.le, operator.eq, operator.ne, operator.gt, operator.ge)
-_FLAG_BITS: Final = 0 if sys.version_info < (3, 12) else 4 if sys.version_info < (3, 13) else 5
-"""The number of low bits in the argument of COMPARE_OP that do not select the operator."""
-OPERATORS: Final = tuple(one for one in _ORDER for _ in range(1 << _FLAG_BITS))
+OPERATORS: Final = tuple(one for one in _ORDER for _ in range(1 << FLAG_BITS))
 """The comparison operators, indexed by the argument of COMPARE_OP."""
-EQUALS: Final = OPERATORS.index(operator.eq)
 
 
 def contains(item: Any, container: Any) -> bool:
@@ -131,7 +128,7 @@ class _Rewriter(ast.NodeTransformer):
             return node
         if self._wholly and type(node.ops[0]) in _SIGNS:
             which = ast.copy_location(
-                ast.Constant(_SIGNS.index(type(node.ops[0])) << _FLAG_BITS), node
+                ast.Constant(_SIGNS.index(type(node.ops[0])) << FLAG_BITS), node
             )
             constant = ast.copy_location(ast.Constant(False), node)
             given = [node.left, node.comparators[0], which, self._site(node), constant]

@@ -16,17 +16,13 @@ import dis
 import functools
 import inspect
 import opcode
-import sys
 import types
 from collections.abc import Hashable, Sequence
 from typing import Any, Final, Protocol
 
-IS_KNOWN: Final = sys.version_info < (3, 15)
-"""Whether fuzzfarm knows the bytecode instructions of the running Python version."""
-SUBSCRIPT: Final = ("BINARY_SUBSCR", 0) if "BINARY_SUBSCR" in dis.opmap else ("BINARY_OP", 26)
-"""The instruction for `a[b]`, with its argument. Since Python 3.14 it is an ordinary operator."""
-PATCHED: Final = "__ATHERIS_INSTRUMENTED__"
-"""The constant by which atheris recognizes code that it must not patch."""
+from fuzzfarm.targets.support.bytecode import SUBSCRIPT
+from fuzzfarm.targets.support.libraries.atheris_internals import PATCHED
+
 _NO_LOCATION: Final = bytes([0x80 | 15 << 3])
 _FIRST_LINE: Final = bytes([0x80 | 13 << 3, 0])
 """The entries of a line table for one code unit: without a line, and on the function's first."""
@@ -46,7 +42,7 @@ _EDITABLE: Final = (
 """The attributes, besides the constants, that decorators such as `types.coroutine` replace."""
 
 
-class Call(functools.partial[Any]):
+class NegatedCall(functools.partial[Any]):
     """A call that is made by negating it, which takes one instruction and adds no Python frame."""
 
     __neg__ = functools.partial.__call__
@@ -55,7 +51,7 @@ class Call(functools.partial[Any]):
 class Trigger(Protocol):
     """The object that a stub asks for the call to make."""
 
-    def __getitem__(self, slots: tuple[Any, ...], /) -> Call:
+    def __getitem__(self, slots: tuple[Any, ...], /) -> NegatedCall:
         """Return the call for the stub's arguments, which are followed by its closure's cells."""
 
 
@@ -80,7 +76,7 @@ def trigger_of(code: types.CodeType) -> object:
     return constants[-2] if len(constants) > 1 else None
 
 
-def call_of(code: types.CodeType, namespace: dict[str, Any], slots: Sequence[Any]) -> Call:
+def call_of(code: types.CodeType, namespace: dict[str, Any], slots: Sequence[Any]) -> NegatedCall:
     """Return the call of this code with the slots that its stub has passed to the trigger."""
     count = _argument_count(code)
     function = types.FunctionType(code, namespace, closure=tuple(slots[count:]))
@@ -92,7 +88,7 @@ def call_of(code: types.CodeType, namespace: dict[str, Any], slots: Sequence[Any
         positional += slots[end]
     if code.co_flags & inspect.CO_VARKEYWORDS:
         named.update(slots[count - 1])
-    return Call(function, *positional, **named)
+    return NegatedCall(function, *positional, **named)
 
 
 def edits_of(stub: types.CodeType) -> Hashable:

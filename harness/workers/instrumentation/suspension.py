@@ -10,8 +10,8 @@ from __future__ import annotations
 import contextlib
 from collections.abc import Iterator
 
-from fuzzfarm.harness.instrumentation import branch_counts, changed_statements, first_calls
-from fuzzfarm.harness.instrumentation.code_versions import Versions
+from fuzzfarm.harness.workers.instrumentation import branch_counts, changed_statements, first_calls
+from fuzzfarm.harness.workers.instrumentation.code_versions import Versions
 
 
 class Bare:

@@ -17,6 +17,8 @@ from collections.abc import Callable
 from typing import Any, Final
 
 from fuzzfarm.targets.support.errors import MissingError
+from fuzzfarm.targets.support.libraries import atheris_internals
+from fuzzfarm.targets.toolkit import remarks
 
 VARIABLE: Final = "FUZZ_ATHERIS"
 """The environment variable whose value `off` makes the farm work as if atheris were missing."""
@@ -59,7 +61,7 @@ def finds_atheris() -> bool:
 
 
 def is_atheris_old() -> bool:
-    """Return whether atheris is older than 3.0, and thus lacks what `patcher` needs."""
+    """Return whether atheris is older than 3.0, and thus lacks what its adapter needs."""
     file = _atheris_file()
     return bool(file and _has_old_metadata(file))
 
@@ -79,14 +81,20 @@ def _has_old_metadata(file: str) -> bool:
 
 @functools.cache
 def has_atheris() -> bool:
-    """Return whether a usable atheris can be imported."""
+    """Return whether atheris can be imported, and passes the self-test of its adapter."""
     if not finds_atheris():
         return False
     try:
         import atheris  # noqa: F401 - only tests the import
     except Exception:  # on a Python that it does not know, atheris raises RuntimeError
         return False
-    return True
+    return not atheris_internals.problem()
+
+
+def report_changed_atheris() -> None:
+    """Name the reason in the run's summary if an imported atheris has failed its self-test."""
+    if "atheris" in sys.modules and finds_atheris() and (problem := atheris_internals.problem()):
+        remarks.remark(f"subject uses the slower {MECHANISM} instead of atheris, as {problem}")
 
 
 def marked(code: types.CodeType) -> types.CodeType:

@@ -11,9 +11,9 @@ import sys
 import types
 from typing import Any, Final
 
-from fuzzfarm.harness.instrumentation import sys_monitoring
-from fuzzfarm.harness.instrumentation.branch_counts import MORE
-from fuzzfarm.harness.instrumentation.sys_monitoring import ENTRY, MONITORING
+from fuzzfarm.harness.workers.instrumentation import sys_monitoring
+from fuzzfarm.harness.workers.instrumentation.branch_counts import MORE
+from fuzzfarm.harness.workers.instrumentation.sys_monitoring import ENTRY, MONITORING
 
 MOST_NEWS: Final = 4096
 _DISABLES_BOTH: Final = sys.version_info < (3, 14)

@@ -23,7 +23,7 @@ import zlib
 from collections.abc import Callable, Hashable, Iterator
 from typing import Any, Final
 
-from fuzzfarm.harness.instrumentation import (
+from fuzzfarm.harness.workers.instrumentation import (
     branch_counts,
     code_cache,
     exclusions,
@@ -31,11 +31,12 @@ from fuzzfarm.harness.instrumentation import (
     jit,
     omissions,
     patch_cache,
-    patcher,
     stubs,
     sys_monitoring,
 )
-from fuzzfarm.harness.instrumentation.patch_cache import Hooks
+from fuzzfarm.harness.workers.instrumentation.patch_cache import Hooks
+from fuzzfarm.targets.support import bytecode
+from fuzzfarm.targets.support.libraries import atheris_internals
 from fuzzfarm.targets.support.unpatched import unpatched
 
 UNPATCHABLE: Final = "the farm cannot rewrite such code, so it runs without coverage"
@@ -61,7 +62,7 @@ Rewrite = Callable[[bytes, str], ast.Module]
 instead."""
 
 
-class Source:
+class SubjectModule:
     """A module of the subject.
 
     `plain` is its code as Python would run it. `rewrite` makes the engine's changes to its source.
@@ -85,7 +86,7 @@ class Source:
         self.hooks = patch_cache.CALLS
         self.is_on_demand = False
         """Whether the module is instrumented because an input executed it; see `on_demand`."""
-        self.functions: list[Function] = []
+        self.functions: list[PatchedFunction] = []
         """The outermost functions that are not excluded, in the order of the code."""
         self.excluded: set[str] = set()
         """The qualified names of the functions that must keep their plain code."""
@@ -114,7 +115,7 @@ class Source:
             return code
         if not exclusions.is_function(code):
             return None
-        function = Function(self, code, len(self.functions))
+        function = PatchedFunction(self, code, len(self.functions))
         self.functions.append(function)
         return function.code_to_import()
 
@@ -147,10 +148,10 @@ class Source:
         omissions.report("function", [f"{self.name}.{name}" for name in sorted(functions)], reason)
 
 
-class Function:
+class PatchedFunction:
     """An outermost function of a module, and the trigger of its stub."""
 
-    def __init__(self, source: Source, plain: types.CodeType, index: int) -> None:
+    def __init__(self, source: SubjectModule, plain: types.CodeType, index: int) -> None:
         self.source = source
         self.plain = plain
         self.stub: types.CodeType | None = None
@@ -160,10 +161,10 @@ class Function:
         """The function objects that are known to have been created from the stub."""
         self._index = index
         self._stub_calls = self._searches = self._attempts = self._branches = 0
-        self._edited: dict[Hashable, Function] = {}
+        self._edited: dict[Hashable, PatchedFunction] = {}
         """The function for each edited copy of the stub, by its edits."""
 
-    def __reduce__(self) -> tuple[Callable[[str, int], Function], tuple[str, int]]:
+    def __reduce__(self) -> tuple[Callable[[str, int], PatchedFunction], tuple[str, int]]:
         """Support pickling, because subjects may copy a function with all its constants."""
         return _function_at, (self.source.name, self._index)
 
@@ -172,22 +173,22 @@ class Function:
 
     def code_to_import(self) -> types.CodeType:
         """Return the stub, or the instrumented code if that takes no patching."""
-        if stubs.IS_KNOWN and sys_monitoring.has_atheris():
+        if bytecode.IS_KNOWN and sys_monitoring.has_atheris():
             self.stub = stubs.stub_of(self.plain, self)
             return self.stub
         return self.instrument()
 
-    def __getitem__(self, slots: tuple[Any, ...]) -> stubs.Call:
+    def __getitem__(self, slots: tuple[Any, ...]) -> stubs.NegatedCall:
         """Return the call that the stub is to make; see `stubs.Trigger`."""
         frame = sys._getframe(1)
         stub = frame.f_code
         function = self if stub is self.stub else self._edited_like(stub)
         return stubs.call_of(function._code_to_run(), frame.f_globals, slots)
 
-    def _edited_like(self, stub: types.CodeType) -> Function:
+    def _edited_like(self, stub: types.CodeType) -> PatchedFunction:
         edits = stubs.edits_of(stub)
         if edits not in self._edited:
-            edited = Function(self.source, stubs.edited_like(self.plain, stub), self._index)
+            edited = PatchedFunction(self.source, stubs.edited_like(self.plain, stub), self._index)
             edited.stub = stub
             self._edited[edits] = edited
         return self._edited[edits]
@@ -307,14 +308,14 @@ class Function:
         if self.source.has_fixed_numbers:
             place = os.fsencode(f"{self.source.path}:{self._index}")
             return itertools.count(zlib.crc32(place)).__next__
-        reserve: Callable[[], int] = vars(sys.modules["atheris"])["_reserve_counter"]
-        return reserve
+        return atheris_internals.reserve_number
 
     def _patched(
         self, code: types.CodeType, hooks: Hooks, owner: tuple[Any, ...], reserve: Callable[[], int]
     ) -> types.CodeType:
         """Patch a function and those within it. `owner` identifies it among all functions."""
-        if stubs.PATCHED in [constant for constant in code.co_consts if type(constant) is str]:
+        texts = [constant for constant in code.co_consts if type(constant) is str]
+        if atheris_internals.PATCHED in texts:
             return code
         positions = itertools.count()
 
@@ -337,15 +338,15 @@ class Function:
     def branches(self) -> int:
         """Return the number of branches that the instrumented code has, without making it."""
         if not self._branches:
-            self._branches = sum(map(patcher.count_branches, self.plain_codes()))
+            self._branches = sum(map(atheris_internals.count_branches, self.plain_codes()))
         return self._branches
 
 
-sources: Final[dict[str, Source]] = {}
+sources: Final[dict[str, SubjectModule]] = {}
 """The subject's modules that this process has loaded, by name."""
-instrumented: Final[list[Function]] = []
+instrumented: Final[list[PatchedFunction]] = []
 """The functions that have been instrumented, in that order."""
-_imports: Final[list[list[tuple[types.FunctionType, Function]]]] = []
+_imports: Final[list[list[tuple[types.FunctionType, PatchedFunction]]]] = []
 """For each active `importing` block, the function objects that have their plain code meanwhile."""
 
 
@@ -400,10 +401,10 @@ def plain_code(code: types.CodeType) -> types.CodeType:
     return code if function is None else function.plain
 
 
-def _function_of(code: types.CodeType) -> Function | None:
+def _function_of(code: types.CodeType) -> PatchedFunction | None:
     """Return the function whose stub this is, or None for other code."""
     trigger = stubs.trigger_of(code)
-    return trigger if type(trigger) is Function else None
+    return trigger if type(trigger) is PatchedFunction else None
 
 
 def total_branches() -> int:
@@ -411,10 +412,10 @@ def total_branches() -> int:
     if not sys_monitoring.has_atheris():
         return 0
     functions = [function for source in [*sources.values()] for function in source.functions]
-    return sum(map(Function.branches, functions)) - branch_counts.only_imported()
+    return sum(map(PatchedFunction.branches, functions)) - branch_counts.only_imported()
 
 
-def _function_at(module: str, index: int) -> Function:
+def _function_at(module: str, index: int) -> PatchedFunction:
     return sources[module].functions[index]
 
 

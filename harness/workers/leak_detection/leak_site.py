@@ -28,19 +28,20 @@ MALLOC_EXECUTIONS: Final = 500
 BLOCK_BYTES: Final = 64
 """The typical size of a small Python object. Python reports only the number of these objects."""
 _TOOLS: Final = (
-    *(
-        "/fuzzfarm/harness/",
-        "/fuzzfarm/targets/frontends/pytest/",
-        "/fuzzfarm/targets/toolkit/hypothesis_tests.py",
-    ),
-    *("/_pytest/", "/pluggy/", "/hypothesis/"),
+    "/fuzzfarm/harness/",
+    "/fuzzfarm/targets/frontends/pytest/",
+    "/fuzzfarm/targets/support/libraries/",
+    "/fuzzfarm/targets/toolkit/hypothesis_tests.py",
+    "/_pytest/",
+    "/pluggy/",
+    "/hypothesis/",
 )
 _HANDLES: Final = {"descriptors": host.descriptors, "threads": host.threads}
 
 Line = tuple[str, int]
 
 
-class Site(NamedTuple):
+class LeakSite(NamedTuple):
     """The calls that lead to the allocating line, outermost first, and an input that runs it."""
 
     frames: tuple[Frame, ...]
@@ -60,7 +61,7 @@ def allocated_bytes() -> int:
     return malloc_bytes() + BLOCK_BYTES * sys.getallocatedblocks()
 
 
-class Finder:
+class LeakTracer:
     """A tracer that executes more inputs from a stream to locate a leak.
 
     `own` lists the subject's modules.
@@ -76,7 +77,7 @@ class Finder:
         modules = [it for name, it in list(sys.modules.items()) if f"{name}.".startswith(prefixes)]
         self._is_tested = {getattr(module, "__file__", None): True for module in modules}
 
-    def find(self, name: str, executions: int, rate: float) -> Site | None:
+    def find(self, name: str, executions: int, rate: float) -> LeakSite | None:
         """Return where resource `name` leaks, given that it grew at `rate` over `executions`
         executions.
 
@@ -94,7 +95,7 @@ class Finder:
         line, likeliest = found
         for data in itertools.chain([likeliest], self._window(sys.maxsize)):
             if frames := self._calls_at(line, data):
-                return Site(frames, data)
+                return LeakSite(frames, data)
         return None
 
     def _window(self, executions: int) -> Iterator[bytes]:

@@ -13,12 +13,12 @@ import pathlib
 from collections.abc import Callable, Sequence
 from typing import Final
 
-from fuzzfarm.harness.protocol import last_input
-from fuzzfarm.harness.protocol.channel import Channel
-from fuzzfarm.harness.protocol.messages import Growing
 from fuzzfarm.harness.workers import limits
 from fuzzfarm.harness.workers.leak_detection import resource_usage
 from fuzzfarm.harness.workers.leak_detection.resource_usage import Usage
+from fuzzfarm.harness.workers.protocol import last_input
+from fuzzfarm.harness.workers.protocol.channel import Channel
+from fuzzfarm.harness.workers.protocol.messages import Growing
 from fuzzfarm.targets.support.unpatched import unpatched
 from fuzzfarm.targets.toolkit import input_sequences, large_growth
 

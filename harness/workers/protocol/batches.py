@@ -12,8 +12,8 @@ from collections.abc import Callable, Iterator
 
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.fingerprint import fingerprint
-from fuzzfarm.harness.protocol.channel import Channel
-from fuzzfarm.harness.protocol.messages import Other, Tried
+from fuzzfarm.harness.workers.protocol.channel import Channel
+from fuzzfarm.harness.workers.protocol.messages import Other, Tried
 
 HEADER = struct.Struct("<BBxxIQQ")
 """The header of a command: its type, the verdict to stop at (0 or 1), the number of candidates, the

@@ -27,10 +27,10 @@ MOST_LINES: Final = 200
 """The maximum number of steps in a report. A longer test case keeps its first and last steps."""
 _ENCODER: Final = json.JSONEncoder()
 _file: BinaryIO | None = None
-_request: Request | None = None
+_request: CaseRequest | None = None
 
 
-class Kind(enum.StrEnum):
+class EntryKind(enum.StrEnum):
     """The subject of an entry."""
 
     TEST = "test"
@@ -50,10 +50,10 @@ class Kind(enum.StrEnum):
     UNPACKS = "unpacks"
 
 
-Entry = tuple[Kind, Any]
+Entry = tuple[EntryKind, Any]
 
 
-class Request(NamedTuple):
+class CaseRequest(NamedTuple):
     """The supervisor's instructions for the test case of one execution."""
 
     meaning: Meaning | None = None
@@ -79,7 +79,7 @@ class RuleCall(NamedTuple):
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Site:
+class GivenSite:
     """The place of a `@given` function, and what pytest supplies to its test."""
 
     is_machine: bool
@@ -110,17 +110,17 @@ class Site:
     """The `conftest.py` of each fixture, or "" for the test's module, and its name there."""
 
 
-class Log(NamedTuple):
+class CaseLog(NamedTuple):
     """The content of a log."""
 
     report: CaseReport
-    site: Site | None
+    site: GivenSite | None
     calls: tuple[RuleCall, ...]
     executed: frozenset[tuple[str, ...]]
     """The file name and the code of each traced line that the test executed."""
 
 
-def ask(folder: pathlib.Path, wanted: Request) -> None:
+def ask(folder: pathlib.Path, wanted: CaseRequest) -> None:
     """Leave a request in the folder of the next execution."""
     meaning = wanted.meaning and dataclasses.asdict(wanted.meaning)
     (folder / REQUEST).write_text(json.dumps([meaning, *wanted[1:]]), "ascii")
@@ -133,10 +133,10 @@ def writing(folder: pathlib.Path, *, is_last: bool = True) -> Iterator[None]:
     Of a sequence of inputs, only the last follows the request.
     """
     global _file, _request  # noqa: PLW0603 - the entries come from inside pytest and Hypothesis
-    _request = Request()
+    _request = CaseRequest()
     if is_last and (folder / REQUEST).exists():
         meaning, *rest = json.loads((folder / REQUEST).read_bytes())
-        _request = Request(meaning and from_record(meaning), *rest)
+        _request = CaseRequest(meaning and from_record(meaning), *rest)
     try:
         with (folder / NAME).open("wb", buffering=0) as _file:
             yield
@@ -144,7 +144,7 @@ def writing(folder: pathlib.Path, *, is_last: bool = True) -> Iterator[None]:
         _file = _request = None
 
 
-def request() -> Request | None:
+def request() -> CaseRequest | None:
     """Return the request for the running test case, or None if this process keeps no log."""
     return _request
 
@@ -162,40 +162,43 @@ def clear() -> None:
         _file.truncate()
 
 
-def read(folder: pathlib.Path, data: bytes, *, is_rebuilt: bool = False) -> Log | None:
+def read(folder: pathlib.Path, data: bytes, *, is_rebuilt: bool = False) -> CaseLog | None:
     """Return the log of an execution of `data`, or None if it ran no Hypothesis test."""
-    found: dict[str, list[Any]] = {kind: [] for kind in Kind}
+    found: dict[str, list[Any]] = {kind: [] for kind in EntryKind}
     # The process may have died in the middle of its last entry.
     with contextlib.suppress(FileNotFoundError, ValueError), (folder / NAME).open("rb") as file:
         for kind, content in map(json.loads, file):
             found[kind].append(content)
-            if kind == Kind.DRAW and found[Kind.STEP]:
-                found[Kind.STEP][-1]["draws"].append(content)
-            elif kind == Kind.RESULTS and found[Kind.STEP]:
-                found[Kind.STEP][-1]["results"] = content
-            elif kind == Kind.UNPACKS:
-                found[Kind.RULE_CALL][-1][-1] = content
-    if not found[Kind.TEST]:
+            if kind == EntryKind.DRAW and found[EntryKind.STEP]:
+                found[EntryKind.STEP][-1]["draws"].append(content)
+            elif kind == EntryKind.RESULTS and found[EntryKind.STEP]:
+                found[EntryKind.STEP][-1]["results"] = content
+            elif kind == EntryKind.UNPACKS:
+                found[EntryKind.RULE_CALL][-1][-1] = content
+    if not found[EntryKind.TEST]:
         return None
-    lines = [*found[Kind.LINE], *filter(None, found[Kind.RUNNING][-1:])]
+    lines = [*found[EntryKind.LINE], *filter(None, found[EntryKind.RUNNING][-1:])]
     if len(lines) > MOST_LINES:
         half = MOST_LINES // 2
         lines[half:-half] = [f"# lines left out: {len(lines) - MOST_LINES}"]
     report = CaseReport(
-        test=mask(found[Kind.TEST][-1]),
-        promise=_shown("".join(found[Kind.PROMISE][-1:])),
-        arguments=tuple(map(_shown, found[Kind.ARGUMENT])),
+        test=mask(found[EntryKind.TEST][-1]),
+        promise=_shown("".join(found[EntryKind.PROMISE][-1:])),
+        arguments=tuple(map(_shown, found[EntryKind.ARGUMENT])),
         steps=tuple(map(_shown, lines)),
-        meaning=None if found[Kind.UNNAMED_CALL] else _meaning(found, data),
+        meaning=None if found[EntryKind.UNNAMED_CALL] else _meaning(found, data),
         is_rebuilt=is_rebuilt,
     )
-    site = Site(**found[Kind.SITE][-1]) if found[Kind.SITE] else None
-    calls = tuple(RuleCall(*call) for call in found[Kind.RULE_CALL])
-    return Log(report, site, calls, frozenset(map(tuple, found[Kind.EXECUTED])))
+    site = GivenSite(**found[EntryKind.SITE][-1]) if found[EntryKind.SITE] else None
+    calls = tuple(RuleCall(*call) for call in found[EntryKind.RULE_CALL])
+    return CaseLog(report, site, calls, frozenset(map(tuple, found[EntryKind.EXECUTED])))
 
 
 def _meaning(found: dict[str, list[Any]], data: bytes) -> Meaning | None:
-    steps, strategies = tuple(map(step_from, found[Kind.STEP])), "".join(found[Kind.STRATEGIES])
+    steps, strategies = (
+        tuple(map(step_from, found[EntryKind.STEP])),
+        "".join(found[EntryKind.STRATEGIES]),
+    )
     if not steps and not strategies:
         return None  # the failure was outside the test cases
     room = MOST_SOURCE
@@ -205,7 +208,7 @@ def _meaning(found: dict[str, list[Any]], data: bytes) -> Meaning | None:
         room -= len(value.source)
         return room >= 0 and mask(value.source) == value.source
 
-    choices = choices_digest(found[Kind.TEST][-1], data)
+    choices = choices_digest(found[EntryKind.TEST][-1], data)
     return Meaning(() if strategies else steps, choices, strategies).with_sources(is_allowed)
 
 

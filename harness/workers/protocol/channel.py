@@ -9,7 +9,7 @@ import threading
 import time
 from typing import Final
 
-from fuzzfarm.harness.protocol.messages import Environment, Message, Ready, to_line
+from fuzzfarm.harness.workers.protocol.messages import Message, PossibleSecrets, Ready, to_line
 from fuzzfarm.targets.support.platform import end_own_group
 from fuzzfarm.targets.support.unpatched import unpatched
 
@@ -29,8 +29,8 @@ _unsent: Final[list[Message]] = []
 def send_environment(
     variables: dict[str, str], folders: tuple[str, ...], files: tuple[str, ...] = ()
 ) -> None:
-    """Send `Environment` at once if a channel is free, and otherwise before the next message."""
-    _send_if_free(Environment(variables, folders, files))
+    """Send `PossibleSecrets` at once if a channel is free, or else before the next message."""
+    _send_if_free(PossibleSecrets(variables, folders, files))
 
 
 def send_soon(message: Message) -> None:

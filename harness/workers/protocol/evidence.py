@@ -3,6 +3,10 @@
 from __future__ import annotations
 
 import enum
+from typing import Final
+
+REPLAY_PASSED: Final = "it was replayed and passed"
+"""The text by which event logs distinguish a kept input that passed from one that failed."""
 
 
 class Owed(enum.StrEnum):

@@ -7,7 +7,7 @@ import os
 import pathlib
 from collections.abc import Iterable
 
-from fuzzfarm.harness.protocol.spec import Spec
+from fuzzfarm.harness.workers.protocol.spec import Spec
 
 _SUFFIX = ".later"
 

@@ -130,9 +130,13 @@ class Coverage(NamedTuple):
     origin: str
     executions: int | None = None
     """The executions of this process so far, or None if the supervisor has to look them up."""
+    is_loading: bool = False
+    """Whether stored inputs that earlier runs needed have yet to run."""
+    owes_plain_runs: bool = False
+    """Whether a test of a suite has not yet had all that plain pytest would give it."""
 
 
-class Occurrence(NamedTuple):
+class FailureSeen(NamedTuple):
     """An execution failed in a way that is new to this worker, or with a smaller input than before.
 
     `input` is the path of a file with the input. `failure` is the result of `failure.to_record`.
@@ -172,7 +176,7 @@ class Judged(NamedTuple):
 
 
 class Reproduced(NamedTuple):
-    """A `Occurrence` that the worker itself repeats in clean processes: `failed` of `tries` failed.
+    """A failure that the worker itself repeats in clean processes: `failed` of `tries` failed.
 
     Each such message replaces the earlier ones with its fingerprint, until one `is_final`.
     """
@@ -230,7 +234,7 @@ class Loading(NamedTuple):
     is_active: bool
 
 
-class Environment(NamedTuple):
+class PossibleSecrets(NamedTuple):
     """Possible secrets: variables that the subject has set, and folders with its `.env` files."""
 
     variables: dict[str, str]
@@ -278,7 +282,7 @@ class EnteredChange(NamedTuple):
     test: str = ""
 
 
-class Outcome(NamedTuple):
+class Replayed(NamedTuple):
     """The result of replaying an input. Both fields are None if the input passed."""
 
     failure: dict[str, Any] | None
@@ -317,7 +321,7 @@ Message = (
     | Over
     | Progress
     | Coverage
-    | Occurrence
+    | FailureSeen
     | FurtherInput
     | Judging
     | Judged
@@ -327,12 +331,12 @@ Message = (
     | LeftOut
     | Evidence
     | Loading
-    | Environment
+    | PossibleSecrets
     | Suspicious
     | Measured
     | Test
     | EnteredChange
-    | Outcome
+    | Replayed
     | Tried
     | Other
 )

@@ -93,6 +93,12 @@ class Spec:
     """Whether to measure the inputs in `store` that have no verdict yet, and to report the
     verdicts.
     """
+    load_s: float = 0.0
+    """The time that the needed inputs in `store` may take before the search begins."""
+    capacity: int = 0
+    """The number of stored test cases that the job has time to replay, or 0 for any number."""
+    is_changed: bool = False
+    """Whether the code has changed since the job's last run, so that failing inputs may pass."""
     plain_mutations: bool = False
     """Whether to disable the target's custom mutator and the dictionary from the subject's code."""
     deterministic: bool = False

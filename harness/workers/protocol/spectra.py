@@ -17,7 +17,7 @@ CURRENT: Final = "current-crash"
 """The file with the ID of the crash whose input or variant is running."""
 
 
-class Failing(NamedTuple):
+class CrashToExamine(NamedTuple):
     """A crash to examine. `input` is the path of its input, which fails `check`."""
 
     crash: str
@@ -26,10 +26,10 @@ class Failing(NamedTuple):
     fingerprint: str
 
 
-class Request(NamedTuple):
+class SpectraRequest(NamedTuple):
     """The crashes of one subject, and corpus inputs, each as its check and its path."""
 
-    failing: Sequence[Failing]
+    failing: Sequence[CrashToExamine]
     corpus: Sequence[tuple[str, str]]
     loaders: Mapping[str, str]
     """The value of `Spec.loader` for each check."""
@@ -76,15 +76,15 @@ def spectrum_of(record: Mapping[str, Any]) -> Spectrum:
     return Spectrum(abs(int(record["passing"])), jumps, words, bool(record["is_complete"]))
 
 
-def write_request(folder: pathlib.Path, request: Request) -> None:
+def write_request(folder: pathlib.Path, request: SpectraRequest) -> None:
     """Write the request to the folder of the process."""
     (folder / _REQUEST).write_text(json.dumps(request), encoding="ascii")
 
 
-def read_request(folder: pathlib.Path) -> Request:
+def read_request(folder: pathlib.Path) -> SpectraRequest:
     """Read the request from the folder of the process."""
     failing, corpus, loaders, until_s = json.loads((folder / _REQUEST).read_bytes())
-    return Request([Failing(*item) for item in failing], corpus, loaders, until_s)
+    return SpectraRequest([CrashToExamine(*item) for item in failing], corpus, loaders, until_s)
 
 
 def write_answer(folder: pathlib.Path, spectra: Mapping[str, Spectrum]) -> None:

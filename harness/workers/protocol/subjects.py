@@ -10,7 +10,7 @@ import importlib
 import json
 from typing import Any
 
-from fuzzfarm.harness.protocol.spec import Spec
+from fuzzfarm.harness.workers.protocol.spec import Spec
 from fuzzfarm.targets.toolkit.kinds import Check, Described, Inputs, Subject, Target, for_subject
 
 

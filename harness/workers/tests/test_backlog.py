@@ -19,9 +19,6 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
-from fuzzfarm.harness.protocol.channel import Channel
-from fuzzfarm.harness.protocol.corpus_index import CLAIMED, IDLE, NEEDED, SPENT, CorpusIndex
-from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.tests.farm import (
     LIMIT_S,
     PATIENCE_S,
@@ -34,6 +31,9 @@ from fuzzfarm.harness.tests.farm import (
 )
 from fuzzfarm.harness.workers.corpus import corpus_backlog as backlog_module
 from fuzzfarm.harness.workers.corpus.corpus_backlog import AGAIN, FIRST_S
+from fuzzfarm.harness.workers.protocol.channel import Channel
+from fuzzfarm.harness.workers.protocol.corpus_index import CLAIMED, IDLE, NEEDED, SPENT, CorpusIndex
+from fuzzfarm.harness.workers.protocol.spec import Spec
 
 COST_S = 0.002
 STORED = 320
@@ -385,7 +385,23 @@ def test_failed_inputs_are_retried_later(
         while late.is_due() and len(again) < AGAIN:
             for item in late.portion():
                 again.append(item.name)
-                late.judge(item, NEEDED)
+                late.judge(item, SPENT)
     assert len(set(again)) == AGAIN
     assert {verdicts[name] for name in again} == {SPENT}
     assert again[0] in (tmp_path / "said").read_text(encoding="utf-8")
+
+
+def test_failed_inputs_are_all_retried_at_once_on_changed_code(tmp_path: pathlib.Path) -> None:
+    """One broken commit would otherwise exclude most of a corpus for many nights."""
+    inputs = {b"stored %d" % number for number in range(3 * AGAIN)}
+    for data in inputs:
+        (tmp_path / name_of(data)).write_bytes(data)
+    CorpusIndex(index := tmp_path / "index").write(dict.fromkeys(map(name_of, inputs), SPENT))
+    spec = Spec(*"jpcsf", store=str(tmp_path), index=str(index), measure=True, is_changed=True)
+    with (tmp_path / "sent").open("wb") as sent:
+        waiting = backlog_module.Backlog(spec, Channel(sent.fileno()), 100)
+        while waiting.is_loading:
+            for item in waiting.portion():
+                inputs.remove(item.data)
+                waiting.judge(item, NEEDED)
+    assert not inputs

@@ -21,10 +21,6 @@ from fuzzfarm.harness.engines.atheris.engine import WORKER
 from fuzzfarm.harness.engines.python_program import PythonProgram
 from fuzzfarm.harness.jobs.tests.test_worker import receive
 from fuzzfarm.harness.jobs.worker import Worker
-from fuzzfarm.harness.protocol import last_input
-from fuzzfarm.harness.protocol.channel import Channel
-from fuzzfarm.harness.protocol.messages import InternalError, Occurrence, from_line
-from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.tests.farm import (
     LIMIT_S,
     PATIENCE_S,
@@ -34,6 +30,10 @@ from fuzzfarm.harness.tests.farm import (
     write_project,
 )
 from fuzzfarm.harness.workers.failure_recorder import IMPROVEMENTS, FailureRecorder
+from fuzzfarm.harness.workers.protocol import last_input
+from fuzzfarm.harness.workers.protocol.channel import Channel
+from fuzzfarm.harness.workers.protocol.messages import FailureSeen, InternalError, from_line
+from fuzzfarm.harness.workers.protocol.spec import Spec
 
 
 def python(code: str, *arguments: str) -> subprocess.CompletedProcess[str]:
@@ -53,7 +53,7 @@ def python(code: str, *arguments: str) -> subprocess.CompletedProcess[str]:
 
 DIES = """
 import os, pathlib, signal, sys
-from fuzzfarm.harness.protocol import last_input
+from fuzzfarm.harness.workers.protocol import last_input
 memory = last_input.create(pathlib.Path(sys.argv[1]), 64)
 data = os.fsencode(sys.argv[2])
 if data != b"nothing":
@@ -187,7 +187,7 @@ def keep(recorder: FailureRecorder, data: bytes) -> None:
 
 
 def occurrences(recorded):
-    return [message for message in recorded.messages() if isinstance(message, Occurrence)]
+    return [message for message in recorded.messages() if isinstance(message, FailureSeen)]
 
 
 def test_a_failure_is_kept_once_and_then_counted(tmp_path: Path, recorded: RecordedChannel) -> None:
@@ -196,7 +196,7 @@ def test_a_failure_is_kept_once_and_then_counted(tmp_path: Path, recorded: Recor
     for data in (b"a12", b"a34", b"x12", b"a56", b"x34"):
         keep(recorder, data)
     first, second = occurrences(recorded)
-    assert isinstance(first, Occurrence)
+    assert isinstance(first, FailureSeen)
     assert Path(first.input).read_bytes() == b"a12"
     assert Path(second.input).read_bytes() == b"x12"
     assert first.failure["type"] == "KeyError"
@@ -224,8 +224,8 @@ def test_a_line_is_sent_whole(recorded: RecordedChannel) -> None:
     """
     code = """
     import os, sys
-    from fuzzfarm.harness.protocol import messages
-    from fuzzfarm.harness.protocol.channel import Channel
+    from fuzzfarm.harness.workers.protocol import messages
+    from fuzzfarm.harness.workers.protocol.channel import Channel
     channel = Channel(int(sys.argv[1]))
     channel.send(messages.InternalError("x" * 3_000_000))
     assert not channel.busy
@@ -305,7 +305,7 @@ def test_exhausted_memory_does_not_end_the_job(tmp_path: Path, seed: bytes) -> N
         worker.close()
     log = (worker.folder / "log.txt").read_text()
     assert [message for message in messages if isinstance(message, InternalError)] == [], log
-    occurrences = [message for message in messages if isinstance(message, Occurrence)]
+    occurrences = [message for message in messages if isinstance(message, FailureSeen)]
     assert seed in {Path(said.input).read_bytes()[:1] for said in occurrences}
     types = {said.failure["type"] for said in occurrences}
     # CPython raises SystemError if no memory is left to create the intended exception.

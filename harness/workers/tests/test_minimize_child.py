@@ -16,11 +16,19 @@ import pytest
 
 from fuzzfarm.harness.engines.python_program import PythonProgram
 from fuzzfarm.harness.jobs.worker import Worker
-from fuzzfarm.harness.protocol.batches import CANCELLED, HEADER, LEAVE, TRY, TRY_APART, WANT, Want
-from fuzzfarm.harness.protocol.messages import Other, Ready, Refused, Tried
-from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.tests.farm import PATIENCE_S, Example, write_project
 from fuzzfarm.harness.workers import minimize
+from fuzzfarm.harness.workers.protocol.batches import (
+    CANCELLED,
+    HEADER,
+    LEAVE,
+    TRY,
+    TRY_APART,
+    WANT,
+    Want,
+)
+from fuzzfarm.harness.workers.protocol.messages import Other, Ready, Refused, Tried
+from fuzzfarm.harness.workers.protocol.spec import Spec
 
 EXAMPLES = {
     "birds": Example(

@@ -4,7 +4,7 @@ import pathlib
 import subprocess
 import sys
 
-from fuzzfarm.harness.early_start import variables
+from fuzzfarm.harness.support.early_start import variables
 from fuzzfarm.harness.workers.corpus.corpus_shares import Shares
 
 NAMES = [f"{number:02x}{letter}" for number in range(256) for letter in "ab"]

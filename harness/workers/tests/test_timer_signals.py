@@ -8,7 +8,7 @@ import types
 
 import pytest
 
-from fuzzfarm.harness.early_start import CODE
+from fuzzfarm.harness.support.early_start import CODE
 from fuzzfarm.harness.tests.farm import Example, Farm, write_project
 from fuzzfarm.harness.workers import fork_server
 

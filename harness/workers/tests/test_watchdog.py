@@ -15,7 +15,7 @@ import pytest
 
 from fuzzfarm.harness.failures.failure import Hang
 from fuzzfarm.harness.tests.farm import PATIENCE_S
-from fuzzfarm.harness.workers.timing.watchdog import SUSPECT_S, TICK_S, Watch
+from fuzzfarm.harness.workers.timing.watchdog import SUSPECT_S, TICK_S, Watchdog
 
 
 class Watched:
@@ -25,7 +25,7 @@ class Watched:
         self.executions = 0
         self.ticks = 0
         code: Any = self.execute
-        self.watch = Watch(
+        self.watch = Watchdog(
             timeout_s,
             lambda: self.executions,
             code.__func__.__code__,

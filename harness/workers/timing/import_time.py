@@ -11,8 +11,8 @@ import time
 from types import FrameType
 from typing import Final
 
-from fuzzfarm.harness.protocol.channel import Channel
-from fuzzfarm.harness.protocol.messages import Loading
+from fuzzfarm.harness.workers.protocol.channel import Channel
+from fuzzfarm.harness.workers.protocol.messages import Loading
 from fuzzfarm.targets.support.processes import waits
 
 LOADING_S: Final = 30.0
@@ -28,7 +28,7 @@ HEARTBEAT_S: Final = 0.5
 _IMPORT_SYSTEM: Final = "<frozen importlib._bootstrap"
 _EXECUTES: Final = frozenset({"_load_unlocked", "exec_module"})
 _INSTRUMENTS: Final = tuple(
-    f"/harness/instrumentation/{name}.py"
+    f"/harness/workers/instrumentation/{name}.py"
     for name in ("variants", "code_versions", "code_words", "preloaded", "first_calls")
 )
 _COMPILES: Final = ("/numba/core/compiler_lock.py",)
@@ -56,7 +56,7 @@ class _Heartbeat:
             self._channel.send(Loading(False))
 
 
-class Patience:
+class ImportAllowance:
     """The time that the current execution has spent on importing and compiling."""
 
     def __init__(self) -> None:
@@ -133,6 +133,6 @@ def _modules(calls: list[FrameType]) -> list[str]:
 
 def _is_python(module: object) -> bool:
     """Return whether a module is written in Python. Many C extensions cannot be imported twice."""
-    from fuzzfarm.harness.instrumentation import code_words
+    from fuzzfarm.harness.workers.instrumentation import code_words
 
     return code_words.file_of(code_words.namespace_of(module)).endswith(".py")

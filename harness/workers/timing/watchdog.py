@@ -18,8 +18,8 @@ from time import process_time
 from types import CodeType, FrameType
 
 from fuzzfarm.harness.failures.failure import ENDLESS_IN, Hang
-from fuzzfarm.harness.instrumentation import preloaded, sys_monitoring
-from fuzzfarm.harness.workers.timing.import_time import SILENCE_S, Patience
+from fuzzfarm.harness.workers.instrumentation import preloaded, sys_monitoring
+from fuzzfarm.harness.workers.timing.import_time import SILENCE_S, ImportAllowance
 from fuzzfarm.targets.toolkit import cpu_time
 
 TICK_S = 0.02
@@ -38,7 +38,7 @@ The worker then stops sending messages, so that the supervisor kills it.
 """
 
 
-class Watch:
+class Watchdog:
     """A watchdog that polls an execution counter and interrupts an execution that takes too long.
 
     `count` returns the number of executions that have started. The code under test is whatever the
@@ -67,7 +67,7 @@ class Watch:
         """The process's CPU time when `_ticks` was last reset."""
         self._raised = 0
         self._slowest = 0
-        self._patience = Patience()
+        self._patience = ImportAllowance()
         self._endless: list[FrameType] = []
         """The frames under test, outermost first, that were on the stack at every tick since half
         of the timeout.

@@ -9,8 +9,8 @@ from typing import Any
 
 import pytest
 
-from fuzzfarm.harness.instrumentation import sys_monitoring
 from fuzzfarm.harness.tests.farm import Done, Farm
+from fuzzfarm.harness.workers.instrumentation import sys_monitoring
 
 pytestmark = pytest.mark.integration
 

@@ -2,11 +2,16 @@
 
 import contextlib
 
-from fuzzfarm.harness.search.byte_mutations import ByteMutator
-from fuzzfarm.harness.search.loop import EXECUTION_S, Outcome, Search, Subject
-from fuzzfarm.harness.search.repeats import Repeats
-from fuzzfarm.harness.search.scheduler import Scheduler
-from fuzzfarm.harness.search.strategies import Setup, strategies_of
+from fuzzfarm.harness.engines.byte_mutation.byte_mutations import ByteMutator
+from fuzzfarm.harness.engines.byte_mutation.loop import (
+    EXECUTION_S,
+    ExecutionOutcome,
+    Search,
+    Subject,
+)
+from fuzzfarm.harness.engines.byte_mutation.repeats import Repeats
+from fuzzfarm.harness.engines.byte_mutation.scheduler import Scheduler
+from fuzzfarm.harness.engines.byte_mutation.strategies import Setup, strategies_of
 from fuzzfarm.targets.support.effort import clock
 
 
@@ -75,12 +80,12 @@ class Trial:
             self.failures.setdefault(type(error), data)
             clock.add(self._failure_s)
             self.repeats.failed(type(error).__name__, data, EXECUTION_S + self._failure_s)
-            return Outcome.NEW_FAILURE if is_new else Outcome.REPEAT
+            return ExecutionOutcome.NEW_FAILURE if is_new else ExecutionOutcome.REPEAT
 
     def run(self, executions, only=(), until=None, **setup):
         """Search with the strategies in `only`, or with all, and return this trial."""
         with counted(self.executed.__len__):
-            self.repeats = Repeats(Outcome.IGNORED, self._fatal)
+            self.repeats = Repeats(ExecutionOutcome.IGNORED, self._fatal)
             subject = Subject(
                 execute=self._execute,
                 executions=self.executed.__len__,

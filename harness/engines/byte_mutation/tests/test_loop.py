@@ -2,9 +2,9 @@
 
 import pytest
 
-from fuzzfarm.harness.search import strategies
-from fuzzfarm.harness.search.loop import Outcome
-from fuzzfarm.harness.search.tests.subjects import Trial
+from fuzzfarm.harness.engines.byte_mutation import strategies
+from fuzzfarm.harness.engines.byte_mutation.loop import ExecutionOutcome
+from fuzzfarm.harness.engines.byte_mutation.tests.subjects import Trial
 
 
 def prefix(word, otherwise=None):
@@ -30,7 +30,7 @@ def fail_early(at):
         raise ValueError
 
 
-@pytest.mark.parametrize("otherwise", [lambda _: Outcome.REJECTED, fail_early])
+@pytest.mark.parametrize("otherwise", [lambda _: ExecutionOutcome.REJECTED, fail_early])
 def test_the_way_to_a_bug_may_lead_through_inputs_that_are_not_stored(tmp_path, otherwise):
     trial = Trial(prefix(b"[{(<", otherwise), folder=tmp_path).run(400_000, until=KeyError)
     assert KeyError in trial.failures

@@ -2,8 +2,8 @@
 
 import pytest
 
-from fuzzfarm.harness.search import repeat_rules
-from fuzzfarm.harness.search.tests.subjects import Trial
+from fuzzfarm.harness.engines.byte_mutation import repeat_rules
+from fuzzfarm.harness.engines.byte_mutation.tests.subjects import Trial
 
 CORPUS = (b"a=(b;c);d=(e);", b"x;y", b"(1,2)", b"k=v")
 

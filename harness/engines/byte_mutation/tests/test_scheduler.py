@@ -4,7 +4,7 @@ import collections
 
 import pytest
 
-from fuzzfarm.harness.search.scheduler import FLOOR, Scheduler, Strategy
+from fuzzfarm.harness.engines.byte_mutation.scheduler import FLOOR, Scheduler, Strategy
 
 
 def shares(scheduler, batches, cost_s=lambda _: 0.005, finds=lambda _: 0):

@@ -143,8 +143,14 @@ def test_value_profile_leads_through_a_comparison_of_a_computed_value(tmp_path):
     """
     farm = project(tmp_path, code, "shop.check(data)")
     farm.hunt(
-        *("run", "fuzz_shop.py", "--jobs", "1", "--executions", "5000000"),
-        *("-use_value_profile=1", "-max_len=4"),  # so that every mutation changes the value
+        "run",
+        "fuzz_shop.py",
+        "--jobs",
+        "1",
+        "--executions",
+        "5000000",
+        "-use_value_profile=1",
+        "-max_len=4",  # so that every mutation changes the value
         until=lambda: "OverflowError" in titles(farm),
     )
     assert "OverflowError" in titles(farm)

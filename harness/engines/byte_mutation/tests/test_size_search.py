@@ -8,11 +8,11 @@ import shutil
 
 import pytest
 
-from fuzzfarm.harness.instrumentation import code_patterns
-from fuzzfarm.harness.search.growth import candidate
-from fuzzfarm.harness.search.tests.subjects import Trial
+from fuzzfarm.harness.engines.byte_mutation.growth import candidate
+from fuzzfarm.harness.engines.byte_mutation.tests.subjects import Trial
 from fuzzfarm.harness.tests.farm import Farm
 from fuzzfarm.harness.tests.misses import parsers
+from fuzzfarm.harness.workers.instrumentation import code_patterns
 from fuzzfarm.targets.toolkit import cpu_time, drawing, growth, large_growth, resource, sizes
 from fuzzfarm.targets.toolkit.large_growth import NUMBER, Large
 from fuzzfarm.targets.toolkit.oracles import Violation

@@ -14,10 +14,13 @@ from typing import Final
 from fuzzfarm.harness.engines.choices.explore import Explorer
 from fuzzfarm.harness.engines.choices.failures.signatures import Path
 from fuzzfarm.harness.engines.choices.failures.study import Choices, Study
-from fuzzfarm.harness.engines.choices.internals import ChoiceNode, ConjectureData
 from fuzzfarm.harness.engines.choices.shrink import Shrunk, shrink
 from fuzzfarm.harness.failures.case_report import MAX_CAUSES, Cause
-from fuzzfarm.harness.instrumentation.jumps import Step
+from fuzzfarm.harness.workers.instrumentation.jumps import Step
+from fuzzfarm.targets.support.libraries.hypothesis_internals.guided import (
+    ChoiceNode,
+    ConjectureData,
+)
 
 SHRINK_S: Final = 3.0
 """The CPU seconds of the last attempt to shrink a test case. Each gets twice those before it."""
@@ -33,7 +36,7 @@ REVIEW_GROWTH: Final = 3
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Tools:
+class ExampleTools:
     """The parts of a test's search that its examples need."""
 
     explorer: Explorer
@@ -62,10 +65,12 @@ class _Example:
     """A smaller test case that the search has found, where the shrinker was stuck."""
 
 
-class Examples:
+class FailureExamples:
     """The examples of one failure. Without a `study`, it is only shrunk."""
 
-    def __init__(self, fingerprint: str, first: Choices, tools: Tools, study: Study | None) -> None:
+    def __init__(
+        self, fingerprint: str, first: Choices, tools: ExampleTools, study: Study | None
+    ) -> None:
         self.attempts = 0
         """The number of calls of `work`."""
         self._fingerprint, self._tools, self._study = fingerprint, tools, study

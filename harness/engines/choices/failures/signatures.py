@@ -16,8 +16,8 @@ from collections.abc import Collection, Sequence
 from typing import Final
 
 from fuzzfarm.harness.failures.case_report import Cause, SuspectedLine
-from fuzzfarm.harness.instrumentation.jumps import Step
 from fuzzfarm.harness.workers import confinement
+from fuzzfarm.harness.workers.instrumentation.jumps import Step
 
 MAX_LINES: Final = 8
 """The most suspected lines of an example."""

@@ -8,14 +8,14 @@ from typing import Any, Final, NamedTuple
 
 from fuzzfarm.harness.engines.choices.explore import Explorer
 from fuzzfarm.harness.engines.choices.failures.signatures import Passing, with_lines
-from fuzzfarm.harness.engines.choices.internals import (
+from fuzzfarm.harness.engines.choices.values import Values
+from fuzzfarm.harness.workers.instrumentation.jumps import JumpTracer, Step
+from fuzzfarm.targets.support.libraries.hypothesis_internals.guided import (
     ChoiceNode,
     ConjectureData,
     Status,
     choice_permitted,
 )
-from fuzzfarm.harness.engines.choices.values import Values
-from fuzzfarm.harness.instrumentation.jumps import JumpTracer, Step
 
 Choices = tuple[Any, ...]
 VARIED: Final = 12
@@ -26,7 +26,7 @@ _PADDING: Final = (False,) * 100
 """The choices after those of a variant. Hypothesis replaces misfits with the simplest values."""
 
 
-class Traced(NamedTuple):
+class TracedCase(NamedTuple):
     """A traced execution. `fingerprint` is empty unless it failed."""
 
     data: ConjectureData
@@ -51,7 +51,7 @@ class Study:
         self._rng = random.Random(0)
         self._values = Values(self._rng, ())
 
-    def trace(self, choices: Choices) -> Traced:
+    def trace(self, choices: Choices) -> TracedCase:
         """Run a test case under the tracer, and count its jumps if it passes."""
         data, statuses = ConjectureData.for_choices(choices), []
         steps, error = self._tracer.run(lambda: statuses.append(self._explorer.execute(data)))
@@ -61,7 +61,7 @@ class Study:
             self._passed.add(data.choices)
             self.passing.add(steps)
         fingerprint = "" if error is None else self._on_failure(error, data)
-        return Traced(data, steps, fingerprint, has_passed)
+        return TracedCase(data, steps, fingerprint, has_passed)
 
     def compare_with(self, passing: Iterable[Choices], is_over: Callable[[], bool]) -> None:
         """Trace those of the passing test cases that are new."""
@@ -95,7 +95,9 @@ class Study:
         return variants
 
     def _alternatives(self, node: ChoiceNode) -> list[Any]:
-        values = (self._values.changed(node, node.value, ()) for _ in range(4 * ALTERNATIVES))
+        values = (
+            self._values.changed(node.constraints, node.value, ()) for _ in range(4 * ALTERNATIVES)
+        )
         others = [value for value in dict.fromkeys(values) if value not in (None, node.value)]
         return [value for value in others if _is_permitted(value, node)][:ALTERNATIVES]
 

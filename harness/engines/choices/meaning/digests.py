@@ -26,6 +26,7 @@ STANDARD: Final = ("datetime", "decimal", "fractions", "ipaddress", "pathlib", "
 _ADDRESS: Final = re.compile(r"0x[0-9a-fA-F]{6,}")
 _CACHE: Final = re.compile(r"cache|__wrapped|validate|label|repr|lock|location|thread|counter")
 """The attributes of a strategy that depend on its earlier use, or on its line."""
+_ENGINES: Final = ("hypothesis.", "fuzzfarm.harness.", "fuzzfarm.targets.support.libraries.")
 _DRAW: Final = re.compile(r"\bdraw\(")
 
 
@@ -43,9 +44,9 @@ def without_addresses(text: str) -> str:
 def is_test_code(module: str) -> bool:
     """Return whether a module has tests, helpers of tests or strategies of the user."""
     names = getattr(sys.modules.get(module), "__dict__", {})
-    if module.startswith(("hypothesis.", "fuzzfarm.harness.")) and ".tests." not in module:
+    if module.startswith(_ENGINES) and ".tests." not in module:
         return False
-    if (ownership.current or ownership.Project()).is_test(module, names.get("__file__") or ""):
+    if (ownership.current or ownership.SuiteProject()).is_test(module, names.get("__file__") or ""):
         return True
     for value in list(names.values()):
         if type(value) is types.ModuleType and value.__name__.partition(".")[0] == "hypothesis":

@@ -17,17 +17,16 @@ from typing import Any, Final
 from fuzzfarm.harness.engines.choices.meaning import digests
 from fuzzfarm.harness.engines.choices.meaning.digests import Digester
 from fuzzfarm.harness.engines.choices.meaning.sources import (
-    Source,
+    Expression,
     is_mutable,
     source_of,
     source_of_call,
 )
 from fuzzfarm.harness.failures.meaning import Value, digest
+from fuzzfarm.targets.support.libraries.hypothesis_internals import inspection
 
 MOST_EVENTS: Final = 100_000
 """The number of calls and returns after which a replay stops observing, to keep its time limit."""
-_CALLING: Final = ("definition", "pack", "target", "expand", "_transformations")
-"""The attributes in which a strategy has functions of the user."""
 _UNOBSERVED: Final = frozenset(("hypothesis", "fuzzfarm", *sys.stdlib_module_names))
 _SUSPENDING: Final = inspect.CO_GENERATOR | inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR
 
@@ -40,27 +39,25 @@ class Origins:
         """The module of the test."""
         self.depth = 0
         """The number of draws that have begun but not ended."""
-        self.variables: dict[int, tuple[object, Source]] = {}
+        self.variables: dict[int, tuple[object, Expression]] = {}
         """The values in the bundles of a state machine."""
-        self._made: dict[int, tuple[object, Source]] = {}
+        self._made: dict[int, tuple[object, Expression]] = {}
         self._known = collections.ChainMap(self.variables, self._made)
         self._states: dict[int, str] = {}
         self._recipes: dict[int, tuple[object, object, Sequence[object]]] = {}
         self._strategies: dict[int, tuple[object, str]] = {}
         self._used: dict[int, object] = {}
         self._picked: dict[int, object] = {}
-        self._call: tuple[types.FrameType, Source, object] | None = None
+        self._call: tuple[types.FrameType, Expression, object] | None = None
         self._events = 0
 
     def draw(self, data: Any, strategy: Any, usual: Callable[[], Any]) -> Any:
         """Make a draw, and observe the functions that its strategy calls."""
-        start, inner = len(getattr(data, "nodes", ())), strategy
-        while type(inner).__name__ in ("LazyStrategy", "DeferredStrategy"):
-            inner = inner.wrapped_strategy
-        value = self.observe(usual, is_wanted=any(map(vars(inner).get, _CALLING)))
+        start, inner = inspection.count_choices(data), inspection.without_lazy_wrappers(strategy)
+        value = self.observe(usual, is_wanted=inspection.calls_functions(inner))
         if type(value) not in digests.SCALARS:
-            self._recipes[id(value)] = (value, strategy, getattr(data, "nodes", ())[start:])
-            if type(inner).__name__ in ("SampledFromStrategy", "JustStrategy"):
+            self._recipes[id(value)] = (value, strategy, inspection.choices_since(data, start))
+            if inspection.picks_existing_value(inner):
                 self._picked[id(value)] = value
         return value
 
@@ -89,7 +86,7 @@ class Origins:
         for part in source.mutables:
             is_borrowed = is_drawn and id(part) in self._picked and id(part) not in self._made
             if id(part) in self._used or is_borrowed or (is_drawn and source.is_guess):
-                source = Source()
+                source = Expression()
             self._used[id(part)] = part
         state, recipe = digest(source.text), ""
         if id(value) not in self.variables:
@@ -107,14 +104,13 @@ class Origins:
     def _recipe(self, value: object) -> str:
         if id(value) not in self._recipes:
             return ""
-        _, strategy, nodes = self._recipes[id(value)]
+        _, strategy, choices = self._recipes[id(value)]
         if id(strategy) not in self._strategies:
             digester = Digester(is_code=True)
             text = digester.of(strategy)
             if digester.is_partial:
                 text += digests.of_test_files(self.module)
             self._strategies[id(strategy)] = (strategy, text)
-        choices = [getattr(node, "value", None) for node in nodes]
         return Digester().of((self._strategies[id(strategy)][1], choices))
 
     def _forget_changed(self, keys: Sequence[int]) -> bool:
@@ -174,7 +170,7 @@ class Origins:
         if source.text:
             self._call = (frame, source, instance)
 
-    def _end_call(self, source: Source, value: object) -> None:
+    def _end_call(self, source: Expression, value: object) -> None:
         if digests.package_of(type(value)) in sys.stdlib_module_names:
             plain = source_of(value, {})
             if plain.text and plain.modules <= sys.stdlib_module_names:

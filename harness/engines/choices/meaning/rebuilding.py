@@ -15,6 +15,7 @@ from fuzzfarm.harness.engines.choices.meaning.origins import Origins
 from fuzzfarm.harness.engines.choices.meaning.sources import rebuilt
 from fuzzfarm.harness.engines.choices.meaning.unpacking import unpacking_of
 from fuzzfarm.harness.failures.meaning import Meaning, Step, Value
+from fuzzfarm.targets.support.libraries.hypothesis_internals import inspection
 from fuzzfarm.targets.toolkit import caveats
 
 
@@ -91,14 +92,13 @@ class Supplier:
 
     def choose_rule(self, machine: Any, step_of: Callable[[Any], Step]) -> bool:
         """Find the rule for the next stored step, and return whether there is one."""
-        initializers = machine._initialize_rules_to_run
-        rules = initializers or (machine.rules() if callable(machine.rules) else machine.rules)
+        rules = inspection.next_rules(machine)
         while self._steps:
             step = self._steps[0]
             found = [rule for rule in rules if rule.function.__name__ == step.rule]
             found = found or [rule for rule in rules if step_of(rule).code == step.code]
-            if not found and initializers:
-                self.rule = initializers[0]
+            if not found and inspection.count_initializers(machine):
+                self.rule = rules[0]
                 report_change(f"it has the new first step `{self.rule.function.__name__}`")
                 self._steps.appendleft(Step())
                 return True

@@ -1,6 +1,6 @@
 """Describes each test case of a replay in the case log, before the test can change its values.
 
-This package also serves a Hypothesis that cannot be guided, so it imports no private name.
+This package also serves a Hypothesis that cannot be guided, so it uses only `inspection`.
 """
 
 from __future__ import annotations
@@ -18,11 +18,12 @@ from fuzzfarm.harness.engines.choices.meaning.digests import Digester, lines_of,
 from fuzzfarm.harness.engines.choices.meaning.origins import Origins
 from fuzzfarm.harness.engines.choices.meaning.rebuilding import Supplier, report_change
 from fuzzfarm.harness.engines.choices.meaning.running_case import RunningCase, body_of, promise_of
-from fuzzfarm.harness.protocol import case_log
-from fuzzfarm.harness.protocol.case_log import Entry, Kind
+from fuzzfarm.harness.workers.protocol import case_log
+from fuzzfarm.harness.workers.protocol.case_log import Entry, EntryKind
+from fuzzfarm.targets.support.libraries.hypothesis_internals import inspection
 
 
-class Recorder(contextlib.ExitStack):
+class MeaningRecorder(contextlib.ExitStack):
     """A context in which the watched tests are recorded. At its end, the log has the failing case.
 
     `item` is pytest's item if the test belongs to a suite.
@@ -32,8 +33,8 @@ class Recorder(contextlib.ExitStack):
         super().__init__()
         self._item, self._request = item, case_log.request()
         self._heading: list[Entry] = [
-            (Kind.TEST, getattr(item, "nodeid", "")),
-            (Kind.PROMISE, promise_of(getattr(item, "function", None))),
+            (EntryKind.TEST, getattr(item, "nodeid", "")),
+            (EntryKind.PROMISE, promise_of(getattr(item, "function", None))),
         ]
         self._origins = Origins()
         self._case = RunningCase(self._heading, self._origins, None)
@@ -58,17 +59,17 @@ class Recorder(contextlib.ExitStack):
         if self._request is None:
             return
         if self._function is None:
-            self._watch_draws()
-        if hasattr(state, "wrapped_test"):
-            owner, attribute, function = state, "test", state.wrapped_test
+            self.callback(inspection.wrap_draws(self._watching))
+        if function := inspection.given_function_of(state):
+            owner, attribute = state, "test"
         else:
             owner, attribute, function = state.function.hypothesis, "inner_test", state.function
         self._function, test = function, getattr(owner, attribute)
         self._origins.module = body_of(test).__module__
         if not has_meaning:
-            self._heading.append((Kind.UNNAMED_CALL, True))
+            self._heading.append((EntryKind.UNNAMED_CALL, True))
         if self._request.wants_site:
-            self._heading.append((Kind.SITE, sites.site_of(self._item, function, test)))
+            self._heading.append((EntryKind.SITE, sites.site_of(self._item, function, test)))
             case_log.add(self._heading[-1])
         self._replace(owner, attribute, self._recording(test, function))
 
@@ -76,13 +77,7 @@ class Recorder(contextlib.ExitStack):
         self.callback(setattr, owner, attribute, getattr(owner, attribute))
         setattr(owner, attribute, value)
 
-    def _watch_draws(self) -> None:
-        module = sys.modules.get("hypothesis.internal.conjecture.data")
-        kind: Any = getattr(module, "ConjectureData", None)
-        if not hasattr(kind, "draw"):
-            return
-        usual = kind.draw
-
+    def _watching(self, usual: Callable[..., Any]) -> Callable[..., Any]:
         def draw(data: Any, strategy: Any, *more: Any, **named: Any) -> Any:
             plain = functools.partial(usual, data, strategy, *more, **named)
             observed = functools.partial(self._origins.draw, data, strategy, plain)
@@ -92,12 +87,12 @@ class Recorder(contextlib.ExitStack):
                 self._draw_error = error
                 raise
 
-        self._replace(kind, "draw", draw)
+        return draw
 
     def _recording(self, test: Any, function: Any) -> Callable[..., Any]:
         outer = inspect.signature(function).parameters
         inner = inspect.signature(test).parameters
-        request = self._request or case_log.Request()
+        request = self._request or case_log.CaseRequest()
         stored = request.meaning if self.is_rebuilding else None
 
         @functools.wraps(test)
@@ -133,15 +128,16 @@ class Recorder(contextlib.ExitStack):
                 case.write()
         stored = self._request.meaning
         if error is not None and error is self._draw_error:
-            case_log.add((Kind.STRATEGIES, self._strategies()))
+            case_log.add((EntryKind.STRATEGIES, self._strategies()))
         elif stored and stored.strategies and stored.strategies != self._strategies():
             report_change("the failure was in a strategy, so it has no values to rebuild")
         elif self.is_rebuilding and not self.has_begun:
             report_change("its strategies give no test case")
 
     def _strategies(self) -> str:
-        strategies = getattr(self._function.hypothesis, "_given_kwargs", {})
-        if "data()" in map(repr, strategies.values()):  # the test may draw from any strategy
+        strategies = inspection.strategies_of(self._function)
+        # In both cases, the test may draw from any strategy in its files.
+        if not strategies or "data()" in map(repr, strategies.values()):
             return of_test_files(self._origins.module)
         return Digester(is_code=True).of([*strategies.values()])
 
@@ -156,7 +152,7 @@ def _tracing(names: Sequence[str]) -> Iterator[None]:
     @functools.cache
     def log(file: str, line: int) -> None:
         code = "".join(lines_of(file)[line - 1 : line]).strip()
-        case_log.add((Kind.EXECUTED, (file.rpartition("/")[2], code)))
+        case_log.add((EntryKind.EXECUTED, (file.rpartition("/")[2], code)))
 
     def trace(frame: types.FrameType, _event: str, _value: object) -> Any:
         if frame.f_code.co_filename.rpartition("/")[2] not in names:

@@ -17,15 +17,14 @@ from hypothesis import strategies as st
 from fuzzfarm.harness.engines.choices.meaning import digests
 from fuzzfarm.harness.engines.choices.meaning.origins import Origins
 from fuzzfarm.harness.engines.choices.meaning.rebuilding import Supplier
-from fuzzfarm.harness.engines.choices.meaning.sources import Source
+from fuzzfarm.harness.engines.choices.meaning.sources import Expression
 from fuzzfarm.harness.engines.choices.meaning.unpacking import unpacking_of
 from fuzzfarm.harness.failures.meaning import Step, digest
-from fuzzfarm.harness.protocol import case_log
-from fuzzfarm.harness.protocol.case_log import Entry, Kind, RuleCall
+from fuzzfarm.harness.workers.protocol import case_log
+from fuzzfarm.harness.workers.protocol.case_log import Entry, EntryKind, RuleCall
+from fuzzfarm.targets.support.libraries.hypothesis_internals import inspection
 from fuzzfarm.targets.toolkit import notes
 
-MACHINE_LOOP: Final = "run_state_machine"
-"""The test function in which Hypothesis runs the steps of a state machine."""
 _ASSIGNMENT: Final = re.compile(r"\s*([\w., ]+?)\s*(:[^=]*)?=[^=]")
 
 
@@ -56,11 +55,11 @@ class RunningCase:
     ) -> dict[str, Any]:
         """Record the call of the test, and return the generated arguments that it is to get."""
         if promise := promise_of(body_of(test)):
-            self._add(Kind.PROMISE, promise)
+            self._add(EntryKind.PROMISE, promise)
         for value in generated.values():
             if isinstance(value, st.DataObject):
-                self._data = getattr(value, "conjecture_data", None)
-        if test.__name__ == MACHINE_LOOP:
+                self._data = inspection.data_of(value)
+        if test.__name__ == inspection.MACHINE_LOOP:
             if self._supplier is not None:
                 self._take_over_loop(self._supplier)
             return generated
@@ -71,14 +70,14 @@ class RunningCase:
             draws = {name: functools.partial(generated.get, name) for name in generated}
             generated = self._supplier.begin(step, body_of(test), draws)
         for line in self._add_step(step, body_of(test), generated):
-            self._add(Kind.ARGUMENT, line)
+            self._add(EntryKind.ARGUMENT, line)
         return generated
 
     @contextlib.contextmanager
     def running(self) -> Iterator[None]:
         """Within this context, record the notes of the test and Hypothesis's own lines."""
-        add_line = functools.partial(self._add, Kind.LINE)
-        with notes.copied_to(add_line), _reports_copied_to(self._add_report):
+        add_line = functools.partial(self._add, EntryKind.LINE)
+        with notes.copied_to(add_line), inspection.reports_copied_to(self._add_report):
             yield
         self._end_step()
 
@@ -87,7 +86,7 @@ class RunningCase:
         frame = _caller(("fuzzfarm.harness.engines.",))
         if data is not self._data:
             return usual()
-        if frame.f_code.co_name == MACHINE_LOOP:
+        if frame.f_code.co_name == inspection.MACHINE_LOOP:
             return self._draw_step(usual)
         if not frame.f_code.co_qualname.startswith("DataObject."):
             return usual()
@@ -96,14 +95,14 @@ class RunningCase:
         name = found[1] if (found := _ASSIGNMENT.match("".join(line))) else ""
         value = usual() if self._supplier is None else self._supplier.draw(name, usual)
         described = self._origins.describe(name, value, is_drawn=True)
-        self._add(Kind.DRAW, dataclasses.asdict(described))
+        self._add(EntryKind.DRAW, dataclasses.asdict(described))
         return value
 
     @property
     def _machine(self) -> Any:
-        return getattr(self._data, "hypothesis_runner", None)
+        return inspection.machine_of(self._data)
 
-    def _add(self, kind: Kind, content: object) -> None:
+    def _add(self, kind: EntryKind, content: object) -> None:
         if isinstance(content, str):
             content = content[: case_log.LONGEST_LINE]
         self._entries.append((kind, content))
@@ -117,8 +116,11 @@ class RunningCase:
                 parts = unpacking_of(function, name).names
                 values.append(dataclasses.replace(self._origins.describe(name, value), parts=parts))
                 is_variable = id(value) in self._origins.variables
-                lines.append(f"{name}={values[-1].source if is_variable else _pretty(value)}")
-        self._add(Kind.STEP, dataclasses.asdict(dataclasses.replace(step, arguments=tuple(values))))
+                shown = values[-1].source if is_variable else inspection.pretty(value)
+                lines.append(f"{name}={shown}")
+        self._add(
+            EntryKind.STEP, dataclasses.asdict(dataclasses.replace(step, arguments=tuple(values)))
+        )
         return lines
 
     def _add_report(self, line: str) -> None:
@@ -126,13 +128,13 @@ class RunningCase:
         if line == f"state = {kind.__name__}()":
             self._origins.module = kind.__module__
             if promise := promise_of(kind):
-                self._add(Kind.PROMISE, promise)
+                self._add(EntryKind.PROMISE, promise)
         if self._running and self._running in line:
-            self._add(Kind.UNPACKS, "," in line.partition(self._running)[0])
+            self._add(EntryKind.UNPACKS, "," in line.partition(self._running)[0])
             self._running = ""
-            self._add(Kind.RUNNING, "")
+            self._add(EntryKind.RUNNING, "")
         if not getattr(kind, "notes_its_steps", False):
-            self._add(Kind.LINE, line)
+            self._add(EntryKind.LINE, line)
 
     def _step_of(self, rule: str, code: object, owner: type) -> Step:
         digester = digests.Digester(is_code=True, owner=owner)
@@ -154,7 +156,7 @@ class RunningCase:
         usual = self._data.draw_boolean
 
         def draw_boolean(*arguments: Any, **named: Any) -> Any:
-            if sys._getframe(1).f_code.co_name != MACHINE_LOOP:
+            if sys._getframe(1).f_code.co_name != inspection.MACHINE_LOOP:
                 return usual(*arguments, **named)
             self._end_step()
             return not supplier.choose_rule(self._machine, self._step_of_rule)
@@ -176,8 +178,8 @@ class RunningCase:
             )
             arguments = self._origins.observe(begin, is_wanted=False)
         for value in arguments.values():
-            if type(value).__name__ == "VarReference":
-                self._origins.variables[id(value)] = (value, Source(_variable(value.name)))
+            if inspection.is_bundle_reference(value):
+                self._origins.variables[id(value)] = (value, Expression(_variable(value.name)))
         shown = ", ".join(
             self._add_step(self._step_of_rule(rule), body_of(rule.function), arguments)
         )
@@ -185,23 +187,23 @@ class RunningCase:
             data=[name for name, value in arguments.items() if isinstance(value, st.DataObject)],
             bundles=len(rule.targets),
             has_precondition=bool(rule.preconditions),
-            initializers=len(getattr(self._machine, "_initialize_rules_to_run", ())),
+            initializers=inspection.count_initializers(self._machine),
         )
-        self._add(Kind.RULE_CALL, call)
+        self._add(EntryKind.RULE_CALL, call)
         self._running = f"state.{rule.function.__name__}("
-        self._add(Kind.RUNNING, f"{self._running}{shown})")
+        self._add(EntryKind.RUNNING, f"{self._running}{shown})")
         return rule, arguments
 
     def _end_step(self) -> None:
         """Give names to the values that the latest step has added to bundles."""
-        everything = getattr(self._machine, "names_to_values", {})
+        everything = getattr(self._machine, inspection.BUNDLED_VALUES, {})
         results = {name: everything[name] for name in everything if name not in self._variables}
         self._variables |= results
         for name, value in results.items():
             if not _is_interned(value):
-                self._origins.variables.setdefault(id(value), (value, Source(_variable(name))))
+                self._origins.variables.setdefault(id(value), (value, Expression(_variable(name))))
         if results:
-            self._add(Kind.RESULTS, [*map(_variable, results)])
+            self._add(EntryKind.RESULTS, [*map(_variable, results)])
         if self._supplier is not None:
             self._supplier.end([*results.values()])
 
@@ -237,33 +239,3 @@ def promise_of(function: object) -> str:
     """Return the first line of a docstring."""
     text = None if function is None else function.__doc__
     return text.strip().partition("\n")[0].strip() if isinstance(text, str) else ""
-
-
-def _pretty(value: object) -> str:
-    """Return a value as Hypothesis would print it."""
-    try:
-        context = sys.modules["hypothesis.control"].current_build_context()
-        printer = sys.modules["hypothesis.vendor.pretty"].RepresentationPrinter(context=context)
-        printer.max_width = sys.maxsize
-        printer.pretty(value)
-        return str(printer.getvalue())
-    except Exception:  # the printer is private, and it calls the code under test
-        with contextlib.suppress(Exception):
-            return repr(value)
-        return f"<{type(value).__qualname__}>"
-
-
-@contextlib.contextmanager
-def _reports_copied_to(receive: Callable[[str], None]) -> Iterator[None]:
-    reporting: Any = sys.modules.get("hypothesis.reporting")
-    if not hasattr(reporting, "current_reporter") or not hasattr(reporting, "with_reporter"):
-        yield
-        return
-    usual = reporting.current_reporter()
-
-    def report(line: object) -> None:
-        receive(str(line))
-        usual(line)
-
-    with reporting.with_reporter(report):
-        yield

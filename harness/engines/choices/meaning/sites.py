@@ -8,26 +8,32 @@ import sys
 from collections.abc import Iterator
 from typing import Any, Final
 
-from fuzzfarm.harness.engines.choices.meaning.running_case import MACHINE_LOOP, body_of
+from fuzzfarm.harness.engines.choices.meaning.running_case import body_of
 from fuzzfarm.harness.engines.choices.meaning.sources import is_name, source_of, source_of_call
 from fuzzfarm.harness.failures import ownership
-from fuzzfarm.harness.protocol.case_log import Site
+from fuzzfarm.harness.workers.protocol.case_log import GivenSite
+from fuzzfarm.targets.support.libraries import pytest_internals
+from fuzzfarm.targets.support.libraries.hypothesis_internals import inspection
 from fuzzfarm.targets.support.unpatched import unpatched
 
 _SET_UPS: Final = (
-    *("setup_module", "teardown_module", "setup_function", "teardown_function"),
-    *("setUpModule", "tearDownModule"),
+    "setup_module",
+    "teardown_module",
+    "setup_function",
+    "teardown_function",
+    "setUpModule",
+    "tearDownModule",
 )
 _UNCOPIED_MARKS: Final = ("parametrize", "hypothesis", "skip", "skipif", "xfail")
 
 
 @unpatched
 def site_of(item: Any, function: Any, test: Any) -> dict[str, Any]:
-    """Return the record of the `Site` of a `@given` function, whose body is `test`."""
-    strategies = getattr(function.hypothesis, "_given_kwargs", {})
+    """Return the record of the `GivenSite` of a `@given` function, whose body is `test`."""
+    strategies = inspection.strategies_of(function)
     body = body_of(test)
-    site = Site(
-        is_machine=test.__name__ == MACHINE_LOOP,
+    site = GivenSite(
+        is_machine=test.__name__ == inspection.MACHINE_LOOP,
         is_async=inspect.iscoroutinefunction(body),
         data=[name for name, strategy in strategies.items() if repr(strategy) == "data()"],
         file=body.__code__.co_filename,
@@ -40,7 +46,7 @@ def site_of(item: Any, function: Any, test: Any) -> dict[str, Any]:
     return dataclasses.asdict(site)
 
 
-def _in_suite(site: Site, item: Any, body: Any) -> Site:
+def _in_suite(site: GivenSite, item: Any, body: Any) -> GivenSite:
     import pytest
 
     root, module = str(item.config.rootpath), item.module.__name__
@@ -52,7 +58,7 @@ def _in_suite(site: Site, item: Any, body: Any) -> Site:
     classes = [node.name for node in item.listchain() if isinstance(node, pytest.Class)]
     owner, modules, machine = ".".join([module, *classes]), {module}, ""
     if site.is_machine:
-        factory = inspect.getclosurevars(body).nonlocals.get("state_machine_factory")
+        factory = inspection.machine_factory_of(body)
         machine, needed, *_ = source_of(factory, {})
         modules |= needed
     name = item.originalname
@@ -68,7 +74,7 @@ def _in_suite(site: Site, item: Any, body: Any) -> Site:
         machine=machine,
         is_inner=not hasattr(item.function, "hypothesis"),
         takes_self=inspect.ismethod(item.obj),
-        parameters=list(item._fixtureinfo.argnames),
+        parameters=pytest_internals.parameters_of(item),
         marks=marks,
         fixtures=[*_fixtures(item)],
     )
@@ -109,13 +115,14 @@ def _parameters(item: Any, test: str, modules: set[str]) -> Iterator[str]:
             exact.difference_update(names)
     for name in sorted(exact):
         modules |= sources[name].modules
-        fixture = item._fixtureinfo.name2fixturedefs[name][-1].func
-        indirect = "" if fixture.__module__.startswith("_pytest.") else ", indirect=True"
+        indirect = "" if pytest_internals.is_direct_parameter(item, name) else ", indirect=True"
         yield f"pytest.mark.parametrize({name!r}, [{sources[name].text}]{indirect})"
 
 
 def _has(row: Any, wanted: list[object]) -> bool:
-    if type(row).__name__ == "ParameterSet":
+    import pytest
+
+    if type(row) is type(pytest.param()):
         row = row.values
     if len(wanted) == 1 and row is wanted[0]:
         return True
@@ -124,8 +131,7 @@ def _has(row: Any, wanted: list[object]) -> bool:
 
 def _fixtures(item: Any) -> Iterator[tuple[str, str]]:
     """Yield the `conftest.py`, or "" for the test's module, and the name of each needed fixture."""
-    definitions = item._fixtureinfo.name2fixturedefs.values()
-    functions = {id(inspect.unwrap(fixture.func)) for several in definitions for fixture in several}
+    functions = {id(inspect.unwrap(fixture)) for fixture in pytest_internals.fixtures_of(item)}
     plugins = dict(item.config.pluginmanager.list_name_plugin())
     files = [str(folder / "conftest.py") for folder in reversed(item.path.parents)]
     modules = {file: plugins[file] for file in files if file in plugins} | {"": item.module}

@@ -26,12 +26,15 @@ MAX_DEPTH: Final = 90
 """The maximum nesting of a value. Python's parser has a limit, too."""
 _CONTAINERS: Final = (list, tuple, dict, set, frozenset)
 _NAMED: Final = (
-    *(type, types.FunctionType, types.BuiltinFunctionType, types.MethodType),
+    type,
+    types.FunctionType,
+    types.BuiltinFunctionType,
+    types.MethodType,
     types.MethodDescriptorType,
 )
 
 
-class Source(NamedTuple):
+class Expression(NamedTuple):
     """An expression with the facts that `meaning.Value` describes."""
 
     text: str = ""
@@ -41,27 +44,27 @@ class Source(NamedTuple):
     """The objects in the value whose identity may matter."""
 
 
-Known = Mapping[int, tuple[object, Source]]
+Known = Mapping[int, tuple[object, Expression]]
 """The objects whose expressions were observed, by their IDs."""
 
 
-def source_of(value: object, known: Known) -> Source:
+def source_of(value: object, known: Known) -> Expression:
     """Return an expression for a value. Its text is empty if there is none."""
     writer = _Writer(known)
     # Only the code under test knows which errors its objects raise when they are examined.
     with contextlib.suppress(Exception):
         return writer.finished(writer.write(value))
-    return Source()
+    return Expression()
 
 
 def source_of_call(
     function: object, arguments: Iterable[object], named: Mapping[str, object], known: Known
-) -> Source:
+) -> Expression:
     """Return an expression for a call, like `source_of`."""
     writer = _Writer(known)
     with contextlib.suppress(Exception):  # as in `source_of`
         return writer.finished(writer.call(function, *arguments, **named))
-    return Source()
+    return Expression()
 
 
 def rebuilt(value: Value, variables: Mapping[str, object]) -> Any:
@@ -129,8 +132,8 @@ class _Writer:
         self._is_guess = False
         self._depth = 0
 
-    def finished(self, text: str) -> Source:
-        return Source(text, frozenset(self._modules), self._is_guess, tuple(self._mutables))
+    def finished(self, text: str) -> Expression:
+        return Expression(text, frozenset(self._modules), self._is_guess, tuple(self._mutables))
 
     def write(self, value: Any) -> str:
         if id(value) in self._known:

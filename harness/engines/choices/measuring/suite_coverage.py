@@ -20,13 +20,13 @@ from typing import TYPE_CHECKING, Final, cast
 
 from fuzzfarm.harness.engines.choices import guidance
 from fuzzfarm.harness.failures import ownership
-from fuzzfarm.harness.protocol import answers, last_input
-from fuzzfarm.harness.protocol.spec import Spec, read
 from fuzzfarm.harness.workers import confinement, limits
 from fuzzfarm.harness.workers.analysis import suite_log, time_limit
 from fuzzfarm.harness.workers.analysis.library_tracer import LibraryTracer
-from fuzzfarm.harness.workers.analysis.suite_log import Entry
+from fuzzfarm.harness.workers.analysis.suite_log import SuiteEvent
 from fuzzfarm.harness.workers.loading import Loaded, load_job
+from fuzzfarm.harness.workers.protocol import answers, last_input
+from fuzzfarm.harness.workers.protocol.spec import Spec, read
 from fuzzfarm.harness.workers.timing.clock import now_s
 from fuzzfarm.targets.frontends.pytest.calls import Call
 from fuzzfarm.targets.frontends.pytest.distribution import TOOLS, is_local_source, local_modules
@@ -91,12 +91,12 @@ def _log_library(suite: TestSuite, tracer: LibraryTracer, log: suite_log.Writer)
         return not suite.libraries and _may_be_library(module, file) and suite.is_own(file)
 
     tracer.narrow(wants)
-    log.add(Entry.PROJECT, str(suite.root), bool(suite.libraries))
+    log.add(SuiteEvent.PROJECT, str(suite.root), bool(suite.libraries))
     for name in sorted(packages):
         for location in _locations(name):
-            log.add(Entry.PACKAGE, name, location)
+            log.add(SuiteEvent.PACKAGE, name, location)
     for test in suite.tests:
-        log.add(Entry.COLLECTED, test)
+        log.add(SuiteEvent.COLLECTED, test)
 
 
 def _locations(package: str) -> list[str]:
@@ -126,7 +126,7 @@ class _Tests:
         self._replays = cast("Replays", loaded.case)
         self._limit_s = 3 * loaded.check.timeout_s
         self._tracer, self._log, self._earlier = tracer, log, earlier
-        self._begun = {*earlier[Entry.STEP], *earlier[Entry.INPUT]}
+        self._begun = {*earlier[SuiteEvent.STEP], *earlier[SuiteEvent.INPUT]}
         self._inputs: dict[tuple[str | None, str], list[tuple[int, bytes, float]]] = {}
         """The index, choices and time limit of the stored test cases, by test and label."""
 
@@ -146,23 +146,23 @@ class _Tests:
     def run(self) -> None:
         """Run the tests that no earlier process has finished."""
         time_limit.install()
-        finished = {test for test, _ in self._earlier[Entry.FINISHED]}
-        deaths = collections.Counter(test for (test,) in self._earlier[Entry.STARTED])
+        finished = {test for test, _ in self._earlier[SuiteEvent.FINISHED]}
+        deaths = collections.Counter(test for (test,) in self._earlier[SuiteEvent.STARTED])
         tests = [
             test for test in self._suite.tests if test not in finished and deaths[test] < MAX_DEATHS
         ]
         for test, after in zip(tests, [*tests[1:], None], strict=False):
             if test != tests[0] and self._is_late(test):
-                self._log.add(Entry.FINISHED, test, "did not run within the time budget")
+                self._log.add(SuiteEvent.FINISHED, test, "did not run within the time budget")
                 continue
-            self._log.add(Entry.STARTED, test)
+            self._log.add(SuiteEvent.STARTED, test)
             ended = self._turn(test, after)
             if ended.error is not None:  # a failing explicit example prevents all other test cases
                 ended = self._turn(test, after)
             # The code between inner calls may rely on their failures, as under `pytest.raises`.
             if ended.error is not None and self._suite.is_plain(test):
                 ended = self._turn(test, after, also_as_usual=True)
-            self._log.add(Entry.FINISHED, test, ended.reason)
+            self._log.add(SuiteEvent.FINISHED, test, ended.reason)
         self._suite.close()
 
     def _turn(self, test: str, after: str | None, *, also_as_usual: bool = False) -> Ended:
@@ -196,24 +196,24 @@ class _Tests:
             sampler = Sampler(
                 self._suite.patches,
                 functools.partial(self._before_case, self._limit_s),
-                functools.partial(self._log.add, Entry.GENERATED, test),
+                functools.partial(self._log.add, SuiteEvent.GENERATED, test),
                 functools.partial(self._is_late, test),
             )
             seed = zlib.crc32(ascii((test, call.label)).encode())
             self._attempt(functools.partial(sampler.run, call, seed), self._limit_s)
             if sampler.has_hung:
-                self._log.add(Entry.HUNG, test)
+                self._log.add(SuiteEvent.HUNG, test)
         for index, choices, limit_s in self._inputs.pop((test, call.label), ()):
             if self._is_late(test):
                 break
-            self._log.add(Entry.INPUT, test, index)
+            self._log.add(SuiteEvent.INPUT, test, index)
             self._attempt(functools.partial(self._replays.replay, call, choices, None), limit_s)
 
     def _is_late(self, test: str) -> bool:
         """Return whether the deadline has passed, and if so, log that the test has work left."""
         if now_s() < self._deadline_s:
             return False
-        self._log.add(Entry.LATE, test)
+        self._log.add(SuiteEvent.LATE, test)
         return True
 
     def _begin(self, test: str, step: str) -> bool:
@@ -221,7 +221,7 @@ class _Tests:
         if (test, step) in self._begun:
             return False
         self._begun.add((test, step))
-        self._log.add(Entry.STEP, test, step)
+        self._log.add(SuiteEvent.STEP, test, step)
         return True
 
     def _before_case(self, limit_s: float) -> None:

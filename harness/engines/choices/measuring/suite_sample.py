@@ -13,7 +13,7 @@ from hypothesis import Phase
 from hypothesis.errors import UnsatisfiedAssumption
 
 from fuzzfarm.harness.engines.choices.unguided.calls import GivenCall
-from fuzzfarm.harness.engines.choices.unguided.cases import Body, Stop
+from fuzzfarm.harness.engines.choices.unguided.cases import Body, StopEngine
 from fuzzfarm.harness.workers.analysis.time_limit import TooLongError
 from fuzzfarm.targets.frontends.pytest.calls import Call
 from fuzzfarm.targets.support.unpatched import Patches
@@ -45,7 +45,7 @@ class Sampler:
 
     def run(self, call: Call, seed: int) -> None:
         """Generate and run the test cases."""
-        with contextlib.suppress(Stop):
+        with contextlib.suppress(StopEngine):
             if isinstance(call.state, GivenCall):
                 self._run_unguided(call.state, seed)
             else:
@@ -59,16 +59,19 @@ class Sampler:
             self._valid += 1
         self.has_hung = isinstance(error, TooLongError)
         if self.has_hung or self._valid >= VALID or self._generated >= MOST:
-            raise Stop
+            raise StopEngine
         if self._generated >= FEWEST and time.process_time() - self._began_cpu_s > LIMIT_S:
-            raise Stop
+            raise StopEngine
         if time.monotonic() - self._began_s > LONGEST_S or self.is_late():
-            raise Stop
+            raise StopEngine
 
     def _run_guided(self, state: Any, seed: int) -> None:
         # A release of Hypothesis that cannot be guided lacks the names that these modules import.
         from fuzzfarm.harness.engines.choices.cases import Case
-        from fuzzfarm.harness.engines.choices.internals import ConjectureData, Status
+        from fuzzfarm.targets.support.libraries.hypothesis_internals.guided import (
+            ConjectureData,
+            Status,
+        )
 
         case, rng = Case(state), random.Random(seed)
         case.own_process()

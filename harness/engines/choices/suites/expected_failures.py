@@ -5,10 +5,10 @@ from __future__ import annotations
 import collections
 
 from fuzzfarm.harness.failures.masked import Scope, ids_of
-from fuzzfarm.harness.protocol.messages import Test
 from fuzzfarm.harness.workers import servers
 from fuzzfarm.harness.workers.context import WorkerContext
 from fuzzfarm.harness.workers.failure_recorder import FailureRecorder
+from fuzzfarm.harness.workers.protocol.messages import Test
 from fuzzfarm.targets.frontends.pytest.suite import TestSuite
 from fuzzfarm.targets.support.unpatched import unpatched
 

@@ -11,8 +11,8 @@ from typing import Any, Final
 
 from hypothesis import HealthCheck, Phase
 
-from fuzzfarm.harness.engines.choices.internals import Status
 from fuzzfarm.harness.engines.choices.suites import objections
+from fuzzfarm.targets.support.libraries.hypothesis_internals.guided import Status
 
 ENOUGH_VALID: Final = 10
 """The number of valid test cases with which Hypothesis ends its health checks."""

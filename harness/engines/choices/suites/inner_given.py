@@ -14,15 +14,20 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
 from fuzzfarm.harness.engines.choices.cases import Case
-from fuzzfarm.harness.engines.choices.internals import ConjectureData, Status, parts_of
 from fuzzfarm.harness.workers import confinement
 from fuzzfarm.targets.frontends.pytest.calls import Call
 from fuzzfarm.targets.frontends.pytest.suite import TestSuite
 from fuzzfarm.targets.frontends.pytest.watcher import Ended
+from fuzzfarm.targets.support.libraries.hypothesis_internals.calls import DirectData
+from fuzzfarm.targets.support.libraries.hypothesis_internals.guided import (
+    ConjectureData,
+    Status,
+    parts_of,
+)
 from fuzzfarm.targets.support.unpatched import Patches
 
 if TYPE_CHECKING:
-    from fuzzfarm.harness.injection.watch import Watch as Detectors
+    from fuzzfarm.harness.workers.injection.watch import Detectors
 
 MAX_RUNS: Final = 4
 """The maximum runs of the test in one time slice. A failure raised to the test ends a run early."""
@@ -46,8 +51,6 @@ class SuiteCase(Case):
         counted: set[str] | None = None,
     ) -> None:
         super().__init__(state, detectors)
-        self.state = state
-        self.held: tuple[BaseException, Sequence[Any]] | None = None
         self.first: Sequence[Any] | None = None
         """The choices to run before all other test cases."""
         self._patches = patches
@@ -65,7 +68,7 @@ class SuiteCase(Case):
         except BaseException as error:  # every exception is a finding, unless the test catches it
             self._without_patches = 0
             is_known = self._counted is None or type(error).__qualname__ in self._counted
-            if is_known or confinement.blocked_attempt(error):
+            if is_known or isinstance(data, DirectData) or confinement.blocked_attempt(error):
                 raise
             self.held = self.held or (error, data.choices)
             return Status.OVERRUN  # a test case with this status is never kept

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import Final
 
-from fuzzfarm.harness.instrumentation import omissions
-from fuzzfarm.harness.protocol.channel import Channel
-from fuzzfarm.harness.protocol.evidence import Owed
-from fuzzfarm.harness.protocol.messages import Evidence, Test
+from fuzzfarm.harness.workers.instrumentation import omissions
+from fuzzfarm.harness.workers.protocol.channel import Channel
+from fuzzfarm.harness.workers.protocol.evidence import Owed
+from fuzzfarm.harness.workers.protocol.messages import Evidence, Test
 from fuzzfarm.targets.frontends.pytest.suite import TestSuite
 
 UNSATISFIABLE: Final = (

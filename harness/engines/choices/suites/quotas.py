@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Collection
 from typing import Final
 
-from fuzzfarm.harness.instrumentation import changed_statements
-from fuzzfarm.harness.protocol.channel import send_soon
-from fuzzfarm.harness.protocol.messages import EnteredChange
-from fuzzfarm.harness.protocol.spec import Spec
+from fuzzfarm.harness.workers.instrumentation import changed_statements
+from fuzzfarm.harness.workers.protocol.channel import send_soon
+from fuzzfarm.harness.workers.protocol.messages import EnteredChange
+from fuzzfarm.harness.workers.protocol.spec import Spec
 
 MIN_CASES: Final = 10
 """The test cases with which each test can show that it enters a changed function."""

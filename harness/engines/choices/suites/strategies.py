@@ -1,38 +1,33 @@
 """Divides the time of one `@given` call between the ways to make its test cases.
 
 The call first gets what plain pytest would give it: the failures in its example database, and one
-run of Hypothesis's own engine with the test's `max_examples` and seed.
+run of Hypothesis's own engine with the test's `max_examples` and seed. A slow run goes on
+beside the other strategies, which make many times as many test cases.
 """
 
 from __future__ import annotations
 
+import functools
+import math
 import os
 import random
 from collections.abc import Callable
 from typing import Any, Final
 
-from hypothesis.database import choices_from_bytes
-
-from fuzzfarm.harness.engines.choices.internals import ConjectureData, database_of, fixed_random
+from fuzzfarm.harness.engines.choices.mixture import Mixture, Plain
 from fuzzfarm.harness.engines.choices.plain_runs import PlainRuns
-from fuzzfarm.harness.engines.choices.search import COUNTED_PER_S, Search
-from fuzzfarm.harness.engines.choices.suites.first_run import FirstRun
-from fuzzfarm.harness.engines.choices.suites.lending import Borrower, Lender
-from fuzzfarm.harness.engines.choices.suites.solving import Solver
-from fuzzfarm.harness.engines.choices.walks import Walk
-from fuzzfarm.harness.protocol.spec import NO_DATABASE
-from fuzzfarm.harness.search.scheduler import Scheduler, Strategy
+from fuzzfarm.harness.engines.choices.search import CaseSearch
+from fuzzfarm.harness.engines.choices.suites.first_run import ENOUGH_VALID, FirstRun
+from fuzzfarm.harness.workers.protocol.spec import NO_DATABASE
+from fuzzfarm.targets.support.libraries.hypothesis_internals.guided import (
+    ConjectureData,
+    choices_from_bytes,
+    database_of,
+    fixed_random,
+)
 
-BATCH: Final = 25
-"""The number of test cases between two decisions."""
 FIRST_EXAMPLES: Final = 1000
 """The most test cases of the first run that come before any guided one."""
-GROWTHS: Final = (1, 1, 1, 2, 2, 5)
-"""The factors by which random test cases are larger than Hypothesis's, one at random."""
-MACHINE_MUTATION: Final = 20.0
-"""The weight of mutation for a state machine, where it adds random test cases of its own."""
-STEERED_MUTATION: Final = 0.45
-"""The least share of mutation in the gate, because no other strategy aims at the change."""
 MAX_SAVED: Final = 20
 """The most failures that are replayed from the example database."""
 
@@ -42,51 +37,34 @@ class Strategies:
 
     def __init__(
         self,
-        search: Search,
+        search: CaseSearch,
         state: Any,
         rng: random.Random,
         keep: Callable[[ConjectureData], None],
         clock: Callable[[], float],
-        lender: Lender,
     ) -> None:
         self._search, self._explorer, self._keep, self._clock = search, search.explorer, keep, clock
         self._plain = PlainRuns(self._adopt, rng, state.settings.max_examples, fixed_random(state))
         self.first_run = FirstRun(state.settings)
-        self._generated, self._rng, walk = 0, rng, Walk(search.explorer, rng)
-        self._goes_on: Callable[[], bool] = lambda: False
-        self._lender, self._borrower = lender, Borrower(lender, search.explorer.pool, rng)
-        self._solver = Solver(search.explorer, rng)
-        search.explorer.on_entry = self._offer_entry
-        # Wrong results often need no new branch, so unguided test cases keep a large floor.
-        self._scheduler = Scheduler(
-            [
-                Strategy("hypothesis", self._generate, weight=0.3, floor=0.08),
-                Strategy("random", lambda _: self._repeat(self._draw), floor=0.25),
-                Strategy("walk", lambda _: self._repeat(walk.step), floor=0.15),
-                Strategy(
-                    "mutation",
-                    lambda _: self._repeat(self._explorer.step),
-                    weight=MACHINE_MUTATION if self._explorer.case.rules else 1.0,
-                    floor=STEERED_MUTATION if self._explorer.is_steered else 0.05,
-                ),
-                Strategy(
-                    "comparisons",
-                    lambda _: self._repeat(self._solver.step),
-                    weight=2.0,
-                    is_ready=self._solver.has_more,
-                ),
-                Strategy(
-                    "borrowing",
-                    lambda _: self._repeat(self._borrow),
-                    weight=3.0,
-                    is_ready=self._borrower.has_more,
-                ),
-            ]
-        )
+        self._generated, self._first_run_s = 0, 0.0
+        self.alone_s = math.inf
+        """The time after which the search may begin, although the first run has not ended."""
+
+    @functools.cached_property
+    def _mixture(self) -> Mixture:
+        plain = Plain(self._run_plainly, lambda: self._is_in_first_run)
+        return Mixture(self._search, self._keep, self._clock, plain)
 
     @property
     def is_starting(self) -> bool:
-        """Whether a plain run would still generate test cases."""
+        """Whether the first run still comes before all other strategies."""
+        is_slow = self._first_run_s > self.alone_s and self._generated >= ENOUGH_VALID
+        if is_slow and not self.first_run.is_in_doubt:
+            return False
+        return self._is_in_first_run
+
+    @property
+    def _is_in_first_run(self) -> bool:
         has_ended = self._plain.finished or self._search.fingerprints
         return not has_ended and self._generated < FIRST_EXAMPLES
 
@@ -97,32 +75,23 @@ class Strategies:
 
     def run_batch(self, goes_on: Callable[[], bool]) -> None:
         """Run at least one test case, and more of a batch as long as `goes_on` returns True."""
-        explorer = self._explorer
         if self.is_starting:
-            self._continue_first_run(goes_on)
-            return
-        end = explorer.executions + BATCH
-        self._goes_on = lambda: explorer.executions < end and goes_on()
-        turn, began_s, finds = self._scheduler.next(), self._clock(), self._finds()
-        turn.strategy.step(0.0)
-        cost_s = max(self._clock() - began_s, 1 / COUNTED_PER_S)
-        self._scheduler.charge(turn, cost_s, self._finds() - finds)
+            began_s = self._clock() - self._first_run_s
 
-    def _continue_first_run(self, goes_on: Callable[[], bool]) -> None:
-        self._plain.run(lambda: self.is_starting and goes_on())
-        if not self.is_starting:
+            def is_first() -> bool:
+                self._first_run_s = self._clock() - began_s
+                return self.is_starting and goes_on()
+
+            self._run_plainly(is_first)
+        else:
+            self._mixture.run_batch(goes_on)
+
+    def _run_plainly(self, goes_on: Callable[[], bool]) -> None:
+        if self._search.fingerprints:  # another strategy may have found the failure
+            self.first_run.abandon()
+        self._plain.run(goes_on)
+        if not self._is_in_first_run:
             self.first_run.finish(is_complete=self._plain.finished > 0)
-
-    def _offer_entry(self) -> None:
-        pool = self._explorer.pool
-        self._lender.offer(pool, self._explorer.branches())
-        self._solver.add(pool.entries[-1])
-
-    def _finds(self) -> int:
-        return self._explorer.finds + len(self._search.fingerprints)
-
-    def _generate(self, _planned_s: float) -> None:
-        self._plain.run(self._goes_on)
 
     def _adopt(self, data: ConjectureData) -> None:
         self._generated += 1
@@ -132,19 +101,6 @@ class Strategies:
             self.first_run.abandon()
         else:
             self.first_run.count(data.status)
-
-    def _draw(self) -> ConjectureData | None:
-        return self._explorer.skim((), self._rng.choice(GROWTHS))
-
-    def _borrow(self) -> ConjectureData | None:
-        return self._explorer.skim(self._borrower.next())
-
-    def _repeat(self, step: Callable[[], ConjectureData | None]) -> None:
-        while True:
-            if (found := step()) is not None:
-                self._keep(found)
-            if not self._goes_on():
-                return
 
 
 class ExampleDatabase:

@@ -7,18 +7,18 @@ from typing import TYPE_CHECKING
 
 from fuzzfarm.harness.engines.choices import guidance, printing
 from fuzzfarm.harness.engines.choices.cases import Case
-from fuzzfarm.harness.engines.choices.internals import protect_unicode_tables
-from fuzzfarm.harness.engines.choices.meaning.recording import Recorder
+from fuzzfarm.harness.engines.choices.meaning.recording import MeaningRecorder
 from fuzzfarm.harness.engines.choices.suites.suite_replay import Replays
 from fuzzfarm.targets.frontends.pytest.calls import Call
 from fuzzfarm.targets.frontends.pytest.suite import TestSuite
+from fuzzfarm.targets.support.libraries.hypothesis_internals.guided import protect_unicode_tables
 from fuzzfarm.targets.support.stored_choices import choices_from_bytes
 
 if TYPE_CHECKING:
-    from fuzzfarm.harness.injection.watch import Watch as Detectors
+    from fuzzfarm.harness.workers.injection.watch import Detectors
 
 
-class OfSuite(Replays):
+class GuidedSuiteCases(Replays):
     """A runner of a suite's test cases that supplies the choices to Hypothesis directly."""
 
     def __init__(self, suite: TestSuite, detectors: Detectors | None) -> None:
@@ -41,7 +41,7 @@ class OfSuite(Replays):
                 Case(call.state, self.detectors).narrate(values, emit)
 
     def rebuild(
-        self, call: Call, choices: bytes, emit: Callable[[object], None], recorder: Recorder
+        self, call: Call, choices: bytes, emit: Callable[[object], None], recorder: MeaningRecorder
     ) -> None:
         """Run this call on the stored values that the recorder has."""
         values = choices_from_bytes(choices) or ()

@@ -5,13 +5,13 @@ from __future__ import annotations
 import dataclasses
 from typing import Final
 
-from fuzzfarm.harness.engines.choices.failures.examples import Examples
-from fuzzfarm.harness.engines.choices.search import Search
+from fuzzfarm.harness.engines.choices.failures.examples import FailureExamples
+from fuzzfarm.harness.engines.choices.search import CaseSearch
 from fuzzfarm.harness.engines.choices.suites.inner_given import InnerCalls
 from fuzzfarm.harness.engines.choices.suites.strategies import Strategies
-from fuzzfarm.harness.protocol.messages import Test
-from fuzzfarm.harness.workers.corpus.corpus_backlog import Item
-from fuzzfarm.harness.workers.scheduler import Account
+from fuzzfarm.harness.workers.corpus.corpus_backlog import SharedInput
+from fuzzfarm.harness.workers.protocol.messages import Test
+from fuzzfarm.harness.workers.scheduler import TimeAccount
 from fuzzfarm.targets.frontends.pytest.watcher import Ended
 
 SKIPS: Final = 100
@@ -28,11 +28,11 @@ class Tested:
     """The record of one test in this process. `note` describes a problem outside its test cases."""
 
     name: str
-    account: Account = dataclasses.field(default_factory=Account)
+    account: TimeAccount = dataclasses.field(default_factory=TimeAccount)
     active_s: float = 0.0
     """The total wall-clock seconds of the test's time slices."""
     turns: int = 0
-    searches: dict[str, Search] = dataclasses.field(default_factory=dict)
+    searches: dict[str, CaseSearch] = dataclasses.field(default_factory=dict)
     """The search for each call of a `@given` function, by the call's label."""
     strategies: dict[str, Strategies] = dataclasses.field(default_factory=dict)
     inner: InnerCalls | None = None
@@ -46,7 +46,7 @@ class Tested:
     """Whether the test killed an earlier process, which then could not report its test cases."""
     fails_as_expected: bool = False
     """Whether the test has shown a failure that its `xfail` mark tolerates."""
-    waiting: dict[str, list[Item]] = dataclasses.field(default_factory=dict)
+    waiting: dict[str, list[SharedInput]] = dataclasses.field(default_factory=dict)
     """The stored test cases to run first, by the label of their call."""
     fingerprints: set[str] = dataclasses.field(default_factory=set)
     """The fingerprints of the failures that happened outside test cases."""
@@ -74,6 +74,12 @@ class Tested:
         return not self.turns or any(call.is_starting for call in self.strategies.values())
 
     @property
+    def is_loading(self) -> bool:
+        """Whether stored test cases wait for a call that the test still makes."""
+        labels = self.searches if self.turns else self.waiting
+        return any(self.waiting.get(label) for label in labels)
+
+    @property
     def weight(self) -> float:
         """The test's share of the time, relative to that of a test that passes."""
         return max(map(self._weight_of, self.strategies), default=1.0)
@@ -84,7 +90,7 @@ class Tested:
         has_failed = self.fails_as_expected or self.searches[label].fingerprints
         return FAILING if has_failed else 1.0
 
-    def unfinished(self) -> list[Examples]:
+    def unfinished(self) -> list[FailureExamples]:
         """Return the test's failures that have a test case to shrink or to trace."""
         return [examples for search in self.searches.values() for examples in search.unfinished()]
 

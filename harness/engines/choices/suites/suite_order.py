@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+import functools
 import json
 import pathlib
 from collections.abc import Mapping
 from typing import Final
 
-from fuzzfarm.harness.protocol import last_input
-from fuzzfarm.harness.protocol.spec import Spec
+from fuzzfarm.harness.workers.protocol import last_input
+from fuzzfarm.harness.workers.protocol.spec import Spec
+from fuzzfarm.targets.frontends.pytest import node_ids
 from fuzzfarm.targets.frontends.pytest.stored import test_of
 
 GOLDEN: Final = 0.618
@@ -54,3 +56,12 @@ def deaths(folder: pathlib.Path) -> dict[str, int]:
         found[name] = found.pop(name, 0) + 1
         path.write_text(json.dumps(found), encoding="utf-8")
     return found
+
+
+@functools.cache
+def was_deleted(test: str) -> bool:
+    """Return whether a test that was not collected is gone, rather than skipped or broken."""
+    try:
+        return not node_ids.has_test(test)
+    except (OSError, ValueError):
+        return False

@@ -8,7 +8,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
 from fuzzfarm.harness.engines.choices.meaning.rebuilding import report_change
-from fuzzfarm.harness.engines.choices.meaning.recording import Recorder
+from fuzzfarm.harness.engines.choices.meaning.recording import MeaningRecorder
 from fuzzfarm.harness.engines.choices.suites import variants
 from fuzzfarm.targets.frontends.pytest.calls import Call
 from fuzzfarm.targets.frontends.pytest.stored import choices_of, label_of, test_of
@@ -19,7 +19,7 @@ from fuzzfarm.targets.support.unpatched import unpatched
 from fuzzfarm.targets.toolkit import caveats
 
 if TYPE_CHECKING:
-    from fuzzfarm.harness.injection.watch import Watch as Detectors
+    from fuzzfarm.harness.workers.injection.watch import Detectors
 
 
 class Replays(abc.ABC):
@@ -42,7 +42,7 @@ class Replays(abc.ABC):
 
     @abc.abstractmethod
     def rebuild(
-        self, call: Call, choices: bytes, emit: Callable[[object], None], recorder: Recorder
+        self, call: Call, choices: bytes, emit: Callable[[object], None], recorder: MeaningRecorder
     ) -> None:
         """Run this call on the stored values that the recorder has."""
 
@@ -71,7 +71,7 @@ class Replays(abc.ABC):
         if test is None or test not in self.suite.tests:
             caveats.not_run(f"pytest does not collect {test or 'its test'}: restore the test")
             return
-        with Recorder(self.suite.item(test)) as recorder:
+        with MeaningRecorder(self.suite.item(test)) as recorder:
             if choices and not recorder.is_rebuilding:
                 self.require(choices)
             if choices_of(stored) is None and bound_of(choices) is None:
@@ -86,7 +86,7 @@ class Replays(abc.ABC):
         label: str,
         choices: bytes,
         emit: Callable[[object], None] | None,
-        recorder: Recorder,
+        recorder: MeaningRecorder,
     ) -> None:
         is_plain = self.suite.is_plain(test)
         raised: BaseException | None = None

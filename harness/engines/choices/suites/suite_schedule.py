@@ -1,7 +1,8 @@
 """Decides which test of a suite runs next, for how long, and whether to search or to shrink.
 
-Every test first gets a plain run. Then tests are scheduled as a run schedules jobs: by their
-weights, with a bonus for new coverage. Shrinking takes a bounded share of the time throughout.
+Every test first replays its stored test cases and gets a plain run. Then tests are scheduled as a
+run schedules jobs: by their weights, with a bonus for new coverage. Shrinking takes a bounded share
+of the time throughout.
 """
 
 from __future__ import annotations
@@ -10,7 +11,7 @@ import collections
 import dataclasses
 import enum
 import math
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import Final, NamedTuple
 
 from fuzzfarm.harness.engines.choices.search import COUNTED_PER_S
@@ -34,6 +35,7 @@ MAX_LATE_ATTEMPTS: Final = 12
 class Purpose(enum.Enum):
     """The work in a time slice."""
 
+    LOAD = enum.auto()
     START = enum.auto()
     SEARCH = enum.auto()
     FIRST_SHRINK = enum.auto()
@@ -71,13 +73,34 @@ class Schedule:
         self._tests, self._budget, self._executions = tests, budget, executions
         self._spent_s = dict.fromkeys(Purpose, 0.0)
         self._idle = collections.Counter[str]()
+        self.load_s = 0.0
+        """The time for which stored test cases come before any others."""
+
+    @property
+    def is_loading(self) -> bool:
+        """Whether a test has yet to replay stored test cases."""
+        return any(test.is_loading for test in self._preferred())
+
+    @property
+    def is_starting(self) -> bool:
+        """Whether a test has yet to complete its plain run."""
+        return any(test.is_starting for test in self._preferred())
+
+    def _preferred(self) -> Iterator[Tested]:
+        tests = (test for test in self._tests if not test.over)
+        return (test for test in tests if self._idle[test.name] < MAX_IDLE_SLICES)
 
     def next(self) -> Slice | None:
         """Return the next slice, or None if there is nothing left to do."""
         tests = [test for test in self._tests if not test.over]
-        preferred = [test for test in tests if self._idle[test.name] < MAX_IDLE_SLICES]
+        preferred = [*self._preferred()]
         if shrinking := self._shrinking(preferred):
             return shrinking
+        if self._spent_s[Purpose.LOAD] < self.load_s and self.is_loading:
+            waiting = (test for test in preferred if test.is_loading or not test.turns)
+            test = min(waiting, key=lambda test: test.turns)
+            return Slice(test, Purpose.LOAD if test.is_loading else Purpose.START)
+        self.load_s = 0.0  # the finds of other workers need no slices of their own
         starting = [test for test in preferred if test.is_starting and self._may_run(test)]
         if starting:
             return Slice(min(starting, key=lambda test: test.turns), Purpose.START)
@@ -88,7 +111,7 @@ class Schedule:
     def seconds(self, planned: Slice) -> float:
         """Return the length of a slice, which leaves time and executions for the other tests."""
         test, count = planned.test, len(self._tests)
-        if planned.purpose is Purpose.START:
+        if planned.purpose in (Purpose.LOAD, Purpose.START):
             limit_s = max(self._first_round_s / count, SHORTEST_S * 2.0 ** min(test.turns, 10))
         else:
             limit_s = 2 * SHORTEST_S * test.weight + test.account.ran_s / 2

@@ -14,21 +14,22 @@ from typing import Final
 from fuzzfarm.harness.engines.choices import cases, guidance
 from fuzzfarm.harness.engines.choices.cases import Case
 from fuzzfarm.harness.engines.choices.feedback import Feedback
-from fuzzfarm.harness.engines.choices.internals import ConjectureData, protect_unicode_tables
-from fuzzfarm.harness.engines.choices.provider import Recorder
-from fuzzfarm.harness.engines.choices.search import COUNTED_PER_S, Search, Surroundings, words
-from fuzzfarm.harness.engines.choices.stored_cases import Shelf
+from fuzzfarm.harness.engines.choices.provider import ChoiceRecorder
+from fuzzfarm.harness.engines.choices.search import COUNTED_PER_S, CaseSearch, Surroundings, words
+from fuzzfarm.harness.engines.choices.stored_cases import CaseStore
 from fuzzfarm.harness.engines.choices.suites import objections, suite_order
 from fuzzfarm.harness.engines.choices.suites.expected_failures import ExpectedFailures
 from fuzzfarm.harness.engines.choices.suites.inner_given import InnerCalls, SuiteCase
-from fuzzfarm.harness.engines.choices.suites.lending import Lender
 from fuzzfarm.harness.engines.choices.suites.quotas import Quotas
 from fuzzfarm.harness.engines.choices.suites.strategies import ExampleDatabase, Strategies
 from fuzzfarm.harness.engines.choices.suites.suite_entry import Tested
 from fuzzfarm.harness.engines.choices.suites.suite_schedule import SHARES, Purpose, Schedule, Slice
 from fuzzfarm.harness.engines.choices.worker import REPORT_S
-from fuzzfarm.harness.protocol import last_input
-from fuzzfarm.harness.protocol.messages import (
+from fuzzfarm.harness.workers import lifecycle, limits
+from fuzzfarm.harness.workers.context import WorkerContext
+from fuzzfarm.harness.workers.corpus.corpus_backlog import SharedInput
+from fuzzfarm.harness.workers.protocol import last_input
+from fuzzfarm.harness.workers.protocol.messages import (
     IMPORTED,
     INITIAL,
     SEARCH,
@@ -38,19 +39,24 @@ from fuzzfarm.harness.protocol.messages import (
     Progress,
     Test,
 )
-from fuzzfarm.harness.workers import lifecycle, limits
-from fuzzfarm.harness.workers.context import WorkerContext
-from fuzzfarm.harness.workers.corpus.corpus_backlog import Item
 from fuzzfarm.harness.workers.timing.clock import now_s
-from fuzzfarm.harness.workers.timing.watchdog import Watch
+from fuzzfarm.harness.workers.timing.watchdog import Watchdog
 from fuzzfarm.targets.frontends.pytest.calls import Call
 from fuzzfarm.targets.frontends.pytest.stored import choices_of, label_of, stored, test_of
 from fuzzfarm.targets.frontends.pytest.suite import TestSuite
 from fuzzfarm.targets.frontends.pytest.watcher import Ended
+from fuzzfarm.targets.support.libraries.hypothesis_internals.guided import (
+    ConjectureData,
+    protect_unicode_tables,
+)
 from fuzzfarm.targets.support.unpatched import unpatched
 
 MAX_WARM_UP_MIB: Final = 32
 """The most growth that is put down to imports and caches, which take about 1 MiB for each test."""
+FIRST_RUN_S: Final = 2.0
+"""The time for which a plain run comes first. A new search would have to replay most test cases."""
+BRIEF_FIRST_RUN_S: Final = 0.2
+"""The value that replaces `FIRST_RUN_S` for a state machine, and for a test with a corpus."""
 GC_THRESHOLDS: Final = (10_000, 5, 5)
 """With Python's defaults, collecting the garbage of Hypothesis takes a tenth of the time."""
 
@@ -64,7 +70,7 @@ class SuiteEngine:
             raise ValueError(f"{spec.job} is not a check that this engine can run")
         self._spec, self._channel, self._loaded = spec, channel, loaded
         self._suite: TestSuite = loaded.suite
-        self._shelf = Shelf(spec, channel, loaded.check.max_size_bytes)
+        self._shelf = CaseStore(spec, channel, loaded.check.max_size_bytes)
         self._rng = random.Random(spec.seed)
         folder = context.folder
         deaths = suite_order.deaths(folder)
@@ -98,12 +104,11 @@ class SuiteEngine:
         self._schedule = self._new_schedule()
         if context.leaks is not None:
             context.leaks.noise_bytes += min(len(self._tests), MAX_WARM_UP_MIB) << 20
-        self._lender = Lender()
         self._reported_s = 0.0
-        self._current: Search | None = None
-        self._reached: dict[Search, tuple[int, int]] = {}
+        self._current: CaseSearch | None = None
+        self._reached: dict[CaseSearch, tuple[int, int]] = {}
         """The branches and features of each search, which take too long to count for all tests."""
-        self._watch = Watch(
+        self._watch = Watchdog(
             loaded.check.timeout_s,
             lambda: self._around.executions,
             Case.execute.__code__,
@@ -116,9 +121,11 @@ class SuiteEngine:
         spec, share_s = self._spec, math.inf
         if spec.test_files and not self._is_counted:
             share_s = spec.budget_s / len(spec.test_files)
-        return Schedule(
+        schedule = Schedule(
             self._tests, spec.executions, lambda: self._around.executions, share_s, self._quotas
         )
+        schedule.load_s = spec.load_s
+        return schedule
 
     def _on_tick(self) -> None:
         if self._current is not None:
@@ -156,8 +163,8 @@ class SuiteEngine:
         self._channel.send_ready()
         objections.report_left_out(self._suite, self._channel)
         for data in self._shelf.begin():
-            self._sort(Item("", data, needed=True))
-        for item in self._shelf.first():
+            self._sort(SharedInput("", data, needed=True))
+        for item in reversed([*self._shelf.first()]):  # they run from the end
             self._sort(item)
         for test in self._tests:
             self._report_test(test)
@@ -215,7 +222,7 @@ class SuiteEngine:
             explore(call.label, SuiteCase(call.state, self._suite.patches, self._loaded.detectors))
 
         if self._around.memory is not None:  # the test's fixtures may kill the process
-            Recorder(self._around.memory, self._around.executions, stored(test.name, b""))
+            ChoiceRecorder(self._around.memory, self._around.executions, stored(test.name, b""))
         if self._quotas is not None:
             self._quotas.begin_slice(test.name)
         if test.inner is None:
@@ -264,7 +271,7 @@ class SuiteEngine:
             if waiting := search.unfinished():
                 min(waiting, key=lambda examples: examples.attempts).work()
             return bool(waiting)
-        strategies, is_start = test.strategies[label], planned.purpose is Purpose.START
+        strategies, is_start = test.strategies[label], planned.purpose is not Purpose.SEARCH
         has_work = strategies.is_starting or not is_start
         until_s = self._now_s() + limit_s / len(test.searches)
 
@@ -272,13 +279,17 @@ class SuiteEngine:
             return self._now_s() < end_s and not self._around.stopping and case.held is None
 
         # A corpus may be large, so only a deterministic run replays it all at once.
-        half_s = math.inf if self._around.deterministic else (self._now_s() + until_s) / 2
+        replays_until_s = math.inf if self._around.deterministic else (self._now_s() + until_s) / 2
+        is_load, before = planned.purpose is Purpose.LOAD, search.explorer.executions
         stored_cases = test.waiting.get(label, [])
-        while stored_cases and goes_on(half_s):
+        while stored_cases and goes_on(until_s if is_load else replays_until_s):
             item = stored_cases.pop()
             if (choices := choices_of(item.data)) is not None:
                 self._shelf.judge(item, search, added=search.replay(choices))
         self._report_coverage(IMPORTED)
+        if is_load and search.explorer.executions > before:
+            self._suite.patches.undo()
+            return True
         weight = test.weight
         strategies.run_batch(goes_on)  # once a call is set up, it runs however short the time is
         while not is_start and goes_on() and test.weight == weight:
@@ -305,28 +316,33 @@ class SuiteEngine:
     def _begin(self, test: Tested, label: str, case: SuiteCase) -> None:
         """Create the search of a call, and replay the failures that plain pytest would replay."""
         name, database = stored(test.name, b"", label), ExampleDatabase(case.state)
-        search = test.searches[label] = Search(
+        search = test.searches[label] = CaseSearch(
             case, self._around, self._rng, name, lambda choices: name + choices, database.save
         )
 
         def keep(data: ConjectureData) -> None:
             self._suite.patches.undo()  # a new branch of the test may have left one
-            self._shelf.store(name + cases.stored(data))
+            self._shelf.offer(name + cases.stored(data), search)
 
-        test.strategies[label] = Strategies(
-            search, case.state, self._rng, keep, self._now_s, self._lender
-        )
+        test.strategies[label] = Strategies(search, case.state, self._rng, keep, self._now_s)
+        # A count gains nothing from speed, and a strict `xfail` is judged by the whole first run.
+        if not (self._is_counted or objections.must_fail(self._suite, test.name)):
+            is_brief = case.rules or test.waiting.get(label)
+            test.strategies[label].alone_s = BRIEF_FIRST_RUN_S if is_brief else FIRST_RUN_S
         # A deterministic run must not depend on earlier runs.
         for choices in () if self._around.deterministic else database.saved():
             search.replay(choices)
 
-    def _sort(self, item: Item) -> None:
+    def _sort(self, item: SharedInput) -> None:
         """Queue a stored test case for the next time slices of its test."""
-        test = self._by_name.get(test_of(item.data) or "")
+        name = test_of(item.data) or ""
+        test = self._by_name.get(name)
         if test is not None:
             test.waiting.setdefault(label_of(item.data), []).append(item)
             if self._quotas is not None:
                 self._quotas.add_stored(test.name)
+        elif item.needed and item.name and suite_order.was_deleted(name):
+            self._shelf.drop(item)
 
     def _report_test(self, test: Tested) -> None:
         self._channel.send(self._message(test))
@@ -348,4 +364,6 @@ class SuiteEngine:
             pool = self._current.explorer.pool
             self._reached[self._current] = (pool.branches, pool.features)
         edges, features = (sum(it[part] for it in self._reached.values()) for part in (0, 1))
-        self._channel.send(Coverage(edges, features, origin, self._around.executions))
+        is_loading = self._shelf.is_loading or self._schedule.is_loading
+        executions, is_starting = self._around.executions, self._schedule.is_starting
+        self._channel.send(Coverage(edges, features, origin, executions, is_loading, is_starting))

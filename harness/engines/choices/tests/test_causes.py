@@ -7,8 +7,8 @@ import sys
 import pytest
 
 from fuzzfarm.harness.crashes import store
-from fuzzfarm.harness.grouping.groups import groups_of
-from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.crashes.cause_groups.groups import groups_of
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.tests.farm import LIMIT_S, Farm
 
 pytestmark = pytest.mark.integration

@@ -6,8 +6,8 @@ import statistics
 from hypothesis.stateful import RuleBasedStateMachine, get_state_machine_test, rule
 
 from fuzzfarm.harness.engines.choices import cases
-from fuzzfarm.harness.engines.choices.internals import ConjectureData
-from fuzzfarm.harness.engines.choices.provider import Guided
+from fuzzfarm.harness.engines.choices.provider import GuidedProvider
+from fuzzfarm.targets.support.libraries.hypothesis_internals.guided import ConjectureData
 from fuzzfarm.targets.toolkit import costs
 
 
@@ -24,7 +24,7 @@ def lengths(cost):
     for seed in range(40):
         costs.reset()
         found.append(0)
-        case.execute(ConjectureData(random=random.Random(seed), provider=Guided))
+        case.execute(ConjectureData(random=random.Random(seed), provider=GuidedProvider))
     return found
 
 

@@ -16,7 +16,7 @@ from fuzzfarm.harness.engines.choices import explore
 from fuzzfarm.harness.engines.choices.cases import of_test
 from fuzzfarm.harness.engines.choices.explore import Explorer
 from fuzzfarm.harness.engines.choices.feedback import Feedback
-from fuzzfarm.harness.instrumentation.string_hooks import OPERATORS
+from fuzzfarm.harness.workers.instrumentation.string_hooks import OPERATORS
 
 TERMS = settings(database=None, deadline=None, suppress_health_check=list(HealthCheck))
 EQUAL, GREATER = OPERATORS.index(operator.eq), OPERATORS.index(operator.gt)

@@ -12,7 +12,7 @@ import pytest
 from fuzzfarm.harness.engines.choices.feedback import Feedback
 from fuzzfarm.harness.failures.failure import from_exception
 from fuzzfarm.harness.failures.fingerprint import fingerprint
-from fuzzfarm.harness.instrumentation import string_hooks
+from fuzzfarm.harness.workers.instrumentation import string_hooks
 
 EXPRESSIONS = (
     '"b" in text',

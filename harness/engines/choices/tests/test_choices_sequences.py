@@ -3,7 +3,7 @@
 import pytest
 
 from fuzzfarm.harness.engines.choices.known_failures import KnownFailures
-from fuzzfarm.harness.engines.choices.sequences import Run, Sequences
+from fuzzfarm.harness.engines.choices.sequences import RuleSequence, Sequences
 from fuzzfarm.harness.tests.sequence_subjects import search
 
 COMMAND = "a command with loud modes"
@@ -40,4 +40,4 @@ def test_the_rules_that_use_one_value_are_a_feature():
         picks += [("rule", name), *([("key", key)] if key else [])]
         ends.append(len(picks))
     features = Sequences().features([name for name, _ in steps], ends, picks)
-    assert set(features) == {Run(("expire", "tick", "get")), Run(("get", "tick"))}
+    assert set(features) == {RuleSequence(("expire", "tick", "get")), RuleSequence(("get", "tick"))}

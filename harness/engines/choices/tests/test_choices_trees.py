@@ -13,9 +13,9 @@ from hypothesis.stateful import RuleBasedStateMachine, get_state_machine_test, r
 
 from fuzzfarm.harness.engines.choices.cases import Case, of_test, stored
 from fuzzfarm.harness.engines.choices.feedback import Feedback, Goal, branch_of
-from fuzzfarm.harness.engines.choices.mutate import Mutator
-from fuzzfarm.harness.engines.choices.pool import Entry, Pool
-from fuzzfarm.harness.engines.choices.provider import Guided
+from fuzzfarm.harness.engines.choices.mutate import CaseMutator
+from fuzzfarm.harness.engines.choices.pool import CasePool, PooledCase
+from fuzzfarm.harness.engines.choices.provider import GuidedProvider
 from fuzzfarm.harness.engines.choices.trees import Token, Tree, Value, tree_of
 from fuzzfarm.harness.engines.choices.values import moved, replaced
 from fuzzfarm.targets.toolkit import hypothesis_tests
@@ -58,7 +58,7 @@ def case_of(name: str, drawn: list[Any]) -> Case:
 def drawn_by(case: Case, tokens: list[Token], seed: int) -> ConjectureData:
     """Return the data of one execution."""
     data = ConjectureData(
-        random=random.Random(seed), provider=Guided, provider_kw={"tokens": tokens}
+        random=random.Random(seed), provider=GuidedProvider, provider_kw={"tokens": tokens}
     )
     case.execute(data)
     return data
@@ -68,7 +68,7 @@ def valid(case: Case, seeds: range) -> list[ConjectureData]:
     """Return random executions that reached the end of the test."""
     found = []
     for seed in seeds:
-        data = ConjectureData(random=random.Random(seed), provider=Guided)
+        data = ConjectureData(random=random.Random(seed), provider=GuidedProvider)
         if case.execute(data) is Status.VALID:
             data.freeze()
             found.append(data)
@@ -135,12 +135,14 @@ def test_every_way_to_mutate_makes_a_test_case() -> None:
     drawn: list[Any] = []
     case = case_of("nested", drawn)
     rng = random.Random(5)
-    pool = Pool(rng)
+    pool = CasePool(rng)
     for number, data in enumerate(valid(case, range(60))):
         tree: Tree = tree_of(data)
         if tree.values:
-            pool.add(Entry(tree, (False, len(tree.values), 0), ((3, 7), ("a", "bc"))), [number])
-    mutator = Mutator(pool, rng, words=(b"word", "word", 77))
+            pool.add(
+                PooledCase(tree, (False, len(tree.values), 0), ((3, 7), ("a", "bc"))), [number]
+            )
+    mutator = CaseMutator(pool, rng, words=(b"word", "word", 77))
     different = 0
     for seed in range(300):
         entry = pool.pick()
@@ -152,9 +154,9 @@ def test_every_way_to_mutate_makes_a_test_case() -> None:
 
 def test_the_smallest_example_of_a_feature_is_kept() -> None:
     """An example that no longer owns a feature is dropped."""
-    pool = Pool(random.Random(1))
+    pool = CasePool(random.Random(1))
     tree = Tree([], [], [], [])
-    large, small, other = (Entry(tree, (False, size, size), ()) for size in (9, 3, 5))
+    large, small, other = (PooledCase(tree, (False, size, size), ()) for size in (9, 3, 5))
     once, twice = 7 << 4 | 1, 7 << 4 | 2  # one branch, with two hit counts
     for entry, features in ((large, {once, twice}), (other, {33}), (small, {once, twice})):
         pool.see(features)
@@ -168,9 +170,9 @@ def test_the_smallest_example_of_a_feature_is_kept() -> None:
 
 def test_the_rarer_a_feature_the_more_often_its_example_is_picked() -> None:
     """A branch that every test case reaches needs no more of them."""
-    pool = Pool(random.Random(1))
+    pool = CasePool(random.Random(1))
     tree = Tree([], [], [], [])
-    common, rare = Entry(tree, (False, 1, 1), ()), Entry(tree, (False, 2, 2), ())
+    common, rare = PooledCase(tree, (False, 1, 1), ()), PooledCase(tree, (False, 2, 2), ())
     pool.add(common, ["often"])
     pool.add(rare, ["once"])
     pool.see(["often", "once"])
@@ -182,9 +184,9 @@ def test_the_rarer_a_feature_the_more_often_its_example_is_picked() -> None:
 
 def test_a_valid_test_case_is_better_than_any_rejected_one() -> None:
     """Length does not matter. The rejected test case is kept only until there is a valid one."""
-    pool = Pool(random.Random(1))
+    pool = CasePool(random.Random(1))
     tree = Tree([], [], [], [])
-    refused, taken = Entry(tree, (True, 1, 1), ()), Entry(tree, (False, 9, 9), ())
+    refused, taken = PooledCase(tree, (True, 1, 1), ()), PooledCase(tree, (False, 9, 9), ())
     for entry in (refused, taken):
         won, _ = pool.gains({7}, {}, entry.size)
         assert won == [7]
@@ -198,8 +200,8 @@ def test_the_best_value_of_each_target_is_kept() -> None:
 
     A comparison is dropped once its operands were equal.
     """
-    pool = Pool(random.Random(1))
-    entry = Entry(Tree([], [], [], []), (False, 1, 1), ())
+    pool = CasePool(random.Random(1))
+    entry = PooledCase(Tree([], [], [], []), (False, 1, 1), ())
     steps: tuple[tuple[dict[Goal, float], bool], ...] = (
         ({"speed": -3.0}, True),
         ({"speed": -3.5}, True),
@@ -230,13 +232,13 @@ def test_formulas_are_nested_deeper_in_one_step() -> None:
 
     case = of_test(test)
     rng = random.Random(2)
-    pool = Pool(rng)
+    pool = CasePool(rng)
     for number, data in enumerate(valid(case, range(60))):
         if depths[number] in (1, 2):
-            pool.add(Entry(tree_of(data), (False, 9, 9), ()), [number])
+            pool.add(PooledCase(tree_of(data), (False, 9, 9), ()), [number])
     assert len(pool) > 5
     depths.clear()
-    mutator = Mutator(pool, rng)
+    mutator = CaseMutator(pool, rng)
     for seed in range(300):
         made = mutator.way("nest", pool.pick())
         if made is not None:
@@ -306,8 +308,8 @@ def test_a_checksum_that_a_mutation_broke_is_repaired() -> None:
 
     data = drawn_by(of_test(test), [], 3)
     number, signed = sums[-1]
-    entry = Entry(tree_of(data), (False, 2, 2), ((signed, 4711),))
-    mutator = Mutator(Pool(random.Random(2)), random.Random(2))
+    entry = PooledCase(tree_of(data), (False, 2, 2), ((signed, 4711),))
+    mutator = CaseMutator(CasePool(random.Random(2)), random.Random(2))
     for _ in range(40):
         drawn_by(of_test(test), mutator.repair(entry) or [], 3)
     assert sums.count((number, 4711)) > 8

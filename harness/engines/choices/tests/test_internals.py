@@ -16,12 +16,12 @@ from hypothesis.stateful import (
     rule,
 )
 
-from fuzzfarm.harness.engines.choices import cases, internals
-from fuzzfarm.harness.engines.choices.internals import (
+from fuzzfarm.harness.engines.choices import cases
+from fuzzfarm.targets.support.libraries.hypothesis_internals import guided
+from fuzzfarm.targets.support.libraries.hypothesis_internals.guided import (
     ConjectureData,
     HypothesisProvider,
     Status,
-    providers,
 )
 
 
@@ -32,15 +32,15 @@ def drawn(number: int, text: str) -> None:
     assert number != 7
 
 
-@pytest.mark.parametrize("name", internals.__all__)
+@pytest.mark.parametrize("name", guided.__all__)
 def test_a_private_name_exists(name: str) -> None:
     """Each name is a separate test, so that a failure shows which one is gone."""
-    assert hasattr(internals, name)
+    assert hasattr(guided, name)
 
 
 def test_a_test_case_runs_from_its_choices() -> None:
     """This uses the state object of `fuzz_one_input`, whose `execute_once` takes the data."""
-    state = cases._state_of(drawn)
+    state = guided.state_of(drawn)
     assert next(iter(inspect.signature(state.execute_once).parameters)) == "data"
     with pytest.raises(AssertionError):
         state.execute_once(ConjectureData.for_choices((7, "a")))
@@ -67,11 +67,6 @@ def test_a_provider_is_notified_of_spans() -> None:
     data = ConjectureData(random=random.Random(1), provider=Listens)
     cases.of_test(drawn).execute(data)
     assert len(set(labels)) > 1
-
-
-def test_modules_whose_constants_are_drawn_are_kept_in_a_set() -> None:
-    """The engine adds fuzzfarm's modules to the set, to keep their constants out of test cases."""
-    assert isinstance(providers._seen_modules, set)
 
 
 def test_the_rules_of_a_machine_are_known() -> None:
@@ -106,3 +101,11 @@ def test_a_test_that_owns_its_process_is_seeded_as_usual(monkeypatch: pytest.Mon
     case.replay((2,))
     random.setstate(before)
     assert numbers == numbers[:1] * 3
+
+
+def test_each_step_is_recorded_once() -> None:
+    """Hypothesis adds a step's time to the total of its rule."""
+    steps = guided.RuleLog()
+    for name in ("put", "get", "put"):
+        steps[f"execute:rule:{name}"] += 0.1
+    assert steps.order == ["put", "get", "put"]

@@ -39,16 +39,16 @@ def described(value):
 @pytest.mark.parametrize(
     "value",
     [
-        *([math.nan, -math.inf, -0.0, complex(-0.0, math.nan)], [10**5000], ["\ud800\0", b"\xff"]),
-        *({frozenset("ab"): set()}, (1,), bytearray(b"a"), range(3), slice(1, None), ...),
+        [math.nan, -math.inf, -0.0, complex(-0.0, math.nan)], [10**5000], ["\ud800\0", b"\xff"],
+        {frozenset("ab"): set()}, (1,), bytearray(b"a"), range(3), slice(1, None), ...,
         datetime.datetime(2000, 1, 1, fold=1, tzinfo=datetime.timezone(datetime.timedelta(0, 60))),
-        *(decimal.Decimal("sNaN"), fractions.Fraction(1, 3), uuid.UUID(int=1), pathlib.Path("a")),
-        *(ipaddress.ip_network("::/8"), http.HTTPStatus.OK, re.I | re.M, re.compile("a")),
-        *(collections.deque([1], 2), collections.defaultdict(list, a=[]), collections.Counter("a")),
-        *(collections.OrderedDict(b=1, a=2), str.upper, math.sqrt, int, Point([Point(1)])),
+        decimal.Decimal("sNaN"), fractions.Fraction(1, 3), uuid.UUID(int=1), pathlib.Path("a"),
+        ipaddress.ip_network("::/8"), http.HTTPStatus.OK, re.I | re.M, re.compile("a"),
+        collections.deque([1], 2), collections.defaultdict(list, a=[]), collections.Counter("a"),
+        collections.OrderedDict(b=1, a=2), str.upper, math.sqrt, int, Point([Point(1)]),
     ],
     ids=lambda value: type(value).__name__,
-)
+)  # fmt: skip
 def test_a_value_is_rebuilt_exactly(value):
     stored = described(value)
     assert described(rebuilt(stored, {})).state == stored.state

@@ -9,8 +9,8 @@ from hypothesis.database import choices_from_bytes
 from hypothesis.stateful import RuleBasedStateMachine, initialize, rule
 
 from fuzzfarm.harness.engines.choices import cases
-from fuzzfarm.harness.engines.choices.internals import ConjectureData
-from fuzzfarm.harness.protocol import outlines
+from fuzzfarm.harness.workers.protocol import outlines
+from fuzzfarm.targets.support.libraries.hypothesis_internals.guided import ConjectureData
 from fuzzfarm.targets.toolkit.kinds import Machine
 
 

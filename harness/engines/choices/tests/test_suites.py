@@ -14,7 +14,7 @@ import pytest
 from hypothesis import strategies as st
 from hypothesis.configuration import storage_directory
 
-from fuzzfarm.harness import early_start
+from fuzzfarm.harness.support import early_start
 from fuzzfarm.harness.tests.farm import LIMIT_S, PATIENCE_S, Done, Farm
 
 pytestmark = pytest.mark.integration
@@ -224,7 +224,13 @@ def test_a_budget_is_shared_among_hundreds_of_tests(farm: Farm) -> None:
         encoding="utf-8",
     )
     done = farm.hunt(
-        *("run", "--pytest", "tests", "--seconds", "600", "--jobs", "2"),
+        "run",
+        "--pytest",
+        "tests",
+        "--seconds",
+        "600",
+        "--jobs",
+        "2",
         until=lambda: len(list(seen.iterdir())) == 200,
     )
     assert done.code == 130, done.stdout

@@ -23,10 +23,20 @@ pytestmark = pytest.mark.integration
 
 LINE = f"tests ran without coverage guidance on Hypothesis {hypothesis.__version__}, because"
 PRIVATE = (
-    *("choice_permitted", "choices_from_bytes", "choices_to_bytes", "ConjectureRunner"),
-    *("StateForActualGivenExecution", "execute_once", "execute_explicit_examples"),
-    *("get_state_machine_test", "with_reporter", "skip_exceptions_to_reraise", "StopTest"),
-    *("_hypothesis_internal_use_settings", "hypothesis_explicit_examples", "deterministic_PRNG"),
+    "choice_permitted",
+    "choices_from_bytes",
+    "choices_to_bytes",
+    "ConjectureRunner",
+    "StateForActualGivenExecution",
+    "execute_once",
+    "execute_explicit_examples",
+    "get_state_machine_test",
+    "with_reporter",
+    "skip_exceptions_to_reraise",
+    "StopTest",
+    "_hypothesis_internal_use_settings",
+    "hypothesis_explicit_examples",
+    "deterministic_PRNG",
 )
 RENAMED = {rf"\b({'|'.join(PRIVATE)})\b": r"\1_2"}
 OTHER_FORMAT = {

@@ -19,8 +19,9 @@ import hypothesis
 import hypothesis.stateful
 from hypothesis import HealthCheck, Phase, example, given, reproduce_failure, seed, settings
 
-from fuzzfarm.harness.instrumentation.changed_statements import Watching
+from fuzzfarm.harness.workers.instrumentation.changed_statements import Watching
 from fuzzfarm.targets.frontends.pytest.calls import Call, Calls, Interceptor
+from fuzzfarm.targets.support.libraries.hypothesis_internals import inspection
 from fuzzfarm.targets.support.unpatched import Patches
 
 _take: Callable[[GivenCall], Any] | None = None
@@ -121,10 +122,7 @@ def _given(*strategies: Any, **named_strategies: Any) -> Callable[[Any], Any]:
     def decorate(test: Any) -> Any:
         function: Any = decorator(test)
         # `find` and `example()` use `given`, too. A function without a body was used wrongly.
-        is_internal = str(getattr(test, "__module__", "")).startswith(
-            ("hypothesis.core", "hypothesis.strategies")
-        )
-        if is_internal or not hasattr(function, "hypothesis"):
+        if inspection.is_internal_test(test) or not hasattr(function, "hypothesis"):
             return function
 
         @functools.wraps(function, updated=())
@@ -216,7 +214,7 @@ def given_call(call: Call) -> GivenCall:
     if isinstance(call.state, GivenCall):
         return call.state
     # The worker has given up guidance after the suite was collected.
-    from fuzzfarm.harness.engines.choices.internals import parts_of
+    from fuzzfarm.targets.support.libraries.hypothesis_internals.guided import parts_of
 
     parts = parts_of(call.state)
     return GivenCall(parts.function, GIVEN(**parts.strategies), parts.arguments, parts.named)

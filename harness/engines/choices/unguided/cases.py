@@ -22,10 +22,11 @@ from hypothesis.errors import HypothesisException, UnsatisfiedAssumption
 
 from fuzzfarm.harness.engines.choices import guidance
 from fuzzfarm.harness.engines.choices.unguided.calls import GIVEN, GivenCall
-from fuzzfarm.harness.instrumentation.changed_statements import Watching
 from fuzzfarm.harness.workers import uncaught_errors
+from fuzzfarm.harness.workers.instrumentation.changed_statements import Watching
 from fuzzfarm.targets.frontends.pytest.watcher import first_line
 from fuzzfarm.targets.support.errors import MissingError
+from fuzzfarm.targets.support.libraries.hypothesis_internals import inspection
 from fuzzfarm.targets.support.stored_choices import (
     Bound,
     bound_of,
@@ -36,14 +37,14 @@ from fuzzfarm.targets.support.unpatched import Patches
 from fuzzfarm.targets.toolkit import caveats
 
 if TYPE_CHECKING:
-    from fuzzfarm.harness.injection.watch import Watch as Detectors
+    from fuzzfarm.harness.workers.injection.watch import Detectors
 
 Emit = Callable[[object], None]
 GENERATING: Final = (Phase.reuse, Phase.generate, Phase.shrink)
 """The phases of a round. The first one only reveals the test's key in the database."""
 
 
-class Stop(BaseException):
+class StopEngine(BaseException):
     """The signal that ends Hypothesis's engine. Hypothesis does not take it for a failure."""
 
 
@@ -98,12 +99,12 @@ def has_usual_format() -> bool:
 
     def probe(value: object) -> None:
         seen.append(value)
-        raise Stop
+        raise StopEngine
 
     decorator = GIVEN(values)
     database = Database(lambda _: None, [choices_to_bytes((301, 1.5, b"x", True))])
     # Hypothesis skips a test if it cannot read the only value that it is to run.
-    with contextlib.suppress(Stop, HypothesisException, unittest.SkipTest):
+    with contextlib.suppress(StopEngine, HypothesisException, unittest.SkipTest):
         call = GivenCall(decorator(probe), decorator, (), {})
         call.run(probe, 0, phases=[Phase.reuse], database=database)
     return seen == [(301, 1.5, b"x", True)]
@@ -194,7 +195,7 @@ class _Replay:
 
     def run(self, number: int, **options: Any) -> None:
         verbosity = Verbosity.quiet if self._emit is None else Verbosity.debug
-        with _reports(self._report), contextlib.suppress(Stop):
+        with _reports(self._report), contextlib.suppress(StopEngine):
             self._call.run(self._execute, number, verbosity=verbosity, **options)
 
     def _report(self, line: object) -> None:
@@ -206,7 +207,7 @@ class _Replay:
     def _execute(self, /, *arguments: Any, **named: Any) -> None:
         self.count += 1
         if self.count > self._position:
-            raise Stop
+            raise StopEngine
         self._is_inside = self.count == self._position
         if self.shows_arguments:
             self._report(self._heading)
@@ -219,14 +220,13 @@ class _Replay:
             self._is_inside = False
         if self.count == self._position:
             self.error, self.has_ended = error, True
-            raise Stop
+            raise StopEngine
 
 
 @contextlib.contextmanager
 def _reports(emit: Emit) -> Iterator[None]:
-    """Pass Hypothesis's output to a function. Its hook for that is not documented."""
-    with_reporter = getattr(sys.modules.get("hypothesis.reporting"), "with_reporter", None)
-    with with_reporter(emit) if with_reporter else contextlib.redirect_stdout(_Lines(emit)):
+    """Pass Hypothesis's output to a function."""
+    with inspection.reports_sent_to(emit) or contextlib.redirect_stdout(_Lines(emit)):
         yield
 
 

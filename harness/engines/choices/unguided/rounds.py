@@ -8,11 +8,8 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
-import inspect
 import os
 import random
-import sys
-from types import CodeType
 from typing import Any, Final
 
 from hypothesis import Verbosity
@@ -21,17 +18,18 @@ from hypothesis.errors import Flaky, HypothesisException, Unsatisfiable
 from fuzzfarm.harness.engines.choices import guidance
 from fuzzfarm.harness.engines.choices.unguided import cases
 from fuzzfarm.harness.engines.choices.unguided.calls import GivenCall
-from fuzzfarm.harness.engines.choices.unguided.cases import Body, Database, Seeded, Stop
+from fuzzfarm.harness.engines.choices.unguided.cases import Body, Database, Seeded, StopEngine
 from fuzzfarm.harness.failures.case_report import Cause
-from fuzzfarm.harness.protocol import last_input
-from fuzzfarm.harness.protocol.messages import Progress
-from fuzzfarm.harness.protocol.spec import NO_DATABASE
 from fuzzfarm.harness.workers import lifecycle, limits
 from fuzzfarm.harness.workers.context import WorkerContext
 from fuzzfarm.harness.workers.failure_recorder import let_go
+from fuzzfarm.harness.workers.protocol import last_input
+from fuzzfarm.harness.workers.protocol.messages import Progress
+from fuzzfarm.harness.workers.protocol.spec import NO_DATABASE
 from fuzzfarm.harness.workers.timing.clock import now_s
-from fuzzfarm.harness.workers.timing.watchdog import Watch
+from fuzzfarm.harness.workers.timing.watchdog import Watchdog
 from fuzzfarm.targets.support.errors import MissingError
+from fuzzfarm.targets.support.libraries.hypothesis_internals.process import unicode_table_builders
 from fuzzfarm.targets.support.unpatched import Patches, unpatched
 from fuzzfarm.targets.toolkit import deviations, remarks
 
@@ -51,19 +49,7 @@ MANY: Final = 200
 REJECTED: Final = "assume() or filter() reject every test case; loosen the condition"
 
 
-def _table_builders() -> list[CodeType]:
-    """Return the code that builds Hypothesis's Unicode tables, which is slow but not a hang.
-
-    The module is private, so the list may be empty.
-    """
-    module = sys.modules.get("hypothesis.internal.charmap")
-    functions = (
-        (inspect.unwrap(it) for it in vars(module).values() if callable(it)) if module else ()
-    )
-    return [it.__code__ for it in functions if inspect.isfunction(it)]
-
-
-class Process:
+class WorkerState:
     """The counters, limits and reports that all tests of a worker share."""
 
     def __init__(self, context: WorkerContext) -> None:
@@ -78,13 +64,13 @@ class Process:
         self.untested: dict[str, int] = {}
         self._memory = last_input.create(folder, loaded.check.max_size_bytes)
         self._reported_s = 0.0
-        self._watch = Watch(
+        self._watch = Watchdog(
             loaded.check.timeout_s,
             lambda: self.executions,
             Body.failure.__code__,
             self._on_tick,
             spec.known_hangs,
-            outside=_table_builders(),
+            outside=unicode_table_builders(),
         )
 
     @property
@@ -137,7 +123,7 @@ class Process:
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Found:
+class FoundFailure:
     """A failure with its fingerprint and the input to store."""
 
     error: BaseException
@@ -145,7 +131,7 @@ class Found:
     data: bytes
 
 
-class Search:
+class UnguidedSearch:
     """The search for one `@given` function.
 
     `name` is the prefix of its stored test cases. With `takes_bytes`, the function's only argument
@@ -154,7 +140,7 @@ class Search:
 
     def __init__(
         self,
-        process: Process,
+        process: WorkerState,
         name: bytes = b"",
         patches: Patches | None = None,
         *,
@@ -168,7 +154,7 @@ class Search:
         self.inputs: dict[str, bytes] = {}
         """The smallest input for each fingerprint."""
 
-    def keep(self, found: Found) -> None:
+    def keep(self, found: FoundFailure) -> None:
         """Report a failure."""
         if not self.name:  # in a user's suite, even a FarmError is a test failure
             lifecycle.refuse(found.error, self.process.channel)
@@ -176,7 +162,7 @@ class Search:
         self.inputs[found.fingerprint] = found.data
         self.process.recorder.keep(found.error, found.data)
 
-    def keep_shrunk(self, found: Found) -> None:
+    def keep_shrunk(self, found: FoundFailure) -> None:
         """Report the result of shrinking, which may be simpler without having fewer bytes."""
         recorder, first = self.process.recorder, self.inputs.get(found.fingerprint, found.data)
         self.keep(found)
@@ -189,7 +175,7 @@ class Search:
         self.executions += 1
         self.process.record(data)
 
-    def replay(self, call: GivenCall, stored: bytes) -> Found | None:
+    def replay(self, call: GivenCall, stored: bytes) -> FoundFailure | None:
         """Run a stored test case and return its failure. Skip it if it cannot be replayed."""
         try:
             value = None if self.takes_bytes else cases.value_of(stored)
@@ -210,11 +196,11 @@ class Search:
             error = raised
         if error is None or self.process.recorder.is_blocked(error):
             return None
-        return Found(error, self.process.recorder.fingerprint_of(error), self.name + stored)
+        return FoundFailure(error, self.process.recorder.fingerprint_of(error), self.name + stored)
 
     def round(
         self, call: GivenCall, max_examples: int = MAX_EXAMPLES, *, keeps: bool = True
-    ) -> Found | None:
+    ) -> FoundFailure | None:
         """Run one round, and return its new failure. Report that failure only with `keeps`.
 
         Raise Hypothesis's exception if it rejects the test.
@@ -223,7 +209,9 @@ class Search:
 
 
 class _Round:
-    def __init__(self, search: Search, call: GivenCall, max_examples: int, keeps: bool) -> None:
+    def __init__(
+        self, search: UnguidedSearch, call: GivenCall, max_examples: int, keeps: bool
+    ) -> None:
         self._search, self._process, self._call, self._keeps = search, search.process, call, keeps
         self._position = Seeded(self._process.rng.getrandbits(32), max_examples, 0)
         self._end_s = self._process.clock_s() + ROUND_S
@@ -237,10 +225,10 @@ class _Round:
         self._argument = b""
         self._is_stopped = False
         self._saved: bytes | None = None
-        self._best: Found | None = None
+        self._best: FoundFailure | None = None
         self._best_value = b""
 
-    def run(self) -> Found | None:
+    def run(self) -> FoundFailure | None:
         untested: tuple[type[BaseException], ...] = (Unsatisfiable, *cases.skips())
         try:
             self._call.run(
@@ -251,7 +239,7 @@ class _Round:
                 database=self._database,
                 verbosity=Verbosity.quiet,
             )
-        except (Stop, cases.FailedError, Flaky):
+        except (StopEngine, cases.FailedError, Flaky):
             pass
         except untested:
             if not self._position.position:  # filters rejected each test case before the body ran
@@ -275,7 +263,7 @@ class _Round:
         self._latest = None
         if self._is_over():
             self._is_stopped = True
-            raise Stop
+            raise StopEngine
         self._position = self._position._replace(position=self._position.position + 1)
         if search.takes_bytes:
             (drawn,) = (*arguments, *named.values())
@@ -326,10 +314,10 @@ class _Round:
             if is_first and self._keeps:  # the worker may be stopped while it shrinks
                 self._search.keep(found)
 
-    def _adopt(self, error: BaseException, value: bytes) -> Found:
+    def _adopt(self, error: BaseException, value: bytes) -> FoundFailure:
         search = self._search
         data = self._argument if search.takes_bytes else search.name + cases.stored_of(value)
-        self._best = Found(error, self._process.recorder.fingerprint_of(error), data)
+        self._best = FoundFailure(error, self._process.recorder.fingerprint_of(error), data)
         self._best_value = value
         return self._best
 

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from fuzzfarm.harness.engines.choices.meaning.recording import Recorder
+from fuzzfarm.harness.engines.choices.meaning.recording import MeaningRecorder
 from fuzzfarm.harness.engines.choices.suites.suite_replay import Replays
 from fuzzfarm.harness.engines.choices.unguided import cases
 from fuzzfarm.harness.engines.choices.unguided.calls import given_call
 from fuzzfarm.targets.frontends.pytest.calls import Call
 
 
-class OfSuite(Replays):
+class UnguidedSuiteCases(Replays):
     """A runner of a suite's test cases that uses only the public API of Hypothesis."""
 
     def require(self, choices: bytes) -> None:
@@ -29,7 +29,7 @@ class OfSuite(Replays):
             cases.replay(given_call(call), body, choices, emit)
 
     def rebuild(
-        self, call: Call, choices: bytes, emit: Callable[[object], None], recorder: Recorder
+        self, call: Call, choices: bytes, emit: Callable[[object], None], recorder: MeaningRecorder
     ) -> None:
         """Run this call on the stored values that the recorder has."""
         del choices, recorder

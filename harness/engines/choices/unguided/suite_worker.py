@@ -11,16 +11,16 @@ from typing import Final
 
 from hypothesis.errors import FailedHealthCheck, HypothesisException, Unsatisfiable
 
-from fuzzfarm.harness.engines.choices.stored_cases import Shelf
+from fuzzfarm.harness.engines.choices.stored_cases import CaseStore
 from fuzzfarm.harness.engines.choices.suites import objections, suite_order
 from fuzzfarm.harness.engines.choices.suites.expected_failures import ExpectedFailures
 from fuzzfarm.harness.engines.choices.suites.quotas import Quotas
 from fuzzfarm.harness.engines.choices.suites.suite_replay import run_unwatched
 from fuzzfarm.harness.engines.choices.unguided import rounds
 from fuzzfarm.harness.engines.choices.unguided.calls import given_call
-from fuzzfarm.harness.protocol.messages import InternalError, Over, Test
 from fuzzfarm.harness.workers import lifecycle
 from fuzzfarm.harness.workers.context import WorkerContext
+from fuzzfarm.harness.workers.protocol.messages import InternalError, Over, Test
 from fuzzfarm.harness.workers.timing.clock import now_s
 from fuzzfarm.targets.frontends.pytest.calls import Call
 from fuzzfarm.targets.frontends.pytest.stored import label_of, stored, test_of
@@ -42,7 +42,7 @@ class _Tested:
     name: str
     turns: int = 0
     active_s: float = 0.0
-    searches: dict[str, rounds.Search] = dataclasses.field(default_factory=dict)
+    searches: dict[str, rounds.UnguidedSearch] = dataclasses.field(default_factory=dict)
     waiting: dict[str, list[bytes]] = dataclasses.field(default_factory=dict)
     """The stored test cases to run first, by the label of their call."""
     failing: set[str] = dataclasses.field(default_factory=set)
@@ -117,9 +117,9 @@ class SuiteWorker:
     def __init__(self, context: WorkerContext, suite: TestSuite) -> None:
         spec, channel, loaded = context.spec, context.channel, context.loaded
         self._suite, self._channel = suite, channel
-        self._shelf = Shelf(spec, channel, loaded.check.max_size_bytes)
+        self._shelf = CaseStore(spec, channel, loaded.check.max_size_bytes)
         deaths = suite_order.deaths(context.folder)
-        self._process = rounds.Process(context)
+        self._process = rounds.WorkerState(context)
         self._expected = ExpectedFailures(context, suite, self._process.recorder)
         names = suite_order.ordered(suite_order.wanted(suite.tests, spec), spec.job, deaths)
         self._tests = {name: _Tested(name, has_died=name in deaths) for name in names}
@@ -202,7 +202,7 @@ class SuiteWorker:
 
     def _run_slice(self, test: _Tested, after: str | None) -> None:
         began_s, is_plain = now_s(), self._suite.is_plain(test.name)
-        held: tuple[str, rounds.Found] | None = None
+        held: tuple[str, rounds.FoundFailure] | None = None
 
         def body(call: Call) -> None:
             nonlocal held
@@ -263,10 +263,12 @@ class SuiteWorker:
         test.rejection = rejection if ended.reason else ""  # a plain test may catch the error
         test.has_passed = ended.error is None and not ended.reason
 
-    def _explore(self, test: _Tested, call: Call, *, keeps: bool) -> rounds.Found | None:
+    def _explore(self, test: _Tested, call: Call, *, keeps: bool) -> rounds.FoundFailure | None:
         if call.label not in test.searches:
             name = stored(test.name, b"", call.label)
-            test.searches[call.label] = rounds.Search(self._process, name, self._suite.patches)
+            test.searches[call.label] = rounds.UnguidedSearch(
+                self._process, name, self._suite.patches
+            )
         search, waiting = test.searches[call.label], test.waiting.get(call.label, [])
         size = min(rounds.MIN_EXAMPLES << min(test.turns, MOST_DOUBLINGS), rounds.MAX_EXAMPLES)
         try:

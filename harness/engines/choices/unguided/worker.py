@@ -10,18 +10,18 @@ from typing import TYPE_CHECKING, Any, cast
 from hypothesis import strategies as st
 from hypothesis.errors import HypothesisException
 
-from fuzzfarm.harness.engines.choices.meaning.recording import Recorder
-from fuzzfarm.harness.engines.choices.stored_cases import Shelf
+from fuzzfarm.harness.engines.choices.meaning.recording import MeaningRecorder
+from fuzzfarm.harness.engines.choices.stored_cases import CaseStore
 from fuzzfarm.harness.engines.choices.unguided import calls, cases, rounds
-from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.workers.context import WorkerContext
 from fuzzfarm.harness.workers.loading import Loaded
+from fuzzfarm.harness.workers.protocol.spec import Spec
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import hypothesis_tests
 from fuzzfarm.targets.toolkit.kinds import Fuzz, Machine, Property
 
 if TYPE_CHECKING:
-    from fuzzfarm.harness.injection.watch import Watch as Detectors
+    from fuzzfarm.harness.workers.injection.watch import Detectors
 
 
 class OfCheck:
@@ -40,7 +40,7 @@ class OfCheck:
 
     def describe(self, stored: bytes, emit: Callable[[object], None]) -> None:
         """Run the test case in `stored`, and pass the callback its arguments or steps."""
-        with Recorder() as recorder:
+        with MeaningRecorder() as recorder:
             recorder.watch(self.call)
             if recorder.is_rebuilding:
                 cases.rebuild(self.call, cases.Body(self._detectors), emit)
@@ -73,9 +73,9 @@ class CheckWorker:
     def __init__(self, context: WorkerContext) -> None:
         spec, channel, loaded = context.spec, context.channel, context.loaded
         self._call = _call_of(spec, loaded)
-        self._shelf = Shelf(spec, channel, loaded.check.max_size_bytes)
-        self._process = rounds.Process(context)
-        self._search = rounds.Search(self._process, takes_bytes=loaded.case is None)
+        self._shelf = CaseStore(spec, channel, loaded.check.max_size_bytes)
+        self._process = rounds.WorkerState(context)
+        self._search = rounds.UnguidedSearch(self._process, takes_bytes=loaded.case is None)
 
     def fuzz(self) -> None:
         """Fuzz until SIGTERM arrives or `Spec.executions` executions are done."""

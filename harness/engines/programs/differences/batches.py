@@ -13,7 +13,7 @@ from fuzzfarm.targets.frontends.pyfunction.programs.outcomes import (
     SLOW_S,
     STOPPED,
     UNFIT,
-    Outcome,
+    ProgramOutcome,
 )
 from fuzzfarm.targets.support.effort import clock
 from fuzzfarm.targets.support.errors import FarmError, MissingError
@@ -32,7 +32,7 @@ class Executed(NamedTuple):
     data: bytes
     name: str
     """The callable of its last step."""
-    outcome: Outcome
+    outcome: ProgramOutcome
     points: frozenset[int] | None = None
     """The changed lines that it has run, if it was traced."""
     is_expected: bool = False
@@ -44,7 +44,7 @@ class Batches:
     def __init__(
         self,
         base: OtherVersion,
-        receive: Callable[[Executed, Outcome], None],
+        receive: Callable[[Executed, ProgramOutcome], None],
         aliases: Mapping[str, str],
     ) -> None:
         """`aliases` has other names for the callables that the base lacks."""
@@ -108,11 +108,11 @@ class Batches:
                 else:
                     self._lost += 1
 
-    def outcome(self, executed: Executed) -> Outcome:
+    def outcome(self, executed: Executed) -> ProgramOutcome:
         """Return the base's outcome of one program at once."""
         self.settle()
         self._ask([executed])
-        return (self._answer() or [Outcome(UNFIT)])[0]
+        return (self._answer() or [ProgramOutcome(UNFIT)])[0]
 
     def _ask(self, batch: list[Executed]) -> None:
         programs = [(executed.data, self._limit_s(executed)) for executed in batch]
@@ -127,9 +127,9 @@ class Batches:
         self._called.add(executed.name)
         return max(FIRST_S if is_first else LEAST_S, 3 * cpu_s)
 
-    def _answer(self) -> list[Outcome] | None:
+    def _answer(self) -> list[ProgramOutcome] | None:
         try:
             answer = self._base.answer()
         except FarmError as error:
             raise MissingError(f"the base cannot run: {error}") from None
-        return None if isinstance(answer, Ended) else [Outcome(*fields) for fields in answer]
+        return None if isinstance(answer, Ended) else [ProgramOutcome(*fields) for fields in answer]

@@ -46,7 +46,7 @@ class ImportFailure(NamedTuple):
     """Whether it would fail in any environment, as with a syntax error or a wrong own name."""
 
 
-class Finding(NamedTuple):
+class DifferingProgram(NamedTuple):
     """A program that a worker has seen to differ."""
 
     program: str
@@ -66,7 +66,7 @@ class Finding(NamedTuple):
 
 
 @dataclasses.dataclass(slots=True)
-class Tally:
+class DiffTotals:
     """The totals of one worker, or of all."""
 
     counts: collections.Counter[str] = dataclasses.field(default_factory=collections.Counter)
@@ -84,36 +84,36 @@ class Tally:
     """For callables that the base may not export, the names of their definitions."""
 
 
-class Log:
+class DiffLog:
     """The file of one worker."""
 
     def __init__(self, folder: str) -> None:
         path = pathlib.Path(folder, _LOG.format(os.getpid()))
         self._fd = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o600)
 
-    def write(self, record: Finding | Tally) -> None:
+    def write(self, record: DifferingProgram | DiffTotals) -> None:
         """Append a finding, or the totals so far."""
         fields: object
-        if isinstance(record, Finding):
+        if isinstance(record, DifferingProgram):
             fields = record._replace(time_s=time.time())
         else:
             fields = _fields(record)
         os.write(self._fd, f"{json.dumps(fields, default=sorted)}\n".encode())
 
 
-def _fields(tally: Tally) -> dict[str, Any]:
+def _fields(tally: DiffTotals) -> dict[str, Any]:
     return {field.name: getattr(tally, field.name) for field in dataclasses.fields(tally)}
 
 
-def read(folder: pathlib.Path) -> tuple[list[Finding], Tally]:
+def read(folder: pathlib.Path) -> tuple[list[DifferingProgram], DiffTotals]:
     """Return the findings and the totals of all workers."""
-    findings, total = [], Tally()
+    findings, total = [], DiffTotals()
     for file in sorted(folder.glob(_LOG.format("*"))):
         records: list[Any] = []
         for line in file.read_bytes().splitlines():
             with contextlib.suppress(ValueError):  # the worker was killed while it wrote
                 records.append(json.loads(line))
-        findings += [Finding(*record) for record in records if type(record) is list]
+        findings += [DifferingProgram(*record) for record in records if type(record) is list]
         for latest in [record for record in records if type(record) is dict][-1:]:
             latest["agreeing"] = {int(key): count for key, count in latest["agreeing"].items()}
             for name, value in latest.items():

@@ -7,14 +7,18 @@ from collections.abc import Callable, Sequence
 from typing import Final, NamedTuple
 
 from fuzzfarm.harness.changes.focus import Trace
+from fuzzfarm.harness.engines.byte_mutation.nearness import Nearness
 from fuzzfarm.harness.engines.programs.differences.batches import Batches, Executed
-from fuzzfarm.harness.engines.programs.differences.comparisons import Finding, Log, Tally
+from fuzzfarm.harness.engines.programs.differences.comparisons import (
+    DifferingProgram,
+    DiffLog,
+    DiffTotals,
+)
 from fuzzfarm.harness.engines.programs.differences.expectations import tests_expecting
 from fuzzfarm.harness.engines.programs.differences.observing import ComparingSession
 from fuzzfarm.harness.engines.programs.differences.suspects import Suspects, shape_of
-from fuzzfarm.harness.engines.programs.model.knowledge import Sample
-from fuzzfarm.harness.engines.programs.rules import MISTAKES, Rank, Rule, Verdict
-from fuzzfarm.harness.search.nearness import Nearness
+from fuzzfarm.harness.engines.programs.model.knowledge import KnownProgram
+from fuzzfarm.harness.engines.programs.rules import MISTAKES, Rank, Rule, RuleVerdict
 from fuzzfarm.targets.frontends.pyfunction.oracles.other_version import OtherVersion
 from fuzzfarm.targets.frontends.pyfunction.oracles.values import HOLE
 from fuzzfarm.targets.frontends.pyfunction.programs import outcomes, simpler_programs
@@ -25,7 +29,7 @@ from fuzzfarm.targets.frontends.pyfunction.programs.outcomes import (
     SLOWER,
     WARNS,
     Difference,
-    Outcome,
+    ProgramOutcome,
 )
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     Program,
@@ -51,9 +55,9 @@ class _Seen(NamedTuple):
 
     program: Program
     difference: Difference
-    before: Outcome
-    after: Outcome
-    verdict: Verdict
+    before: ProgramOutcome
+    after: ProgramOutcome
+    verdict: RuleVerdict
 
     @property
     def kind(self) -> tuple[str, str]:
@@ -68,11 +72,11 @@ class Investigation:
         session: ComparingSession,
         nearness: Nearness,
         base: OtherVersion,
-        log: Log,
+        log: DiffLog,
         report: Callable[[BaseException, bytes], str],
     ) -> None:
         self._session, self._nearness, self._log, self._report = session, nearness, log, report
-        self.suspects, self.tally = Suspects(), Tally()
+        self.suspects, self.tally = Suspects(), DiffTotals()
         self.batches = Batches(base, self._receive, self.tally.aliases)
         self._shapes: dict[tuple[str, str], set[str]] = collections.defaultdict(set)
         self._varying: dict[str, set[str]] = {}
@@ -115,7 +119,7 @@ class Investigation:
         """Compare a program, and note the changed lines that it runs."""
         self._add_trace(self._nearness.trace(data))
 
-    def _receive(self, executed: Executed, before: Outcome) -> None:
+    def _receive(self, executed: Executed, before: ProgramOutcome) -> None:
         if before.status == outcomes.UNFIT:
             return
         tally, points = self.tally, executed.points or ()
@@ -209,7 +213,7 @@ class Investigation:
         data = dumps(Program(program.steps[: last + 1]))
         tests = tests_expecting(self.edited_calls.get(data, ()), Difference(direction, message))
         text = data.decode(errors="surrogatepass")
-        self._log.write(Finding(text, direction, message, (), expected_by=tests))
+        self._log.write(DifferingProgram(text, direction, message, (), expected_by=tests))
 
     def _note_unstable(self, seen: _Seen) -> None:
         self.tally.counts["unstable"] += 1
@@ -240,11 +244,11 @@ class Investigation:
                 return None
         return _Seen(program, difference, before, executed.outcome, self._verdict(sample, before))
 
-    def _verdict(self, sample: Sample, before: Outcome) -> Verdict:
+    def _verdict(self, sample: KnownProgram, before: ProgramOutcome) -> RuleVerdict:
         judge = self._session.judge
         if before.status == outcomes.FAILED and judge.of_arguments(sample).reasons:
             # The base had no answer to such input either.
-            return Verdict.of(Rule.INVALID_ARGUMENT.reason())
+            return RuleVerdict.of(Rule.INVALID_ARGUMENT.reason())
         return judge.of_input(sample)
 
     def _first_difference(self, program: Program) -> _Seen | None:
@@ -348,10 +352,12 @@ class Investigation:
             crash = self._report(error, data)
         text = data.decode(errors="surrogatepass")
         doubt = "" if expected_by else seen.verdict.doubt
-        self._log.write(Finding(text, *seen.kind, sorted(points), shape, doubt, expected_by, crash))
+        self._log.write(
+            DifferingProgram(text, *seen.kind, sorted(points), shape, doubt, expected_by, crash)
+        )
 
 
-def _ignores_member(with_member: Outcome, without: Outcome) -> bool:
+def _ignores_member(with_member: ProgramOutcome, without: ProgramOutcome) -> bool:
     """Return whether two outcomes of the base show no effect of a subclass's member."""
     shared = dict(without.arguments)
     was_called = any(state for slot, state in with_member.arguments if slot not in shared)

@@ -9,15 +9,13 @@ import time
 from collections.abc import Callable, Iterator
 from typing import Final
 
+from fuzzfarm.harness.engines.byte_mutation.loop import ExecutionOutcome
 from fuzzfarm.harness.engines.programs.differences.batches import Executed
 from fuzzfarm.harness.engines.programs.search.interruptions import SLOW_S, Interrupted
-from fuzzfarm.harness.engines.programs.search.session import Session
+from fuzzfarm.harness.engines.programs.search.session import ProgramSession
 from fuzzfarm.harness.failures.failure import Hang
-from fuzzfarm.harness.search.loop import Outcome as Verdict
 from fuzzfarm.targets.frontends.pyfunction.programs import outcomes
-from fuzzfarm.targets.frontends.pyfunction.programs.outcomes import (
-    Observer,
-)
+from fuzzfarm.targets.frontends.pyfunction.programs.outcomes import Observer
 from fuzzfarm.targets.frontends.pyfunction.programs.program import Program, dumps
 from fuzzfarm.targets.frontends.pyfunction.programs.recording.encoding import with_literals
 from fuzzfarm.targets.frontends.pyfunction.programs.subject import Calls
@@ -28,11 +26,11 @@ COSTLY_S, COSTLY_SHARE = 0.4, 0.01
 """The effort after which a callable pauses that is slow even for small programs, and its share."""
 
 
-class ComparingSession(Session):
+class ComparingSession(ProgramSession):
     """A session that checks no properties and reports no failures, which the base may share."""
 
     def __init__(self, calls: Calls, rng: random.Random, run: Callable[[bytes], object]) -> None:
-        super().__init__(calls, rng, self._observed, lambda *_: Verdict.REJECTED)
+        super().__init__(calls, rng, self._observed, lambda *_: ExecutionOutcome.REJECTED)
         self._plain, calls.runner.checks_properties = run, False
         self.knowledge.overrides_methods = True
         self._observer = Observer(calls.runner, calls.settings.own)
@@ -84,9 +82,9 @@ class ComparingSession(Session):
         del prop
         return False
 
-    def _failed(self, error: BaseException) -> Verdict:
+    def _failed(self, error: BaseException) -> ExecutionOutcome:
         del error
-        return Verdict.REJECTED
+        return ExecutionOutcome.REJECTED
 
     def plain(self) -> Program:
         """Return the latest program with literals in place of plain results."""

@@ -23,10 +23,22 @@ _CHANGER: Final = re.compile(r"set|add|update|apply|merge|remove|pop|insert|sort
 _RENDERER: Final = re.compile(r"render|serialize|format|write|export")
 _READER: Final = re.compile(r"(?i)pars|from|load|read|decode|unpack|deserial|file|string|text")
 _OPPOSITES: Final = (
-    *(("encode", "decode"), ("dump", "load"), ("serialize", "deserialize"), ("pack", "unpack")),
-    *(("quote", "unquote"), ("escape", "unescape"), ("compress", "decompress"), ("to", "from")),
-    *(("format", "parse"), ("unparse", "parse"), ("write", "read"), ("encrypt", "decrypt")),
-    *(("join", "split"), ("unsplit", "split"), ("serialize", "parse"), ("dump", "parse")),
+    ("encode", "decode"),
+    ("dump", "load"),
+    ("serialize", "deserialize"),
+    ("pack", "unpack"),
+    ("quote", "unquote"),
+    ("escape", "unescape"),
+    ("compress", "decompress"),
+    ("to", "from"),
+    ("format", "parse"),
+    ("unparse", "parse"),
+    ("write", "read"),
+    ("encrypt", "decrypt"),
+    ("join", "split"),
+    ("unsplit", "split"),
+    ("serialize", "parse"),
+    ("dump", "parse"),
 )
 _NORMALIZER: Final = re.compile(
     r"(?i)norm|canonical|clean|safe|sanitize|slug|simplify|uniq|dedup|sort"
@@ -54,7 +66,7 @@ _CHANGES: Final[dict[type, str]] = {
 _NEEDS: Final = {"len": "__len__", "in": "__contains__", "reversed": "__reversed__"}
 
 
-class Candidate(NamedTuple):
+class PossibleProperty(NamedTuple):
     """A property that may hold."""
 
     prop: Property
@@ -66,7 +78,7 @@ class Candidate(NamedTuple):
     """Whether Python's data model demands it, whatever the options and the state of an object."""
 
 
-def candidates(knowledge: Knowledge) -> Iterator[Candidate]:
+def candidates(knowledge: Knowledge) -> Iterator[PossibleProperty]:
     """Yield the properties to try."""
     returning = [known for known in knowledge.callables() if known.returns]
     functions = _unary_functions(returning)
@@ -89,14 +101,14 @@ def _unary_functions(callables: Sequence[KnownCallable]) -> list[KnownCallable]:
     return [known for known in callables if known.member.kind == CALL and _takes_one(known)]
 
 
-def _unchanged_arguments(known: KnownCallable) -> Iterator[Candidate]:
+def _unchanged_arguments(known: KnownCallable) -> Iterator[PossibleProperty]:
     sites = known.signature.named.values()
     if known.recorded and any({list, dict, set} & site.kinds.keys() for site in sites):
         is_meant = len(known.recorded) >= MANY and not _CHANGER.search(_attribute(known))
-        yield Candidate(Property(properties.ARGUMENTS, known.member.name), known, is_meant)
+        yield PossibleProperty(Property(properties.ARGUMENTS, known.member.name), known, is_meant)
 
 
-def _idempotence(known: KnownCallable) -> Iterator[Candidate]:
+def _idempotence(known: KnownCallable) -> Iterator[PossibleProperty]:
     member = known.member
     if member.kind not in (CALL, METHOD) or isinstance(member.function, type):
         return
@@ -108,7 +120,7 @@ def _idempotence(known: KnownCallable) -> Iterator[Candidate]:
         return
     is_meant = bool(_NORMALIZER.search(_attribute(known)))
     if is_meant or len(known.recorded) >= MANY:
-        yield Candidate(Property(properties.IDEMPOTENCE, member.name), known, is_meant)
+        yield PossibleProperty(Property(properties.IDEMPOTENCE, member.name), known, is_meant)
 
 
 def _has_code(kind: type) -> bool:
@@ -130,7 +142,7 @@ def _takes(known: KnownCallable, kind: type) -> bool:
     return site.takes(kind, None) or (not site.kinds and kind in site.probed)
 
 
-def _of_objects(kind: type, name: str, knowledge: Knowledge) -> Iterator[Candidate]:
+def _of_objects(kind: type, name: str, knowledge: Knowledge) -> Iterator[PossibleProperty]:
     def has(method: str) -> bool:
         return getattr(kind, method, None) not in (None, getattr(object, method, None))
 
@@ -148,21 +160,23 @@ def _of_objects(kind: type, name: str, knowledge: Knowledge) -> Iterator[Candida
         if has("__getitem__") and has("__len__") and model_of(kind) is not dict:
             found.append("indexes")
     for prop in found:
-        yield Candidate(Property(prop, name), kind, is_protocol=True)
+        yield PossibleProperty(Property(prop, name), kind, is_protocol=True)
     for member in knowledge.of_class(kind):
         if member.member.owner is not kind:  # the calls in a shared record are of any class
             continue
         if _attribute(member) == "__eq__":
-            yield Candidate(Property(properties.EQUALITY, name), member, is_protocol=True)
+            yield PossibleProperty(Property(properties.EQUALITY, name), member, is_protocol=True)
             if has("__hash__"):
-                yield Candidate(Property(properties.EQUAL_HASHES, name), member, is_protocol=True)
+                yield PossibleProperty(
+                    Property(properties.EQUAL_HASHES, name), member, is_protocol=True
+                )
         elif _attribute(member) == "__lt__" and all(map(has, ("__eq__", "__le__", "__gt__"))):
-            yield Candidate(Property(properties.ORDER, name), member, is_protocol=True)
+            yield PossibleProperty(Property(properties.ORDER, name), member, is_protocol=True)
 
 
 def _round_trips(
     kind: type, name: str, functions: Sequence[KnownCallable], members: Sequence[KnownCallable]
-) -> Iterator[Candidate]:
+) -> Iterator[PossibleProperty]:
     """Yield the properties of each pair that may write an object of a class and read it back."""
     readers = [function for function in functions if kind in function.returns]
     if not readers:
@@ -191,10 +205,10 @@ def _round_trips(
                 found += [properties.REWRITE, properties.READABLE]
             pair = (_partner_name(writer, name), reader.member.name)
             for prop in found:
-                yield Candidate(Property(prop, name, pair), about, is_meant)
+                yield PossibleProperty(Property(prop, name, pair), about, is_meant)
             if shared := _shared(writer, reader):
                 for prop in found:
-                    yield Candidate(Property(prop, name, (*pair, *shared)), writer, is_meant)
+                    yield PossibleProperty(Property(prop, name, (*pair, *shared)), writer, is_meant)
 
 
 def _is_reader_for(reader: KnownCallable, writer: KnownCallable) -> bool:
@@ -228,7 +242,7 @@ def _shared(first: KnownCallable, second: KnownCallable) -> tuple[str, ...]:
     return tuple(options)
 
 
-def _of_methods(kind: type, members: Sequence[KnownCallable]) -> Iterator[Candidate]:
+def _of_methods(kind: type, members: Sequence[KnownCallable]) -> Iterator[PossibleProperty]:
     model = model_of(kind)
     is_indexed = model is not dict and all(
         hasattr(kind, method) for method in ("__getitem__", "__len__", "__iter__")
@@ -239,18 +253,20 @@ def _of_methods(kind: type, members: Sequence[KnownCallable]) -> Iterator[Candid
         attribute, name = _attribute(known), known.member.name
         if attribute in (*_SYMMETRIC, "__add__", "__mul__"):
             is_meant = attribute in _SYMMETRIC and model is not dict
-            yield Candidate(Property(properties.COMMUTATIVITY, name), known, is_meant)
-            yield Candidate(Property(properties.ASSOCIATIVITY, name), known, is_meant)
+            yield PossibleProperty(Property(properties.COMMUTATIVITY, name), known, is_meant)
+            yield PossibleProperty(Property(properties.ASSOCIATIVITY, name), known, is_meant)
         like = model
         if is_indexed and attribute in ("__getitem__", "index", "count"):
             like = list
         for prop, table in ((properties.RESULT, _QUERIES), (properties.CONTENTS, _CHANGES)):
             if like is not None and attribute in table[like].split():
                 partner = f"builtins:{like.__name__}"
-                yield Candidate(Property(prop, name, (partner,)), known, is_protocol=True)
+                yield PossibleProperty(Property(prop, name, (partner,)), known, is_protocol=True)
 
 
-def _inverses(first: KnownCallable, functions: Sequence[KnownCallable]) -> Iterator[Candidate]:
+def _inverses(
+    first: KnownCallable, functions: Sequence[KnownCallable]
+) -> Iterator[PossibleProperty]:
     """Yield the pairs of a function that writes and the function whose name is its opposite."""
     scope, _, name = first.member.name.replace(":", ".").rpartition(".")
     opposites = {name.replace(one, other) for one, other in _OPPOSITES if one in name} - {name}
@@ -267,4 +283,4 @@ def _inverses(first: KnownCallable, functions: Sequence[KnownCallable]) -> Itera
                 (properties.REREAD, second, first),
             ):
                 prop = Property(kind, one.member.name, (other.member.name, *_shared(one, other)))
-                yield Candidate(prop, one, is_meant=conversion is None)
+                yield PossibleProperty(prop, one, is_meant=conversion is None)

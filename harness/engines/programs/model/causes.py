@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 
-from fuzzfarm.harness.engines.programs.model.knowledge import Knowledge, Sample
+from fuzzfarm.harness.engines.programs.model.knowledge import Knowledge, KnownProgram
 from fuzzfarm.harness.engines.programs.model.sites import length
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     BYTES,
@@ -31,7 +31,7 @@ class Feature(NamedTuple):
     """The keyword's value, if that is a boolean."""
 
 
-def cause_of(sample: Sample, knowledge: Knowledge) -> Cause:
+def cause_of(sample: KnownProgram, knowledge: Knowledge) -> Cause:
     """Return the calls and the kinds of values that a program has, apart from the tests' values."""
     found = {f"{step.attribute}()" for step in sample.program.steps[:-1] if step.kind != CALL}
     for _, value, _, site in knowledge.places(sample):

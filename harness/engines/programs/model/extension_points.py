@@ -13,7 +13,7 @@ import typing
 from collections.abc import Iterable, Iterator
 from typing import Any, Final
 
-from fuzzfarm.harness.engines.programs.model.sites import Site
+from fuzzfarm.harness.engines.programs.model.sites import ValueSite
 from fuzzfarm.targets.frontends.pyfunction.programs.program import is_overridable
 
 _CALLBACK_NAME: Final = re.compile(
@@ -24,8 +24,8 @@ LONGEST_STUB: Final = 3
 """The number of names in a method that does no more than to raise NotImplementedError."""
 
 
-def mark_callbacks(function: Any, parameters: Iterable[Site]) -> None:
-    """Set `Site.is_called` for the parameters without a hint that seem to take a function."""
+def mark_callbacks(function: Any, parameters: Iterable[ValueSite]) -> None:
+    """Set `ValueSite.is_called` for the parameters without a hint that seem to take a function."""
     unhinted = [site for site in parameters if not site.has_type_hint]
     if not unhinted:
         return
@@ -75,7 +75,7 @@ def is_callback_hint(hint: Any) -> bool:
     return bool(getattr(base, "_is_protocol", False)) and "__call__" in vars(base)
 
 
-def takes_callback(site: Site) -> bool:
+def takes_callback(site: ValueSite) -> bool:
     """Return whether anything suggests that a site takes a function."""
     return site.is_called or any(map(is_callback_hint, (*site.members, *site.kinds)))
 

@@ -14,7 +14,7 @@ from typing import Any, Final, NamedTuple
 
 from fuzzfarm.harness.engines.programs.model import extension_points, screening, signatures
 from fuzzfarm.harness.engines.programs.model.signatures import Signature
-from fuzzfarm.harness.engines.programs.model.sites import File, Site, is_container, is_wrapper
+from fuzzfarm.harness.engines.programs.model.sites import File, ValueSite, is_container, is_wrapper
 from fuzzfarm.targets.frontends.pyfunction.programs.api import MOST_HEIRS, Member
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     APPLY,
@@ -59,7 +59,7 @@ _MADE: Final[dict[str, type]] = {
 }
 
 
-class Sample(NamedTuple):
+class KnownProgram(NamedTuple):
     """A program that has run, with the types of the results of those steps that have returned."""
 
     program: Program
@@ -77,7 +77,7 @@ class Place(NamedTuple):
     path: Path
     value: Value
     kind: type
-    site: Site
+    site: ValueSite
 
 
 @dataclasses.dataclass(eq=False)
@@ -86,9 +86,9 @@ class KnownCallable:
 
     member: Member
     read_signature: Callable[[], Signature]
-    recorded: list[Sample] = dataclasses.field(default_factory=list)
+    recorded: list[KnownProgram] = dataclasses.field(default_factory=list)
     """Some of the calls that have returned in the tests."""
-    generated: list[Sample] = dataclasses.field(default_factory=list)
+    generated: list[KnownProgram] = dataclasses.field(default_factory=list)
     """Some of the mutants that have returned."""
     returns: collections.Counter[type] = dataclasses.field(default_factory=collections.Counter)
     expected: set[str] = dataclasses.field(default_factory=set)
@@ -112,7 +112,7 @@ class KnownCallable:
         """The number of arguments before the first parameter."""
         return int(self.member.kind != CALL)
 
-    def site(self, slot: int | str) -> Site:
+    def site(self, slot: int | str) -> ValueSite:
         """Return the site of an argument that is not the receiver."""
         return self.signature.site(slot if isinstance(slot, str) else slot - self.offset)
 
@@ -136,9 +136,9 @@ class Knowledge:
         """The names of the steps whose result takes a function."""
         self._signatures: dict[int, tuple[Any, Signature]] = {}
         self._of_class: dict[type, list[KnownCallable]] = {}
-        self.makers: dict[type, list[tuple[Sample, int]]] = {}
+        self.makers: dict[type, list[tuple[KnownProgram, int]]] = {}
         """For each class of the package, programs with the index of a step that returns one."""
-        self.by_name: dict[str, list[Site]] = collections.defaultdict(list)
+        self.by_name: dict[str, list[ValueSite]] = collections.defaultdict(list)
         """The parameters with recorded values, by their names."""
         self.takers: dict[type, dict[KnownCallable, int | str]] = collections.defaultdict(dict)
         """For each type, the callables that have taken it, with the argument's slot."""
@@ -341,11 +341,11 @@ class Knowledge:
             return type(thing)
         return thing if isinstance(thing, type) else _MADE.get(value[1], object)
 
-    def places(self, sample: Sample, first: int = 0) -> Iterator[Place]:
+    def places(self, sample: KnownProgram, first: int = 0) -> Iterator[Place]:
         """Yield the values in the steps from `first` on, without receivers and parts of objects."""
         for index, step in enumerate(sample.program.steps[first:], first):
             known = self.of(step)
-            found: list[tuple[Path, Value, Site]] = [
+            found: list[tuple[Path, Value, ValueSite]] = [
                 ((index, slot), value, known.site(slot))
                 for slot, value in step.slots()
                 if slot != 0 or not known.offset
@@ -359,7 +359,7 @@ class Knowledge:
                     for at in range(1, len(items)):
                         found.append(((*base, at), items[at], site.inner(items, at)))
 
-    def record(self, sample: Sample, *, is_slow: bool) -> None:
+    def record(self, sample: KnownProgram, *, is_slow: bool) -> None:
         """Learn from a call that has returned both in a test and here."""
         step = sample.program.steps[-1]
         known = self.of(step)
@@ -375,7 +375,7 @@ class Knowledge:
             self._keep(known.recorded, sample, MOST_SAMPLES)
             self.notice(sample)
 
-    def _record_value(self, site: Site, value: Value, kinds: Sequence[type]) -> None:
+    def _record_value(self, site: ValueSite, value: Value, kinds: Sequence[type]) -> None:
         site.record(self.kind_of(value, kinds), value)
         if is_wrapper(value):
             value = value[-1]
@@ -383,7 +383,7 @@ class Knowledge:
             for index, inner in site.inner_sites(value[: 1 + MOST_RECORDED_ITEMS]):
                 self._record_value(inner, value[index], kinds)
 
-    def notice(self, sample: Sample, *, is_generated: bool = False) -> None:
+    def notice(self, sample: KnownProgram, *, is_generated: bool = False) -> None:
         """Learn which types a program that has returned takes and makes."""
         steps, last = sample.program.steps, len(sample.program.steps) - 1
         step, result = steps[last], sample.kinds[last]
@@ -406,7 +406,7 @@ class Knowledge:
                 if result in (types.NoneType, sample.kinds[receiver]):  # the call has changed it
                     self._add_maker(sample, receiver)
 
-    def notice_type_error(self, sample: Sample, error: TypeError) -> None:
+    def notice_type_error(self, sample: KnownProgram, error: TypeError) -> None:
         """Learn that a parameter takes a function, if the package has tried to call its value."""
         found = _NOT_CALLABLE.match(next((text for text in error.args if type(text) is str), ""))
         if found is None or found[1] == "NoneType":
@@ -415,7 +415,7 @@ class Knowledge:
         if len(sites) == 1 and sites[0].is_unknown and not uses_stand_in(sample.program):
             sites[0].is_called = True
 
-    def _add_maker(self, sample: Sample, index: int) -> None:
+    def _add_maker(self, sample: KnownProgram, index: int) -> None:
         kind = sample.kinds[index]
         if not self.api.is_own(kind):
             return

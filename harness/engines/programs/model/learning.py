@@ -9,9 +9,9 @@ import types
 from collections.abc import Callable, Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.harness.engines.programs.model.candidates import Candidate, candidates
+from fuzzfarm.harness.engines.programs.model.candidates import PossibleProperty, candidates
 from fuzzfarm.harness.engines.programs.model.causes import Feature, features_of
-from fuzzfarm.harness.engines.programs.model.knowledge import Knowledge, KnownCallable, Sample
+from fuzzfarm.harness.engines.programs.model.knowledge import Knowledge, KnownCallable, KnownProgram
 from fuzzfarm.harness.engines.programs.rules import Rule
 from fuzzfarm.targets.frontends.pyfunction.programs import properties
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
@@ -42,7 +42,7 @@ Try = Callable[[Program], bool | None]
 class Learned:
     """A property that holds."""
 
-    candidate: Candidate
+    candidate: PossibleProperty
     evidence: str
     doubt: Rule | None
     features: set[Feature]
@@ -93,7 +93,7 @@ class Properties:
                 return True
         return False
 
-    def _try(self, candidate: Candidate, attempt: Try, *, is_recorded: bool) -> None:
+    def _try(self, candidate: PossibleProperty, attempt: Try, *, is_recorded: bool) -> None:
         held, failed = _outcomes(self._programs(candidate, is_recorded=is_recorded), attempt)
         label, total = properties.label(candidate.prop), len(held) + len(failed)
         if len(failed) > TOLERATED * total:
@@ -116,7 +116,7 @@ class Properties:
         self._about[candidate.about].append(candidate.prop)
         self.exceptions += failed
 
-    def _programs(self, candidate: Candidate, *, is_recorded: bool) -> Iterator[Program]:
+    def _programs(self, candidate: PossibleProperty, *, is_recorded: bool) -> Iterator[Program]:
         about = candidate.about
         makers = [about] if isinstance(about, KnownCallable) else self._makers[about]
         rows = [known.recorded if is_recorded else known.generated for known in makers]
@@ -129,7 +129,7 @@ class Properties:
                         yield Program(sample.program.steps, prop)
                         break
 
-    def _subjects(self, sample: Sample) -> Iterator[tuple[object, bool]]:
+    def _subjects(self, sample: KnownProgram) -> Iterator[tuple[object, bool]]:
         """Yield the callable, the result and the changed object, each with `is_of_result`."""
         step, result = sample.program.steps[-1], sample.kinds[len(sample.program.steps) - 1]
         yield self._knowledge.of(step), step.kind == CALL
@@ -138,7 +138,7 @@ class Properties:
         if step.kind != CALL and is_change and step.arguments[0][0] == REF:
             yield sample.kinds[step.arguments[0][1]], False
 
-    def of(self, sample: Sample) -> Sequence[Property]:
+    def of(self, sample: KnownProgram) -> Sequence[Property]:
         """Return the properties that apply to a program which has returned."""
         return [
             prop._replace(is_of_result=is_of_result)

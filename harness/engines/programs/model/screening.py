@@ -16,7 +16,7 @@ import threading
 from typing import Final
 
 from fuzzfarm.harness.engines.programs.model.shared_state import is_self_contained
-from fuzzfarm.harness.instrumentation.variants import plain_code
+from fuzzfarm.harness.workers.instrumentation.variants import plain_code
 from fuzzfarm.targets.frontends.pyfunction.programs.api import Member
 from fuzzfarm.targets.frontends.pyfunction.programs.program import CALL, METHOD
 from fuzzfarm.targets.support.inventory.roles import names_program

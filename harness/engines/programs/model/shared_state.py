@@ -9,7 +9,7 @@ import re
 import types
 from typing import Final
 
-from fuzzfarm.harness.instrumentation.variants import plain_code
+from fuzzfarm.harness.workers.instrumentation.variants import plain_code
 
 MOST_FUNCTIONS: Final = 30
 """The number of called functions that are followed."""

@@ -9,7 +9,7 @@ from collections.abc import Callable
 from typing import Any, Final
 
 from fuzzfarm.harness.engines.programs.model import extension_points
-from fuzzfarm.harness.engines.programs.model.sites import EMPTY, Site
+from fuzzfarm.harness.engines.programs.model.sites import EMPTY, ValueSite
 from fuzzfarm.targets.frontends.pyfunction import hints
 from fuzzfarm.targets.frontends.pyfunction.arguments import is_hazardous
 from fuzzfarm.targets.frontends.pyfunction.callee import Parameter, namespace_of
@@ -23,12 +23,12 @@ class Signature:
 
     def __init__(self, function: Any, skip: int) -> None:
         """Read the parameters without the first `skip`."""
-        self.positional: list[Site] = []
-        self.named: dict[str, Site] = {}
+        self.positional: list[ValueSite] = []
+        self.named: dict[str, ValueSite] = {}
         """The parameters that may be given by keyword, and the keywords that tests have used."""
-        self.rest: Site | None = None
+        self.rest: ValueSite | None = None
         """The site of `*args`."""
-        self.required: list[Site] = []
+        self.required: list[ValueSite] = []
         self.is_tested = False
         self.is_hidden = False
         """Whether the function does not show its parameters."""
@@ -45,7 +45,7 @@ class Signature:
             if parameter.kind is not parameter.VAR_KEYWORD:
                 self._add(parameter, _site(parameter, namespace, text, is_main=index == 0))
 
-    def _add(self, declared: inspect.Parameter, site: Site) -> None:
+    def _add(self, declared: inspect.Parameter, site: ValueSite) -> None:
         if declared.kind is declared.VAR_POSITIONAL:
             self.rest = site
             return
@@ -56,20 +56,20 @@ class Signature:
         if site.default is EMPTY:
             self.required.append(site)
 
-    def site(self, slot: int | str) -> Site:
+    def site(self, slot: int | str) -> ValueSite:
         """Return the site of a keyword, or of a position that does not count the receiver."""
         if isinstance(slot, str):
             if slot not in self.named:
-                self.named[slot] = Site(slot, default=None)
+                self.named[slot] = ValueSite(slot, default=None)
             return self.named[slot]
         if self.rest is not None and slot >= len(self.positional):
             return self.rest
         while len(self.positional) <= slot:
             index = len(self.positional)
-            self.positional.append(Site(f"argument {index + 1}", is_main=index == 0))
+            self.positional.append(ValueSite(f"argument {index + 1}", is_main=index == 0))
         return self.positional[slot]
 
-    def options(self, given: int) -> list[Site]:
+    def options(self, given: int) -> list[ValueSite]:
         """Return the optional parameters that may be added to `given` positional arguments."""
         taken = self.positional[:given]
         free = (
@@ -115,7 +115,7 @@ def _documentation(function: Any) -> str:
 
 def _site(
     declared: inspect.Parameter, namespace: dict[str, Any], text: str, *, is_main: bool
-) -> Site:
+) -> ValueSite:
     name = re.escape(declared.name)
     # Sphinx, Google and NumPy all begin a parameter's paragraph with its name.
     start = rf"(?m)^( *)(?:[:@](?:param|type|arg) ([\w\[\], ]+ )?{name}:|{name}( *\(.*?\))? *[:-] )"
@@ -125,7 +125,7 @@ def _site(
         hint = hints.evaluated(hint, namespace)
     if hint is EMPTY and declared.kind is not declared.VAR_POSITIONAL:
         hint = _documented_type(paragraphs)
-    site = Site(declared.name, hint, declared.default, is_main)
+    site = ValueSite(declared.name, hint, declared.default, is_main)
     if declared.default is not EMPTY and not is_main:
         quoted = (word for paragraph in paragraphs for _, word in _QUOTED.findall(paragraph[0]))
         site.words = [*dict.fromkeys(quoted)]

@@ -57,7 +57,7 @@ class File:
 
 
 @dataclasses.dataclass(slots=True, eq=False)
-class Site:
+class ValueSite:
     """A parameter, or a position inside the containers that a parameter takes."""
 
     name: str
@@ -65,7 +65,7 @@ class Site:
     default: Any = EMPTY
     is_main: bool = False
     """Whether it is the first parameter, which usually takes the data."""
-    parent: Site | None = None
+    parent: ValueSite | None = None
     words: list[Value] = dataclasses.field(default_factory=list)
     """The values that the documentation names."""
     kinds: collections.Counter[type] = dataclasses.field(default_factory=collections.Counter)
@@ -93,7 +93,7 @@ class Site:
     """Whether a large number here has exhausted the time or the memory."""
     members: list[Any] = dataclasses.field(default_factory=list)
     """The alternatives of the hint."""
-    _children: dict[object, Site] = dataclasses.field(default_factory=dict)
+    _children: dict[object, ValueSite] = dataclasses.field(default_factory=dict)
 
     def __post_init__(self) -> None:
         if self.hint is not EMPTY:
@@ -102,7 +102,7 @@ class Site:
         self.takes_file = is_path or bool(self.parent is None and _PATH.fullmatch(self.name))
 
     @property
-    def root(self) -> Site:
+    def root(self) -> ValueSite:
         """The parameter that the site belongs to."""
         return self.parent.root if self.parent else self
 
@@ -166,16 +166,16 @@ class Site:
         is_allowed = any(_allows(member, kind, value) for member in self.members)
         return is_allowed and _is_within(self.hint, value)
 
-    def child(self, role: object) -> Site:
+    def child(self, role: object) -> ValueSite:
         """Return the site of the items, keys or values, or that of a pair of a role and a key."""
         if role not in self._children:
             inner = [part for member in self.members for part in _inner(member, role)]
             hint = typing.Union[tuple(inner)] if inner else EMPTY  # noqa: UP007 - it takes a tuple
             name = role[0] if isinstance(role, tuple) else role
-            self._children[role] = Site(str(name), hint, parent=self)
+            self._children[role] = ValueSite(str(name), hint, parent=self)
         return self._children[role]
 
-    def inner(self, container: Value, index: int) -> Site:
+    def inner(self, container: Value, index: int) -> ValueSite:
         """Return the site of the element at an index of a container's value."""
         role, *special = _roles(container, index)
         general = self.child(role)
@@ -184,7 +184,7 @@ class Site:
                 return site
         return general
 
-    def inner_sites(self, container: Value) -> Iterator[tuple[int, Site]]:
+    def inner_sites(self, container: Value) -> Iterator[tuple[int, ValueSite]]:
         """Yield the index and every site of each element of a container's value."""
         if not is_container(container):
             return

@@ -16,11 +16,11 @@ from collections.abc import Callable
 from typing import Any, Final
 
 from fuzzfarm.harness.failures.exit_cause import cause_of
-from fuzzfarm.harness.protocol.spec import Spec, read
-from fuzzfarm.harness.protocol.subjects import check_and_subject
 from fuzzfarm.harness.workers import confinement, file_reads, limits
 from fuzzfarm.harness.workers.analysis import suite_log
 from fuzzfarm.harness.workers.analysis.library_tracer import CallerTracer
+from fuzzfarm.harness.workers.protocol.spec import Spec, read
+from fuzzfarm.harness.workers.protocol.subjects import check_and_subject
 from fuzzfarm.targets.frontends.pyfunction import preparation
 from fuzzfarm.targets.frontends.pyfunction.programs.api import Api
 from fuzzfarm.targets.frontends.pyfunction.programs.recording import examples, stored, suites
@@ -105,7 +105,7 @@ def main(arguments: list[str]) -> int:
                 limits.die_with_parent()
                 confinement.begin_executing(spec, pathlib.Path(spec.folder))
                 limits.limit_unwatched_memory(MEMORY_MIB)
-                file_reads.Observer(task.note_read, is_fuzzing=False)
+                file_reads.ReadObserver(task.note_read, is_fuzzing=False)
                 task.run(work)
             finally:
                 os._exit(0)

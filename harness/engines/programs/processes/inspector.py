@@ -20,8 +20,8 @@ from typing import Any, Final
 
 from fuzzfarm.harness.engines.programs.differences.comparisons import ImportFailure, Side
 from fuzzfarm.harness.engines.programs.processes.observer import entered
-from fuzzfarm.harness.protocol.subjects import check_and_subject
 from fuzzfarm.harness.workers import confinement, limits
+from fuzzfarm.harness.workers.protocol.subjects import check_and_subject
 from fuzzfarm.targets.frontends.pyfunction import preparation
 from fuzzfarm.targets.frontends.pyfunction.oracles import other_version
 from fuzzfarm.targets.frontends.pyfunction.programs.api import MOST_HEIRS, Api

@@ -20,12 +20,12 @@ import time
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from fuzzfarm.harness.early_start import CODE
 from fuzzfarm.harness.engines.programs.differences.comparisons import Side
-from fuzzfarm.harness.protocol.spec import Spec, read
-from fuzzfarm.harness.protocol.subjects import check_and_subject
 from fuzzfarm.harness.sandbox import policy
+from fuzzfarm.harness.support.early_start import CODE
 from fuzzfarm.harness.workers import confinement, limits, startup
+from fuzzfarm.harness.workers.protocol.spec import Spec, read
+from fuzzfarm.harness.workers.protocol.subjects import check_and_subject
 from fuzzfarm.targets.frontends.pyfunction import preparation
 from fuzzfarm.targets.frontends.pyfunction.oracles import other_version
 from fuzzfarm.targets.frontends.pyfunction.oracles.other_version import OtherVersion
@@ -34,7 +34,7 @@ from fuzzfarm.targets.frontends.pyfunction.programs.outcomes import (
     STOPPED,
     UNFIT,
     Observer,
-    Outcome,
+    ProgramOutcome,
 )
 from fuzzfarm.targets.frontends.pyfunction.programs.program import Program, loads
 from fuzzfarm.targets.frontends.pyfunction.programs.running import Runner
@@ -137,7 +137,7 @@ class _Version:
                 self._litter += [(*range(size),) if size else object() for size in sizes]
                 del self._litter[::3]
             program = loads(data) or Program([])
-            found = self._outcome(program, limit_s) if program.steps else Outcome(UNFIT)
+            found = self._outcome(program, limit_s) if program.steps else ProgramOutcome(UNFIT)
             if is_confirming and found.status not in (STOPPED, UNFIT):
                 # The first call may also have imported a module or filled a table.
                 again = self._outcome(program, limit_s)
@@ -148,7 +148,7 @@ class _Version:
             outcomes.append(tuple(found))
         return outcomes
 
-    def _outcome(self, program: Program, limit_s: float) -> Outcome:
+    def _outcome(self, program: Program, limit_s: float) -> ProgramOutcome:
         error, blocks, began_s = None, confinement.blocks(), time.thread_time()
         with contextlib.suppress(_Overdue), _limited(limit_s):
             try:
@@ -158,8 +158,8 @@ class _Version:
                 error = raised
             cpu_s = limit_s if isinstance(error, _Overdue) else time.thread_time() - began_s
             outcome = self._observer.outcome(error, cpu_s)
-            return outcome if confinement.blocks() == blocks else Outcome(UNFIT)
-        return Outcome(UNFIT)
+            return outcome if confinement.blocks() == blocks else ProgramOutcome(UNFIT)
+        return ProgramOutcome(UNFIT)
 
 
 @contextlib.contextmanager

@@ -15,15 +15,15 @@ import time
 from collections.abc import Sequence
 from typing import Final
 
+from fuzzfarm.harness.engines.byte_mutation.loop import ExecutionOutcome
 from fuzzfarm.harness.engines.programs.model.knowledge import EFFECTS
-from fuzzfarm.harness.engines.programs.search.session import Session
-from fuzzfarm.harness.protocol import answers, last_input
-from fuzzfarm.harness.protocol.spec import Spec, read
-from fuzzfarm.harness.search.loop import Outcome
+from fuzzfarm.harness.engines.programs.search.session import ProgramSession
 from fuzzfarm.harness.workers import confinement, limits
 from fuzzfarm.harness.workers.analysis import suite_log
 from fuzzfarm.harness.workers.analysis.library_tracer import CallerTracer
 from fuzzfarm.harness.workers.loading import Loaded, load_job
+from fuzzfarm.harness.workers.protocol import answers, last_input
+from fuzzfarm.harness.workers.protocol.spec import Spec, read
 from fuzzfarm.targets.frontends.pyfunction.programs.program import dumps
 from fuzzfarm.targets.frontends.pyfunction.programs.recording import stored
 from fuzzfarm.targets.support.errors import FarmError
@@ -57,13 +57,13 @@ def main(arguments: list[str]) -> int:
     os._exit(0)  # Python would wait for the threads that calls have started
 
 
-def _session(spec: Spec, loaded: Loaded, recording: stored.Recording) -> Session:
+def _session(spec: Spec, loaded: Loaded, recording: stored.Recording) -> ProgramSession:
     """Return a session that leaves out the same callables as a package run."""
-    session = Session(
+    session = ProgramSession(
         loaded.adapter.calls,
         random.Random(0),
         run=lambda data: loaded.run(data, loaded.adapter),
-        report=lambda _error, _data: Outcome.IGNORED,
+        report=lambda _error, _data: ExecutionOutcome.IGNORED,
     )
     session.is_learning = True
     for name in recording.effects:
@@ -76,7 +76,7 @@ def _session(spec: Spec, loaded: Loaded, recording: stored.Recording) -> Session
     return session
 
 
-def _replay(session: Session, calls: Sequence[stored.Call], tracer: CallerTracer) -> int:
+def _replay(session: ProgramSession, calls: Sequence[stored.Call], tracer: CallerTracer) -> int:
     """Run the calls, and return the number for which there was no time."""
     spent_s, late = collections.defaultdict[str, float](float), 0
     for index, call in enumerate(calls):
@@ -97,7 +97,7 @@ def _replay(session: Session, calls: Sequence[stored.Call], tracer: CallerTracer
     return late
 
 
-def _properties(session: Session) -> list[tuple[object, ...]]:
+def _properties(session: ProgramSession) -> list[tuple[object, ...]]:
     """Return the fields of each `Property` that holds for the recorded calls."""
     until_s = time.process_time() + PROPERTIES_S
     with session.interruptions.hurried():

@@ -13,8 +13,8 @@ import pathlib
 from fuzzfarm.harness.engines.programs.differences.comparisons import Side
 from fuzzfarm.harness.engines.programs.processes import observer
 from fuzzfarm.harness.engines.programs.processes.call_recorder import MEMORY_MIB
-from fuzzfarm.harness.protocol.subjects import check_and_subject
 from fuzzfarm.harness.workers import confinement, limits
+from fuzzfarm.harness.workers.protocol.subjects import check_and_subject
 from fuzzfarm.targets.frontends.pyfunction import preparation
 from fuzzfarm.targets.frontends.pyfunction.oracles import other_version
 from fuzzfarm.targets.frontends.pyfunction.programs.api import Api

@@ -6,24 +6,10 @@ import inspect
 from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.harness.engines.programs.model.knowledge import (
-    Knowledge,
-    KnownCallable,
-    Sample,
-)
-from fuzzfarm.harness.engines.programs.model.sites import (
-    model_of,
-)
-from fuzzfarm.harness.engines.programs.rules import (
-    Reason,
-    Rule,
-)
-from fuzzfarm.targets.frontends.pyfunction.programs.program import (
-    CALL,
-    METHOD,
-    SET,
-    Step,
-)
+from fuzzfarm.harness.engines.programs.model.knowledge import Knowledge, KnownCallable, KnownProgram
+from fuzzfarm.harness.engines.programs.model.sites import model_of
+from fuzzfarm.harness.engines.programs.rules import Reason, Rule
+from fuzzfarm.targets.frontends.pyfunction.programs.program import CALL, METHOD, SET, Step
 
 WELL_TESTED: Final = 50
 """The number of recorded calls from which on it means something that a callable has none."""
@@ -89,7 +75,7 @@ def _is_unused(known: KnownCallable, knowledge: Knowledge) -> bool:
     return is_bare_class or not (_has_docstring(known) and known.member.is_exported)
 
 
-def of_bare_calls(sample: Sample, knowledge: Knowledge) -> Iterator[Reason]:
+def of_bare_calls(sample: KnownProgram, knowledge: Knowledge) -> Iterator[Reason]:
     """Yield a doubt about each function that is called without the arguments which it may need."""
     *earlier, last = sample.program.steps
     for step in filter(_is_bare, earlier):

@@ -9,26 +9,13 @@ import types
 from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.harness.engines.programs.model.knowledge import (
-    Place,
-)
-from fuzzfarm.harness.engines.programs.model.sites import (
-    model_of,
-)
-from fuzzfarm.harness.engines.programs.ranking.failed import DEEP, Failed
+from fuzzfarm.harness.engines.programs.model.knowledge import Place
+from fuzzfarm.harness.engines.programs.model.sites import model_of
+from fuzzfarm.harness.engines.programs.ranking.failed import DEEP, FailedStep
 from fuzzfarm.harness.engines.programs.ranking.value_doubts import about, is_new_text
-from fuzzfarm.harness.engines.programs.rules import (
-    MISTAKES,
-    Reason,
-    Rule,
-)
+from fuzzfarm.harness.engines.programs.rules import MISTAKES, Reason, Rule
 from fuzzfarm.targets.frontends.pyfunction import rejections
-from fuzzfarm.targets.frontends.pyfunction.programs.program import (
-    DICT,
-    METHOD,
-    NAME,
-    tag_of,
-)
+from fuzzfarm.targets.frontends.pyfunction.programs.program import DICT, METHOD, NAME, tag_of
 from fuzzfarm.targets.frontends.pyfunction.programs.running import Runner
 
 _ENVIRONMENT: Final = (OSError, EOFError, ImportError, SystemExit)
@@ -42,7 +29,7 @@ _COMPLAINT: Final = re.compile(
 """The messages with which Python itself points out an unsuitable argument."""
 
 
-def of_error(failed: Failed) -> Iterator[Reason]:
+def of_error(failed: FailedStep) -> Iterator[Reason]:
     """Yield the doubts that the class, the message and the origin of an error raise."""
     error, name = failed.error, type(failed.error).__name__
     if _is_expected(failed):
@@ -65,7 +52,7 @@ def of_error(failed: Failed) -> Iterator[Reason]:
         yield Rule.ASSERTED.reason()
 
 
-def _is_expected(failed: Failed) -> bool:
+def _is_expected(failed: FailedStep) -> bool:
     error = failed.error
     if isinstance(error, BaseExceptionGroup) and rejections.is_raise(rejections.innermost(error)):
         return True
@@ -83,7 +70,7 @@ def _is_function(place: Place) -> bool:
     return is_builtin or place.kind.__name__.endswith(("function", "method"))
 
 
-def _is_out_of_range(failed: Failed) -> bool:
+def _is_out_of_range(failed: FailedStep) -> bool:
     places = failed.places
     if _OF_NUMBER.search(failed.message) and any(place.kind is int for place in places):
         return True
@@ -102,7 +89,7 @@ def _may_be_index(place: Place) -> bool:
     return bool(_POSITION.fullmatch(site.name)) or (site.parent is None and not is_usual)
 
 
-def _is_usual_answer(failed: Failed) -> bool:
+def _is_usual_answer(failed: FailedStep) -> bool:
     error = failed.error
     if isinstance(error, UnicodeError | SyntaxError | re.error | StopIteration):
         return True
@@ -116,7 +103,7 @@ def _is_usual_answer(failed: Failed) -> bool:
     return names_argument(failed)
 
 
-def names_argument(failed: Failed) -> bool:
+def names_argument(failed: FailedStep) -> bool:
     """Return whether the message quotes a whole text of the program, or is one of its numbers."""
     message = failed.message.lower()
     for _, value, _, _ in failed.places:
@@ -127,7 +114,7 @@ def names_argument(failed: Failed) -> bool:
     return False
 
 
-def _of_dictionaries(failed: Failed) -> Iterator[Reason]:
+def _of_dictionaries(failed: FailedStep) -> Iterator[Reason]:
     """Yield a doubt about each dictionary that seems to be a record with the wrong fields.
 
     If the failing code names its keys, it is no document that may hold anything.

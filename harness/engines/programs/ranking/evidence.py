@@ -7,24 +7,14 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
-from fuzzfarm.harness.engines.programs.model.knowledge import (
-    Knowledge,
-    KnownCallable,
-    Place,
-)
+from fuzzfarm.harness.engines.programs.model.knowledge import Knowledge, KnownCallable, Place
 from fuzzfarm.harness.engines.programs.model.learning import Learned
-from fuzzfarm.harness.engines.programs.model.sites import (
-    EMPTY,
-    File,
-)
+from fuzzfarm.harness.engines.programs.model.sites import EMPTY, File
 from fuzzfarm.harness.engines.programs.ranking.call_doubts import of_callable
 from fuzzfarm.harness.engines.programs.ranking.error_doubts import names_argument
-from fuzzfarm.harness.engines.programs.ranking.failed import Failed
+from fuzzfarm.harness.engines.programs.ranking.failed import FailedStep
 from fuzzfarm.harness.engines.programs.ranking.value_doubts import SMALL
-from fuzzfarm.harness.engines.programs.rules import (
-    Reason,
-    Rule,
-)
+from fuzzfarm.harness.engines.programs.rules import Reason, Rule
 from fuzzfarm.harness.failures.failure import Hang
 from fuzzfarm.targets.frontends.pyfunction.programs import properties
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
@@ -43,8 +33,16 @@ SHALLOW_BYTES: Final = 100
 """The size of a text that is too short to reach Python's recursion limit by nesting."""
 _BROKEN: Final = (NameError, SystemError)
 _INTERNAL: Final = (
-    *(IndexError, KeyError, AttributeError, TypeError, AssertionError, StopIteration),
-    *(OverflowError, ZeroDivisionError, RecursionError, *_BROKEN),
+    IndexError,
+    KeyError,
+    AttributeError,
+    TypeError,
+    AssertionError,
+    StopIteration,
+    OverflowError,
+    ZeroDivisionError,
+    RecursionError,
+    *_BROKEN,
 )
 """The errors that no caller expects from a reader, unlike ValueError."""
 _INPUTS: Final = (str, bytes, bytearray, memoryview, io.StringIO, io.BytesIO, File)
@@ -57,7 +55,7 @@ _PRINTING: Final = ("__repr__", "__str__", "__format__")
 _ROUND_TRIPS: Final = (*properties.OF_WRITERS, properties.INVERSE, properties.REREAD)
 
 
-def of_call(failed: Failed, knowledge: Knowledge) -> Reason | None:
+def of_call(failed: FailedStep, knowledge: Knowledge) -> Reason | None:
     """Return the evidence that the error of a call is a bug."""
     if _is_reader_error(failed, knowledge):
         name = properties.short(failed.step.name)
@@ -131,7 +129,7 @@ def _has_new_format(program: Program, places: Sequence[Place], writer: str) -> b
     return any(place.path[:-1] == (last,) and not _is_recorded(place) for place in places)
 
 
-def _is_reader_error(failed: Failed, knowledge: Knowledge) -> bool:
+def _is_reader_error(failed: FailedStep, knowledge: Knowledge) -> bool:
     changed = changed_input(failed.places)
     if changed is None or not _is_internal(failed, changed):
         return False
@@ -166,7 +164,7 @@ def _is_recorded(place: Place) -> bool:
     return any(type(other) is type(value) and other == value for other in usual)
 
 
-def _is_internal(failed: Failed, changed: Place) -> bool:
+def _is_internal(failed: FailedStep, changed: Place) -> bool:
     """Return whether an error is an accident, and not a common way to reject input."""
     error = failed.error
     if isinstance(error, KeyError):  # a lookup answers an unknown name in this way

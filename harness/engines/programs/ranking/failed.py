@@ -5,14 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 
-from fuzzfarm.harness.engines.programs.model.knowledge import (
-    KnownCallable,
-    Place,
-)
-from fuzzfarm.targets.frontends.pyfunction.programs.program import (
-    Program,
-    Step,
-)
+from fuzzfarm.harness.engines.programs.model.knowledge import KnownCallable, Place
+from fuzzfarm.targets.frontends.pyfunction.programs.program import Program, Step
 
 DEEP: Final = 3
 """The number of the package's functions on the stack from which on a failure is deep.
@@ -21,7 +15,7 @@ A wrong argument usually fails in the called function or in a direct helper.
 """
 
 
-class Failed(NamedTuple):
+class FailedStep(NamedTuple):
     """The last step of a program, with its error."""
 
     known: KnownCallable

@@ -7,16 +7,9 @@ import re
 from collections.abc import Callable, Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.harness.engines.programs.model.knowledge import (
-    Knowledge,
-    Place,
-    Sample,
-)
+from fuzzfarm.harness.engines.programs.model.knowledge import Knowledge, KnownProgram, Place
 from fuzzfarm.harness.engines.programs.model.learning import Properties
-from fuzzfarm.harness.engines.programs.model.sites import (
-    ITERATOR,
-    is_large,
-)
+from fuzzfarm.harness.engines.programs.model.sites import ITERATOR, is_large
 from fuzzfarm.harness.engines.programs.ranking import (
     call_doubts,
     error_doubts,
@@ -26,15 +19,9 @@ from fuzzfarm.harness.engines.programs.ranking import (
     property_doubts,
     value_doubts,
 )
-from fuzzfarm.harness.engines.programs.ranking.failed import Failed
+from fuzzfarm.harness.engines.programs.ranking.failed import FailedStep
 from fuzzfarm.harness.engines.programs.ranking.value_doubts import is_new_text
-from fuzzfarm.harness.engines.programs.rules import (
-    MISTAKES,
-    Effect,
-    Reason,
-    Rule,
-    Verdict,
-)
+from fuzzfarm.harness.engines.programs.rules import MISTAKES, Effect, Reason, Rule, RuleVerdict
 from fuzzfarm.harness.failures.failure import Hang
 from fuzzfarm.targets.frontends.pyfunction import rejections
 from fuzzfarm.targets.frontends.pyfunction.programs import properties
@@ -80,27 +67,31 @@ class Judge:
         self.offered: set[str] = set()
         """The keys of the callables that are for users, whether or not they are documented."""
 
-    def of_failure(self, sample: Sample, error: BaseException) -> Verdict:
+    def of_failure(self, sample: KnownProgram, error: BaseException) -> RuleVerdict:
         """Return the verdict on the runner's latest failure, with which the sample ends."""
         sample = self._with_actual_class(sample)
         program, places = sample.program, [*self._knowledge.places(sample)]
         if isinstance(error, Hang | MemoryError | OverflowError) and is_large(program):
-            return Verdict.of(Rule.LARGE_SIZE.reason())
-        verdict = Verdict.of(*(value_doubts.of_value(place, error) for place in places))
+            return RuleVerdict.of(Rule.LARGE_SIZE.reason())
+        verdict = RuleVerdict.of(*(value_doubts.of_value(place, error) for place in places))
         if isinstance(error, Violation) and program.prop is None:
             # An injection, or a check that the user has asked for, counts for any valid value.
-            return self._by_standard(Verdict.of(*verdict.having(Effect.REJECTION)), program, None)
+            return self._by_standard(
+                RuleVerdict.of(*verdict.having(Effect.REJECTION)), program, None
+            )
         found = evidence.of_error(program, places, error)
         if not sample.has_finished:
             depth = len({frame.f_code for frame in self._runner.own_frames(error)})
-            failed = Failed(self._knowledge.of(program.steps[-1]), error, program, places, depth)
+            failed = FailedStep(
+                self._knowledge.of(program.steps[-1]), error, program, places, depth
+            )
             verdict = verdict.plus(*self._of_call(failed))
             found = evidence.of_call(failed, self._knowledge)
         verdict = verdict.plus(*self._of_use(sample, places, error))
         if program.prop is not None:
             learned = self._properties.learned.get(properties.label(program.prop))
             if learned is None or not learned.applies_after(program.steps[-1]):
-                return Verdict.of(Rule.NOT_SELECTED.reason())
+                return RuleVerdict.of(Rule.NOT_SELECTED.reason())
             verdict = verdict.plus(
                 property_doubts.of_restriction(program.prop, program.steps[-1], self._runner),
                 property_doubts.of_property(program, learned),
@@ -112,7 +103,7 @@ class Judge:
                 )
         return self._by_standard(verdict, program, found)
 
-    def _with_actual_class(self, sample: Sample) -> Sample:
+    def _with_actual_class(self, sample: KnownProgram) -> KnownProgram:
         """Return a sample whose failing method is named after the class of its object.
 
         A mutation or shrinking may have replaced the object, and the tests of the former class do
@@ -128,10 +119,14 @@ class Judge:
         for known in self._knowledge.of_class(kind):
             renamed = step._replace(name=known.member.name)
             if renamed.attribute == step.attribute:
-                return Sample(program.with_step(len(program.steps) - 1, renamed), sample.kinds)
+                return KnownProgram(
+                    program.with_step(len(program.steps) - 1, renamed), sample.kinds
+                )
         return sample
 
-    def _by_standard(self, verdict: Verdict, program: Program, found: Reason | None) -> Verdict:
+    def _by_standard(
+        self, verdict: RuleVerdict, program: Program, found: Reason | None
+    ) -> RuleVerdict:
         if self.standard is not Standard.PACKAGE:
             return verdict
         doubts = [*program_doubts.of_program(program)]
@@ -139,7 +134,7 @@ class Judge:
             found = Rule.NO_EVIDENCE.reason()
         return verdict.plus(*doubts, found)
 
-    def _of_call(self, failed: Failed) -> Iterator[Reason]:
+    def _of_call(self, failed: FailedStep) -> Iterator[Reason]:
         yield from error_doubts.of_error(failed)
         if isinstance(failed.error, MISTAKES):
             yield from mistake_doubts.of_mistake(failed)
@@ -147,7 +142,7 @@ class Judge:
             yield Rule.SHARED_ERROR.reason()
 
     def _of_use(
-        self, sample: Sample, places: Sequence[Place], error: BaseException
+        self, sample: KnownProgram, places: Sequence[Place], error: BaseException
     ) -> Iterator[Reason | None]:
         """Yield the doubts about the way in which a program uses the package."""
         program, knowledge = sample.program, self._knowledge
@@ -181,17 +176,17 @@ class Judge:
             known, is_offered = self._knowledge.of(step), step.key in self.offered
             yield call_doubts.of_callable(known, self._knowledge, is_offered=is_offered)
 
-    def of_input(self, sample: Sample) -> Verdict:
+    def of_input(self, sample: KnownProgram) -> RuleVerdict:
         """Return the reasons for which no caller may run a program, whatever its outcome."""
         verdict = self.of_arguments(sample)
         if self.standard is Standard.NAMED:
             return verdict
         return verdict.plus(*self._of_callables(sample.program))
 
-    def of_arguments(self, sample: Sample) -> Verdict:
+    def of_arguments(self, sample: KnownProgram) -> RuleVerdict:
         """Return the reasons for which no caller may pass a program's values."""
         places = self._knowledge.places(sample)
-        return Verdict.of(*(self._of_argument(place, sample.program) for place in places))
+        return RuleVerdict.of(*(self._of_argument(place, sample.program) for place in places))
 
     def _of_argument(self, place: Place, program: Program) -> Reason | None:
         known = self._knowledge.of(program.steps[place.path[0]])
@@ -207,8 +202,8 @@ class Judge:
         return value_doubts.of_value(place, error)
 
     def after_controls(
-        self, verdict: Verdict, sample: Sample, error: BaseException, attempt: Attempt
-    ) -> Verdict:
+        self, verdict: RuleVerdict, sample: KnownProgram, error: BaseException, attempt: Attempt
+    ) -> RuleVerdict:
         """Return the verdict on a shrunk failure, after trying its program with other texts."""
         if sample.program.prop or isinstance(error, Hang | MemoryError | Violation):
             return verdict
@@ -216,10 +211,10 @@ class Judge:
         if proofs and not self._works_with_tested_input(sample, attempt):
             others = (reason for reason in verdict.reasons if reason not in proofs)
             found = evidence.of_error(sample.program, (), error) or Rule.NO_EVIDENCE.reason()
-            verdict = Verdict.of(*others, found)
-        return Verdict.of(*verdict.reasons, self._of_other_text(sample, error, attempt))
+            verdict = RuleVerdict.of(*others, found)
+        return RuleVerdict.of(*verdict.reasons, self._of_other_text(sample, error, attempt))
 
-    def _works_with_tested_input(self, sample: Sample, attempt: Attempt) -> bool:
+    def _works_with_tested_input(self, sample: KnownProgram, attempt: Attempt) -> bool:
         """Return whether a reader's input is what makes the program fail."""
         changed = evidence.changed_input([*self._knowledge.places(sample)])
         if changed is None:
@@ -230,7 +225,7 @@ class Judge:
         return any(not attempt(sample.program.with_value(changed.path, text)) for text in controls)
 
     def _of_other_text(
-        self, sample: Sample, error: BaseException, attempt: Attempt
+        self, sample: KnownProgram, error: BaseException, attempt: Attempt
     ) -> Reason | None:
         """Return the doubt that follows from the way in which the call treats meaningless text.
 

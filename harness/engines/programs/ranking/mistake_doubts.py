@@ -7,27 +7,18 @@ from collections.abc import Iterator
 from typing import Final
 
 from fuzzfarm.harness.engines.programs.model.causes import features_of
-from fuzzfarm.harness.engines.programs.model.knowledge import (
-    Place,
-)
-from fuzzfarm.harness.engines.programs.ranking.failed import DEEP, Failed
+from fuzzfarm.harness.engines.programs.model.knowledge import Place
+from fuzzfarm.harness.engines.programs.ranking.failed import DEEP, FailedStep
 from fuzzfarm.harness.engines.programs.ranking.value_doubts import about
-from fuzzfarm.harness.engines.programs.rules import (
-    Reason,
-    Rule,
-)
-from fuzzfarm.targets.frontends.pyfunction.programs.program import (
-    Program,
-    Step,
-    tag_of,
-)
+from fuzzfarm.harness.engines.programs.rules import Reason, Rule
+from fuzzfarm.targets.frontends.pyfunction.programs.program import Program, Step, tag_of
 
 _MISCALLED: Final = re.compile(r"required \S+ argument|expected at most|takes .* argument")
 _KEYWORD: Final = re.compile(r"multiple values|given by name|unexpected keyword argument '(\w*)'")
 _MIXED: Final = re.compile(r"not supported between|unsupported operand|can only concatenate")
 
 
-def of_mistake(failed: Failed) -> Iterator[Reason]:
+def of_mistake(failed: FailedStep) -> Iterator[Reason]:
     """Yield the doubts about a call that has raised one of `MISTAKES`."""
     if _is_miscalled(failed) or _lacks_usual_keyword(failed):
         yield Rule.OTHER_ARGUMENTS.reason(name=failed.step.attribute)
@@ -48,7 +39,7 @@ def of_mistake(failed: Failed) -> Iterator[Reason]:
         yield Rule.OTHER_STATE.reason()
 
 
-def _is_miscalled(failed: Failed) -> bool:
+def _is_miscalled(failed: FailedStep) -> bool:
     """Return whether the call has passed its arguments on to a function that takes others."""
     signature = failed.known.signature
     is_passed_on = signature.rest or not signature.is_tested or failed.depth < DEEP
@@ -60,11 +51,11 @@ def _is_miscalled(failed: Failed) -> bool:
     return keyword[1] is None or any(place.value == keyword[1] for place in failed.places)
 
 
-def _tested_steps(failed: Failed) -> list[Step]:
+def _tested_steps(failed: FailedStep) -> list[Step]:
     return [sample.program.steps[-1] for sample in failed.known.recorded]
 
 
-def _lacks_usual_keyword(failed: Failed) -> bool:
+def _lacks_usual_keyword(failed: FailedStep) -> bool:
     """Return whether None has caused the error, and the tests always add another keyword."""
     if "NoneType" not in failed.message:
         return False
@@ -91,7 +82,7 @@ def _is_one_of_several_types(place: Place, depth: int) -> bool:
     return site.is_open or len(site.kinds) > 1
 
 
-def _is_new_for_callable(place: Place, failed: Failed) -> bool:
+def _is_new_for_callable(place: Place, failed: FailedStep) -> bool:
     """Return whether only the tests of a related class pass an argument of this type."""
     tested = _tested_steps(failed)
     is_argument = place.path[:-1] == (len(failed.program.steps) - 1,)
@@ -101,7 +92,7 @@ def _is_new_for_callable(place: Place, failed: Failed) -> bool:
     return (type(place.value), tag_of(place.value)) not in forms
 
 
-def _lacks_attribute(failed: Failed) -> bool:
+def _lacks_attribute(failed: FailedStep) -> bool:
     """Return whether a method seems to need an attribute that another method sets."""
     owner = failed.known.member.owner
     if owner is None or not isinstance(failed.error, AttributeError):
@@ -109,7 +100,7 @@ def _lacks_attribute(failed: Failed) -> bool:
     return not failed.known.recorded or (isinstance(failed.error.obj, owner) and failed.depth <= 1)
 
 
-def _follows_new_option(failed: Failed) -> bool:
+def _follows_new_option(failed: FailedStep) -> bool:
     """Return whether the tests make the call, but never on an object with these options."""
     tested = {
         feature for sample in failed.known.recorded for feature in features_of(sample.program)

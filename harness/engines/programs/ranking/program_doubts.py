@@ -7,11 +7,7 @@ from typing import Final
 
 from fuzzfarm.harness.engines.programs.model.sites import is_large_number
 from fuzzfarm.harness.engines.programs.ranking.value_doubts import extreme
-from fuzzfarm.harness.engines.programs.rules import (
-    Reason,
-    Rule,
-    Verdict,
-)
+from fuzzfarm.harness.engines.programs.rules import Reason, Rule, RuleVerdict
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.targets.frontends.pyfunction.programs import properties
 from fuzzfarm.targets.frontends.pyfunction.programs.operators import BINARY
@@ -40,19 +36,19 @@ def of_program(program: Program) -> Iterator[Reason]:
             yield Rule.OWN_ARGUMENT.reason()
 
 
-def with_verdict(program: Program, verdict: Verdict) -> Program:
+def with_verdict(program: Program, verdict: RuleVerdict) -> Program:
     """Return a program as it is stored with its failure."""
     if not verdict.reasons:
         return program._replace(doubt="", grounds={})
     return program._replace(doubt=verdict.doubt, grounds=verdict.grounds()._asdict())
 
 
-def of_fatal(programs: Sequence[Program], failure: Failure, package: str) -> Verdict:
+def of_fatal(programs: Sequence[Program], failure: Failure, package: str) -> RuleVerdict:
     """Return the verdict on programs that together have ended a process in a package's run."""
     values = (value for program in programs for _, value in program.values())
     extremes = [*map(extreme, filter(is_large_number, values))]
     if not (failure.type in _FAULTS or (failure.tool and failure.kind == "death")):
-        return Verdict.of(*of_program(programs[-1]), *extremes, Rule.NO_EVIDENCE.reason())
+        return RuleVerdict.of(*of_program(programs[-1]), *extremes, Rule.NO_EVIDENCE.reason())
     # However odd a public call is, it must raise an error instead of corrupting memory.
     steps = (step for program in programs for step in program.steps)
     private = (step.name.replace(":", ".") for step in steps if _is_private(step, package))
@@ -60,7 +56,7 @@ def of_fatal(programs: Sequence[Program], failure: Failure, package: str) -> Ver
     # A large size explains a failed allocation, after which Rust and C++ abort.
     if failure.kind == "memory" or failure.type == "SIGABRT":
         doubts += extremes
-    return Verdict.of(*doubts, Rule.NATIVE_CRASH.reason())
+    return RuleVerdict.of(*doubts, Rule.NATIVE_CRASH.reason())
 
 
 def _is_private(step: Step, package: str) -> bool:

@@ -11,12 +11,12 @@ from collections.abc import Iterator
 from typing import Final
 
 from fuzzfarm.harness.changes.focus import Trace
+from fuzzfarm.harness.engines.byte_mutation.loop import Search
+from fuzzfarm.harness.engines.byte_mutation.nearness import FIRST, Nearness
+from fuzzfarm.harness.engines.byte_mutation.pool import Entry
+from fuzzfarm.harness.engines.byte_mutation.scheduler import Strategy
 from fuzzfarm.harness.engines.programs.model.sites import ITERATOR
 from fuzzfarm.harness.engines.programs.search.pool import CallPool
-from fuzzfarm.harness.search.loop import Search
-from fuzzfarm.harness.search.nearness import FIRST, Nearness
-from fuzzfarm.harness.search.pool import Entry
-from fuzzfarm.harness.search.scheduler import Strategy
 from fuzzfarm.targets.frontends.pyfunction.contents import bytes_of
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     MAKE,
@@ -33,6 +33,7 @@ SWEPT_FIELDS, MOST_TOKENS = 3, 30
 _NUMBER: Final = re.compile(rb"[0-9]*\.?[0-9]+")
 _NUMBERS: Final = (b"0", b"1", b"1.0", b"01", b"-1")
 _TOKEN: Final = re.compile(rb"\w+|.", re.DOTALL)
+_KEY: Final = re.compile(rb"[A-Za-z][\w.-]+")
 TURN_BYTES: Final = 1500
 LONG_BYTES: Final = 30_000
 """The size of the inputs on which a new superlinear time shows."""
@@ -56,6 +57,7 @@ class ChangedCalls:
         )
         texts = (*focus.texts, *map(str, whole), *map(chr, points))
         self._words = [*dict.fromkeys(bytes_of(text) for text in texts if text)]
+        self._keys = [*filter(_KEY.fullmatch, self._words)][:MOST_TOKENS]
         self._unswept: collections.deque[tuple[Entry, Iterator[bytes]]] = collections.deque()
         nearness.listeners.append(self._notice)
 
@@ -101,6 +103,8 @@ class ChangedCalls:
 
     def _edits(self, data: bytes) -> Iterator[bytes]:
         """Yield a text with one small edit each, the most common ones first."""
+        if _KEY.fullmatch(data):  # it may select a row of a table, of which another row has changed
+            yield from self._keys
         yield from (padded for word in (b" ", b"\n") for padded in (data + word, word + data))
         for number in itertools.islice(_NUMBER.finditer(data), MOST_TOKENS // 4):
             yield from (data[: number.start()] + other + data[number.end() :] for other in _NUMBERS)

@@ -8,13 +8,13 @@ from collections.abc import Mapping
 from typing import Final
 
 from fuzzfarm.harness.changes.focus import FAR, Function, Trace
-from fuzzfarm.harness.engines.programs.model.knowledge import Knowledge, KnownCallable, Sample
+from fuzzfarm.harness.engines.byte_mutation.loop import EXECUTION_S, Search
+from fuzzfarm.harness.engines.byte_mutation.nearness import Nearness, code_of
+from fuzzfarm.harness.engines.byte_mutation.pool import Entry
+from fuzzfarm.harness.engines.programs.model.knowledge import Knowledge, KnownCallable, KnownProgram
 from fuzzfarm.harness.engines.programs.search.fields import fields_of
 from fuzzfarm.harness.engines.programs.search.mutations import Mutations
 from fuzzfarm.harness.engines.programs.search.related_values import RelatedValues
-from fuzzfarm.harness.search.loop import EXECUTION_S, Search
-from fuzzfarm.harness.search.nearness import Nearness, code_of
-from fuzzfarm.harness.search.pool import Entry
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     CALLBACK,
     SUBCLASS,
@@ -52,7 +52,7 @@ class ChangedFunctions:
         nearness: Nearness,
         knowledge: Knowledge,
         mutations: Mutations,
-        samples: Mapping[bytes, Sample],
+        samples: Mapping[bytes, KnownProgram],
     ) -> None:
         self._search, self._rng, self._knowledge = search, search.rng, knowledge
         self._mutations, self._samples = mutations, samples
@@ -112,7 +112,7 @@ class ChangedFunctions:
             mutate = self._mutations.of_values if rng.random() < 0.8 else self._mutations.of_steps
             search.attempt(data or dumps(mutate(sample)))
         elif (program := self._new_call(share)) is not None:
-            data = self._with_edge(Sample(program, []), chance=0.4)
+            data = self._with_edge(KnownProgram(program, []), chance=0.4)
             search.attempt(data or dumps(program))
 
     def _new_call(self, share: _Share) -> Program | None:
@@ -132,7 +132,7 @@ class ChangedFunctions:
         }
         return self._mutations.new_call(known, given)
 
-    def _with_edge(self, sample: Sample, *, chance: float) -> bytes | None:
+    def _with_edge(self, sample: KnownProgram, *, chance: float) -> bytes | None:
         """Sometimes return the program with a text that may be valid, but has an extreme meaning.
 
         A function often fails on the result of parsing such a text, which takes no new branch.

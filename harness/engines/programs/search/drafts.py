@@ -15,8 +15,8 @@ from collections.abc import Sequence
 from typing import Any, Final
 
 from fuzzfarm.harness.engines.programs.model import extension_points, sites
-from fuzzfarm.harness.engines.programs.model.knowledge import Knowledge, KnownCallable, Sample
-from fuzzfarm.harness.engines.programs.model.sites import ITEM, KEY, VALUE, File, Site
+from fuzzfarm.harness.engines.programs.model.knowledge import Knowledge, KnownCallable, KnownProgram
+from fuzzfarm.harness.engines.programs.model.sites import ITEM, KEY, VALUE, File, ValueSite
 from fuzzfarm.harness.engines.programs.search.scalars import Scalars
 from fuzzfarm.harness.engines.programs.search.stand_in_values import (
     StandInValues,
@@ -72,7 +72,7 @@ class Draft:
         knowledge: Knowledge,
         scalars: Scalars,
         rng: random.Random,
-        start: Sample | None = None,
+        start: KnownProgram | None = None,
     ) -> None:
         self._knowledge, self._scalars, self._rng = knowledge, scalars, rng
         self.steps: list[Step] = []
@@ -148,7 +148,8 @@ class Draft:
             )
         if is_decorator:
             self.add(
-                step.with_slot(1, self.stand_ins.callback(Site("function"))), types.FunctionType
+                step.with_slot(1, self.stand_ins.callback(ValueSite("function"))),
+                types.FunctionType,
             )
             if rng.random() < 0.8:
                 self.apply(len(self.steps) - 1)
@@ -222,7 +223,7 @@ class Draft:
             return subclass_of("builtins:object", {})
         return [NAME, f"builtins:{self._rng.choice(_CLASSES)}"]
 
-    def value(self, site: Site) -> Value:
+    def value(self, site: ValueSite) -> Value:
         """Return a value for a site: one that a test passes, or one that fits what is known."""
         self._depth += 1
         try:
@@ -230,7 +231,7 @@ class Draft:
         finally:
             self._depth -= 1
 
-    def _value(self, site: Site) -> Value:
+    def _value(self, site: ValueSite) -> Value:
         rng, way = self._rng, self._rng.random()
         if self._depth > 2 * MOST_DEPTH:
             raise NoValueError(site.name)
@@ -258,7 +259,7 @@ class Draft:
             return self._of_hint(rng.choice([*site.kinds]), site)
         return self._guess(site)
 
-    def _present(self, site: Site) -> list[Value]:
+    def _present(self, site: ValueSite) -> list[Value]:
         """Return texts and numbers from the program, such as a key that an object has received."""
         step = self._rng.choice(self.others)
         if site.is_option:
@@ -279,7 +280,7 @@ class Draft:
             kinds = [kind for kind in kinds if kind not in (tuple, set, list, dict)]
         return self._rng.choice(kinds)
 
-    def _guess(self, site: Site) -> Value:
+    def _guess(self, site: ValueSite) -> Value:
         """Return a value for a site of which neither the tests nor a hint say anything."""
         rng, default = self._rng, site.default
         others = self._knowledge.by_name.get(site.name)
@@ -304,7 +305,7 @@ class Draft:
             return self._of_hint(rng.choice(own), site)
         return self._of_hint(rng.choice(_GUESSES), site)
 
-    def _of_hint(self, hint: Any, site: Site) -> Value:
+    def _of_hint(self, hint: Any, site: ValueSite) -> Value:
         rng, scalars = self._rng, self._scalars
         base = typing.get_origin(hint) or hint
         if choices := hints.choices(hint):
@@ -339,7 +340,7 @@ class Draft:
             return [NAME, f"{name}.{thing.name}"]
         return of_bytes(thing) if type(thing) is bytes else thing
 
-    def _content(self, form: Form, site: Site) -> Value:
+    def _content(self, form: Form, site: ValueSite) -> Value:
         known = [value for value in site.values if type(value) is str]
         if known and self._rng.random() < 0.6:
             text = self._scalars.other_text(self._rng.choice(known))
@@ -354,7 +355,7 @@ class Draft:
             return [MAKE, "pathlib:Path", file] if form is Form.PATH else file
         return [MAKE, _WRAPPED[form], data] if form in _WRAPPED else data
 
-    def _container(self, hint: Any, base: type, site: Site) -> Value | None:
+    def _container(self, hint: Any, base: type, site: ValueSite) -> Value | None:
         rng, given, name = self._rng, typing.get_args(hint), f"{base.__module__}:{base.__name__}"
         if hasattr(hint, "__required_keys__"):
             return self._typed_dict(hint, site)
@@ -382,7 +383,7 @@ class Draft:
             return [MAKE, name, made]
         return made
 
-    def _typed_dict(self, hint: Any, site: Site) -> Value:
+    def _typed_dict(self, hint: Any, site: ValueSite) -> Value:
         required, made = hint.__required_keys__, [DICT]
         keys = [key for key in sites.fields_of(hint) if key in required or self._rng.random() < 0.5]
         for key in keys:

@@ -11,9 +11,9 @@ import types
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.harness.engines.programs.model.knowledge import Knowledge, Place, Sample
+from fuzzfarm.harness.engines.programs.model.knowledge import Knowledge, KnownProgram, Place
 from fuzzfarm.harness.engines.programs.model.learning import Properties
-from fuzzfarm.harness.engines.programs.model.sites import Site, is_container
+from fuzzfarm.harness.engines.programs.model.sites import ValueSite, is_container
 from fuzzfarm.targets.frontends.pyfunction import hints
 from fuzzfarm.targets.frontends.pyfunction.programs import properties
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
@@ -47,7 +47,7 @@ _OF_TEXTS: Final = (
 _NUMBER: Final = re.compile(r"(?<![A-Za-z])[0-9]+")
 
 
-def edges_of(sample: Sample, knowledge: Knowledge) -> Iterator[Program]:
+def edges_of(sample: KnownProgram, knowledge: Knowledge) -> Iterator[Program]:
     """Yield the program with one value at an edge, one call repeated, or one more option."""
     program = Program(sample.program.steps)
     places = sorted(knowledge.places(sample), key=lambda place: (len(place.path), -place.path[0]))
@@ -63,7 +63,9 @@ def edges_of(sample: Sample, knowledge: Knowledge) -> Iterator[Program]:
             yield program.with_step(last, step.with_slot(site.name, value))
 
 
-def reads_after(sample: Sample, knowledge: Knowledge, rng: random.Random) -> Iterator[Program]:
+def reads_after(
+    sample: KnownProgram, knowledge: Knowledge, rng: random.Random
+) -> Iterator[Program]:
     """Yield the program, also with a last argument at an edge, and then a read of its object.
 
     A constructor or a method often stores a value without looking at it. The edge then reaches no
@@ -95,7 +97,7 @@ class Specials:
         self._knowledge, self._rng = knowledge, rng
         self._sweeps: collections.Counter[tuple[object, ...]] = collections.Counter()
 
-    def of(self, sample: Sample, prop: Property) -> Iterator[Program]:
+    def of(self, sample: KnownProgram, prop: Property) -> Iterator[Program]:
         """Yield the program with the property and one more character, up to `SWEEPS` times."""
         program = Program(sample.program.steps, prop)
         places = (place for place in self._knowledge.places(sample) if type(place.value) is str)
@@ -116,7 +118,7 @@ class PropertyEdges:
         self._knowledge, self._learned, self._rng = knowledge, learned, rng
         self._specials = Specials(knowledge, rng)
 
-    def of(self, sample: Sample) -> Iterator[Program]:
+    def of(self, sample: KnownProgram) -> Iterator[Program]:
         """Yield the edges with one property each, and then the special characters."""
         for program in edges_of(sample, self._knowledge):
             if found := self._learned.of(sample):
@@ -164,7 +166,7 @@ def _edges(place: Place) -> list[Value]:
     return []
 
 
-def _settings(site: Site) -> list[Value]:
+def _settings(site: ValueSite) -> list[Value]:
     choices = [not site.default] if type(site.default) is bool else hints.choices(site.hint)
     plain = [
         choice for choice in choices if type(choice) in (bool, int, str) and choice != site.default

@@ -7,7 +7,7 @@ import random
 import re
 from typing import Final
 
-from fuzzfarm.harness.engines.programs.model.knowledge import Knowledge, Place, Sample
+from fuzzfarm.harness.engines.programs.model.knowledge import Knowledge, KnownProgram, Place
 from fuzzfarm.targets.frontends.pyfunction.contents import bytes_of, text_of
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     BYTES,
@@ -54,7 +54,7 @@ class _Put:
         return before + encoded(content.decode("latin-1")) + after
 
 
-def fields_of(sample: Sample, knowledge: Knowledge, rng: random.Random) -> list[Field]:
+def fields_of(sample: KnownProgram, knowledge: Knowledge, rng: random.Random) -> list[Field]:
     """Return the fields of a program. Options have none, and numbers have no weight."""
     program, found = sample.program, []
     for place in knowledge.places(sample):

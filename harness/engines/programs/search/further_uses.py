@@ -11,13 +11,13 @@ import types
 from collections.abc import Mapping
 from typing import Final
 
+from fuzzfarm.harness.engines.byte_mutation.loop import EXECUTION_S, Search
+from fuzzfarm.harness.engines.byte_mutation.nearness import Nearness
+from fuzzfarm.harness.engines.byte_mutation.pool import Entry
 from fuzzfarm.harness.engines.programs.model import extension_points
-from fuzzfarm.harness.engines.programs.model.knowledge import Knowledge, Sample
+from fuzzfarm.harness.engines.programs.model.knowledge import Knowledge, KnownProgram
 from fuzzfarm.harness.engines.programs.search.drafts import MOST_STEPS, NoValueError
 from fuzzfarm.harness.engines.programs.search.mutations import Mutations
-from fuzzfarm.harness.search.loop import EXECUTION_S, Search
-from fuzzfarm.harness.search.nearness import Nearness
-from fuzzfarm.harness.search.pool import Entry
 from fuzzfarm.targets.frontends.pyfunction.programs.api import Member
 from fuzzfarm.targets.frontends.pyfunction.programs.operators import COPIERS
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
@@ -51,7 +51,7 @@ class FurtherUses:
         nearness: Nearness,
         knowledge: Knowledge,
         mutations: Mutations,
-        samples: Mapping[bytes, Sample],
+        samples: Mapping[bytes, KnownProgram],
     ) -> None:
         self._search, self._rng, self._nearness = search, search.rng, nearness
         self._knowledge, self._mutations, self._samples = knowledge, mutations, samples
@@ -63,7 +63,7 @@ class FurtherUses:
         self._tried: set[int] = set()
         """The hashes of the recent programs. A small class has few uses, which would repeat."""
         self._methods: set[str] = set()
-        self._for_subclasses: collections.deque[Sample] = collections.deque()
+        self._for_subclasses: collections.deque[KnownProgram] = collections.deque()
         search.listeners.append(self._notice)
 
     def _notice(self, entry: Entry) -> None:
@@ -72,9 +72,11 @@ class FurtherUses:
             end = len(sample.program.steps)
             self._has_functions |= self._mutations.draft(sample, end).is_function(end - 1)
             if self._knowledge.overrides_methods and 0 < end < MOST_STEPS:
-                self._queue_changed_method(Sample(Program(sample.program.steps), sample.kinds))
+                self._queue_changed_method(
+                    KnownProgram(Program(sample.program.steps), sample.kinds)
+                )
 
-    def _queue_changed_method(self, sample: Sample) -> None:
+    def _queue_changed_method(self, sample: KnownProgram) -> None:
         """Plan subclasses for a changed method, which may have stopped calling an override."""
         member = self._knowledge.of(sample.program.steps[-1]).member
         key, code = (
@@ -132,25 +134,25 @@ class FurtherUses:
         changed = self._with_subclass(self._for_subclasses.popleft())
         return changed.program if changed else None
 
-    def _sample(self) -> Sample:
+    def _sample(self) -> KnownProgram:
         """Return a kept program, or one that makes an object. Raise NoValueError if that fails."""
         rng, way = self._rng, self._rng.random()
         self._search.parent = Entry(b"", 0, 0)
         if self._errors and way < 0.1:
             draft = self._mutations.draft()
             draft.call(self._knowledge.of_member(rng.choice(self._errors)))
-            return Sample(Program(draft.steps), draft.kinds)
+            return KnownProgram(Program(draft.steps), draft.kinds)
         if self._classes and way < 0.4:
             kinds = self._near if self._near and rng.random() < 0.7 else self._classes
             sample, _ = rng.choice(self._knowledge.makers[rng.choice(kinds)])
         else:
             self._search.parent = self._search.pick()
-            sample = self._samples.get(self._search.parent.data, Sample(Program([]), []))
+            sample = self._samples.get(self._search.parent.data, KnownProgram(Program([]), []))
         if not (sample.has_finished and 0 < len(sample.program.steps) < MOST_STEPS):
             raise NoValueError
-        return Sample(Program(sample.program.steps), sample.kinds)
+        return KnownProgram(Program(sample.program.steps), sample.kinds)
 
-    def _use(self, sample: Sample) -> Program | None:
+    def _use(self, sample: KnownProgram) -> Program | None:
         way = self._rng.random()
         if way < 0.15 and (program := self._as_method(sample)):
             return program
@@ -172,7 +174,7 @@ class FurtherUses:
             return self._mutations.of_values(changed)
         return changed.program
 
-    def _as_method(self, sample: Sample) -> Program | None:
+    def _as_method(self, sample: KnownProgram) -> Program | None:
         """Return a program that makes a decorated function a method, and uses it on two objects."""
         steps, last = sample.program.steps, len(sample.program.steps) - 1
         kind = sample.kinds[last]
@@ -186,7 +188,7 @@ class FurtherUses:
             [*steps, new, new, *(Step(step_kind, name, [[REF, at]]) for at in receivers)]
         )
 
-    def _with_copy(self, sample: Sample) -> Sample | None:
+    def _with_copy(self, sample: KnownProgram) -> KnownProgram | None:
         """Return the program with a copy of an object, and perhaps with calls on both of them."""
         rng, knowledge, end = self._rng, self._knowledge, len(sample.program.steps)
         own = [at for at in range(end) if self._name_of_result(sample, at)]
@@ -212,16 +214,16 @@ class FurtherUses:
                 draft.call(rng.choice(readers or methods), {0: original})
             else:
                 draft.call(rng.choice(methods), {0: copy})
-        return Sample(Program(draft.steps), draft.kinds)
+        return KnownProgram(Program(draft.steps), draft.kinds)
 
-    def _name_of_result(self, sample: Sample, index: int) -> str | None:
+    def _name_of_result(self, sample: KnownProgram, index: int) -> str | None:
         """Return a name for the class of a result, if it is the package's or a decorated one."""
         step = sample.program.steps[index]
         if step.kind == APPLY and issubclass(sample.kinds[step.arguments[0][1]], type):
             return step.name
         return self._knowledge.api.name_of(sample.kinds[index])
 
-    def _with_subclass(self, sample: Sample) -> Sample | None:
+    def _with_subclass(self, sample: KnownProgram) -> KnownProgram | None:
         """Return the program with a subclass in one or all of the calls of a class."""
         rng, program = self._rng, sample.program
         classes = {at: _class_name(step) for at, step in enumerate(program.steps)}
@@ -239,7 +241,7 @@ class FurtherUses:
                 given = step.arguments[1:] if step.kind == INHERITED else step.arguments
                 step = Step(INHERITED, step.name, [subclass, *given], step.keywords)
                 program = program.with_step(at + len(added), step)
-        return Sample(program, [*draft.kinds, *sample.kinds[first:]])
+        return KnownProgram(program, [*draft.kinds, *sample.kinds[first:]])
 
     def _is_extensible(self, name: str) -> bool:
         kind = self._knowledge.resolve(name)

@@ -12,8 +12,8 @@ from types import CodeType, FrameType
 from typing import Final
 
 from fuzzfarm.harness.engines.programs.model.sites import is_large
-from fuzzfarm.harness.engines.programs.search.waiting import Hooks
-from fuzzfarm.harness.instrumentation import first_calls, preloaded
+from fuzzfarm.harness.engines.programs.search.waiting import WaitHooks
+from fuzzfarm.harness.workers.instrumentation import first_calls, preloaded
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     BYTES,
     CALL,
@@ -62,7 +62,7 @@ class Interruptions:
         self._is_hurried = False
         self._began_s = self._ticked_s = self._patience_s = self._starved_s = 0.0
         self._of_texts, self._of_others = Account("", TEXT_CREDIT_S), Account("", CREDIT_S)
-        self._hooks, self._waits = Hooks(), 0
+        self._hooks, self._waits = WaitHooks(), 0
         self.on_wait: Callable[[], None] = lambda: None
         """A function that the timer calls when it finds that the running program waits."""
 

@@ -6,12 +6,12 @@ import contextlib
 import random
 from typing import Final
 
-from fuzzfarm.harness.engines.programs.model.knowledge import Knowledge, KnownCallable, Sample
+from fuzzfarm.harness.engines.programs.model.knowledge import Knowledge, KnownCallable, KnownProgram
 from fuzzfarm.harness.engines.programs.model.sites import (
     EMPTY,
     ITEM,
     KEY,
-    Site,
+    ValueSite,
     has_references,
     is_container,
     is_wrapper,
@@ -36,9 +36,9 @@ from fuzzfarm.targets.frontends.pyfunction.programs.program import (
 )
 
 MOST_ITEMS: Final = 400
-_PART: Final = Site("part", is_main=True)
+_PART: Final = ValueSite("part", is_main=True)
 """The site of the arguments from which an object of the standard library is made."""
-_SIZE: Final = Site("part", is_main=True, is_size=True)
+_SIZE: Final = ValueSite("part", is_main=True, is_size=True)
 _SIZED: Final = ("builtins:range", "builtins:bytearray")
 
 
@@ -51,11 +51,11 @@ class Mutations:
         self.is_whole = False
         """Whether any callable may be added, and not only the targets."""
 
-    def draft(self, sample: Sample | None = None, end: int = 0) -> Draft:
+    def draft(self, sample: KnownProgram | None = None, end: int = 0) -> Draft:
         """Return a draft that is empty, or that has the steps of a sample before `end`."""
         if sample is None:
             return Draft(self._knowledge, self._scalars, self._rng)
-        start = Sample(Program(sample.program.steps[:end]), sample.kinds)
+        start = KnownProgram(Program(sample.program.steps[:end]), sample.kinds)
         draft = Draft(self._knowledge, self._scalars, self._rng, start)
         draft.others = sample.program.steps
         return draft
@@ -73,14 +73,14 @@ class Mutations:
             return None
         return Program(draft.steps)
 
-    def of_values(self, sample: Sample) -> Program:
+    def of_values(self, sample: KnownProgram) -> Program:
         """Return the program with one or a few other arguments."""
         for _ in range(self._rng.choice((1, 1, 1, 2, 3))):
             with contextlib.suppress(NoValueError):
                 sample = self._with_argument(sample)
         return sample.program
 
-    def of_steps(self, sample: Sample) -> Program:
+    def of_steps(self, sample: KnownProgram) -> Program:
         """Return the program with a call added, removed or repeated."""
         for _ in range(self._rng.choice((1, 1, 2, 3))):
             with contextlib.suppress(NoValueError):
@@ -90,7 +90,7 @@ class Mutations:
                     sample = self._rearranged(sample)
         return sample.program
 
-    def with_application(self, sample: Sample) -> Sample | None:
+    def with_application(self, sample: KnownProgram) -> KnownProgram | None:
         """Return the program with calls of one of its results, usually, if that is a function."""
         end = min(len(sample.program.steps), len(sample.kinds))
         draft = self.draft(sample, end)
@@ -98,16 +98,16 @@ class Mutations:
         if not functions or self._rng.random() < 0.2:
             return None
         draft.apply(self._rng.choice((functions[-1], *functions)))
-        return Sample(Program(draft.steps), draft.kinds)
+        return KnownProgram(Program(draft.steps), draft.kinds)
 
-    def of_property(self, sample: Sample) -> Program:
+    def of_property(self, sample: KnownProgram) -> Program:
         """Return a mutant that ends with the same callable, and has the same property."""
         prop, last = sample.program.prop, sample.program.steps[-1]
         has_state = len(sample.program.steps) > 1 and self._rng.random() < 0.5
         made = self._with_history(sample) if has_state else self.of_values(sample)
         return Program(made.steps, prop if made.steps[-1].key == last.key else None)
 
-    def _with_history(self, sample: Sample) -> Program:
+    def _with_history(self, sample: KnownProgram) -> Program:
         """Return the program with other calls before its last one."""
         for _ in range(self._rng.choice((1, 1, 2, 3))):
             with contextlib.suppress(NoValueError):
@@ -117,7 +117,7 @@ class Mutations:
                     sample = self._rearranged(sample)
         return self.of_values(sample) if self._rng.random() < 0.4 else sample.program
 
-    def _with_argument(self, sample: Sample) -> Sample:
+    def _with_argument(self, sample: KnownProgram) -> KnownProgram:
         rng, steps = self._rng, sample.program.steps
         last = min(len(steps) - 1, len(sample.kinds))
         for _ in range(4):
@@ -143,7 +143,7 @@ class Mutations:
         value = self._changed(sample.program.at(path), site, draft, sample)
         return _joined(sample, index, draft, path, site.limited(value))
 
-    def _part_of(self, program: Program, path: Path, site: Site) -> tuple[Path, Site]:
+    def _part_of(self, program: Program, path: Path, site: ValueSite) -> tuple[Path, ValueSite]:
         """Return the position and the site of an argument, or of a random value inside it."""
         rng, value = self._rng, program.at(path)
         while tag_of(value) and rng.random() < 0.7:
@@ -160,7 +160,7 @@ class Mutations:
             path, value = (*path, at), value[at]
         return path, site
 
-    def _changed(self, value: Value, site: Site, draft: Draft, sample: Sample) -> Value:
+    def _changed(self, value: Value, site: ValueSite, draft: Draft, sample: KnownProgram) -> Value:
         rng, scalars, kind, tag = self._rng, self._scalars, type(value), tag_of(value)
         way, is_part = rng.random(), site in (_PART, _SIZE)
         if tag == CALLBACK:
@@ -190,7 +190,7 @@ class Mutations:
         text = self._scalars.other_text(value[-1] or "")
         return [*value[:-1], text.encode("latin-1", "ignore").decode("latin-1")]
 
-    def _alike(self, value: Value, site: Site, sample: Sample) -> list[Value]:
+    def _alike(self, value: Value, site: ValueSite, sample: KnownProgram) -> list[Value]:
         """Return other values of the program, because arguments often have to match."""
         step = self._rng.choice(sample.program.steps)
         parts = (part for _, given in step.slots() for _, part in within(given))
@@ -203,7 +203,7 @@ class Mutations:
             part for part in plain if (type(part), tag_of(part)) == (type(value), tag_of(value))
         ]
 
-    def _container(self, value: Value, site: Site, draft: Draft) -> Value:
+    def _container(self, value: Value, site: ValueSite, draft: Draft) -> Value:
         rng, (tag, *flat) = self._rng, value
         width = 2 if tag == DICT else 1
         items = [flat[at : at + width] for at in range(0, len(flat), width)]
@@ -235,7 +235,7 @@ class Mutations:
             return draft.value(site)
         return [tag, *(part for item in items for part in item)]
 
-    def _with_call(self, sample: Sample, *, is_last: bool = True) -> Sample:
+    def _with_call(self, sample: KnownProgram, *, is_last: bool = True) -> KnownProgram:
         """Add a call that takes one of the results, at the end or before a later step."""
         rng, knowledge, steps = self._rng, self._knowledge, sample.program.steps
         end = min(len(steps), len(sample.kinds))
@@ -263,23 +263,25 @@ class Mutations:
         draft = self.draft(sample, at)
         draft.call(known, {slot: [REF, index]})
         if at == end:
-            return _trimmed(Sample(Program(draft.steps), draft.kinds))
+            return _trimmed(KnownProgram(Program(draft.steps), draft.kinds))
         kinds = [*draft.kinds, *sample.kinds[at:]]
-        return Sample(sample.program.inserted(at, draft.steps[at:]), kinds)
+        return KnownProgram(sample.program.inserted(at, draft.steps[at:]), kinds)
 
-    def _rearranged(self, sample: Sample) -> Sample:
+    def _rearranged(self, sample: KnownProgram) -> KnownProgram:
         program, kinds = sample
         at = self._rng.randrange(len(program.steps))
         if self._rng.random() < 0.5 and at < len(kinds) and len(kinds) < MOST_STEPS:
             to = self._rng.randint(at + 1, len(kinds))
             to = min(to, len(program.steps))
-            return Sample(
+            return KnownProgram(
                 program.inserted(to, [program.steps[at]]), [*kinds[:to], kinds[at], *kinds[to:]]
             )
         if len(program.steps) == 1 or any(at in references(step) for step in program.steps):
             return sample
         kept = [index for index in range(len(program.steps)) if index != at]
-        return Sample(program.only(kept), [kinds[index] for index in kept if index < len(kinds)])
+        return KnownProgram(
+            program.only(kept), [kinds[index] for index in kept if index < len(kinds)]
+        )
 
 
 def _may_change(known: KnownCallable) -> bool:
@@ -287,18 +289,20 @@ def _may_change(known: KnownCallable) -> bool:
     return known.member.kind != GET and not is_query
 
 
-def _joined(sample: Sample, index: int, draft: Draft, path: Path, value: Value) -> Sample:
+def _joined(
+    sample: KnownProgram, index: int, draft: Draft, path: Path, value: Value
+) -> KnownProgram:
     """Return a program with a new value, and with the steps that the draft has added for it."""
     program, added = sample.program, draft.steps[index:]
     if not added:
-        changed = Sample(program.with_value(path, value), sample.kinds)
+        changed = KnownProgram(program.with_value(path, value), sample.kinds)
         return _trimmed(changed) if tag_of(value) == REF else changed
     program = program.inserted(index, added).with_value((index + len(added), *path[1:]), value)
-    return _trimmed(Sample(program, [*draft.kinds, *sample.kinds[index:]]))
+    return _trimmed(KnownProgram(program, [*draft.kinds, *sample.kinds[index:]]))
 
 
-def _trimmed(sample: Sample) -> Sample:
+def _trimmed(sample: KnownProgram) -> KnownProgram:
     """Return a program without the steps on which its last one does not depend."""
     kept = sample.program.needed_for(len(sample.program.steps) - 1)
     kinds = [sample.kinds[index] for index in kept if index < len(sample.kinds)]
-    return Sample(sample.program.only(kept), kinds)
+    return KnownProgram(sample.program.only(kept), kinds)

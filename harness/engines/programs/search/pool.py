@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterable
 from typing import Final
 
 from fuzzfarm.harness.changes.focus import Function
-from fuzzfarm.harness.search.pool import Entry, Pool
+from fuzzfarm.harness.engines.byte_mutation.pool import Entry, Pool
 from fuzzfarm.targets.support.effort import clock
 
 CONTENDERS: Final = 6

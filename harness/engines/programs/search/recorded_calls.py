@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final
 
-from fuzzfarm.harness.engines.programs.search.session import Session
-from fuzzfarm.harness.search.loop import Search
-from fuzzfarm.harness.search.nearness import Nearness
+from fuzzfarm.harness.engines.byte_mutation.loop import Search
+from fuzzfarm.harness.engines.byte_mutation.nearness import Nearness
+from fuzzfarm.harness.engines.programs.search.session import ProgramSession
 from fuzzfarm.targets.frontends.pyfunction.programs.program import dumps
 from fuzzfarm.targets.frontends.pyfunction.programs.recording.stored import Call
 
@@ -17,7 +17,9 @@ MOST_STALLS: Final = 3
 """The number of such calls after which the others of the same callable are left out."""
 
 
-def check(calls: Iterable[Call], search: Search, session: Session, nearness: Nearness) -> None:
+def check(
+    calls: Iterable[Call], search: Search, session: ProgramSession, nearness: Nearness
+) -> None:
     """Run the calls in a session that `is_learning`. Only the base shows which failures are new."""
 
     def failure(call: Call) -> BaseException | None:

@@ -6,17 +6,9 @@ import dataclasses
 from collections.abc import Callable, Iterator
 from typing import Final, NamedTuple
 
-from fuzzfarm.harness.engines.programs.model.knowledge import (
-    Knowledge,
-    Sample,
-)
-from fuzzfarm.harness.engines.programs.model.sites import (
-    is_container,
-)
-from fuzzfarm.harness.engines.programs.rules import (
-    Rank,
-    Verdict,
-)
+from fuzzfarm.harness.engines.programs.model.knowledge import Knowledge, KnownProgram
+from fuzzfarm.harness.engines.programs.model.sites import is_container
+from fuzzfarm.harness.engines.programs.rules import Rank, RuleVerdict
 from fuzzfarm.harness.engines.programs.search.interruptions import (
     Interrupted,
     Interruptions,
@@ -54,12 +46,12 @@ PATIENCE_S: Final = 10.0
 """A time that is long enough for the watchdog to decide whether a program hangs."""
 
 
-class Judged(NamedTuple):
+class JudgedProgram(NamedTuple):
     """A program up to its failure, with the verdict."""
 
-    sample: Sample
+    sample: KnownProgram
     error: BaseException
-    verdict: Verdict
+    verdict: RuleVerdict
 
     @property
     def program(self) -> Program:
@@ -101,10 +93,10 @@ class Reducer:
     knowledge: Knowledge
     interruptions: Interruptions
     attempt: Callable[[Program], BaseException | None]
-    judged: Callable[[BaseException], Judged]
+    judged: Callable[[BaseException], JudgedProgram]
     """A function that judges the failure of the latest attempt."""
 
-    def shrunk(self, failure: Judged, key: object) -> Judged:
+    def shrunk(self, failure: JudgedProgram, key: object) -> JudgedProgram:
         """Return the smallest program with this failure whose verdict is at least as strong."""
         best, began_s, tried = failure, clock.now_s(), 0
 
@@ -132,7 +124,7 @@ class Reducer:
             Shrinker(best.program, accepts, self._usual).run()
         return best
 
-    def shrunk_hang(self, failure: Judged) -> Judged:
+    def shrunk_hang(self, failure: JudgedProgram) -> JudgedProgram:
         """Return a program that exhausts a limit, without the steps and options that it can spare.
 
         Its values keep their size, because a smaller one may only be slow.
@@ -171,7 +163,7 @@ class Reducer:
         return usual_values(self.knowledge, program, path)
 
     def _new_values(self, program: Program) -> set[bytes]:
-        places = self.knowledge.places(Sample(program, []))
+        places = self.knowledge.places(KnownProgram(program, []))
         return {
             encoded(value)
             for _, value, _, site in places

@@ -6,8 +6,8 @@ import collections
 import random
 from typing import Final
 
-from fuzzfarm.harness.engines.programs.model.knowledge import Knowledge, KnownCallable, Sample
-from fuzzfarm.harness.engines.programs.model.sites import Site
+from fuzzfarm.harness.engines.programs.model.knowledge import Knowledge, KnownCallable, KnownProgram
+from fuzzfarm.harness.engines.programs.model.sites import ValueSite
 from fuzzfarm.targets.frontends.pyfunction.programs.program import REF, Value, tag_of, within
 
 MOST_VALUES: Final = 200
@@ -22,7 +22,7 @@ class RelatedValues:
         self._values: dict[str, dict[type, list[Value]]] = collections.defaultdict(dict)
         """The values by name and type. The empty name has those of all parameters."""
 
-    def add(self, sample: Sample) -> None:
+    def add(self, sample: KnownProgram) -> None:
         """Keep the arguments of a program's last call that need no earlier step."""
         steps = sample.program.steps
         callee = steps[-1].name.replace(":", ".").rpartition(".")[2]
@@ -56,6 +56,6 @@ class RelatedValues:
                 given[slot] = site.limited(rng.choice(rng.choice(fitting)))
         return given
 
-    def _fitting(self, site: Site, names: list[str]) -> list[list[Value]]:
+    def _fitting(self, site: ValueSite, names: list[str]) -> list[list[Value]]:
         groups = (pair for name in names for pair in self._values.get(name, {}).items())
         return [kept for kind, kept in groups if site.is_unknown or site.takes(kind, kept[0])]

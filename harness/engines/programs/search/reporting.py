@@ -7,30 +7,17 @@ import dataclasses
 from collections.abc import Callable
 from typing import Final
 
+from fuzzfarm.harness.engines.byte_mutation.loop import ExecutionOutcome
 from fuzzfarm.harness.engines.programs.model.causes import Cause, cause_of, described
-from fuzzfarm.harness.engines.programs.model.knowledge import (
-    Sample,
-)
+from fuzzfarm.harness.engines.programs.model.knowledge import KnownProgram
 from fuzzfarm.harness.engines.programs.ranking.judge import Judge, Standard
 from fuzzfarm.harness.engines.programs.ranking.program_doubts import with_verdict
-from fuzzfarm.harness.engines.programs.rules import (
-    MISTAKES,
-    WORST,
-    Effect,
-    Rank,
-    Rule,
-    Verdict,
-)
-from fuzzfarm.harness.engines.programs.search.reduction import Judged, Reducer, failure_key
+from fuzzfarm.harness.engines.programs.rules import MISTAKES, WORST, Effect, Rank, Rule, RuleVerdict
+from fuzzfarm.harness.engines.programs.search.reduction import JudgedProgram, Reducer, failure_key
 from fuzzfarm.harness.failures.failure import Hang
-from fuzzfarm.harness.search.loop import Outcome
 from fuzzfarm.harness.workers.failure_recorder import FailureRecorder
 from fuzzfarm.targets.frontends.pyfunction.programs import properties
-from fuzzfarm.targets.frontends.pyfunction.programs.program import (
-    Program,
-    dumps,
-    uses_stand_in,
-)
+from fuzzfarm.targets.frontends.pyfunction.programs.program import Program, dumps, uses_stand_in
 from fuzzfarm.targets.frontends.pyfunction.programs.recording.encoding import with_literals
 from fuzzfarm.targets.support.effort import Account, clock
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -59,7 +46,7 @@ class _Seen:
     """The number of occurrences that have been shrunk."""
     examined: tuple[Rank, int] = WORST
     reported: tuple[Rank, int] = WORST
-    """The best `Verdict.order` among those, and among the reports."""
+    """The best `RuleVerdict.order` among those, and among the reports."""
     causes: list[Cause] = dataclasses.field(default_factory=list)
     """For a property, the causes of the violations that have been reported."""
     further_causes: int = 0
@@ -72,7 +59,7 @@ class Reporter:
         self,
         reducer: Reducer,
         judge: Judge,
-        report: Callable[[BaseException, bytes], Outcome],
+        report: Callable[[BaseException, bytes], ExecutionOutcome],
     ) -> None:
         self._reducer, self._judge, self._report = reducer, judge, report
         self._runner, self._knowledge = reducer.runner, reducer.knowledge
@@ -85,7 +72,7 @@ class Reporter:
         """Return how often the latest failure has occurred."""
         return self._seen[failure_key(self._runner, error)].count
 
-    def failed(self, error: BaseException, *, is_from_change: bool) -> Outcome:
+    def failed(self, error: BaseException, *, is_from_change: bool) -> ExecutionOutcome:
         """Count the latest program's failure, and report it if it is the best example so far."""
         key = failure_key(self._runner, error)
         seen = self._seen[key]
@@ -96,10 +83,10 @@ class Reporter:
             recorder.offer(error, lambda: self._as_witness(seen, error))
         # Each violation of a property may have another cause.
         if (seen.reported[0] is Rank.LIKELY or is_skipped) and not seen.causes:
-            return Outcome.REPEAT
+            return ExecutionOutcome.REPEAT
         error = self._with_literals(error, key)
         if self._runner.has_finished or failure_key(self._runner, error) != key:
-            return Outcome.IGNORED
+            return ExecutionOutcome.IGNORED
         failure = self._reducer.judged(error)
         if seen.causes:
             return self._violated_again(seen, failure, key)
@@ -108,7 +95,7 @@ class Reporter:
             is_better = failure.verdict.order < seen.reported
             if is_better and (is_from_change or self._has_room(seen, failure.verdict)):
                 return self._report_best(seen, failure)
-        return Outcome.REJECTED if seen.reported == WORST else Outcome.REPEAT
+        return ExecutionOutcome.REJECTED if seen.reported == WORST else ExecutionOutcome.REPEAT
 
     def failed_as_recorded(self, error: BaseException) -> None:
         """Report the failure of the recorded call that has just run, unless it is a known one.
@@ -122,7 +109,7 @@ class Reporter:
             program, rule = Program(runner.steps[: len(runner.results) + 1]), Rule.UNPREPARED
         if seen.reported == WORST and program.steps[-1].name not in self._knowledge.left_out:
             seen.reported = (Rank.POSSIBLE, 0)  # only a likely bug may replace this example
-            self._send(program, error, Verdict.of(rule.reason()))
+            self._send(program, error, RuleVerdict.of(rule.reason()))
         elif self.recorder:
             self.recorder.offer(error, lambda: dumps(program))
 
@@ -137,7 +124,7 @@ class Reporter:
     def _has_time(self) -> bool:
         return self._shrinking.left_s(SHRINK_SHARE) > 0
 
-    def _deserves_look(self, seen: _Seen, failure: Judged) -> bool:
+    def _deserves_look(self, seen: _Seen, failure: JudgedProgram) -> bool:
         verdict = failure.verdict
         if verdict.rank < seen.examined[0]:
             return True
@@ -148,7 +135,7 @@ class Reporter:
         # The doubts may be about values that have nothing to do with the failure.
         return seen.count >= 1 << seen.tries and self._has_time()
 
-    def _examined(self, seen: _Seen, failure: Judged, key: object) -> Judged:
+    def _examined(self, seen: _Seen, failure: JudgedProgram, key: object) -> JudgedProgram:
         """Return a failure after shrinking, with its final verdict."""
         reducer, began_s = self._reducer, clock.now_s()
         if not isinstance(failure.error, Hang | MemoryError):
@@ -162,9 +149,9 @@ class Reporter:
             with reducer.interruptions.hurried():
                 verdict = self._judge.after_controls(verdict, sample, error, reducer.attempt)
         self._shrinking.spent_s += clock.now_s() - began_s
-        return Judged(sample, error, verdict)
+        return JudgedProgram(sample, error, verdict)
 
-    def _has_room(self, seen: _Seen, verdict: Verdict) -> bool:
+    def _has_room(self, seen: _Seen, verdict: RuleVerdict) -> bool:
         is_ordinary = all(reason.rule is Rule.NO_EVIDENCE for reason in verdict.doubts)
         if is_ordinary or seen.reported != WORST:
             return True
@@ -172,22 +159,22 @@ class Reporter:
         as_strong = sum((Rank.POSSIBLE, 0) <= order <= verdict.order for order in reports)
         return as_strong < MOST_POSSIBLE[self._judge.standard]
 
-    def _report_best(self, seen: _Seen, failure: Judged) -> Outcome:
+    def _report_best(self, seen: _Seen, failure: JudgedProgram) -> ExecutionOutcome:
         seen.reported, prop = failure.verdict.order, failure.program.prop
         if prop and prop.kind not in properties.OF_OBJECTS and isinstance(failure.error, Violation):
             seen.causes.append(self._cause(failure))
         return self._send(failure.program, failure.error, failure.verdict)
 
-    def _violated_again(self, seen: _Seen, failure: Judged, key: object) -> Outcome:
+    def _violated_again(self, seen: _Seen, failure: JudgedProgram, key: object) -> ExecutionOutcome:
         """Report a violation if it is more convincing than the earlier ones, or unlike them."""
         is_better = failure.verdict.order < seen.reported and self._deserves_look(seen, failure)
         if not (is_better or (self._has_time() and self._has_new_cause(seen, failure))):
-            return Outcome.REPEAT
+            return ExecutionOutcome.REPEAT
         failure = self._examined(seen, failure, key)
         if failure.verdict.order < seen.reported:
             return self._report_best(seen, failure)
         if failure.program.prop is None or not self._has_new_cause(seen, failure):
-            return Outcome.REPEAT
+            return ExecutionOutcome.REPEAT
         cause = self._cause(failure)
         seen.causes.append(cause)
         seen.further_causes += 1
@@ -195,26 +182,28 @@ class Reporter:
         program = failure.program._replace(prop=prop)
         error = self._reducer.attempt(program)  # the cause becomes a part of the crash ID
         if not isinstance(error, Violation):
-            return Outcome.REPEAT
+            return ExecutionOutcome.REPEAT
         return self._send(program, error, failure.verdict.plus(Rule.OTHER_CAUSE.reason()))
 
-    def _cause(self, failure: Judged) -> Cause:
-        return cause_of(Sample(failure.program, []), self._knowledge)
+    def _cause(self, failure: JudgedProgram) -> Cause:
+        return cause_of(KnownProgram(failure.program, []), self._knowledge)
 
-    def _has_new_cause(self, seen: _Seen, failure: Judged) -> bool:
+    def _has_new_cause(self, seen: _Seen, failure: JudgedProgram) -> bool:
         is_weak = failure.verdict.having(Effect.MISUSE, Effect.GUESS, Effect.REJECTION)
         if is_weak or seen.further_causes >= MOST_CAUSES:
             return False
         cause = self._cause(failure)
         return not any(known == cause or (known and known < cause) for known in seen.causes)
 
-    def _send(self, program: Program, error: BaseException, verdict: Verdict) -> Outcome:
+    def _send(
+        self, program: Program, error: BaseException, verdict: RuleVerdict
+    ) -> ExecutionOutcome:
         self._knowledge.of(program.steps[-1]).is_reached = True
         if uses_stand_in(program) and not isinstance(error, Hang | MemoryError):
             self._reducer.attempt(program)  # whether a result is lazy depends on the callback
         return self._report(error, self._stored(program, verdict))
 
-    def _stored(self, program: Program, verdict: Verdict) -> bytes:
+    def _stored(self, program: Program, verdict: RuleVerdict) -> bytes:
         names = {step.name for step in program.steps}
         lazy = {name: way for name, way in self._runner.lazy.items() if name in names}
         return dumps(with_verdict(program, verdict)._replace(lazy=lazy))

@@ -10,7 +10,7 @@ import collections
 from collections.abc import Callable, Iterable
 from typing import Final
 
-from fuzzfarm.harness.search.loop import Execute, Outcome
+from fuzzfarm.harness.engines.byte_mutation.loop import Execute, ExecutionOutcome
 from fuzzfarm.targets.frontends.pyfunction.programs.program import encoded, loads
 
 SKIPPED: Final = 20_000
@@ -33,7 +33,7 @@ class Rests:
     def guarded(self, execute: Execute) -> Execute:
         """Return a function that executes a program unless it names a resting callable."""
 
-        def execute_others(data: bytes) -> Outcome | None:
+        def execute_others(data: bytes) -> ExecutionOutcome | None:
             name = next((name for name in self._left if name in data), None)
             if name is None:
                 return execute(data)
@@ -41,6 +41,6 @@ class Rests:
             if not self._left[name]:
                 del self._left[name]
             self._on_skip()
-            return Outcome.IGNORED
+            return ExecutionOutcome.IGNORED
 
         return execute_others

@@ -8,14 +8,24 @@ import random
 from collections.abc import Callable, Sequence
 from typing import Any, Final
 
-from fuzzfarm.harness.search.literals import SAMPLES
+from fuzzfarm.harness.engines.byte_mutation.literals import SAMPLES
 from fuzzfarm.targets.frontends.pyfunction.contents import text_of
 from fuzzfarm.targets.frontends.pyfunction.programs.program import MAKE, Value
 from fuzzfarm.targets.toolkit import vocabulary
 
 _CHARACTERS: Final[tuple[str, ...]] = (
     *" \n\t\r\f\\\"'`.,:;/?#@&=%+-_*~|$!^<>()[]{}0019aZ",
-    *("é", "ß", "İ", "中", "\u0301", "😀", "\r\n", "  ", "\n\n", "\0", "\xa0"),
+    "é",
+    "ß",
+    "İ",
+    "中",
+    "\u0301",
+    "😀",
+    "\r\n",
+    "  ",
+    "\n\n",
+    "\0",
+    "\xa0",
 )
 _TEXTS: Final = ("", "a", "b", "A", "0", "1", "12", "-1", "1.5", " ", "a b", "abc", "a\nb")
 _FLOATS: Final = (0.0, -0.0, 0.5, 1.0, -1.0, 0.1, 1e-9, 0.999999, 1e15, 1e100, 1e308, 5e-324)

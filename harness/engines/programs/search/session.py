@@ -8,29 +8,23 @@ import random
 from collections.abc import Callable
 from typing import Final
 
+from fuzzfarm.harness.engines.byte_mutation.loop import ExecutionOutcome
 from fuzzfarm.harness.engines.programs.model import screening
 from fuzzfarm.harness.engines.programs.model.knowledge import (
     EFFECTS,
     WAITS,
     Knowledge,
-    Sample,
+    KnownProgram,
 )
 from fuzzfarm.harness.engines.programs.model.learning import Properties
-from fuzzfarm.harness.engines.programs.model.sites import (
-    is_large_number,
-)
+from fuzzfarm.harness.engines.programs.model.sites import is_large_number
 from fuzzfarm.harness.engines.programs.ranking.judge import Judge, Standard
-from fuzzfarm.harness.engines.programs.rules import (
-    Rank,
-    Rule,
-    Verdict,
-)
+from fuzzfarm.harness.engines.programs.rules import Rank, Rule, RuleVerdict
 from fuzzfarm.harness.engines.programs.search import waiting
 from fuzzfarm.harness.engines.programs.search.interruptions import Interrupted, Interruptions
-from fuzzfarm.harness.engines.programs.search.reduction import Judged, Reducer, usual_values
+from fuzzfarm.harness.engines.programs.search.reduction import JudgedProgram, Reducer, usual_values
 from fuzzfarm.harness.engines.programs.search.reporting import Reporter
 from fuzzfarm.harness.failures.failure import Hang
-from fuzzfarm.harness.search.loop import Outcome
 from fuzzfarm.targets.frontends.pyfunction.programs import properties
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
     Path,
@@ -52,7 +46,7 @@ SAMPLED: Final = 23
 """The number of programs that return, for each one that is kept as evidence for properties."""
 
 
-class Session:
+class ProgramSession:
     """The executions of one worker.
 
     `run` executes a stored input, and `report` records an error for a stored input.
@@ -63,7 +57,7 @@ class Session:
         calls: Calls,
         rng: random.Random,
         run: Callable[[bytes], object],
-        report: Callable[[BaseException, bytes], Outcome],
+        report: Callable[[BaseException, bytes], ExecutionOutcome],
     ) -> None:
         self._calls, self._runner, self._run = calls, calls.runner, run
         self.knowledge = knowledge = Knowledge(calls, rng)
@@ -99,19 +93,21 @@ class Session:
         labels = {properties.label(prop._replace(kind=kind)) for kind in kinds}
         return labels.isdisjoint(settings.false_properties)
 
-    def sample(self) -> Sample | None:
+    def sample(self) -> KnownProgram | None:
         """Return the latest program with the types of its results."""
         program, results = self._runner.program, self._runner.results
         if program is None:
             return None
-        return Sample(program, [lasting_type(result) for result in results[: len(program.steps)]])
+        return KnownProgram(
+            program, [lasting_type(result) for result in results[: len(program.steps)]]
+        )
 
     def blocked(self) -> None:
         """Leave out the callable that is running, because the sandbox has blocked it."""
         if step := self._runner.current():
             self.knowledge.leave_out(step.name, EFFECTS)
 
-    def execute(self, data: bytes) -> Outcome | None:
+    def execute(self, data: bytes) -> ExecutionOutcome | None:
         """Execute an input. Only an old kind of input, or a FarmError, makes this raise."""
         runner = self._runner
         runner.forget()
@@ -119,7 +115,7 @@ class Session:
         if not data.startswith(HEAD):
             if data.strip():
                 self._run(data)
-            return Outcome.IGNORED
+            return ExecutionOutcome.IGNORED
         error = self._attempt(data)
         if type(error) is TypeError and (sample := self.sample()):
             self.knowledge.notice_type_error(sample, error)
@@ -132,14 +128,16 @@ class Session:
             for place in self.knowledge.places(sample):
                 place.site.is_size |= is_large_number(place.value)
         if runner.program is None or isinstance(error, Interrupted):
-            return Outcome.IGNORED
+            return ExecutionOutcome.IGNORED
         if self.is_learning:
             self.error = error
         elif error is not None:
             return self._failed(error)
         return self._learn_outcome(runner.program, error)
 
-    def _learn_outcome(self, program: Program, error: BaseException | None) -> Outcome | None:
+    def _learn_outcome(
+        self, program: Program, error: BaseException | None
+    ) -> ExecutionOutcome | None:
         """Note what the latest program has reached, and return None if it is worth keeping."""
         runner = self._runner
         if runner.has_finished:
@@ -149,13 +147,13 @@ class Session:
                 self.knowledge.notice(sample, is_generated=True)
             return None
         if runner.rejection is None or error is not None:
-            return Outcome.REJECTED
+            return ExecutionOutcome.REJECTED
         known = self.knowledge.of(runner.steps[len(runner.results)])
         known.is_reached = True
         known.rejects_with.update(base.__name__ for base in type(runner.error).__mro__)
         if known.member.key in self._targets:
             remarks.reject(runner.rejection)
-        return None if len(runner.results) == len(runner.steps) - 1 else Outcome.REJECTED
+        return None if len(runner.results) == len(runner.steps) - 1 else ExecutionOutcome.REJECTED
 
     def holds(
         self, program: Program, execute: Callable[[bytes], object] | None = None
@@ -205,9 +203,9 @@ class Session:
             holders = (member.name for member in members if screening.keeps_lock(member))
             self._waiting.add(next(holders, steps[-1].name))
 
-    def judged(self, error: BaseException) -> Judged:
+    def judged(self, error: BaseException) -> JudgedProgram:
         """Return the part of the latest program that has failed, with its verdict."""
-        program, kinds = self.sample() or Sample(Program([]), [])
+        program, kinds = self.sample() or KnownProgram(Program([]), [])
         if len(kinds) < len(program.steps):
             program = Program(program.steps[: len(kinds) + 1])
         elif program.prop and (
@@ -216,13 +214,13 @@ class Session:
             program = Program(
                 program.steps, program.prop._replace(evidence=learned.evidence, cause="")
             )
-        sample = Sample(program, kinds)
+        sample = KnownProgram(program, kinds)
         if not (sample.has_finished or self._is_selected(program.steps[-1], error)):
-            return Judged(sample, error, Verdict.of(Rule.NOT_SELECTED.reason()))
+            return JudgedProgram(sample, error, RuleVerdict.of(Rule.NOT_SELECTED.reason()))
         verdict = self.judge.of_failure(sample, error)
         if verdict.rank is Rank.REJECTED and self._always_fails(program, error):
-            verdict = Verdict.of(Rule.UNKNOWN_TYPE.reason(name=program.steps[-1].attribute))
-        return Judged(sample, error, verdict)
+            verdict = RuleVerdict.of(Rule.UNKNOWN_TYPE.reason(name=program.steps[-1].attribute))
+        return JudgedProgram(sample, error, verdict)
 
     def _is_selected(self, step: Step, error: BaseException) -> bool:
         if step.name in self.knowledge.left_out:
@@ -237,7 +235,7 @@ class Session:
         is_defect = isinstance(error, AssertionError | NameError) and self.is_from_change(error)
         return is_defect and self.reporter.occurrences(error) >= MANY_FAILURES
 
-    def _failed(self, error: BaseException) -> Outcome:
+    def _failed(self, error: BaseException) -> ExecutionOutcome:
         return self.reporter.failed(error, is_from_change=self.is_from_change(error))
 
     def report_recorded(self, error: BaseException) -> None:

@@ -14,7 +14,7 @@ from typing import Any, Final
 
 from fuzzfarm.harness.engines.programs.model import extension_points
 from fuzzfarm.harness.engines.programs.model.knowledge import Knowledge
-from fuzzfarm.harness.engines.programs.model.sites import EMPTY, Site
+from fuzzfarm.harness.engines.programs.model.sites import EMPTY, ValueSite
 from fuzzfarm.targets.frontends.pyfunction import hints
 from fuzzfarm.targets.frontends.pyfunction.programs.callbacks import (
     CONSTANT,
@@ -42,16 +42,16 @@ class StandInValues:
     """A generator. `value_for` returns a value for a site, and may add steps to a draft."""
 
     def __init__(
-        self, knowledge: Knowledge, rng: random.Random, value_for: Callable[[Site], Value]
+        self, knowledge: Knowledge, rng: random.Random, value_for: Callable[[ValueSite], Value]
     ) -> None:
         self._knowledge, self._rng, self._value_for = knowledge, rng, value_for
 
-    def callback(self, site: Site) -> Value:
+    def callback(self, site: ValueSite) -> Value:
         """Return a function for a parameter, with the arguments and the result of its hint."""
         rng, name = self._rng, site.root.name
         hint = next(filter(extension_points.is_callback_hint, site.members), EMPTY)
         parameters, result = _declared(hint)
-        result_site = Site("result", result)
+        result_site = ValueSite("result", result)
         if result is types.NoneType:
             return [CALLBACK, rng.choice(("listener", "listener", "listener", *_FAILING))]
         if typing.get_origin(result) in (collections.abc.Awaitable, collections.abc.Coroutine):
@@ -102,10 +102,10 @@ class StandInValues:
         """Return a value of the same type as an attribute, or a method with such results."""
         rng, function = self._rng, extension_points.function_of(inherited)
         if function is None:
-            return self._value_for(Site("setting", type(inherited)))
+            return self._value_for(ValueSite("setting", type(inherited)))
         if inspect.iscoroutinefunction(function):
             return [CALLBACK, "async_echo"]
-        site = Site("result", self._result_of(name, function))
+        site = ValueSite("result", self._result_of(name, function))
         if isinstance(inherited, property):
             return self._value_for(site) if site.members else rng.choice(SMALL_VALUES)
         if site.hint is types.NoneType:

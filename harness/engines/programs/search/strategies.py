@@ -10,7 +10,17 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.harness.changes.focus import NEAR
-from fuzzfarm.harness.engines.programs.model.knowledge import EFFECTS, KnownCallable, Sample
+from fuzzfarm.harness.engines.byte_mutation import literals
+from fuzzfarm.harness.engines.byte_mutation.loop import EXECUTION_S, Mutation, Search
+from fuzzfarm.harness.engines.byte_mutation.nearness import Nearness
+from fuzzfarm.harness.engines.byte_mutation.operands import Operands
+from fuzzfarm.harness.engines.byte_mutation.pool import Entry
+from fuzzfarm.harness.engines.byte_mutation.probes import Probes
+from fuzzfarm.harness.engines.byte_mutation.scheduler import Strategy
+from fuzzfarm.harness.engines.byte_mutation.strategies import Setup
+from fuzzfarm.harness.engines.byte_mutation.tokens import Recombiner
+from fuzzfarm.harness.engines.byte_mutation.words import Words
+from fuzzfarm.harness.engines.programs.model.knowledge import EFFECTS, KnownCallable, KnownProgram
 from fuzzfarm.harness.engines.programs.ranking.judge import Standard
 from fuzzfarm.harness.engines.programs.search import recorded_calls
 from fuzzfarm.harness.engines.programs.search.changed_calls import ChangedCalls
@@ -21,18 +31,8 @@ from fuzzfarm.harness.engines.programs.search.further_uses import FurtherUses
 from fuzzfarm.harness.engines.programs.search.mutations import Mutations
 from fuzzfarm.harness.engines.programs.search.pool import CallPool
 from fuzzfarm.harness.engines.programs.search.scalars import Scalars
-from fuzzfarm.harness.engines.programs.search.session import Session
-from fuzzfarm.harness.instrumentation.comparing import Comparing
-from fuzzfarm.harness.search import literals
-from fuzzfarm.harness.search.loop import EXECUTION_S, Mutation, Search
-from fuzzfarm.harness.search.nearness import Nearness
-from fuzzfarm.harness.search.operands import Operands
-from fuzzfarm.harness.search.pool import Entry
-from fuzzfarm.harness.search.probes import Probes
-from fuzzfarm.harness.search.scheduler import Strategy
-from fuzzfarm.harness.search.strategies import Setup
-from fuzzfarm.harness.search.tokens import Recombiner
-from fuzzfarm.harness.search.words import Words
+from fuzzfarm.harness.engines.programs.search.session import ProgramSession
+from fuzzfarm.harness.workers.instrumentation.comparing import Comparing
 from fuzzfarm.targets.frontends.pyfunction.contents import bytes_of
 from fuzzfarm.targets.frontends.pyfunction.programs import texts
 from fuzzfarm.targets.frontends.pyfunction.programs.program import Program, dumps, loads
@@ -63,7 +63,7 @@ MANY_TARGETS: Final = 1000
 class CallSearch:
     """The search of one worker for programs."""
 
-    def __init__(self, search: Search, session: Session, calls: Calls) -> None:
+    def __init__(self, search: Search, session: ProgramSession, calls: Calls) -> None:
         self._search, self._session, self._runner = search, session, calls.runner
         self._knowledge, self._rng = session.knowledge, search.rng
         self._is_package = calls.settings.is_package
@@ -71,7 +71,7 @@ class CallSearch:
         self.scalars = Scalars(search.rng, self._knowledge.texts)
         self._mutations = Mutations(self._knowledge, self.scalars, search.rng)
         self._mutations.is_whole = self._is_package
-        self._samples: dict[bytes, Sample] = {}
+        self._samples: dict[bytes, KnownProgram] = {}
         self._unchecked: collections.deque[tuple[Entry, Program]] = collections.deque()
         self._unswept: collections.deque[tuple[Entry, Iterator[Program]]] = collections.deque()
         self._property_edges = PropertyEdges(self._knowledge, session.properties, search.rng)
@@ -81,7 +81,7 @@ class CallSearch:
         self._close: list[KnownCallable] = []
         """The targets that may call changed code."""
         self._nearness: Nearness | None = None
-        self._on_recorded: Callable[[Sample], object] = lambda _: None
+        self._on_recorded: Callable[[KnownProgram], object] = lambda _: None
         self._least_nearness = 0.0
         """The `Entry.nearness` below which the edges of a program are not tried."""
         self._of_text: list[Mutation] = []
@@ -98,7 +98,7 @@ class CallSearch:
         if sample is None or dumps(sample.program) != data:  # a failure has been shrunk since
             if (program := loads(data)) is None:
                 return nothing
-            sample = Sample(program, [])
+            sample = KnownProgram(program, [])
         self._samples[data] = sample
         if sample.has_finished:
             self._knowledge.of(sample.program.steps[-1]).is_reached = True
@@ -179,7 +179,7 @@ class CallSearch:
             if is_target and len(data) > LONG_BYTES and len(known.recorded) < 2 * EXCERPTS:
                 self._try_excerpts(sample)
 
-    def _try_excerpts(self, sample: Sample) -> None:
+    def _try_excerpts(self, sample: KnownProgram) -> None:
         """Keep a call with a part of its long text, whose mutations are much faster."""
         fields = fields_of(sample, self._knowledge, self._rng)
         field = max(fields, key=lambda field: len(field.data), default=Field(b""))
@@ -315,7 +315,7 @@ class CallSearch:
             del self._relearns_at[0]
             self._learning = self._lessons(is_recorded=False)
 
-    def _pick(self) -> tuple[Entry, Sample | None]:
+    def _pick(self) -> tuple[Entry, KnownProgram | None]:
         entry = self._search.pick()
         sample = self._samples.get(entry.data)
         is_left_out = sample and any(
@@ -323,7 +323,7 @@ class CallSearch:
         )
         return entry, None if is_left_out else sample
 
-    def _programs(self, mutation: Callable[[Sample], Program], budget_s: float) -> None:
+    def _programs(self, mutation: Callable[[KnownProgram], Program], budget_s: float) -> None:
         until_s = clock.searching_s() + budget_s
         while True:
             entry, sample = self._pick()
@@ -411,7 +411,7 @@ class CallSearch:
             if clock.searching_s() >= until_s:
                 return
 
-    def _with_property(self, entry: Entry, sample: Sample) -> None:
+    def _with_property(self, entry: Entry, sample: KnownProgram) -> None:
         rng = self._rng
         fields = fields_of(sample, self._knowledge, rng) if rng.random() < 0.5 else []
         weights = [field.weight for field in fields]

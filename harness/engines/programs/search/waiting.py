@@ -34,7 +34,7 @@ def wanted_input(error: BaseException) -> bool:
     return type(error) is EOFError and error.args == ("EOF when reading a line",)
 
 
-class Hooks:
+class WaitHooks:
     """The profile and trace functions for the rest of one program."""
 
     def __init__(self) -> None:

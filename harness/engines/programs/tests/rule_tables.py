@@ -10,12 +10,12 @@ import types
 
 import pytest
 
-from fuzzfarm.harness.engines.programs.model.candidates import Candidate
+from fuzzfarm.harness.engines.programs.model.candidates import PossibleProperty
 from fuzzfarm.harness.engines.programs.model.causes import features_of
 from fuzzfarm.harness.engines.programs.model.learning import Learned
 from fuzzfarm.harness.engines.programs.ranking.judge import Standard
 from fuzzfarm.harness.engines.programs.rules import Effect, Rule
-from fuzzfarm.harness.engines.programs.search.session import Session
+from fuzzfarm.harness.engines.programs.search.session import ProgramSession
 from fuzzfarm.harness.failures.failure import Hang
 from fuzzfarm.targets.frontends.pyfunction.calling import Prepared
 from fuzzfarm.targets.frontends.pyfunction.programs import program as programs
@@ -145,7 +145,7 @@ class Worker:
         settings = FunctionSettings(module=MODULE, qualname=row.target, own=[MODULE])
         calls = Calls(settings, Prepared(settings))
         self._runner, self.reports = calls.runner, []
-        self.session = Session(calls, random.Random(1), calls.check, self._report)
+        self.session = ProgramSession(calls, random.Random(1), calls.check, self._report)
         if not row.target:
             self.session.judge.standard = standard
         self.knowledge = self.session.knowledge
@@ -230,7 +230,7 @@ def verdict_of(row, folder):
     with worker_for(row, folder) as worker:
         program = worker.program(row.failing)._replace(prop=row.prop)
         if row.prop:
-            learned = Learned(Candidate(row.prop, object), "", None, {*features_of(program)})
+            learned = Learned(PossibleProperty(row.prop, object), "", None, {*features_of(program)})
             worker.session.properties.learned[properties.label(row.prop)] = learned
         return worker.session.judged(worker.error_of(program)).verdict
 

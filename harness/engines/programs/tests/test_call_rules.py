@@ -1,6 +1,6 @@
 """The rank of a failure depends on whether users are meant to make such a call."""
 
-from fuzzfarm.harness.engines.programs.model.knowledge import Sample
+from fuzzfarm.harness.engines.programs.model.knowledge import KnownProgram
 from fuzzfarm.harness.engines.programs.rules import Rule
 from fuzzfarm.harness.engines.programs.tests.rule_tables import (
     LIKELY,
@@ -230,5 +230,5 @@ INPUTS = {
 @table(INPUTS)
 def test_input_is_ranked_without_an_error(row, tmp_path):
     with worker_for(row, tmp_path) as worker:
-        sample = Sample(worker.program(row.failing), [])
+        sample = KnownProgram(worker.program(row.failing), [])
         assert first_rule(worker.session.judge.of_input(sample)) == row.rule

@@ -9,7 +9,7 @@ from fuzzfarm.harness.engines.programs.model import mixins
 from fuzzfarm.harness.engines.programs.model.knowledge import EFFECTS, MIXIN, WAITS
 from fuzzfarm.harness.engines.programs.search.mutations import Mutations
 from fuzzfarm.harness.engines.programs.search.scalars import Scalars
-from fuzzfarm.harness.engines.programs.search.session import Session
+from fuzzfarm.harness.engines.programs.search.session import ProgramSession
 from fuzzfarm.harness.engines.programs.tests.rule_tables import MODULE, Row, worker_for
 from fuzzfarm.harness.engines.programs.tests.test_package_runs import (
     BRIEFLY,
@@ -34,7 +34,7 @@ def short(names):
 
 def session_with(**settings):
     calls = Prepared(dataclasses.replace(PACKAGE, **settings)).calls
-    return Session(calls, random.Random(1), calls.check, print)
+    return ProgramSession(calls, random.Random(1), calls.check, print)
 
 
 def receivers(knowledge, attribute):

@@ -5,7 +5,7 @@ import pathlib
 import pytest
 
 from fuzzfarm.harness.engines.programs.ranking.judge import Standard
-from fuzzfarm.harness.engines.programs.rules import Rule, Verdict
+from fuzzfarm.harness.engines.programs.rules import Rule, RuleVerdict
 from fuzzfarm.harness.engines.programs.tests import (
     test_call_rules,
     test_error_rules,
@@ -16,9 +16,15 @@ from fuzzfarm.harness.engines.programs.tests import (
 from fuzzfarm.harness.engines.programs.tests.rule_tables import Row, verdict_of
 
 UNSHRUNK = (
-    *(test_call_rules.CALLS, test_call_rules.CALLABLES, test_error_rules.ORIGINS),
-    *(test_error_rules.CLASSES, test_mistake_rules.TYPES, test_mistake_rules.STATES),
-    *(test_value_rules.TYPES, test_value_rules.NUMBERS, test_value_rules.TEXTS),
+    test_call_rules.CALLS,
+    test_call_rules.CALLABLES,
+    test_error_rules.ORIGINS,
+    test_error_rules.CLASSES,
+    test_mistake_rules.TYPES,
+    test_mistake_rules.STATES,
+    test_value_rules.TYPES,
+    test_value_rules.NUMBERS,
+    test_value_rules.TEXTS,
     {"a missing file": Row("def run(number: int): os.stat('')", "", "run(1)", Rule.ENVIRONMENT)},
 )
 REPORTED = (
@@ -39,7 +45,7 @@ def decisions(rule, folder):
     for row in rows_for(rule, UNSHRUNK):
         verdict = verdict_of(row, folder)
         others = (reason for reason in verdict.reasons if reason.rule is not rule)
-        yield Verdict.of(*others).rank != verdict.rank
+        yield RuleVerdict.of(*others).rank != verdict.rank
     for row in rows_for(rule, REPORTED):
         for standard in (Standard.CHANGE, Standard.PACKAGE):
             rules, _ = test_evidence_rules.report_of(row, folder, standard)

@@ -8,7 +8,7 @@ import json
 
 import pytest
 
-from fuzzfarm.harness.doctor import servers as doctor
+from fuzzfarm.harness.commands.doctor import servers as doctor
 from fuzzfarm.harness.tests.projects import write_project
 from fuzzfarm.targets.toolkit.servers.coverage.tests import servers
 

@@ -10,9 +10,9 @@ import sys
 
 import pytest
 
-from fuzzfarm.harness.exit_status import INTERRUPTED
-from fuzzfarm.harness.protocol import last_input
+from fuzzfarm.harness.support.exit_status import INTERRUPTED
 from fuzzfarm.harness.tests.farm import PATIENCE_S, Farm, named
+from fuzzfarm.harness.workers.protocol import last_input
 from fuzzfarm.targets.discovery import requirements
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.discovery.selection import select

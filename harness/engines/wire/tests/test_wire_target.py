@@ -14,7 +14,7 @@ import pytest
 
 from fuzzfarm.harness.engines.wire.operands import Replacements
 from fuzzfarm.harness.engines.wire.throttle import Throttle
-from fuzzfarm.harness.engines.wire.words import Words
+from fuzzfarm.harness.engines.wire.words import WordList
 from fuzzfarm.harness.tests.farm import PATIENCE_S, Farm, named
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.toolkit.generation import length_fields
@@ -161,7 +161,7 @@ def test_length_fields_follow_a_change(old, changed, repaired):
 
 
 def test_compared_values_are_replaced_once():
-    replacements = Replacements(random.Random(1), Words())
+    replacements = Replacements(random.Random(1), WordList())
     dialog = (Message(SEND, b"mode slow 500\n"),)
     pairs = [(b"slow", b"quick"), (b"\xe8\x03", b"\xf4\x01"), (b"\0", b"x"), (b"not", b"there")]
     for _ in range(2):
@@ -190,7 +190,7 @@ def test_a_word_is_completed_letter_by_letter_without_new_edges():
             :1
         ]
 
-    replacements = Replacements(random.Random(1), Words())
+    replacements = Replacements(random.Random(1), WordList())
     replacements.learn((Message(SEND, b"ask x\n"),), compared(b"ask x\n"))
     while replacements:
         data = replacements.take()[0].data

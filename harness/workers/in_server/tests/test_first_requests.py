@@ -6,10 +6,10 @@ import os
 
 import pytest
 
-from fuzzfarm.harness.instrumentation import first_calls
 from fuzzfarm.harness.workers.in_server.tests.test_python_servers import (
     started,  # noqa: F401 - a fixture
 )
+from fuzzfarm.harness.workers.instrumentation import first_calls
 from fuzzfarm.targets.support import user_cache
 from fuzzfarm.targets.toolkit.servers.coverage.python_channel import Channel
 from fuzzfarm.targets.toolkit.servers.coverage.reader import ServerCoverage

@@ -11,10 +11,10 @@ import types
 
 import pytest
 
-from fuzzfarm.harness.injection import canaries
-from fuzzfarm.harness.protocol import last_input
 from fuzzfarm.harness.tests.farm import Farm, named
 from fuzzfarm.harness.workers import server_probes, servers
+from fuzzfarm.harness.workers.injection import canaries
+from fuzzfarm.harness.workers.protocol import last_input
 from fuzzfarm.targets.toolkit.servers import python_probe
 from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
 from fuzzfarm.targets.toolkit.servers.launcher import Launched

@@ -13,12 +13,12 @@ import pytest
 
 from fuzzfarm.harness.crashes import store
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.harness.home import Home
-from fuzzfarm.harness.injection import canaries, shell_syntax
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.tests import injectable
 from fuzzfarm.harness.tests.farm import ROOT
 from fuzzfarm.harness.tests.injectable import project_of
 from fuzzfarm.harness.tests.projects import Project, write_target
+from fuzzfarm.harness.workers.injection import canaries, shell_syntax
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.injection import limits_of
@@ -221,14 +221,14 @@ def test_functions_are_steered_with_text_and_with_typed_arguments(tmp_path: path
 @pytest.mark.parametrize(
     "line",
     [
-        *("a;X", "a&&X b", "a|X", "a\nX", "a `X`", 'a "$(X)"', 'a "`X`"', "(X)", "A=1 X", "'X'"),
-        *("if true; then X; fi", "env A=1 X", ">/dev/null X", "sh -ec 'a; X'", "eval 'a; X'"),
-        *("a 'b;X'", 'a "b;X"', "a b\\;X", "a '$(X)'", 'a "\\$(X)"', "a #;X", "a X", "a >X", "A=X"),
-        *("a <<'E'\n$(X)\nE", "a <<E\n$(X)\nE", "a <<E\nX\nE", "a <<E\nE\nX", "a \\\nX", "a#;X"),
-        *("a )X", "a (X)", ";X", "a ;;X", "case a in a) X;; esac", "f() { X; }; f"),
-        *("a;X '", "a $(X", "sh -c 'a \"$1\"' sh ';X'", "a 'b'\"'\"';X'", "a $(b ')')X"),
+        "a;X", "a&&X b", "a|X", "a\nX", "a `X`", 'a "$(X)"', 'a "`X`"', "(X)", "A=1 X", "'X'",
+        "if true; then X; fi", "env A=1 X", ">/dev/null X", "sh -ec 'a; X'", "eval 'a; X'",
+        "a 'b;X'", 'a "b;X"', "a b\\;X", "a '$(X)'", 'a "\\$(X)"', "a #;X", "a X", "a >X", "A=X",
+        "a <<'E'\n$(X)\nE", "a <<E\n$(X)\nE", "a <<E\nX\nE", "a <<E\nE\nX", "a \\\nX", "a#;X",
+        "a )X", "a (X)", ";X", "a ;;X", "case a in a) X;; esac", "f() { X; }; f",
+        "a;X '", "a $(X", "sh -c 'a \"$1\"' sh ';X'", "a 'b'\"'\"';X'", "a $(b ')')X",
     ],
-)
+)  # fmt: skip
 def test_the_reader_of_command_lines_agrees_with_the_shell(
     tmp_path: pathlib.Path, line: str
 ) -> None:

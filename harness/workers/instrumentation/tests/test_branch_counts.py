@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from fuzzfarm.harness.instrumentation import branch_counts, patch_cache, variants
+from fuzzfarm.harness.workers.instrumentation import branch_counts, patch_cache, variants
 
 atheris: Any = pytest.importorskip("atheris")
 SUBJECT = """
@@ -54,7 +54,7 @@ numbers = itertools.count()
 def loaded(hooks: patch_cache.Hooks, text: str = SUBJECT) -> types.SimpleNamespace:
     """Load a module with these hooks, under a unique file name."""
     path = f"/nowhere/subject{next(numbers)}.py"
-    source = variants.Source(path, path, compile(text, path, "exec"))
+    source = variants.SubjectModule(path, path, compile(text, path, "exec"))
     names: dict[str, Any] = {}
     exec(source.instrument(hooks), names)
     del variants.sources[path]
@@ -125,7 +125,7 @@ def test_a_subject_may_hash_and_store_its_code(reader) -> None:
     codes = {reader.subject.deep.__code__, reader.subject.work.__code__}
     assert len(codes) == 2
     constants = reader.subject.deep.__code__.co_consts
-    own = next(one for one in constants if type(one) is branch_counts.Branch)
+    own = next(one for one in constants if type(one) is branch_counts.BranchCounter)
     assert pickle.loads(pickle.dumps(own)) is own
 
 

@@ -43,7 +43,7 @@ SCRIPT = """
 import contextlib, json, pathlib, sys
 from fuzzfarm.harness.changes.focus import Tracer
 from fuzzfarm.harness.changes.hunks import change_of
-from fuzzfarm.harness.instrumentation import changed_statements
+from fuzzfarm.harness.workers.instrumentation import changed_statements
 
 sys.path.insert(0, sys.argv[1])
 focus = change_of({pathlib.Path(sys.argv[1], "library.py"): b""}, ()).focus

@@ -10,12 +10,12 @@ import time
 
 import pytest
 
-from fuzzfarm.harness.instrumentation import code_cache, stale_bytecode
 from fuzzfarm.harness.tests.farm import ROOT, Farm
+from fuzzfarm.harness.workers.instrumentation import code_cache, stale_bytecode
 
 SCRIPT = """
 import sys
-from fuzzfarm.harness.instrumentation import code_cache as bytecode
+from fuzzfarm.harness.workers.instrumentation import code_cache as bytecode
 bytecode.keep()
 import wanted
 print(wanted.__spec__.cached, wanted.told)

@@ -7,7 +7,7 @@ import sys
 import types
 from typing import Any
 
-from fuzzfarm.harness.instrumentation.code_words import to_dictionary, words_of
+from fuzzfarm.harness.workers.instrumentation.code_words import to_dictionary, words_of
 from fuzzfarm.targets.toolkit.dictionaries import entries
 
 SOURCE = '''

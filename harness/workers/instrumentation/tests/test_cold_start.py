@@ -8,8 +8,8 @@ import shutil
 
 import pytest
 
-from fuzzfarm.harness.instrumentation import code_cache
 from fuzzfarm.harness.tests.instrumented import python, write
+from fuzzfarm.harness.workers.instrumentation import code_cache
 from fuzzfarm.targets.support import user_cache
 
 RULE = """
@@ -50,7 +50,7 @@ def test_a_new_installation_of_a_package_is_not_compiled_again(tmp_path, monkeyp
     monkeypatch.setenv(user_cache.PORTABLE, str(tmp_path / "portable"))
     script = """
         import sys
-        from fuzzfarm.harness.instrumentation import code_cache
+        from fuzzfarm.harness.workers.instrumentation import code_cache
         code_cache.keep()
         compiled = []
         sys.addaudithook(lambda event, given: event == "compile" and compiled.append(given[1]))

@@ -23,9 +23,10 @@ class Reader:
 SCRIPT = """
 import json, sys
 import atheris
-from fuzzfarm.harness.instrumentation import branch_counts as counts, import_hook as instrument
-from fuzzfarm.harness.instrumentation.comparisons import Compares
-from fuzzfarm.harness.instrumentation.patch_cache import COUNTS
+from fuzzfarm.harness.workers.instrumentation import branch_counts as counts
+from fuzzfarm.harness.workers.instrumentation import import_hook as instrument
+from fuzzfarm.harness.workers.instrumentation.comparisons import Compares
+from fuzzfarm.harness.workers.instrumentation.patch_cache import COUNTS
 sys.path.insert(0, sys.argv[1])
 instrument.install(["subject"], hooks=COUNTS)
 import subject
@@ -56,10 +57,10 @@ def test_comparisons_are_reported_intermittently(tmp_path: pathlib.Path) -> None
 
 LONG = """
 import json, sys
-from fuzzfarm.harness.instrumentation import import_hook as instrument
-from fuzzfarm.harness.instrumentation import string_hooks as questions, variants
+from fuzzfarm.harness.workers.instrumentation import import_hook as instrument
+from fuzzfarm.harness.workers.instrumentation import string_hooks as questions, variants
 from fuzzfarm.harness.engines.choices.feedback import Feedback
-from fuzzfarm.harness.instrumentation.patch_cache import COUNTS
+from fuzzfarm.harness.workers.instrumentation.patch_cache import COUNTS
 sys.path.insert(0, sys.argv[1])
 instrument.install(["subject"], questions.rewritten, COUNTS)
 import subject

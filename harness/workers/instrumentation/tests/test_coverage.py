@@ -7,8 +7,8 @@ import collections
 from hypothesis import given
 from hypothesis import strategies as st
 
-from fuzzfarm.harness.instrumentation import import_hook
-from fuzzfarm.harness.instrumentation.coverage import Incidence
+from fuzzfarm.harness.workers.instrumentation import import_hook
+from fuzzfarm.harness.workers.instrumentation.coverage import Incidence
 from fuzzfarm.harness.workers.tests.test_children import python
 
 
@@ -57,7 +57,7 @@ def test_exactly_the_named_modules_are_instrumented() -> None:
     No instrumented code enters that cache.
     """
     code = """
-    from fuzzfarm.harness.instrumentation import import_hook, stubs
+    from fuzzfarm.harness.workers.instrumentation import import_hook, stubs
     import_hook.install(["wsgiref.util"])
     import wsgiref.util, wsgiref.headers
     for function in (wsgiref.util.guess_scheme, wsgiref.headers._formatparam):

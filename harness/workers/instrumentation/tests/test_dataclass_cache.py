@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from fuzzfarm.harness.instrumentation import code_cache, dataclass_cache
+from fuzzfarm.harness.workers.instrumentation import code_cache, dataclass_cache
 
 compiled = dataclass_cache.compiled.__wrapped__
 

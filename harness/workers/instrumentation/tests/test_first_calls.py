@@ -17,15 +17,15 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from fuzzfarm.harness.failures.failure import from_death
-from fuzzfarm.harness.instrumentation import (
+from fuzzfarm.harness.tests.instrumented import python, write
+from fuzzfarm.harness.workers.instrumentation import (
     branch_counts,
     import_hook,
     patch_cache,
-    patcher,
     string_hooks,
     variants,
 )
-from fuzzfarm.harness.tests.instrumented import python, write
+from fuzzfarm.targets.support.libraries import atheris_internals
 
 pytest.importorskip("atheris")
 HOOKS = patch_cache.Hooks(counts=True, compares=False)
@@ -45,7 +45,10 @@ def load(text: str, *, is_instrumented: bool = True) -> types.SimpleNamespace:
     code = compile(textwrap.dedent(text), path, "exec", dont_inherit=True)
     names = {"__name__": "subject"}
     exec(
-        variants.Source("subject", path, code).instrument(HOOKS) if is_instrumented else code, names
+        variants.SubjectModule("subject", path, code).instrument(HOOKS)
+        if is_instrumented
+        else code,
+        names,
     )
     return types.SimpleNamespace(**names)
 
@@ -209,7 +212,7 @@ def test_a_profiler_sees_balanced_calls_and_nothing_of_the_patching(number):
     finally:
         sys.setprofile(None)
     assert events.count("call") == events.count("return") > 0
-    assert not {patcher.__file__, patch_cache.__file__} & files
+    assert not {atheris_internals.__file__, patch_cache.__file__} & files
 
 
 def test_threads_may_make_first_calls_at_once():
@@ -237,11 +240,11 @@ def test_a_function_runs_plainly_while_there_is_no_memory_to_patch_it(monkeypatc
 
 def test_the_branches_of_code_that_has_not_run_are_counted_as_atheris_would():
     path = argparse.__file__
-    source = variants.Source("subject", path, import_hook.plain_code("argparse", path))
+    source = variants.SubjectModule("subject", path, import_hook.plain_code("argparse", path))
     source.instrument(HOOKS)
     codes = [code for function in source.functions[:60] for code in function.plain_codes()]
     exact = sum(patch_cache._cached_patch(code, HOOKS).branches for code in codes)
-    assert sum(map(patcher.count_branches, codes)) == pytest.approx(exact, rel=0.02)
+    assert sum(map(atheris_internals.count_branches, codes)) == pytest.approx(exact, rel=0.02)
     assert variants.total_branches() > exact > 200
 
 
@@ -249,8 +252,8 @@ def test_patching_may_use_instrumented_modules_and_leaves_no_coverage_in_them(tm
     farm = write(tmp_path, {"toy.py": "def sign(text): return 1 if text.startswith('+') else -1"})
     script = """
         import sys
-        from fuzzfarm.harness.instrumentation import branch_counts, code_cache, import_hook
-        from fuzzfarm.harness.instrumentation import patch_cache, preloaded, string_hooks
+        from fuzzfarm.harness.workers.instrumentation import branch_counts, code_cache, import_hook
+        from fuzzfarm.harness.workers.instrumentation import patch_cache, preloaded, string_hooks
         code_cache.folder = code_cache.portable_folder = lambda: None
         names = ["toy", "ast", "contextlib", "dis"]
         import_hook.install(names, string_hooks.rewritten, patch_cache.Hooks(True, False))
@@ -290,7 +293,9 @@ def test_the_string_tests_of_a_method_are_reported_from_its_first_call(tmp_path)
     path.write_text("class Reader:\n    def read(self, text):\n        return '--' in text\n")
     plain, names, asked = import_hook.plain_code("subject", str(path)), {}, []
     exec(
-        variants.Source("subject", str(path), plain, string_hooks.rewritten).instrument(HOOKS),
+        variants.SubjectModule("subject", str(path), plain, string_hooks.rewritten).instrument(
+            HOOKS
+        ),
         names,
     )
     string_hooks.answer(lambda *operands: asked.append(operands))
@@ -308,7 +313,7 @@ def test_a_large_import_neither_searches_the_heap_nor_patches_what_only_it_calls
         TABLE = [adder(twice(number)) for number in range(1000)]
     """
     module, path = types.ModuleType("subject"), f"/nowhere/first{next(numbers)}.py"
-    source = variants.Source("subject", path, compile(textwrap.dedent(text), path, "exec"))
+    source = variants.SubjectModule("subject", path, compile(textwrap.dedent(text), path, "exec"))
     monkeypatch.setitem(sys.modules, "subject", module)
     monkeypatch.setattr("gc.get_referrers", lambda _: pytest.fail("the heap was searched"))
     variants.sources.update({f"part{number}": source for number in range(50)})

@@ -8,8 +8,8 @@ import sys
 
 import pytest
 
-from fuzzfarm.harness.instrumentation import import_hook, jit
 from fuzzfarm.harness.tests.instrumented import left_out, python, target, titles, write
+from fuzzfarm.harness.workers.instrumentation import import_hook, jit
 from fuzzfarm.targets.frontends.pytest import distribution
 
 
@@ -44,15 +44,15 @@ def test_modules_that_were_imported_before_the_subject_guide_the_run(
 def test_a_signal_handler_of_the_farm_leaves_no_coverage(tmp_path: pathlib.Path) -> None:
     script = """
         import json, signal
-        from fuzzfarm.harness.instrumentation import import_hook as instrument, preloaded
+        from fuzzfarm.harness.workers.instrumentation import import_hook as instrument, preloaded
         from fuzzfarm.harness.workers import lifecycle as life
         from fuzzfarm.harness.engines.choices.feedback import Feedback
-        from fuzzfarm.harness.workers.timing.watchdog import Watch
+        from fuzzfarm.harness.workers.timing.watchdog import Watchdog
         instrument.install(["json"], hooks=life.hooks())
         preloaded.instrument_all()
         feedback, ticks = Feedback(), []
         feedback.install()
-        Watch(9, lambda: 0, (lambda: 0).__code__, lambda: ticks.append(json.dumps({}))).start()
+        Watchdog(9, lambda: 0, (lambda: 0).__code__, lambda: ticks.append(json.dumps({}))).start()
         feedback.begin()
         while not ticks:
             pass
@@ -71,8 +71,8 @@ def test_a_function_that_atheris_cannot_patch_stays_plain(tmp_path: pathlib.Path
     script = """
         import json, sys
         from atheris import instrument_bytecode
-        from fuzzfarm.harness.instrumentation import code_cache as bytecode, omissions
-        from fuzzfarm.harness.instrumentation import import_hook as instrument
+        from fuzzfarm.harness.workers.instrumentation import code_cache as bytecode, omissions
+        from fuzzfarm.harness.workers.instrumentation import import_hook as instrument
         from fuzzfarm.harness.engines.choices.feedback import Feedback
         usual = instrument_bytecode.Instrumentor.trace_control_flow
 

@@ -93,7 +93,7 @@ def test_the_top_level_of_a_late_module_is_no_coverage(tmp_path: pathlib.Path) -
     formats = "def read(data): return data\nfor number in range(3): number > 1 and read(number)"
     farm = write(tmp_path, {"toy/__init__.py": LAZY, "toy/formats.py": formats})
     script = """
-        from fuzzfarm.harness.instrumentation import import_hook as instrument, late_imports
+        from fuzzfarm.harness.workers.instrumentation import import_hook as instrument, late_imports
         from fuzzfarm.harness.workers import lifecycle as life
         from fuzzfarm.harness.engines.choices.feedback import Feedback
         instrument.install(["toy"], hooks=life.hooks())
@@ -119,7 +119,7 @@ def test_an_endless_import_is_a_hang_and_leaves_no_half_of_a_package(
     script = """
         import os
         from fuzzfarm.harness.workers.timing import import_time as patience
-        from fuzzfarm.harness.workers.timing.watchdog import Watch
+        from fuzzfarm.harness.workers.timing.watchdog import Watchdog
         from fuzzfarm.harness.failures.failure import Hang
         patience.LOADING_S = 0.1
 
@@ -128,7 +128,7 @@ def test_an_endless_import_is_a_hang_and_leaves_no_half_of_a_package(
             return toy.part.ANSWER
 
         os.environ["ENDLESS"] = "1"
-        Watch(0.05, lambda: 1, execute.__code__, lambda: None).start()
+        Watchdog(0.05, lambda: 1, execute.__code__, lambda: None).start()
         try:
             execute()
         except Hang:

@@ -8,7 +8,7 @@ import sys
 
 import pytest
 
-from fuzzfarm.harness.instrumentation import code_cache, patch_cache, string_hooks, variants
+from fuzzfarm.harness.workers.instrumentation import code_cache, patch_cache, string_hooks, variants
 
 pytest.importorskip("atheris")
 SUBJECT = """
@@ -61,7 +61,7 @@ def load(path: pathlib.Path, engine=ATHERIS_ENGINE, limit: int = 7) -> dict:
     path.write_text(SUBJECT.format(limit=limit), encoding="utf-8")
     plain = compile(path.read_bytes(), str(path), "exec")
     names = {}
-    exec(variants.Source("subject", str(path), plain, rewrite).instrument(hooks), names)
+    exec(variants.SubjectModule("subject", str(path), plain, rewrite).instrument(hooks), names)
     return names
 
 

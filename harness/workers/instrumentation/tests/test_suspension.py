@@ -8,7 +8,7 @@ import pathlib
 import subprocess
 import sys
 
-from fuzzfarm.harness.early_start import ROOT
+from fuzzfarm.harness.support.early_start import ROOT
 
 SUBJECT = """
 import functools
@@ -36,8 +36,8 @@ TABLE = {"half": lambda number: number // 2 if number else 0}
 """
 SCRIPT = """
 import gc, json, sys
-from fuzzfarm.harness.instrumentation import import_hook as instrument
-from fuzzfarm.harness.instrumentation.suspension import Bare
+from fuzzfarm.harness.workers.instrumentation import import_hook as instrument
+from fuzzfarm.harness.workers.instrumentation.suspension import Bare
 from fuzzfarm.harness.engines.choices.feedback import Feedback
 sys.path.insert(0, sys.argv[1])
 instrument.install(["subject"])

@@ -8,7 +8,7 @@ import pathlib
 import subprocess
 import sys
 
-from fuzzfarm.harness.early_start import ROOT
+from fuzzfarm.harness.support.early_start import ROOT
 
 SUBJECT = """
 def ask(number):
@@ -19,8 +19,8 @@ def ask(number):
 SCRIPT = """
 import json, sys
 sys.modules["atheris"] = None  # its import fails
-from fuzzfarm.harness.instrumentation import import_hook as instrument
-from fuzzfarm.harness.instrumentation import string_hooks as questions
+from fuzzfarm.harness.workers.instrumentation import import_hook as instrument
+from fuzzfarm.harness.workers.instrumentation import string_hooks as questions
 from fuzzfarm.harness.engines.choices.feedback import Feedback
 sys.path.insert(0, sys.argv[1])
 instrument.install(["subject"], questions.rewritten)

@@ -13,7 +13,7 @@ from fuzzfarm.targets.frontends.pyfunction.programs.outcomes import (
     CRASH,
     FAILED,
     Difference,
-    Outcome,
+    ProgramOutcome,
 )
 
 ENDING = """\
@@ -38,7 +38,7 @@ def is_searching(farm):
 def test_further_examples_of_an_examined_difference_are_not_owed():
     suspects, difference = Suspects(), Difference(CRASH, "KeyError")
     for name in ("f", "g"):
-        suspects.add(Executed(name.encode(), name, Outcome(FAILED)), difference)
+        suspects.add(Executed(name.encode(), name, ProgramOutcome(FAILED)), difference)
     assert suspects.unexamined() == 2
     suspects.add(suspects.take()._replace(data=b"another"), difference)
     assert suspects.unexamined() == 1

@@ -1,0 +1,1 @@
+"""Direct execution: mutates ready-made values and steps, and calls the test (see README.md)."""
