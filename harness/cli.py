@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import sys
 
-from fuzzfarm.harness import signals
-from fuzzfarm.harness.project_python import entry
+from fuzzfarm.harness.planning.project_python import entry
+from fuzzfarm.harness.support import signals
 from fuzzfarm.targets.support import descriptors, status_line
 
 SUMMARIZED = ("run", "diff", "gate", "nightly")
@@ -31,7 +31,7 @@ def _main() -> int:
 def _run_command() -> int:
     if (code := entry.enter("fuzz", "fuzzfarm.harness")) is not None:
         return code
-    from fuzzfarm.harness import early_start
+    from fuzzfarm.harness.support import early_start
 
     try:
         if sys.argv[1:2] == ["run"] and not early_start.names_program(sys.argv[2:3]):
@@ -39,8 +39,8 @@ def _run_command() -> int:
         from fuzzfarm.harness.workers import startup
 
         startup.begin()
-        from fuzzfarm.harness import exit_status
         from fuzzfarm.harness.commands import fuzz
+        from fuzzfarm.harness.support import exit_status
 
         return exit_status.run(fuzz)
     finally:

@@ -7,9 +7,10 @@ import os
 import pathlib
 from collections.abc import Mapping
 
-from fuzzfarm.harness.home import is_state_directory
+from fuzzfarm.harness.support.home import is_state_directory
 from fuzzfarm.targets.support import git
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.foreign_folders import is_cargo_output
 from fuzzfarm.targets.support.git import GitError
 
 TARGET_BRANCH = "GITHUB_BASE_REF"
@@ -127,7 +128,4 @@ def _is_from_cargo(root: pathlib.Path, untracked: pathlib.Path) -> bool:
     """Return whether a build wrote the file. cargo-fuzz's .gitignore omits the lock file."""
     if untracked.name == "Cargo.lock":
         return (root / untracked).with_name("Cargo.toml").exists()
-    folders = (root / it for it in untracked.parents if it.name == "target")
-    return any(
-        (it / "CACHEDIR.TAG").exists() or (it.parent / "Cargo.toml").exists() for it in folders
-    )
+    return any(is_cargo_output(root / folder) for folder in untracked.parents[:-1])

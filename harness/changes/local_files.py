@@ -10,8 +10,8 @@ from typing import Final
 
 from fuzzfarm.targets.support import git
 from fuzzfarm.targets.support.checkouts import DEPENDENCIES
+from fuzzfarm.targets.support.foreign_folders import is_foreign
 from fuzzfarm.targets.support.inventory.file_kinds import is_compiled
-from fuzzfarm.targets.support.inventory.roles import is_foreign
 from fuzzfarm.targets.support.secrets.secret_detector import is_dotenv
 
 MOST_FILES: Final = 100
@@ -19,10 +19,10 @@ MOST_FILES: Final = 100
 MOST_BYTES: Final = 64 << 20
 _CONFIGURATION: Final = frozenset(
     (
-        *("", ".cfg", ".conf", ".crt", ".csv", ".db", ".env", ".ini", ".json", ".key", ".local"),
-        *(".pem", ".properties", ".sqlite", ".sqlite3", ".toml", ".txt", ".xml", ".yaml", ".yml"),
+        "", ".cfg", ".conf", ".crt", ".csv", ".db", ".env", ".ini", ".json", ".key", ".local",
+        ".pem", ".properties", ".sqlite", ".sqlite3", ".toml", ".txt", ".xml", ".yaml", ".yml",
     )
-)
+)  # fmt: skip
 """The suffixes of files that hold no code. A build result would bring the change into the base."""
 
 

@@ -4,11 +4,23 @@ from __future__ import annotations
 
 import click
 
-from fuzzfarm.harness.subcommands import Verbs, python_option
+from fuzzfarm.harness.support.subcommands import Verbs, python_option
 
 VERBS = (
-    *("list", "suggest", "record", "run", "diff", "gate", "replay", "new", "instrument"),
-    *("coverage", "corpus", "clean", "distributed", "doctor"),
+    "list",
+    "suggest",
+    "record",
+    "run",
+    "diff",
+    "gate",
+    "replay",
+    "new",
+    "instrument",
+    "coverage",
+    "corpus",
+    "clean",
+    "distributed",
+    "doctor",
 )
 ALIASES = {"cluster": "distributed"}
 SECTIONS = {
@@ -61,11 +73,28 @@ OFFERS = "fuzzfarm.verbs"
 @python_option
 @click.version_option(package_name="fuzzfarm")
 def fuzz() -> None:
-    """Find bugs in Python libraries, in Rust, C, C++ and Go code, and in servers and clusters.
+    """Find bugs in your parsers, stores and servers, and in Python, Rust, C, C++ and Go code.
 
     \b
     Examples:
-      fuzz run mylib  # fuzz a Python package, learning from its tests
-      fuzz diff main  # show the calls whose behaviour your change alters
-      triage list     # list the crashes that were found
+      fuzz run resp --minutes 5   # fuzz your parser of the Redis protocol
+      triage minimize crash-12ab  # reduce the input of a crash that it found
+      fuzz init --matrix          # fuzz each target every night on GitHub
+
+    \b
+    First name your code in pyproject.toml:
+      [tool.fuzzfarm.subjects]
+      resp = "mylib.protocol:parse"
+
+    The targets sql, path, mysql, wasm, kv, gossip and scheduler take your code in the same way.
+
+    \b
+    These need no settings:
+      fuzz run mylib.dates:parse  # fuzz a parser of any other format
+      fuzz run tests/             # fuzz your Hypothesis tests
+      fuzz diff main              # show the calls that your change alters
+
+    \b
+    To see all results on one page:
+      reports build --format html --output report.html
     """

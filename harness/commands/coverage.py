@@ -14,21 +14,25 @@ from typing import Any
 
 import click
 
-from fuzzfarm.harness import completion
-from fuzzfarm.harness.blockers import listing, results
-from fuzzfarm.harness.blockers.results import Measurement
-from fuzzfarm.harness.blockers.source import short_path
-from fuzzfarm.harness.commands import help_texts, libfuzzer_flags, selection_options
-from fuzzfarm.harness.commands.sandbox_option import consent, no_sandbox
-from fuzzfarm.harness.durations import MINUTES, SECONDS
+from fuzzfarm.harness.commands.options import (
+    completion,
+    help_texts,
+    libfuzzer_flags,
+    selection_options,
+)
+from fuzzfarm.harness.commands.options.durations import MINUTES, SECONDS
+from fuzzfarm.harness.commands.options.sandbox_option import consent, no_sandbox
 from fuzzfarm.harness.engines.registry import engine_of
-from fuzzfarm.harness.gaps import measurement
-from fuzzfarm.harness.home import Home, default_root, open_home
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
-from fuzzfarm.harness.line_coverage import Part, Report
+from fuzzfarm.harness.measurement.blockers import listing, results
+from fuzzfarm.harness.measurement.blockers.results import Measurement
+from fuzzfarm.harness.measurement.blockers.source import short_path
+from fuzzfarm.harness.measurement.gaps import measurement
+from fuzzfarm.harness.measurement.line_coverage import CoverageCounts, CoverageReport
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.harness.planning.planning import selected
-from fuzzfarm.harness.subcommands import python_option
+from fuzzfarm.harness.support.home import Home, default_root, open_home
+from fuzzfarm.harness.support.subcommands import python_option
 from fuzzfarm.targets.discovery.own_code import PARAMETRIZED_TEST, short_form, suite_of
 from fuzzfarm.targets.discovery.patterns import parse
 from fuzzfarm.targets.discovery.registry import discover
@@ -101,7 +105,7 @@ def command(
     lcov = output["lcov"] and output["lcov"].absolute()
     _require_writable(pages, lcov)
     warn = functools.partial(click.echo, err=True)
-    wanted = measurement.Wanted(
+    wanted = measurement.WantedResults(
         pages, lcov, comparison=not output["no_comparison"], budget_s=budget_s
     )
     report, result = measurement.measure(selections, jobs, store, warn, wanted)
@@ -195,7 +199,7 @@ def _folder(selection: str) -> str:
 
 
 def _record(
-    report: Report, result: Measurement, pages: pathlib.Path, lcov: pathlib.Path | None
+    report: CoverageReport, result: Measurement, pages: pathlib.Path, lcov: pathlib.Path | None
 ) -> dict[str, object]:
     return {
         "files": [dataclasses.asdict(part) for part in report.files],
@@ -211,7 +215,7 @@ def _record(
     }
 
 
-def _lines(report: Report, result: Measurement, most: int | None) -> Iterator[str]:
+def _lines(report: CoverageReport, result: Measurement, most: int | None) -> Iterator[str]:
     """Yield the text. For a suite the gaps come first, and then the files that have the most."""
     suite, total = result.suite, report.total
     if suite is None:
@@ -237,8 +241,10 @@ def _lines(report: Report, result: Measurement, most: int | None) -> Iterator[st
         yield f"The total includes {counted(len(files) - most, 'more file')}; --top 0 lists all."
 
 
-def _table(report: Report) -> Iterator[str]:
-    rows: list[tuple[str, Part]] = [(short_path(part.name), part) for part in report.files]
+def _table(report: CoverageReport) -> Iterator[str]:
+    rows: list[tuple[str, CoverageCounts]] = [
+        (short_path(part.name), part) for part in report.files
+    ]
     rows.append(("total", report.total))
     width = max(len(name) for name, _ in rows)
     yield f"{'file':{width}}  {'lines':>17}  {'branches':>17}"

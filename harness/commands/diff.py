@@ -10,22 +10,22 @@ from typing import Any
 
 import click
 
-from fuzzfarm.harness.commands import help_texts
 from fuzzfarm.harness.commands.interrupted import summarized
+from fuzzfarm.harness.commands.options import help_texts
+from fuzzfarm.harness.commands.options.durations import MINUTES, SECONDS
+from fuzzfarm.harness.commands.options.sandbox_option import no_sandbox
 from fuzzfarm.harness.commands.output import sinks
-from fuzzfarm.harness.commands.sandbox_option import no_sandbox
-from fuzzfarm.harness.durations import MINUTES, SECONDS
 from fuzzfarm.harness.events.event_log import NAME
 from fuzzfarm.harness.events.events import DifferenceFound, from_json
-from fuzzfarm.harness.help_pages import GroupedOptions
-from fuzzfarm.harness.home import Home, default_root, home_option, open_home
 from fuzzfarm.harness.planning.request import RunRequest
 from fuzzfarm.harness.revisions.diff import examples, intentions
 from fuzzfarm.harness.revisions.diff.report import DiffConsole
 from fuzzfarm.harness.revisions.diff.review import CRASHES, FAIL_ON
 from fuzzfarm.harness.revisions.diff.running import Diff
 from fuzzfarm.harness.revisions.versions import base_of
-from fuzzfarm.harness.subcommands import python_option
+from fuzzfarm.harness.support.help_pages import GroupedOptions
+from fuzzfarm.harness.support.home import Home, default_root, home_option, open_home
+from fuzzfarm.harness.support.subcommands import python_option
 from fuzzfarm.targets.support.errors import FarmError
 
 FAIL = (

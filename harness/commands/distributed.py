@@ -7,10 +7,10 @@ from typing import Any
 
 import click
 
-from fuzzfarm.harness.commands import help_texts
-from fuzzfarm.harness.commands.distributed_options import connection_options
-from fuzzfarm.harness.help_pages import GroupedCommands
-from fuzzfarm.harness.subcommands import python_option
+from fuzzfarm.harness.commands.options import help_texts
+from fuzzfarm.harness.commands.options.distributed_options import connection_options
+from fuzzfarm.harness.support.help_pages import GroupedCommands
+from fuzzfarm.harness.support.subcommands import python_option
 
 
 @click.group("distributed", cls=GroupedCommands)

@@ -14,20 +14,20 @@ from typing import TYPE_CHECKING, Any, Final
 
 import click
 
-from fuzzfarm.harness import completion
 from fuzzfarm.harness.changes.changed_files import changes
-from fuzzfarm.harness.commands import help_texts, libfuzzer_flags
 from fuzzfarm.harness.commands.interrupted import summarized
+from fuzzfarm.harness.commands.options import completion, help_texts, libfuzzer_flags
+from fuzzfarm.harness.commands.options.durations import MINUTES, Typed
+from fuzzfarm.harness.commands.options.sandbox_option import consent, no_sandbox
 from fuzzfarm.harness.commands.output import sinks
-from fuzzfarm.harness.commands.sandbox_option import consent, no_sandbox
-from fuzzfarm.harness.durations import MINUTES, Typed
-from fuzzfarm.harness.home import default_root, open_home
 from fuzzfarm.harness.output.listeners import Sink
+from fuzzfarm.harness.planning.modes import GATE
 from fuzzfarm.harness.planning.options import Options
 from fuzzfarm.harness.planning.request import CRASH_KINDS, USUAL_KINDS
 from fuzzfarm.harness.revisions.gate.state import working_home
 from fuzzfarm.harness.runs.execution import execute
-from fuzzfarm.harness.subcommands import python_option
+from fuzzfarm.harness.support.home import default_root, open_home
+from fuzzfarm.harness.support.subcommands import python_option
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.platform import host
 
@@ -136,14 +136,14 @@ def command(**given: Any) -> int:
             command=shlex.join(["fuzz", *sys.argv[1:]]),
             elsewhere=True,
             executions=arguments.executions or EXECUTIONS,
-            deterministic=True,
+            mode=GATE,
             fail_on=CRASH_KINDS if arguments.fail_on_known else USUAL_KINDS,
         )
         plan, opening, code = gate.plan(home, options, shares=arguments.executions is None)
         strict = {job.name for job in plan.jobs if arguments.fail_on_old} - gate.added
         deadline_s = time.monotonic() + limit_s
         own_runs = old_gaps.OldGaps(change, plan.jobs, options)
-        base = old_crashes.Base(
+        base = old_crashes.GateBase(
             home, known, code, deadline_s, strict, own_runs, arguments.fail_on_known
         )
         options = dataclasses.replace(

@@ -6,8 +6,8 @@ import pathlib
 
 import click
 
-from fuzzfarm.harness.commands import help_texts
-from fuzzfarm.harness.subcommands import python_option
+from fuzzfarm.harness.commands.options import help_texts
+from fuzzfarm.harness.support.subcommands import python_option
 from fuzzfarm.targets.support.platform import require_linux
 
 
@@ -32,8 +32,8 @@ def command(packages: tuple[str, ...], remove: bool, home: pathlib.Path | None) 
     a folder again when its sources have changed.
     """
     require_linux("fuzz instrument")
-    from fuzzfarm.harness.home import Home, default_root, open_home
     from fuzzfarm.harness.jobs import instrumented_packages
+    from fuzzfarm.harness.support.home import Home, default_root, open_home
 
     if remove and not packages:
         raise click.UsageError("--remove needs the name of a package")

@@ -10,10 +10,10 @@ import time
 from collections.abc import Callable, Sequence
 from typing import Any
 
-from fuzzfarm.harness import signals
 from fuzzfarm.harness.output.listeners import Listeners, Sink
 from fuzzfarm.harness.planning.options import Stop
 from fuzzfarm.harness.runs.execution import interrupted_events
+from fuzzfarm.harness.support import signals
 
 Sinks = Callable[[bool, pathlib.Path | None], Sequence[Callable[[], Sink]]]
 """A function that takes the options --json and --junit and returns factories of event sinks."""

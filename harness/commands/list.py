@@ -14,8 +14,7 @@ from typing import Any, Final
 
 import click
 
-from fuzzfarm.harness import completion
-from fuzzfarm.harness.commands import help_texts
+from fuzzfarm.harness.commands.options import completion, help_texts
 from fuzzfarm.harness.output import fitting
 from fuzzfarm.targets.discovery import project_code
 from fuzzfarm.targets.discovery.hypothesis_files import has_tests
@@ -34,8 +33,15 @@ MOST_PARTS: Final = 16
 """The number of lines that the overview has for the project, so that it fits into 24."""
 VERBOSE = "List all parts of the project, and all targets with their checks and subjects."
 _OVERVIEW: Final = (
-    *(PartKind.PACKAGE, PartKind.APPLICATION, PartKind.TARGET, PartKind.FUNCTION),
-    *(PartKind.SUBJECT, PartKind.HARNESS, PartKind.TESTS, PartKind.SERVER, PartKind.CLUSTER),
+    PartKind.PACKAGE,
+    PartKind.APPLICATION,
+    PartKind.TARGET,
+    PartKind.FUNCTION,
+    PartKind.SUBJECT,
+    PartKind.HARNESS,
+    PartKind.TESTS,
+    PartKind.SERVER,
+    PartKind.CLUSTER,
 )
 _HEADINGS: Final = {
     PartKind.SUBJECT: "your subjects of built-in targets",

@@ -32,7 +32,7 @@ def command(name: str, package: str) -> None:
 
     For a built-in target such as resp or kv, it writes the outline of an adapter.
     """
-    from fuzzfarm.harness import scaffold
+    from fuzzfarm.harness.commands import scaffold
     from fuzzfarm.targets.discovery import registry, selection
 
     here = pathlib.Path.cwd()

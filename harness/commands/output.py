@@ -31,9 +31,9 @@ def _junit(path: pathlib.Path) -> Sink:
 def run_console(*, is_verbose: bool = False, every_crash: bool = False) -> Sink:
     """Return the console of `fuzz run`. With `every_crash`, its summary has no groups."""
     from fuzzfarm.harness.output.console import Console
-    from fuzzfarm.harness.output.findings import Layout
+    from fuzzfarm.harness.output.findings import SummaryLayout
 
-    return Console(Layout(is_verbose, every_crash))
+    return Console(SummaryLayout(is_verbose, every_crash))
 
 
 class _JsonLines:

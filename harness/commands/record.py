@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 
 import click
 
-from fuzzfarm.harness import signals
 from fuzzfarm.harness.output.wording import counted
+from fuzzfarm.harness.support import signals
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.support.platform import require_linux
 

@@ -12,26 +12,26 @@ from typing import Any
 
 import click
 
-from fuzzfarm.harness import completion
-from fuzzfarm.harness.commands import (
+from fuzzfarm.harness.commands import replay_arguments
+from fuzzfarm.harness.commands.options import (
+    completion,
     help_texts,
     libfuzzer_flags,
-    replay_arguments,
     selection_options,
 )
-from fuzzfarm.harness.commands.sandbox_option import consent, no_sandbox
+from fuzzfarm.harness.commands.options.sandbox_option import consent, no_sandbox
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.engines.reproducers import Failing
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.fingerprint import title
 from fuzzfarm.harness.failures.masked import Scope, line_of, masked
-from fuzzfarm.harness.home import Home, default_root, open_home
 from fuzzfarm.harness.jobs import input_files, replay_cases, replay_evidence
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.jobs.replay import Outcome
-from fuzzfarm.harness.jobs.replay_cases import Case
+from fuzzfarm.harness.jobs.replay import ReplayOutcome
+from fuzzfarm.harness.jobs.replay_cases import ReplayCase
 from fuzzfarm.harness.output.presentation import stacks
-from fuzzfarm.harness.subcommands import python_option
+from fuzzfarm.harness.support.home import Home, default_root, open_home
+from fuzzfarm.harness.support.subcommands import python_option
 from fuzzfarm.targets.discovery import harness_arguments
 from fuzzfarm.targets.discovery.own_code import Options, selection_of, short_form, suite_of
 from fuzzfarm.targets.discovery.registry import Registry, discover
@@ -102,7 +102,7 @@ def command(
         assigned = replay_arguments.assigned(files, selection or "", options, registry)
         selection_options.require_use(options, list(assigned))
         work = [
-            (replay_cases.job_of(Case(b"", text, with_), registry, store), own)
+            (replay_cases.job_of(ReplayCase(b"", text, with_), registry, store), own)
             for text, own in assigned.items()
         ]
         return replay_many.replay(store, work, times, as_json=as_json, is_verbose=is_verbose)
@@ -113,7 +113,7 @@ def command(
     job = replay_cases.job_of(case, registry, store)
     if case.fingerprint is None and job.usual_engine.inputs.review:
         _review(job, input_files.Input(inputs[0], case.data))
-    outcomes: list[Outcome] = []
+    outcomes: list[ReplayOutcome] = []
     for _ in range(times):
         with replay_cases.replaying(store, job) as replays:
             case, outcome = replay_evidence.first_failure(replays, job, case)
@@ -137,10 +137,10 @@ def _review(job: Job, item: input_files.Input) -> None:
         click.echo(f"{item.name}: {item.warning}", err=True)
 
 
-def _record(job: Job, case: Case, outcomes: Sequence[Outcome]) -> dict[str, object]:
+def _record(job: Job, case: ReplayCase, outcomes: Sequence[ReplayOutcome]) -> dict[str, object]:
     """Return the object that `--json` prints: the first failure and the number of failures."""
     failing = [outcome for outcome in outcomes if outcome.failure is not None]
-    first = failing[0] if failing else Outcome()
+    first = failing[0] if failing else ReplayOutcome()
     failure = first.failure and masked(first.failure, Scope(own=_own(job)), case.data)
     return {
         "job": job.name,
@@ -180,7 +180,7 @@ def _files(inputs: Sequence[str], selection: str | None) -> list[pathlib.Path] |
 
 def _case(
     store: Home, what: str, selection: str | None, registry: Registry, options: Options
-) -> Case:
+) -> ReplayCase:
     if not os.path.isfile(what):  # noqa: PTH113 - pathlib raises an error for a very long text
         if selection and not replay_arguments.may_be_crash(what):
             raise FarmError(f"{what} is no file, folder or crash ID: correct the name")
@@ -199,7 +199,7 @@ def _case(
     item = input_files.read(pathlib.Path(what))
     if item.problem:
         raise FarmError(f"{what}: {item.problem}; name a crash ID or another file")
-    return Case(item.data, selection_of(selection, options=options, data=item.data))
+    return ReplayCase(item.data, selection_of(selection, options=options, data=item.data))
 
 
 def _needs_selection(path: str, kind: str) -> FarmError:
@@ -208,7 +208,7 @@ def _needs_selection(path: str, kind: str) -> FarmError:
     )
 
 
-def _print_outcome(job: Job, case: Case, outcome: Outcome, *, is_verbose: bool) -> None:
+def _print_outcome(job: Job, case: ReplayCase, outcome: ReplayOutcome, *, is_verbose: bool) -> None:
     name = short_form(job.name)
     if is_verbose or not job.usual_engine.inputs.is_choices:
         name += f" with {len(case.data)} bytes"
@@ -235,7 +235,7 @@ def _print_outcome(job: Job, case: Case, outcome: Outcome, *, is_verbose: bool) 
         )
 
 
-def _with_stored_cause(failure: Failure, case: Case) -> Failure:
+def _with_stored_cause(failure: Failure, case: ReplayCase) -> Failure:
     """Add the suspected lines, which only a run can find, unless they have been edited since."""
     stored = case.crash.example.failure.case if case.crash else None
     if failure.case is None or stored is None or stored.cause is None:

@@ -25,7 +25,7 @@ from fuzzfarm.targets.support.errors import FarmError
 _CRASH: Final = re.compile(r"crash-.*|[0-9a-f]+")
 
 
-class Arguments(NamedTuple):
+class ReplayArguments(NamedTuple):
     """A crash ID or the paths of inputs, and the selection to run them on, if one was given."""
 
     inputs: tuple[str, ...]
@@ -41,26 +41,26 @@ class _Likeness(enum.IntEnum):
     CERTAIN = 3
 
 
-def divided(words: Sequence[str]) -> Arguments:
+def divided(words: Sequence[str]) -> ReplayArguments:
     """Return the inputs and the selection, which comes last unless the first word is clearly one.
 
     Raise FarmError if there are several paths but no selection.
     """
     first, last = words[0], words[-1]
     if len(words) == 1:
-        return Arguments((first,), None)
+        return ReplayArguments((first,), None)
     if len(words) == 2 and not is_input(first) and may_be_crash(first):
-        return Arguments((first,), last)
+        return ReplayArguments((first,), last)
     of_last = _likeness(last)
     if of_last < _Likeness.CERTAIN and _likeness(first) > of_last:  # libFuzzer's order
-        return Arguments(tuple(words[1:]), first)
+        return ReplayArguments(tuple(words[1:]), first)
     is_path = os.path.lexists(last) and not last.endswith(".py") and not names_target(last)
     if of_last is _Likeness.NONE and is_path and not _has_python_tests(pathlib.Path(last)):
         raise FarmError(
             f"{last} is no harness, function or test, so the inputs need a selection to run on, "
             f"e.g. fuzz replay {first} fuzz/fuzz_parse.py"
         )
-    return Arguments(tuple(words[:-1]), last)
+    return ReplayArguments(tuple(words[:-1]), last)
 
 
 def assigned(

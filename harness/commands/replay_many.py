@@ -13,13 +13,13 @@ from fuzzfarm.harness.engines.reproducers import Failing
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.fingerprint import title
 from fuzzfarm.harness.failures.masked import Scope, line_of, masked
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import input_files, replay_cases, replay_meaning
 from fuzzfarm.harness.jobs.input_files import Input
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.jobs.replay import Outcome
+from fuzzfarm.harness.jobs.replay import ReplayOutcome
 from fuzzfarm.harness.output.presentation import stacks
 from fuzzfarm.harness.output.wording import counted
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 
@@ -74,13 +74,13 @@ def replay(
 
 def _outcomes(
     home: Home, job: Job, files: Sequence[pathlib.Path], times: int
-) -> Iterator[tuple[Input, list[Outcome]]]:
+) -> Iterator[tuple[Input, list[ReplayOutcome]]]:
     inputs = (item for item in map(input_files.read, files) for _ in range(times))
-    outcomes: list[Outcome] = []
+    outcomes: list[ReplayOutcome] = []
     with replay_cases.replaying(home, job) as replayer:
         for item, outcome in input_files.replayed(job, replayer, inputs):
             if change := replay_meaning.change_in(outcome):
-                outcomes.append(Outcome(refused=change, exit_code=MissingError.exit_code))
+                outcomes.append(ReplayOutcome(refused=change, exit_code=MissingError.exit_code))
             else:
                 outcomes.append(outcome)
             if len(outcomes) == times:

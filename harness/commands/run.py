@@ -10,18 +10,22 @@ from typing import Any
 
 import click
 
-from fuzzfarm.harness import completion
-from fuzzfarm.harness.commands import help_texts, libfuzzer_flags, selection_options
-from fuzzfarm.harness.commands.distributed_options import distributed_options
 from fuzzfarm.harness.commands.interrupted import summarized
+from fuzzfarm.harness.commands.options import (
+    completion,
+    help_texts,
+    libfuzzer_flags,
+    selection_options,
+)
+from fuzzfarm.harness.commands.options.distributed_options import distributed_options
+from fuzzfarm.harness.commands.options.durations import MINUTES, SECONDS
+from fuzzfarm.harness.commands.options.sandbox_option import YES, sandbox_argument
 from fuzzfarm.harness.commands.output import run_console, sinks
-from fuzzfarm.harness.commands.sandbox_option import YES, sandbox_argument
-from fuzzfarm.harness.durations import MINUTES, SECONDS
 from fuzzfarm.harness.output.listeners import Sink
 from fuzzfarm.harness.planning.planning import planned
 from fuzzfarm.harness.planning.request import CRASH_KINDS, POSSIBLE, RunRequest
 from fuzzfarm.harness.runs.execution import execute
-from fuzzfarm.harness.subcommands import python_option
+from fuzzfarm.harness.support.subcommands import python_option
 from fuzzfarm.targets.support.errors import FarmError
 
 ENGINE = (
@@ -50,7 +54,7 @@ VERBOSE = "Also print whole values, and each job with its statistics and rejecte
 METRICS = "Serve Prometheus metrics on 127.0.0.1:PORT during the run."
 
 
-@click.command("run", cls=libfuzzer_flags.Command)
+@click.command("run", cls=libfuzzer_flags.CommandWithFlags)
 @click.argument(
     "selections", nargs=-1, metavar="[SELECTION...]", shell_complete=completion.selections
 )
@@ -90,9 +94,9 @@ def command(
 
     \b
     Examples:
-      fuzz run mylib               # fuzz a Python package for one minute
-      fuzz run fuzz/ --minutes 10  # fuzz harnesses, a cargo-fuzz folder or a Go package
-      fuzz run wire@mine           # fuzz a server that pyproject.toml describes
+      fuzz run resp@mylib:parse --minutes 5  # apply a target to your code
+      fuzz run mylib.dates:parse             # fuzz any function for one minute
+      fuzz run tests/ fuzz/                  # fuzz Hypothesis tests and harnesses
 
     A SELECTION is a Python package, MODULE:FUNCTION, a web application, a file of Hypothesis tests,
     an atheris harness, a libFuzzer binary, a cargo-fuzz folder, a Go package, or

@@ -93,7 +93,7 @@ def write(name: str, package: pathlib.Path, module: str) -> pathlib.Path:
     if _defines_target(package / "__init__.py"):
         raise FarmError(f"{package} is itself a target: choose another folder with --package")
     substitutions = {"name": name, "module": f"{module}.{name}"}
-    templates = importlib.resources.files("fuzzfarm.harness") / "templates"
+    templates = importlib.resources.files("fuzzfarm.harness.commands") / "templates"
     for path, template in TEMPLATES.items():
         text = (templates / template).read_text(encoding="utf-8")
         file = folder / path.format(name=name)
@@ -116,7 +116,7 @@ def write_adapter(target: str, package: pathlib.Path) -> tuple[pathlib.Path, lis
     file = package / f"{target}_adapter.py"
     if file.exists():
         raise FarmError(f"{file} already exists: edit it, or remove it")
-    templates = importlib.resources.files("fuzzfarm.harness") / "templates" / "adapters"
+    templates = importlib.resources.files("fuzzfarm.harness.commands") / "templates" / "adapters"
     text = (templates / f"{target}.py.txt").read_text(encoding="utf-8")
     package.mkdir(parents=True, exist_ok=True)
     file.write_text(text, encoding="utf-8")

@@ -12,13 +12,13 @@ from typing import TYPE_CHECKING, Any, Final
 
 import click
 
-from fuzzfarm.harness.commands import help_texts
-from fuzzfarm.harness.subcommands import python_option
+from fuzzfarm.harness.commands.options import help_texts
+from fuzzfarm.harness.support.subcommands import python_option
 from fuzzfarm.targets.support import progress
 from fuzzfarm.targets.support.errors import FarmError
 
 if TYPE_CHECKING:
-    from fuzzfarm.harness.gaps.brief_records import Brief
+    from fuzzfarm.harness.measurement.gaps.brief_records import Brief
     from fuzzfarm.targets.frontends.pyfunction.suggesting.packages import Source
     from fuzzfarm.targets.frontends.pyfunction.suggesting.ranking import Suggestion
 
@@ -84,8 +84,8 @@ def _brief(
     home: pathlib.Path | None,
 ) -> Brief:
     from fuzzfarm.harness.changes import changed_files
-    from fuzzfarm.harness.gaps import brief
-    from fuzzfarm.harness.home import default_root, open_home
+    from fuzzfarm.harness.measurement.gaps import brief
+    from fuzzfarm.harness.support.home import default_root, open_home
     from fuzzfarm.targets.discovery.project_targets import own_tests
     from fuzzfarm.targets.frontends.pyfunction.suggesting import packages
 
@@ -99,12 +99,12 @@ def _brief(
     changes = None if base is None else changed_files.changes(pathlib.Path.cwd(), base, os.environ)
     if changes is not None and changes.unknown:
         raise FarmError(f"--base {base}: {changes.unknown}")
-    request = brief.Request(sources[0], suites or own_tests(), changes, limit)
+    request = brief.BriefRequest(sources[0], suites or own_tests(), changes, limit)
     return brief.build(request, open_home(home or default_root()))
 
 
 def _print_brief(brief: Brief, *, as_json: bool) -> None:
-    from fuzzfarm.harness.gaps import brief_text
+    from fuzzfarm.harness.measurement.gaps import brief_text
 
     if as_json:
         click.echo(json.dumps(dataclasses.asdict(brief), indent=2))
@@ -193,7 +193,7 @@ def _suggestion(found: Suggestion) -> dict[str, Any]:
 
 def _write(found: Sequence[Suggestion]) -> list[str]:
     """Save the suggestions in the project's settings, and return the names of the new ones."""
-    from fuzzfarm.harness import scaffold
+    from fuzzfarm.harness.commands import scaffold
     from fuzzfarm.targets.frontends.pyfunction.suggesting import saving
 
     file = scaffold.project_file(pathlib.Path.cwd())

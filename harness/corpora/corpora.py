@@ -7,9 +7,9 @@ import pathlib
 from fuzzfarm.harness.corpora.corpus import Corpus
 from fuzzfarm.harness.corpora.corpus_claims import Claims
 from fuzzfarm.harness.corpora.inbox import Inbox
-from fuzzfarm.harness.home import Home
-from fuzzfarm.harness.instrumentation import sys_monitoring
 from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.support.home import Home
+from fuzzfarm.harness.workers.instrumentation import sys_monitoring
 
 CLAIMS, INBOXES = ".claims", ".new"
 
@@ -29,7 +29,10 @@ class Corpora:
         if folder not in self._made:
             self._made[folder] = Corpus(
                 folder,
-                Claims(folder.parent / CLAIMS / job.corpus),
+                Claims(
+                    folder.parent / CLAIMS / job.corpus,
+                    are_disjoint=job.engine.capabilities.tests_project,
+                ),
                 Inbox(folder.parent / INBOXES / job.corpus, self._run),
                 set_aside=self._home.set_aside / "corpus" / target / job.corpus,
                 max_size_bytes=job.selected.check.max_size_bytes,

@@ -21,7 +21,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from fuzzfarm.harness.corpora.corpus_claims import Claims
 from fuzzfarm.harness.corpora.inbox import Inbox
 from fuzzfarm.harness.corpora.seeds import too_big
-from fuzzfarm.harness.protocol.corpus_index import CLAIMED, NEEDED
+from fuzzfarm.harness.workers.protocol.corpus_index import CLAIMED, IDLE, NEEDED
 
 _SHA256 = re.compile(r"[0-9a-f]{64}")
 _SHA1 = re.compile(r"[0-9a-f]{40}")
@@ -182,13 +182,12 @@ class Corpus:
             if data is None:
                 continue
             if isinstance(data, Unfit):
-                if settled or data.settled:
-                    problems.append(self._put_aside(path, data.reason))
-                    self._names.discard(path.name)
-                elif path.parent == self.folder:
-                    self._foreign.append(path.name)
+                problems += self._reject(path, data.reason, settled=settled or data.settled)
                 continue
             name = hashlib.sha256(data).hexdigest()
+            if not finder and path.parent != self.folder and self._was_dropped(name, subjects):
+                path.unlink(missing_ok=True)
+                continue
             if path.name != name:
                 try:
                     path.replace(self.folder / name)
@@ -206,6 +205,18 @@ class Corpus:
         problems += self.claims.notices
         self.claims.notices.clear()
         return Adopted(tuple(kept), tuple(problems))
+
+    def _reject(self, path: pathlib.Path, reason: str, *, settled: bool) -> list[str]:
+        """Set an unfit file aside and return the message, or leave it for a later look."""
+        if settled:
+            self._names.discard(path.name)
+            return [self._put_aside(path, reason)]
+        if path.parent == self.folder:
+            self._foreign.append(path.name)
+        return []
+
+    def _was_dropped(self, name: str, subjects: Collection[str]) -> bool:
+        return {self.claims.verdicts(subject).get(name) for subject in subjects} == {IDLE}
 
     def _note(self, subject: str, verdicts: Mapping[str, str]) -> None:
         """Record the verdicts that are new for a subject. A claim never replaces a measurement."""

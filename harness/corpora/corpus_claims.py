@@ -9,9 +9,9 @@ import pathlib
 import re
 from collections.abc import Callable, Collection, Iterator, Mapping
 
-from fuzzfarm.harness import locks
-from fuzzfarm.harness.home import write_atomic
-from fuzzfarm.harness.protocol.corpus_index import CLAIMED, IDLE, CorpusIndex, lines_of
+from fuzzfarm.harness.support import locks
+from fuzzfarm.harness.support.home import write_atomic
+from fuzzfarm.harness.workers.protocol.corpus_index import CLAIMED, IDLE, CorpusIndex, lines_of
 from fuzzfarm.targets.support.errors import FarmError
 
 LONGEST_NAME = 80
@@ -34,8 +34,12 @@ class Claims:
     need the lock, and are postponed while another process holds it.
     """
 
-    def __init__(self, folder: pathlib.Path) -> None:
+    def __init__(self, folder: pathlib.Path, *, are_disjoint: bool = False) -> None:
+        """Open the indexes. With `are_disjoint`, each input is for one test, and the subjects
+        without that test never measure it, so their claims do not protect it.
+        """
         self._folder = folder
+        self._dispensable = (IDLE, CLAIMED) if are_disjoint else (IDLE,)
         self._indexes: dict[pathlib.Path, CorpusIndex] = {}
         self._postponed: dict[str, list[str]] = {}
         """For each subject, the inputs that it found redundant while the lock was not available."""
@@ -97,7 +101,7 @@ class Claims:
             gone = [
                 name
                 for name in idle
-                if all(recorded.get(name, usual) == IDLE for recorded, usual in others)
+                if all(known.get(name, usual) in self._dispensable for known, usual in others)
             ]
             for name in gone:
                 remove(name)

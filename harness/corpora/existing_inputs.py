@@ -8,9 +8,9 @@ import pathlib
 from collections.abc import Iterator, Mapping, Sequence
 
 from fuzzfarm.harness.crashes import regressions
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.input_files import Input, files_in, read
 from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.toolkit.front_ends import CommonSettings
 
 

@@ -1,4 +1,4 @@
-"""The history of a check's search: its effort, and the points at which it reached new branches."""
+"""The history of a check on one subject: its effort, its discoveries and its runs."""
 
 from __future__ import annotations
 
@@ -7,8 +7,7 @@ from typing import Final, NamedTuple
 
 MOST_DISCOVERIES: Final = 256
 """The number of latest discoveries that are kept. Earlier ones no longer change the estimate."""
-LOADED_SHARE: Final = 0.9
-"""The share of the earlier runs' branches that a run must reach to count as their continuation."""
+MOST_RUNS: Final = 90
 
 
 class Discovery(NamedTuple):
@@ -17,6 +16,31 @@ class Discovery(NamedTuple):
     executions: int
     active_s: float
     edges: int
+
+
+class RunEntry(NamedTuple):
+    """The totals of one check in one run, over all its lanes."""
+
+    run: str
+    time_s: float
+    """The Unix time at which the run ended."""
+    active_s: float
+    cpu_s: float
+    """The time for which the workers had a CPU: `active_s` without the time that they waited."""
+    executions: int
+    edges: int
+    new_edges: int
+    crashes: int
+    new_crashes: int
+    loaded_edges: int | None = None
+    """The branches when the stored corpus had been replayed, or None if the run ended before."""
+    catch_up_s: float | None = None
+    """The time for the start, that replay and the plain runs of tests, if they were completed."""
+
+    @property
+    def speed(self) -> float:
+        """The executions per CPU second."""
+        return self.executions / self.cpu_s if self.cpu_s else 0.0
 
 
 @dataclasses.dataclass(slots=True)
@@ -29,30 +53,85 @@ class History:
     discoveries: list[Discovery] = dataclasses.field(default_factory=list)
     loaded: int = 0
     """The part of `executions` that ran seeds and corpus inputs before a search began."""
+    runs: list[RunEntry] = dataclasses.field(default_factory=list)
+    """The latest runs, oldest first."""
+    last_find: Discovery | None = None
+    """The effort at the latest new crash or new branch, whichever input has reached it."""
+    job: str = ""
+    code: str = ""
+    """The version and the digest of the code that the latest run tested."""
+    files: dict[str, str] = dataclasses.field(default_factory=dict)
+    """The digests of the job's files and packages then, by their paths in the project."""
+
+    @property
+    def quiet_s(self) -> float:
+        """The fuzzing time since the last find."""
+        return self.active_s - (self.last_find.active_s if self.last_find else 0.0)
+
+    @property
+    def quiet_executions(self) -> int:
+        """The executions since the last find."""
+        return self.executions - (self.last_find.executions if self.last_find else 0)
+
+    @property
+    def quiet_runs(self) -> int:
+        """The number of latest runs without a new branch or crash."""
+        for number, entry in enumerate(reversed(self.runs)):
+            if entry.new_edges or entry.new_crashes:
+                return number
+        return len(self.runs)
+
+    @property
+    def time_s(self) -> float:
+        """The Unix time of the latest run, or 0 if it is unknown."""
+        return self.runs[-1].time_s if self.runs else 0.0
 
     def add(self, discovery: Discovery) -> None:
         """Record a discovery, and forget the oldest one if there are too many."""
         self.discoveries.append(discovery)
         del self.discoveries[:-MOST_DISCOVERIES]
 
+    def note_find(self) -> None:
+        """Record a new crash or branch at the present effort."""
+        self.last_find = Discovery(self.executions, round(self.active_s, 3), self.edges)
+
     def after(self, earlier: History) -> History:
-        """Return the history of the earlier runs and this one together.
+        """Return the history of the earlier runs, continued by the search of this one.
 
         While a large corpus is still being loaded, the search finds branches that the earlier runs
-        had reached already. These are no discoveries. A run that has far fewer branches has lost
-        the corpus, and so starts a new history.
+        had reached already. These are no discoveries.
         """
-        if self.edges < LOADED_SHARE * earlier.edges:
-            return self
-        later = [
-            Discovery(earlier.executions + it.executions, earlier.active_s + it.active_s, it.edges)
-            for it in self.discoveries
-            if it.edges > earlier.edges
-        ]
-        return History(
-            earlier.executions + self.executions,
-            earlier.active_s + self.active_s,
-            max(earlier.edges, self.edges),
-            [*earlier.discoveries, *later][-MOST_DISCOVERIES:],
-            earlier.loaded + self.loaded,
+
+        def shifted(point: Discovery) -> Discovery:
+            active_s = round(earlier.active_s + point.active_s, 3)
+            return Discovery(earlier.executions + point.executions, active_s, point.edges)
+
+        later = [shifted(point) for point in self.discoveries if point.edges > earlier.edges]
+        return dataclasses.replace(
+            earlier,
+            executions=earlier.executions + self.executions,
+            active_s=earlier.active_s + self.active_s,
+            edges=max(earlier.edges, self.edges),
+            discoveries=[*earlier.discoveries, *later][-MOST_DISCOVERIES:],
+            loaded=earlier.loaded + self.loaded,
+            last_find=shifted(self.last_find) if self.last_find else earlier.last_find,
         )
+
+
+def merged(first: History, second: History) -> History:
+    """Return one history of two that different machines have continued, with the runs of both.
+
+    The search is that of the one with the latest run, plus the effort of the runs that it lacks.
+    """
+    older, newer = sorted((first, second), key=lambda one: (one.time_s, one.executions))
+    known = {entry.run for entry in newer.runs}
+    # A full list has forgotten its earliest runs, but their effort is in its totals.
+    since_s = newer.runs[0].time_s if len(newer.runs) >= MOST_RUNS else 0.0
+    missing = [entry for entry in older.runs if entry.run not in known and entry.time_s >= since_s]
+    runs = sorted((*newer.runs, *missing), key=lambda entry: entry.time_s)
+    return dataclasses.replace(
+        newer,
+        executions=newer.executions + sum(entry.executions for entry in missing),
+        active_s=newer.active_s + sum(entry.active_s for entry in missing),
+        runs=runs[-MOST_RUNS:],
+    )

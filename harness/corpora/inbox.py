@@ -13,7 +13,7 @@ import os
 import pathlib
 from collections.abc import Generator, Iterator
 
-from fuzzfarm.harness import locks
+from fuzzfarm.harness.support import locks
 
 
 class Inbox:

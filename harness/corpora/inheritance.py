@@ -17,11 +17,12 @@ from collections.abc import Collection, Iterator, Sequence
 
 from fuzzfarm.harness.crashes import input_records, regressions
 from fuzzfarm.harness.engines.registry import engine_of
-from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.discovery import former_names
 from fuzzfarm.targets.discovery.hypothesis_files import tests_in
 from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.discovery.selection import Selected
+from fuzzfarm.targets.frontends.pytest import node_ids
 from fuzzfarm.targets.support.renames import Location
 from fuzzfarm.targets.support.user_code import corpus_name, project_root
 from fuzzfarm.targets.toolkit.front_ends import CommonSettings
@@ -139,7 +140,7 @@ def _take_tests(item: Selected, found: Inheritance) -> None:
             continue
         renamed = [it.definition if it else name for it, name in zip(steps, names, strict=True)]
         new = "::".join((new_file.file, *renamed)) + "".join(test.partition("[")[1:])
-        if regressions.has_test(new):
+        if node_ids.has_test(new):
             data = path.read_bytes().replace(test.encode(), new.encode(), 1)
             found.inputs.setdefault(item.name, {})[path.name] = input_records.with_meaning(
                 path, data

@@ -7,7 +7,7 @@ import pathlib
 import stat
 from collections.abc import Iterable, Iterator
 
-from fuzzfarm.harness.protocol import later_seeds
+from fuzzfarm.harness.workers.protocol import later_seeds
 from fuzzfarm.targets.support.folder_walk import files_below
 
 LARGE_BYTES = 1024

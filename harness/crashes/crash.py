@@ -13,8 +13,8 @@ from collections.abc import Iterable, Mapping
 from typing import Any, TypeVar
 
 from fuzzfarm.harness.crashes import samples, stored_meanings, witnesses
-from fuzzfarm.harness.crashes.facts import Bisection, Example, Gap, Issue, Seen
-from fuzzfarm.harness.crashes.lifecycle import SETTLED, STATES, Trial, state
+from fuzzfarm.harness.crashes.facts import Bisection, Example, Gap, Issue, Return, Seen
+from fuzzfarm.harness.crashes.lifecycle import SETTLED, STATES, Trial, state, version_key
 from fuzzfarm.harness.crashes.occurrence import Occurrence
 from fuzzfarm.harness.crashes.samples import Sample
 from fuzzfarm.harness.crashes.witnesses import Witness
@@ -76,6 +76,8 @@ class Crash:
     """The latest replay that neither showed the crash nor was evidence of a fix."""
     witnesses: tuple[Witness, ...] = ()
     """The other inputs that have shown the crash."""
+    reported_return: Return | None = None
+    """The latest return that a fuzzing run has reported in its verdict."""
 
     @property
     def gap(self) -> Gap | None:
@@ -333,6 +335,17 @@ def tried(crash: Crash, trial: Trial) -> Crash:
     return dataclasses.replace(crash, trials=newest, example=known)
 
 
+def passes_since(crash: Crash, reported: Return) -> list[Trial]:
+    """Return the passing attempts after a return. Those of older versions show no further fix."""
+    return [
+        trial
+        for trial in crash.trials.values()
+        if not trial.failed
+        and trial.time_s > reported.time_s
+        and version_key(trial.version) >= version_key(reported.version)
+    ]
+
+
 def merge(a: Crash, b: Crash) -> Crash:
     """Merge two records of the same crash. The operation is commutative, associative and
     idempotent.
@@ -362,6 +375,7 @@ def merge(a: Crash, b: Crash) -> Crash:
         bisections=_newest(a.bisections, b.bisections),
         samples=_merged_samples(a, b, better.example),
         witnesses=_merged_witnesses(a, b, better.example),
+        reported_return=max(filter(None, (a.reported_return, b.reported_return)), default=None),
         last_gap=max(filter(None, (a.last_gap, b.last_gap)), key=dataclasses.astuple, default=None),
     )
 

@@ -36,6 +36,7 @@ def to_json(crash: Crash) -> dict[str, Any]:
         "state": crash.state,
         **({"unverified": crash.gap.reason} if crash.gap else {}),
         **({"last_gap": plain(crash.last_gap)} if crash.last_gap else {}),
+        **({"reported_return": plain(crash.reported_return)} if crash.reported_return else {}),
         "reproduced": crash.reproduced,
         "replay": crash.replay,
         "size_bytes": len(crash.data),

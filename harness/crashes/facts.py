@@ -134,3 +134,11 @@ class Example:
     def reproduced(self) -> str:
         """The share of replays that failed, such as `3/3`. It is empty before the first replay."""
         return f"{self.failed}/{self.tries}" if self.tries else ""
+
+
+@dataclasses.dataclass(frozen=True, slots=True, order=True)
+class Return:
+    """The failing replay with which the return of a fixed crash was reported."""
+
+    time_s: float
+    version: str = ""

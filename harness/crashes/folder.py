@@ -33,13 +33,13 @@ from fuzzfarm.harness.crashes.crash import (
     without_secrets,
 )
 from fuzzfarm.harness.crashes.crash_json import to_json
-from fuzzfarm.harness.crashes.facts import Gap
+from fuzzfarm.harness.crashes.facts import Gap, Return
 from fuzzfarm.harness.crashes.files import Files, InMemory, OnDisk
 from fuzzfarm.harness.crashes.old_evidence import with_evidence
 from fuzzfarm.harness.crashes.scrubbing import scrub
 from fuzzfarm.harness.failures.failure import MAX_TEXT, from_record
 from fuzzfarm.harness.failures.fingerprint import VERSION
-from fuzzfarm.harness.home import Home, write_atomic
+from fuzzfarm.harness.support.home import Home, write_atomic
 
 _OF_TODAY = f'"fingerprint_version": {VERSION},'.encode()
 """The bytes that occur in every `crash.json` of this fingerprint version.
@@ -51,7 +51,7 @@ _Fact = TypeVar("_Fact", Seen, Trial, Issue, Bisection)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Problem:
+class DamagedCrash:
     """A crash folder that cannot be read, and is left untouched. `reason` describes the damage."""
 
     id: str
@@ -62,9 +62,8 @@ class Problem:
         return f"{self.path} cannot be read: {self.reason}"
 
 
-def read(folder: pathlib.Path) -> Crash | Problem | None:
-    """Read a crash folder. Return None if it does not exist, and a `Problem` if it is not a valid
-    crash.
+def read(folder: pathlib.Path) -> Crash | DamagedCrash | None:
+    """Read a crash folder. Return None if it is missing, and a `DamagedCrash` if invalid.
 
     The crash has the ID of the current fingerprint version, which may differ from the folder's
     name.
@@ -72,7 +71,7 @@ def read(folder: pathlib.Path) -> Crash | Problem | None:
     return _read(OnDisk(folder)) if folder.exists() else None
 
 
-def parse(name: str, content: Mapping[str, bytes]) -> Crash | Problem:
+def parse(name: str, content: Mapping[str, bytes]) -> Crash | DamagedCrash:
     """Parse a crash from files in memory, as if they were in a folder called `name`."""
     return _read(InMemory(pathlib.Path(name), content))
 
@@ -122,7 +121,7 @@ def mentions(folder: pathlib.Path, texts: Collection[str]) -> bool:
     return any(text.encode() in facts for text in texts)
 
 
-def _read(files: Files) -> Crash | Problem:
+def _read(files: Files) -> Crash | DamagedCrash:
     folder = files.folder
     path = folder / "crash.json"
     try:
@@ -131,13 +130,13 @@ def _read(files: Files) -> Crash | Problem:
             raise ValueError(f"the file describes {crash.id}, which is not the folder's name")
         return without_secrets(named(crash) if crash.fingerprint_version < VERSION else crash)
     except OSError as error:
-        return Problem(folder.name, path, error.strerror or str(error))
+        return DamagedCrash(folder.name, path, error.strerror or str(error))
     except RecursionError:
-        return Problem(folder.name, path, "the JSON is nested too deeply")
+        return DamagedCrash(folder.name, path, "the JSON is nested too deeply")
     except KeyError as error:
-        return Problem(folder.name, path, f"the field {error} is missing")
+        return DamagedCrash(folder.name, path, f"the field {error} is missing")
     except (ValueError, TypeError, AttributeError, OverflowError) as error:
-        return Problem(folder.name, path, f"{type(error).__name__}: {error}")
+        return DamagedCrash(folder.name, path, f"{type(error).__name__}: {error}")
 
 
 def create(home: Home, crash: Crash) -> None:
@@ -246,6 +245,7 @@ def _decoded(record: dict[str, Any], files: Files) -> Crash:
         example=example,
         samples=samples.distinct(map(samples.from_record, record.get("samples", ())[:100])),
         last_gap=_gap(record.get("last_gap")),
+        reported_return=_return(record.get("reported_return")),
         witnesses=witnesses.kept(map(witnesses.from_record, record.get("witnesses", ())[:100])),
     )
     if not crash.runs:
@@ -274,6 +274,10 @@ def _gap(record: dict[str, Any] | None) -> Gap | None:
     if record is None:
         return None
     return Gap(_moment(record["time_s"]), str(record["reason"]), bool(record["is_allowed"]))
+
+
+def _return(record: dict[str, Any] | None) -> Return | None:
+    return None if record is None else Return(_moment(record["time_s"]), str(record["version"]))
 
 
 def _example(record: dict[str, Any], files: Files) -> Example:

@@ -13,14 +13,14 @@ import pathlib
 from fuzzfarm.harness.crashes.needs import Need, from_records
 from fuzzfarm.harness.failures import meaning as meanings
 from fuzzfarm.harness.failures.meaning import Meaning
-from fuzzfarm.harness.home import write_atomic
+from fuzzfarm.harness.support.home import write_atomic
 from fuzzfarm.targets.support.errors import FarmError
 
 FOLDER = "regressions"
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Record:
+class InputRecord:
     """The origin of a regression input."""
 
     package: str = ""
@@ -32,16 +32,16 @@ class Record:
     """The values of a Hypothesis test case."""
 
 
-def read(input_path: pathlib.Path) -> Record:
+def read(input_path: pathlib.Path) -> InputRecord:
     """Return the record of an input, which may be empty. Raise FarmError if it is damaged."""
     path = _path_of(input_path)
     if not path.is_file():
-        return Record()
+        return InputRecord()
     try:
         fields = json.loads(path.read_bytes())
         needs = from_records(fields["needs"])
         meaning = meanings.from_record(fields["meaning"]) if fields.get("meaning") else None
-        return Record(str(fields["package"]), needs, bool(fields["is_from_accept"]), meaning)
+        return InputRecord(str(fields["package"]), needs, bool(fields["is_from_accept"]), meaning)
     except (OSError, ValueError, KeyError, TypeError) as error:
         raise FarmError(
             f"{path} is invalid ({error}): revert its last change, or delete it"
@@ -56,7 +56,7 @@ def with_meaning(input_path: pathlib.Path, data: bytes) -> bytes:
     return meanings.attached(data, read(path).meaning)
 
 
-def write(input_path: pathlib.Path, record: Record) -> None:
+def write(input_path: pathlib.Path, record: InputRecord) -> None:
     """Replace the record of an input, or remove it if the new one has no facts."""
     path = _path_of(input_path)
     if record.needs or record.is_from_accept or record.meaning:

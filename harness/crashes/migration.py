@@ -8,10 +8,10 @@ import re
 from collections.abc import Iterator
 
 from fuzzfarm.harness.crashes.facts import Example
-from fuzzfarm.harness.early_start import ROOT
 from fuzzfarm.harness.failures.failure import TYPES, Failure, Frame, with_project
 from fuzzfarm.harness.failures.fingerprint import coarser, ninth, title
 from fuzzfarm.harness.failures.unnamed import is_unnamed
+from fuzzfarm.harness.support.early_start import ROOT
 from fuzzfarm.targets.support.moved import current_name
 from fuzzfarm.targets.toolkit import front_ends
 

@@ -16,8 +16,8 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.harness.crashes.crash import Crash, merge
-from fuzzfarm.harness.crashes.folder import Problem, create, read
-from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.crashes.folder import DamagedCrash, create, read
+from fuzzfarm.harness.support.home import Home
 
 FOLDER: Final = ".pending"
 
@@ -33,14 +33,14 @@ def created(home: Home, crash: Crash) -> bool:
     return True
 
 
-def add(home: Home, crash: Crash, before: Crash | Problem | None) -> Crash:
+def add(home: Home, crash: Crash, before: Crash | DamagedCrash | None) -> Crash:
     """Store a crash without the lock, and return it merged with what was known `before`."""
     if before is not None or not created(home, crash):
         create(Home(home.crashes / FOLDER / f"{crash.id}.{os.urandom(8).hex()}"), crash)
     return merge(before, crash) if isinstance(before, Crash) and before.id == crash.id else crash
 
 
-def known(home: Home, ids: Sequence[str]) -> Crash | Problem | None:
+def known(home: Home, ids: Sequence[str]) -> Crash | DamagedCrash | None:
     """Return the first of these crashes that is stored, with its pending facts."""
     # Pending facts are read first: those that vanish meanwhile are in the store by then.
     later = [crash for _, crash in _entries(home, ids[0])]

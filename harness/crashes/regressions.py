@@ -6,7 +6,6 @@ Each harness and each function has its own folder there, which is named like its
 
 from __future__ import annotations
 
-import glob
 import os
 import pathlib
 import re
@@ -18,13 +17,14 @@ from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.renamed_tests import current_name
 from fuzzfarm.harness.crashes.samples import Sample
 from fuzzfarm.harness.engines.registry import engine_of
-from fuzzfarm.harness.home import write_atomic
+from fuzzfarm.harness.support.home import write_atomic
 from fuzzfarm.targets.discovery.own_code import named_in
 from fuzzfarm.targets.discovery.patterns import parse
 from fuzzfarm.targets.discovery.registry import Found, Registry
 from fuzzfarm.targets.discovery.selection import Selected, select
+from fuzzfarm.targets.frontends.pytest import node_ids
 from fuzzfarm.targets.support import git
-from fuzzfarm.targets.support.user_code import corpus_name, project_root
+from fuzzfarm.targets.support.user_code import corpus_name
 from fuzzfarm.targets.toolkit.kinds import spelled
 
 FOLDER = input_records.FOLDER
@@ -100,31 +100,10 @@ def without_test(selected: Selected) -> dict[pathlib.Path, str]:
 
 def _has_owner(path: pathlib.Path, test: str) -> bool:
     """Return whether the test of a regression input exists, perhaps under another name."""
-    if has_test(test):
+    if node_ids.has_test(test):
         return True
     meaning = input_records.read(path).meaning
-    return meaning is not None and has_test(current_name(test, meaning))
-
-
-def has_test(test: str) -> bool:
-    """Return whether the file in a pytest ID exists and mentions the test's outermost name."""
-    file, _, names = test.partition("[")[0].partition("::")
-    if path := _below_a_root(file):
-        text = path.read_text("utf-8", "replace")
-        return bool(re.search(rf"\b{re.escape(names.partition('::')[0])}\b", text))
-    return not names or file_of_test(test) is not None
-
-
-def file_of_test(test: str) -> pathlib.Path | None:
-    """Return the file in a pytest ID, or None if the project lacks it."""
-    file = test.partition("::")[0]
-    # pytest's root may be a folder of the project that has a configuration of its own.
-    return _below_a_root(file) or min(project_root().glob(f"*/{glob.escape(file)}"), default=None)
-
-
-def _below_a_root(file: str) -> pathlib.Path | None:
-    roots = (project_root(), *pathlib.Path.cwd().parents, pathlib.Path.cwd())
-    return next((root / file for root in roots if (root / file).is_file()), None)
+    return meaning is not None and node_ids.has_test(current_name(test, meaning))
 
 
 def folder_for(crash: Crash, registry: Registry) -> str:
@@ -193,6 +172,6 @@ def copies_of(found: Found, check: str, crash: Crash) -> list[pathlib.Path]:
 def remove(path: pathlib.Path) -> None:
     """Remove a regression input with its record, and its folder if that is empty then."""
     path.unlink()
-    input_records.write(path, input_records.Record())
+    input_records.write(path, input_records.InputRecord())
     if not any(path.parent.iterdir()):
         path.parent.rmdir()

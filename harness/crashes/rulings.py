@@ -17,7 +17,7 @@ import re
 from typing import Any
 
 from fuzzfarm.harness.crashes.crash import AS, SPLIT, Crash, named, own_ids
-from fuzzfarm.harness.home import write_atomic
+from fuzzfarm.harness.support.home import write_atomic
 from fuzzfarm.targets.discovery.registry import Found
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.project import find_project
@@ -40,6 +40,25 @@ class Accepted:
     title: str
     reason: str
     upstream: str = ""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class AcceptedCause:
+    """The decision that the acceptance of `crash` also covers other crashes with its cause.
+
+    It has no effect without that acceptance, which is the part that older versions understand.
+    """
+
+    crash: str
+    group: str
+    """The crash that the user named when accepting the group."""
+    severity: str
+    is_possible: bool
+    """Whether the crash was only a possible bug, so that it covers no likely one."""
+    checks: tuple[str, ...]
+    """The checks whose crashes it may cover."""
+    evidence: tuple[str, ...]
+    """The digests of the facts that identify the cause."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -101,9 +120,13 @@ class Rulings:
     split: tuple[Split, ...] = ()
     ungrouped: tuple[Ungrouped, ...] = ()
     dismissed: tuple[Dismissed, ...] = ()
+    accepted_causes: tuple[AcceptedCause, ...] = ()
 
     def acceptance(self, crash: Crash) -> Accepted | None:
-        """Return the decision that accepts this crash, or None if it is not accepted."""
+        """Return the decision that accepts this crash by its ID, or None.
+
+        To learn whether a crash is accepted, alone or with a group, use `grouping.acceptance`.
+        """
         found = [
             self._accepted_at[it] for it in (crash.id, *crash.aliases) if it in self._accepted_at
         ]
@@ -202,6 +225,7 @@ def read(folder: pathlib.Path) -> Rulings:
             split=tuple(Split(**_checked(item)) for item in record["split"]),
             ungrouped=tuple(Ungrouped(**_checked(item)) for item in record.get("ungrouped", ())),
             dismissed=tuple(Dismissed(**_checked(item)) for item in record.get("dismissed", ())),
+            accepted_causes=tuple(map(_accepted_cause, record.get("accepted_causes", ()))),
         )
     except FileNotFoundError:
         return NONE
@@ -214,9 +238,14 @@ def read(folder: pathlib.Path) -> Rulings:
         ) from error
 
 
-def _checked(item: dict[str, str]) -> dict[str, str]:
+def _accepted_cause(item: dict[str, Any]) -> AcceptedCause:
+    lists = {key: tuple(map(str, item[key])) for key in ("checks", "evidence")}
+    return AcceptedCause(**_checked(item | lists))
+
+
+def _checked(item: dict[str, Any]) -> dict[str, Any]:
     """Return a decision with its crash IDs normalized. Raise ValueError if an ID is malformed."""
-    ids = {key: item[key].strip().lower() for key in ("crash", "into") if key in item}
+    ids = {key: item[key].strip().lower() for key in ("crash", "into", "group") if key in item}
     for name in ids.values():
         if not re.fullmatch("crash-[0-9a-f]{12}", name):
             raise ValueError(f"{name!r} is not a full crash ID (crash- and 12 hex digits)")
@@ -241,6 +270,8 @@ def write(folder: pathlib.Path, rulings: Rulings) -> pathlib.Path:
         record["ungrouped"] = _records(rulings.ungrouped)
     if rulings.dismissed:
         record["dismissed"] = _records(rulings.dismissed)
+    if rulings.accepted_causes:
+        record["accepted_causes"] = _records(rulings.accepted_causes)
     text = json.dumps(record, indent=2, ensure_ascii=False)
     path = folder / FILE
     write_atomic(path, f"{text}\n".encode("utf-8", "backslashreplace"))

@@ -7,7 +7,7 @@ import os
 import pathlib
 import stat
 
-from fuzzfarm.harness.home import write_atomic
+from fuzzfarm.harness.support.home import write_atomic
 from fuzzfarm.targets.support.secrets import masking
 
 

@@ -26,7 +26,7 @@ from fuzzfarm.harness.crashes.crash import (
 from fuzzfarm.harness.crashes.crash_json import to_json
 from fuzzfarm.harness.crashes.examples import as_successor
 from fuzzfarm.harness.crashes.folder import (
-    Problem,
+    DamagedCrash,
     failed_on,
     is_newer,
     is_of_today,
@@ -36,16 +36,16 @@ from fuzzfarm.harness.crashes.folder import (
 from fuzzfarm.harness.crashes.rulings import Rulings
 from fuzzfarm.harness.failures.fingerprint import VERSION, coarser, where
 from fuzzfarm.harness.failures.origin import links
-from fuzzfarm.harness.home import Home, write_atomic
+from fuzzfarm.harness.support.home import Home, write_atomic
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.moved import original_name
 
 __all__ = [
     "STATES",
     "Crash",
+    "DamagedCrash",
     "Example",
     "Occurrence",
-    "Problem",
     "Seen",
     "Trial",
     "absorb",
@@ -79,13 +79,14 @@ def record(
     This is safe while other processes use the store, even suspended ones. An unreadable folder is
     left untouched, and `warn` receives a warning line about it.
     """
+    # An edit of the code may have changed the fingerprint of a stored crash, which then lives on.
     occurrence, before = succession.settle(home, occurrence, _ids_when_needed(home))
     if before is not None:
         with store_lock.if_free(home) as blocker:
             if not blocker:
                 _catch_up(home)
-                _succeed(home, before.id, of(occurrence))
-    return _stored(home, decided.ruled(of(occurrence)), _counted, warn)
+                _continue_as(home, before.id, of(occurrence))
+    return _store(home, decided.ruled(of(occurrence)), _counted, warn)
 
 
 def identified(home: Home, occurrence: Occurrence) -> tuple[Crash, str]:
@@ -95,18 +96,19 @@ def identified(home: Home, occurrence: Occurrence) -> tuple[Crash, str]:
 
 
 def _ids_when_needed(home: Home) -> Iterator[str]:
+    """List the store only if the caller iterates, which most occurrences do not need."""
     yield from _ids(home)
 
 
 def include(home: Home, crash: Crash, warn: Callable[[str], object] = str) -> Crash:
     """Store a crash like `record`, but with counts that are totals. Return the updated crash."""
-    return _stored(home, crash, lambda latest, _known: latest, warn)[0]
+    return _store(home, crash, lambda latest, _known: latest, warn)[0]
 
 
-def _stored(
+def _store(
     home: Home,
     latest: Crash,
-    counted: Callable[[Crash, Crash | Problem | None], Crash],
+    counted: Callable[[Crash, Crash | DamagedCrash | None], Crash],
     warn: Callable[[str], object],
 ) -> tuple[Crash, bool]:
     with store_lock.if_free(home) as blocker:
@@ -115,15 +117,15 @@ def _stored(
             before = pending.known(home, (latest.id, *latest.aliases))
             return pending.add(home, counted(latest, before), before), before is None
         _catch_up(home)
-        known = read(home.crash(latest.id)) or _adopted(home, latest)
-        if isinstance(known, Problem):
+        known = read(home.crash(latest.id)) or _adopt_older_record(home, latest)
+        if isinstance(known, DamagedCrash):
             warn(f"{known}; {advice(home)}")
-        crash = _joined(home, counted(latest, known), known)
+        crash = _merge_and_write(home, counted(latest, known), known)
         _merge_pending(home)  # in case this process was suspended while it had the lock
         return crash, known is None
 
 
-def _counted(latest: Crash, known: Crash | Problem | None) -> Crash:
+def _counted(latest: Crash, known: Crash | DamagedCrash | None) -> Crash:
     """Return the crash of one occurrence, with the earlier occurrences of its run added to the
     count.
     """
@@ -140,7 +142,7 @@ def add(home: Home, crash: str, how: Callable[[Crash], Crash]) -> Crash:
     """Add facts to a stored crash like `change`, but also while another process keeps the lock."""
     with store_lock.if_free(home) as blocker:
         if not blocker:
-            return _changed(home, crash, how)
+            return _apply_change(home, crash, how)
         known = pending.known(home, (crash,))
         if not isinstance(known, Crash):
             raise FarmError(str(known or f"{crash} is not stored in {home.root}"))
@@ -179,7 +181,7 @@ def absorb(home: Home, crash: Crash) -> tuple[Crash, bool]:
     return now, before is None
 
 
-def join(home: Home, crash: Crash) -> tuple[Crash, Crash | Problem | None]:
+def join(home: Home, crash: Crash) -> tuple[Crash, Crash | DamagedCrash | None]:
     """Import a crash as `absorb` does.
 
     Return the updated crash and the record that was stored before.
@@ -187,7 +189,7 @@ def join(home: Home, crash: Crash) -> tuple[Crash, Crash | Problem | None]:
     with store_lock.writing(home):
         _catch_up(home)
         known = read(home.crash(crash.id))
-        return _joined(home, crash, known), known
+        return _merge_and_write(home, crash, known), known
 
 
 def bring_up_to_date(home: Home) -> None:
@@ -205,7 +207,7 @@ def change(home: Home, crash: str, how: Callable[[Crash], Crash]) -> Crash:
     that already has the new ID. Raise FarmError if the crash is not stored or cannot be read.
     """
     with store_lock.writing(home):
-        return _changed(home, crash, how)
+        return _apply_change(home, crash, how)
 
 
 def place(home: Home, crash: str) -> pathlib.Path:
@@ -226,30 +228,29 @@ def copy(home: Home, folder: pathlib.Path) -> None:
         shutil.copytree(home.crashes, folder)
 
 
-def crashes(home: Home, on: Collection[str] = ()) -> Iterator[Crash | Problem]:
-    """Yield all crashes in order of ID. An unreadable folder is yielded as a `Problem` and left
-    untouched.
+def crashes(home: Home, on: Collection[str] = ()) -> Iterator[Crash | DamagedCrash]:
+    """Yield all crashes by ID. An unreadable folder gives a `DamagedCrash`, and is not changed.
 
     If `on` has selections such as `resp:parse@redis-py`, yield only crashes that failed on one of
     them, in any version. The others are not parsed, which matters for a store with thousands of
     crashes.
     """
     found: dict[str, Crash] = {}
-    problems: list[Problem] = []
+    problems: list[DamagedCrash] = []
     waiting = pending.crashes(home)
     for crash in _ids(home):
         with store_lock.reading(home):
             folder = home.crash(crash)
-            one = read(folder) if not on or failed_on(folder, on) else None
-        if isinstance(one, Problem):
+            entry = read(folder) if not on or failed_on(folder, on) else None
+        if isinstance(entry, DamagedCrash):
             _require_known(home, crash)
-            problems.append(one)
-        elif one is not None:  # None means filtered out, or removed meanwhile
-            found[one.id] = merge(found[one.id], one) if one.id in found else one
+            problems.append(entry)
+        elif entry is not None:  # None means filtered out, or removed meanwhile
+            found[entry.id] = merge(found[entry.id], entry) if entry.id in found else entry
     for later in waiting:
         if later.id in found:
             found[later.id] = merge(found[later.id], later)
-    items: list[Crash | Problem] = [*found.values(), *problems]
+    items: list[Crash | DamagedCrash] = [*found.values(), *problems]
     yield from sorted(items, key=lambda item: item.id)
 
 
@@ -266,10 +267,11 @@ def load(home: Home, prefix: str) -> Crash:
     if len(found) == 1 or start in found:
         with store_lock.reading(home):
             only = pending.known(home, (start if start in found else found[0],))
-        if isinstance(only, Problem):
+        if isinstance(only, DamagedCrash):
             raise FarmError(str(only))
         if only is not None and only.id in found:
             return only
+    # Only a search of all records finds an earlier ID.
     named = {
         crash.id: crash
         for crash in crashes(home)
@@ -283,7 +285,7 @@ def load(home: Home, prefix: str) -> Crash:
         return named[start] if start in named else next(iter(named.values()))
     if not named:
         of_gate = home.root / "gate"
-        is_there = digits and any(it.startswith(start) for it in _ids(Home(of_gate)))
+        is_there = digits and any(name.startswith(start) for name in _ids(Home(of_gate)))
         fix = f"the gate found it, so add --home {of_gate}" if is_there else _nearest(digits, known)
         raise FarmError(f"no crash {prefix!r} in {home.root}: {fix}")
     shared = set.intersection(*(set(crash.aliases) for crash in named.values()))
@@ -313,7 +315,7 @@ def _ids(home: Home) -> list[str]:
 # The following functions require the lock.
 
 
-def _changed(home: Home, crash: str, how: Callable[[Crash], Crash]) -> Crash:
+def _apply_change(home: Home, crash: str, how: Callable[[Crash], Crash]) -> Crash:
     _catch_up(home)
     known = read(home.crash(crash))
     if known is None:  # it may be a manual copy from an older version
@@ -323,27 +325,28 @@ def _changed(home: Home, crash: str, how: Callable[[Crash], Crash]) -> Crash:
         raise FarmError(str(known or f"{crash} is not stored in {home.root}"))
     changed = how(known)
     if changed.id != known.id:
-        return _renamed(home, known.id, changed)
+        return _move_to_new_id(home, known.id, changed)
     update(home, known, changed)
     return changed
 
 
-def _joined(home: Home, crash: Crash, known: Crash | Problem | None) -> Crash:
+def _merge_and_write(home: Home, crash: Crash, known: Crash | DamagedCrash | None) -> Crash:
     """Merge a crash into the record `known`, which was just read, and store the result."""
-    if isinstance(known, Problem):
+    if isinstance(known, DamagedCrash):
         _require_known(home, known.id)
         aside = Home(home.set_aside)
-        return _joined(aside, crash, read(aside.crash(crash.id)))
+        return _merge_and_write(aside, crash, read(aside.crash(crash.id)))
     if not isinstance(known, Crash):
         if pending.created(home, crash):
             return crash
-        return _joined(home, crash, read(home.crash(crash.id)))
+        # A process without the lock has created the folder in the meantime.
+        return _merge_and_write(home, crash, read(home.crash(crash.id)))
     merged = merge(known, crash)
     update(home, known, merged)
     return merged
 
 
-def _adopted(home: Home, crash: Crash) -> Crash | None:
+def _adopt_older_record(home: Home, crash: Crash) -> Crash | None:
     """Rename a stored crash that has an older, coarser ID of `crash`, and return it. Return None if
     there is none.
 
@@ -353,11 +356,11 @@ def _adopted(home: Home, crash: Crash) -> Crash | None:
     for alias in crash.aliases:
         known = read(home.crash(alias))
         if isinstance(known, Crash) and known.id == alias and not _is_another(known, crash):
-            return _succeed(home, alias, crash)
+            return _continue_as(home, alias, crash)
     return None
 
 
-def _succeed(home: Home, before: str, crash: Crash) -> Crash | None:
+def _continue_as(home: Home, before: str, crash: Crash) -> Crash | None:
     """Give a stored crash the ID and the failure of `crash`, and keep its old ID as an alias."""
     known = read(home.crash(before))
     if not isinstance(known, Crash):
@@ -380,7 +383,7 @@ def _succeed(home: Home, before: str, crash: Crash) -> Crash | None:
         example=example,
     )
     if before != crash.id:
-        return _renamed(home, before, finer)
+        return _move_to_new_id(home, before, finer)
     update(home, known, finer)
     return finer
 
@@ -401,16 +404,16 @@ def _is_another(known: Crash, crash: Crash) -> bool:
     return all((original_name(frame.module), frame.function) != location for frame in frames)
 
 
-def _renamed(home: Home, before: str, crash: Crash) -> Crash:
+def _move_to_new_id(home: Home, before: str, crash: Crash) -> Crash:
     """Move a crash to its new ID, merging it with any crash there.
 
     If this is interrupted, both folders remain.
     """
     old, new = home.crash(before), home.crash(crash.id)
     there = read(new)
-    if isinstance(there, Problem):
+    if isinstance(there, DamagedCrash):
         return crash
-    merged = _joined(home, crash, there)
+    merged = _merge_and_write(home, crash, there)
     for path in old.iterdir():
         if not (new / path.name).exists():
             path.rename(new / path.name)
@@ -430,7 +433,7 @@ def _bring_up_to_date(home: Home, *, again: bool = False) -> None:
     for crash in _ids(home):
         known = None if is_of_today(home.crash(crash)) else read(home.crash(crash))
         if isinstance(known, Crash) and known.id != crash:
-            _renamed(home, crash, known)
+            _move_to_new_id(home, crash, known)
     write_atomic(mark, str(VERSION).encode())
 
 
@@ -442,4 +445,6 @@ def _catch_up(home: Home) -> None:
 
 def _merge_pending(home: Home) -> None:
     for crash in pending.take(home):
-        _joined(home, crash, read(home.crash(crash.id)) or _adopted(home, crash))
+        _merge_and_write(
+            home, crash, read(home.crash(crash.id)) or _adopt_older_record(home, crash)
+        )

@@ -6,8 +6,8 @@ import contextlib
 import os
 from collections.abc import Iterator
 
-from fuzzfarm.harness import locks
-from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.support import locks
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.support.errors import FarmError
 
 NAME = ".lock"

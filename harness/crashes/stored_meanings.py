@@ -20,8 +20,16 @@ _DATA_NAME: Final = re.compile(
 )
 _VARIABLE: Final = re.compile(r"\w+_\d+")
 _DATA_NODES: Final = (
-    *(ast.Constant, ast.List, ast.Tuple, ast.Set, ast.Dict),
-    *(ast.Call, ast.keyword, ast.UnaryOp, ast.USub, ast.Load),
+    ast.Constant,
+    ast.List,
+    ast.Tuple,
+    ast.Set,
+    ast.Dict,
+    ast.Call,
+    ast.keyword,
+    ast.UnaryOp,
+    ast.USub,
+    ast.Load,
 )
 _EXAMPLE: Final = re.compile(r"^@(example\(.*\))$", re.MULTILINE)
 

@@ -15,7 +15,7 @@ from fuzzfarm.harness.crashes.renamed_tests import is_renamed
 from fuzzfarm.harness.failures import fingerprint
 from fuzzfarm.harness.failures.compiled_calls import lacks_culprit
 from fuzzfarm.harness.failures.failure import Failure
-from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.support.home import Home
 
 
 def shared_ids(occurrence: Occurrence) -> tuple[str, ...]:

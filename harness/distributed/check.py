@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Final
 
 from fuzzfarm.harness.distributed.coordinator.connection import connect
-from fuzzfarm.harness.distributed.coordinator.nodes import Member, Nodes, call_of
+from fuzzfarm.harness.distributed.coordinator.nodes import ClusterMember, Nodes, call_of
 from fuzzfarm.harness.distributed.messages import NodeError
 from fuzzfarm.harness.distributed.project.machine import Machine
 from fuzzfarm.harness.distributed.project.shipment import Shipment, describe, shipped
@@ -99,7 +99,7 @@ def lines_of(result: ClusterCheck) -> Iterator[str]:
         yield f"no node can run {_count(len(result.nowhere), 'job')}{_listed(result.nowhere)}"
 
 
-def _check_node(member: Member, nodes: Nodes, shipment: Shipment) -> NodeCheck:
+def _check_node(member: ClusterMember, nodes: Nodes, shipment: Shipment) -> NodeCheck:
     call, result = (
         call_of(nodes, member.address),
         NodeCheck(member.name, member.address, member.cores),

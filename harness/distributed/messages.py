@@ -20,7 +20,7 @@ class NodeError(Exception):
     """A node cannot take part in the run. The message is one line with the cause and the fix."""
 
 
-class Call(Protocol):
+class NodeCall(Protocol):
     """A blocking call of a handler on one node, which runs there as a dask task."""
 
     def __call__(self, handler: str, message: bytes, timeout_s: float, /) -> bytes:
@@ -50,7 +50,7 @@ class Order:
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Report:
+class NodeReport:
     """Everything that happened on a node since its previous report."""
 
     number: int
@@ -98,22 +98,22 @@ def decode_order(message: bytes) -> Order:
     return Order(**header, findings=findings)
 
 
-def encode_report(report: Report) -> bytes:
+def encode_report(report: NodeReport) -> bytes:
     """Return a report as a message."""
     return _with_findings(report)
 
 
-def decode_report(message: object) -> Report:
+def decode_report(message: object) -> NodeReport:
     """Return the report in a message. Raise NodeError unless its fields have the right types."""
     match decode(message):
         case (
             {"number": int(at), "events": [*lines], "ended_jobs": [*jobs], "has_ended": bool(end)},
             [findings],
         ) if all(isinstance(text, str) for text in (*lines, *jobs)):
-            return Report(at, tuple(lines), tuple(jobs), end, findings)
+            return NodeReport(at, tuple(lines), tuple(jobs), end, findings)
     raise NodeError("it sent a malformed report")
 
 
-def _with_findings(message: Order | Report) -> bytes:
+def _with_findings(message: Order | NodeReport) -> bytes:
     header = {field.name: getattr(message, field.name) for field in dataclasses.fields(message)}
     return encode(header, [header.pop("findings")])

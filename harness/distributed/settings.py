@@ -17,7 +17,7 @@ NODE_PYTHON: Final = "node"
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Settings:
+class DistributedSettings:
     """The table's values. Its paths and patterns are relative to `folder`."""
 
     folder: pathlib.Path
@@ -31,14 +31,14 @@ class Settings:
     """The size limit for all files together."""
 
 
-def settings() -> Settings:
+def settings() -> DistributedSettings:
     """Return the settings around the working directory. Raise FarmError if they are malformed."""
     project = find_project(pathlib.Path.cwd())
     if project is None:
-        return Settings(project_root())
+        return DistributedSettings(project_root())
     file, table = project[0], project[1].get("distributed", {})
     where = f"{file}: [{TABLE}]"
-    found = settings_tables.read(Settings, table, where, dashes=True, folder=file.parent)
+    found = settings_tables.read(DistributedSettings, table, where, dashes=True, folder=file.parent)
     if found.max_mib < 1:
         raise FarmError(f"{where}: max-mib = {found.max_mib} is too small: give 1 or more")
     if any("\0" in text for text in (*found.include, *found.exclude, found.python)):

@@ -1,6 +1,6 @@
 """The events of a run. They hold only plain values; large data is stored in files.
 
-The supervisor yields each event in a `Envelope` envelope to sinks such as the console and the event
+The supervisor yields each event in an `Envelope` to sinks such as the console and the event
 log. Events are named tuples, which are fast to define, so distinguish them by class and not by
 equality. A run starts with exactly one `RunStarted` and ends with exactly one `RunFinished`.
 """
@@ -17,12 +17,14 @@ from fuzzfarm.harness.events.finding import Finding
 from fuzzfarm.harness.events.masked_events import without_secrets
 from fuzzfarm.harness.events.records import (
     ApiTotals,
-    Example,
+    DiffExample,
     FailingCase,
     Item,
     RejectionCount,
     StrategyTotals,
+    Trend,
 )
+from fuzzfarm.harness.events.stop_reason import StopReason
 
 PRIVATE = "private"
 """The `kind` of a crash in a published event log from which its details were removed."""
@@ -153,7 +155,7 @@ class CrashFound(NamedTuple):
     replay: str
     accepted: str = ""
     regressed: bool = False
-    """Whether the crash had been fixed in a later version of the code and now fails again."""
+    """Whether the crash had been fixed and fails again. Later runs report it as known."""
     doubt: str = ""
     """The reason why this is only a possible bug, or "" for a likely one."""
     is_optional: bool = False
@@ -377,6 +379,8 @@ class JobFinished(NamedTuple):
     """The duration of `--until-plateau` if that stopped the job, and otherwise None."""
     strategies: tuple[StrategyTotals, ...] = ()
     api: ApiTotals | None = None
+    trend: Trend | None = None
+    """None if the run keeps no history, as a gate does not."""
 
 
 class DifferenceFound(NamedTuple):
@@ -392,7 +396,7 @@ class DifferenceFound(NamedTuple):
     """The changed code that most likely causes it, or "" if no changed line was seen to run."""
     hunks: tuple[str, ...]
     """The digests of the changed code that all of its programs execute."""
-    examples: tuple[Example, ...]
+    examples: tuple[DiffExample, ...]
     doubt: str = ""
     """The reason why no caller may run such programs, or ""."""
     is_crash: bool = False
@@ -440,22 +444,10 @@ class Accounted(NamedTuple):
 
 
 class RunFinished(NamedTuple):
-    """The end of a run. `reason` is one of:
-
-    - `budget`: the time budget was used up.
-    - `executions`: each job completed the requested number of executions.
-    - `replayed`: the run was only to replay the existing inputs, and has done so.
-    - `plateau`: `--until-plateau` stopped the jobs that did not end by themselves.
-    - `interrupted`: a signal or the caller stopped the run.
-    - `late`: a gate reached its time limit before it had a result.
-    - `nothing-left`: no job could run any further.
-    - `cluster-lost`: the scheduler was lost, or no node was usable.
-    - `full`: the disk is full.
-    - `surroundings`: a system error, such as missing permissions or a removed state directory.
-    - `broke: …`: a bug in fuzzfarm.
-    """
+    """The end of a run."""
 
     reason: str
+    """The stored spelling of `stop_reason`."""
     exit_code: int
     new_crashes: tuple[str, ...]
     known_crashes: tuple[str, ...]
@@ -469,6 +461,11 @@ class RunFinished(NamedTuple):
     """The crashes that are only possible bugs of a package, and fail the run only on request."""
     old_crashes: tuple[str, ...] = ()
     """The known crashes that would have failed a gate, if its base did not have them too."""
+
+    @property
+    def stop_reason(self) -> StopReason:
+        """The reason for which the run ended."""
+        return StopReason.parse(self.reason)
 
     @property
     def urgent_crashes(self) -> tuple[str, ...]:

@@ -49,7 +49,29 @@ class ApiTotals(TypedDict):
     """The labels of the properties that it has checked."""
 
 
-class Example(TypedDict):
+class Trend(TypedDict):
+    """A job's run in comparison with its history. All lanes of a check have the same one."""
+
+    earlier_runs: int
+    new_edges: int
+    """The branches that the search reached beyond those of the earlier runs."""
+    usual_edges: int
+    """The branches of the latest earlier runs, or 0 if none is comparable."""
+    speed: float
+    """The executions per CPU second."""
+    usual_speed: float
+    lost_coverage: bool
+    """Whether the branches collapsed from `usual_edges`."""
+    lost_speed: bool
+    saturated: bool
+    """Whether the job has found nothing for so long that other jobs get most of its time."""
+    quiet_runs: int
+    """The number of consecutive runs, up to this one, without a new branch or crash."""
+    quiet_s: float
+    """The fuzzing time since the last new branch or crash."""
+
+
+class DiffExample(TypedDict):
     """A program with its outcome on the base and now, each also as the end of a test."""
 
     code: tuple[str, ...]

@@ -24,8 +24,12 @@ from fuzzfarm.harness.failures.ownership import is_standard
 LEAST_RECURSION: Final = 50
 """The number of a check's frames from which they can be a recursion."""
 SHOWN_CALLS: Final = 4
-_CHECK: Final = re.compile(r"fuzzfarm\.targets\.(?!frontends\.|(.*\.)?tests\.)")
-_RUNNER: Final = re.compile(r"(fuzzfarm\.harness\.(?!(.*\.)?tests\.)|hypothesis|__main__$)")
+_CHECK: Final = re.compile(
+    r"fuzzfarm\.targets\.(?!frontends\.|support\.libraries\.|(.*\.)?tests\.)"
+)
+_RUNNER: Final = re.compile(
+    r"(fuzzfarm\.(harness|targets\.support\.libraries)\.(?!(.*\.)?tests\.)|hypothesis|__main__$)"
+)
 _REFERENCE: Final = re.compile(r"\.reference(\.|$)")
 _WITHOUT_SUBJECT: Final = re.compile(r"fuzzfarm\.targets\.\w+\.(checks|inputs|reference)(\.|$)")
 """The packages of a target that can reach the subject only through an argument."""

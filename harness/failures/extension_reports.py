@@ -13,7 +13,7 @@ from typing import Final
 from fuzzfarm.harness.failures.compiled_calls import with_culprit
 from fuzzfarm.harness.failures.exit_cause import cause_of
 from fuzzfarm.harness.failures.failure import MAX_TEXT, Failure, from_death
-from fuzzfarm.harness.failures.native.frame_lines import Location, Symbol
+from fuzzfarm.harness.failures.native.frame_lines import CodeAddress, Symbol
 from fuzzfarm.harness.failures.native.symbolizer import Symbolizer, symbolized
 
 PYTHON_STACK: Final = "Python stack at the sanitizer's report (most recent call first):"
@@ -28,10 +28,11 @@ _RUNTIME: Final = re.compile(
 is taken for a file of the extension.
 """
 _FARM: Final = re.compile(
-    r'/fuzzfarm/(?:harness|targets/(?:toolkit|support/processes))/|File "<string>", line 1 '
+    r"/fuzzfarm/(?:harness|targets/(?:toolkit|support/(?:processes|libraries)))/"
+    r'|File "<string>", line 1 '
 )
 _STACK: Final = "Stack (most recent call first):"
-_known: Final[dict[Location, list[Symbol]]] = {}
+_known: Final[dict[CodeAddress, list[Symbol]]] = {}
 """The results of all lookups, which outlast the symbolizer of one report."""
 
 
@@ -78,7 +79,7 @@ def _shortened(report: str) -> str:
     return short[: MAX_TEXT * 2 // 3]
 
 
-def _symbols_at(symbolizer: Symbolizer, location: Location) -> list[Symbol]:
+def _symbols_at(symbolizer: Symbolizer, location: CodeAddress) -> list[Symbol]:
     """Return the named functions at a location, with a file and a line unless in the runtime."""
     is_runtime = _RUNTIME.fullmatch(location.module.rpartition("/")[2])
     return [

@@ -452,7 +452,7 @@ def from_death(cause: str, faulthandler_text: str, roots: Sequence[str] = ()) ->
 
 def with_project(failure: Failure) -> Failure:
     """Return the failure of a suite with the project's frames marked, judged by their files."""
-    owns = ownership.Project().owns
+    owns = ownership.SuiteProject().owns
     frames = (dataclasses.replace(it, project=owns(it.module, it.file)) for it in failure.frames)
     return dataclasses.replace(
         failure,

@@ -22,7 +22,7 @@ from types import ModuleType
 
 from fuzzfarm.harness.failures import databases
 from fuzzfarm.harness.failures.failure import ENDLESS_IN, Failure, Frame
-from fuzzfarm.harness.failures.fingerprint_line import Parts, printable
+from fuzzfarm.harness.failures.fingerprint_line import FingerprintParts, printable
 from fuzzfarm.harness.failures.frames import (
     ASSERTER,
     OURS,
@@ -162,16 +162,16 @@ def coarser(failure: Failure, own: tuple[str, ...]) -> str:
     return "" if line == fingerprint(failure, own) else line
 
 
-def parts(failure: Failure, own: tuple[str, ...], version: int = VERSION) -> Parts:
+def parts(failure: Failure, own: tuple[str, ...], version: int = VERSION) -> FingerprintParts:
     """Return the parts of a failure's fingerprint under the rules of `version`, which is at least
     5.
     """
     if failure.tool:
-        native: Parts = _native_naming().parts(failure)
+        native: FingerprintParts = _native_naming().parts(failure)
         return native
     if version > 11 and (called := compiled_call(failure, own)):
         module = called.module.rpartition(".")[2]
-        return Parts(failure.kind, failure.type, f"{module}.{called.function}")
+        return FingerprintParts(failure.kind, failure.type, f"{module}.{called.function}")
     found, test = _parts(failure, own, version)
     last = found.type.rpartition(".")[2]
     if version > 6 and last.lower() != "error":  # rich, IPython and Django omit the module
@@ -186,7 +186,7 @@ def _native_naming() -> ModuleType:
     return naming
 
 
-def _parts(failure: Failure, own: tuple[str, ...], version: int) -> tuple[Parts, str]:
+def _parts(failure: Failure, own: tuple[str, ...], version: int) -> tuple[FingerprintParts, str]:
     """Return the parts, and the name of the test if the test's own statement failed.
 
     The name is needed because many tests have the same assertions.
@@ -198,7 +198,7 @@ def _parts(failure: Failure, own: tuple[str, ...], version: int) -> tuple[Parts,
     if not sieve.names(link.frames) and sieve.calls_library(whole.frames):
         link = whole  # a library has collected it in an exception group
     names = sieve.names(link.frames)
-    found = Parts(link.kind, _type(link.type))
+    found = FingerprintParts(link.kind, _type(link.type))
     if link.kind == "oracle":
         return dataclasses.replace(found, place=_stated(link.about) or template(link.message)), ""
     if link.kind == "leak":
@@ -258,8 +258,8 @@ def _uncompiled(link: Failure) -> str:
 
 
 def _of_statement(
-    found: Parts, link: Failure, names: Sequence[Frame], sieve: Sieve, version: int
-) -> Parts:
+    found: FingerprintParts, link: Failure, names: Sequence[Frame], sieve: Sieve, version: int
+) -> FingerprintParts:
     """Fill in the location and detail of a fingerprint from the failing statement.
 
     The statement identifies a crash better than the function does, because functions get renamed,

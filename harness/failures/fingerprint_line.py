@@ -9,7 +9,7 @@ FORM = "v2"
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Parts:
+class FingerprintParts:
     """The readable parts of a fingerprint. A part that does not apply is empty.
 
     `place` is a module or `module.function`, and `detail` describes what failed there.

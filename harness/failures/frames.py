@@ -16,7 +16,7 @@ from collections.abc import Iterator, Sequence
 
 from fuzzfarm.harness.failures.databases import is_driver
 from fuzzfarm.harness.failures.failure import Failure, Frame
-from fuzzfarm.harness.failures.ownership import INSTALLED_FILE, TEST_FILE, Project, is_standard
+from fuzzfarm.harness.failures.ownership import INSTALLED_FILE, TEST_FILE, SuiteProject, is_standard
 from fuzzfarm.harness.failures.statement import (
     asserts_truth,
     forwards,
@@ -39,6 +39,8 @@ MAX_HELPERS = 3
 OURS = "fuzzfarm."
 """The prefix of the farm's own modules."""
 _CHECKS = f"{OURS}targets."
+_ADAPTERS = f"{_CHECKS}support.libraries."
+"""The prefix of the adapters for other libraries, whose frames count as the harness's."""
 _EVENT_LOOP = f"{_CHECKS}event_loop"
 """The original name of the module that runs asynchronous checks."""
 _NO_CHECKS = (f"{_CHECKS}oracles", f"{_CHECKS}awaiting", _EVENT_LOOP)
@@ -67,7 +69,7 @@ _RAISER = re.compile(
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Step:
+class StackStep:
     """One stack frame.
 
     `dropped` is the reason that it cannot identify the failure, or empty if it can.
@@ -120,17 +122,17 @@ class Sieve:
         """Whether the code under test is known, so that any other code is a library."""
         return self._libraries and (self._has_project or self._tier == 0)
 
-    def steps(self, frames: Sequence[Frame]) -> list[Step]:
+    def steps(self, frames: Sequence[Frame]) -> list[StackStep]:
         """Return every frame with its reason for being dropped, outermost first.
 
         Wrappers and helpers are kept if no other frame would remain.
         """
         reasons = [(frame, self._foreign(frame, self._tier)) for frame in frames]
-        steps = [Step(frame, why or _passes_on(frame)) for frame, why in reasons]
+        steps = [StackStep(frame, why or _passes_on(frame)) for frame, why in reasons]
         steps = _without_raisers(steps, self._asserters)
         if any(not step.dropped for step in steps):
             return steps
-        return [Step(frame, why) for frame, why in reasons]
+        return [StackStep(frame, why) for frame, why in reasons]
 
     def names(self, frames: Sequence[Frame], *, also_raisers: bool = False) -> list[Frame]:
         """Return the frames that may identify the failure, outermost first."""
@@ -174,7 +176,7 @@ class Sieve:
         is_check = (
             frame.module.startswith(_CHECKS) and original_name(frame.module) not in _NO_CHECKS
         )
-        if frame.module.startswith(OURS) and not is_check:
+        if frame.module.startswith(_ADAPTERS) or (frame.module.startswith(OURS) and not is_check):
             return "the farm"
         # The farm's children run as `__main__`, but in a log that may be the failing program.
         if root in ("__main__", "?") and (tier < 4 or not frame.file or _CHILD.search(frame.file)):
@@ -272,7 +274,7 @@ def test_of(frame: Frame) -> str:
 
 def is_test_code(frame: Frame) -> bool:
     """Return whether a frame is in a test or in one of its helpers."""
-    return not frame.project and Project().is_test(frame.module, frame.file)
+    return not frame.project and SuiteProject().is_test(frame.module, frame.file)
 
 
 def _written_in(frame: Frame) -> list[str]:
@@ -307,7 +309,7 @@ def _passes_on(frame: Frame) -> str:
     return ""
 
 
-def _without_raisers(steps: Sequence[Step], asserters: bool) -> list[Step]:
+def _without_raisers(steps: Sequence[StackStep], asserters: bool) -> list[StackStep]:
     """Drop the innermost helpers that only raise or assert for their caller, since the bug is in
     the caller.
     """
@@ -318,12 +320,12 @@ def _without_raisers(steps: Sequence[Step], asserters: bool) -> list[Step]:
         frame = steps[at].frame
         if not (_RAISER.fullmatch(bare(frame)) and raises(frame.statement)):
             break
-        result[at] = Step(frame, RAISER)
+        result[at] = StackStep(frame, RAISER)
         kept.pop()
     if asserters and not count and kept and result[-1].dropped == RAISER:
         count = _asserting([steps[at].frame for at in kept], raised=True)
     for at in kept[len(kept) - count :]:
-        result[at] = Step(steps[at].frame, ASSERTER)
+        result[at] = StackStep(steps[at].frame, ASSERTER)
     return result
 
 

@@ -17,7 +17,12 @@ from typing import Final
 
 _ANYTHING: Final = (BaseException, Exception)
 """The exception types that are too broad to show that a function expects a particular error."""
-_RUNNERS: Final = ("fuzzfarm.harness.engines.choices.", "fuzzfarm.harness.workers.", "hypothesis.")
+_RUNNERS: Final = (
+    "fuzzfarm.harness.engines.choices.",
+    "fuzzfarm.harness.workers.",
+    "fuzzfarm.targets.support.libraries.",
+    "hypothesis.",
+)
 """The modules around a check, whose source would take a third of a replay to parse."""
 
 

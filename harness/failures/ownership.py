@@ -26,7 +26,7 @@ _TEST_FOLDERS: Final = frozenset(("tests", "test"))
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Project:
+class SuiteProject:
     """The project that a Hypothesis suite tests. The defaults mean that nothing is known of it."""
 
     root: str = ""
@@ -61,7 +61,7 @@ class Project:
         return bool(TEST_FILE.search(file)) or not _TEST_FOLDERS.isdisjoint(names)
 
 
-current: Project | None = None
+current: SuiteProject | None = None
 """The project whose suite this process runs, if it runs one."""
 
 

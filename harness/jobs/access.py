@@ -44,7 +44,7 @@ CONFINED_TESTS: Final = Exemption(
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Settings:
+class SandboxSettings:
     """The table `[tool.fuzzfarm.sandbox]`. None stands for a key that is not set."""
 
     write: tuple[str, ...] = ()
@@ -59,7 +59,7 @@ class Settings:
         return self.isolated is False or bool(self.network)
 
 
-def access_of(selected: Selected, settings: Settings, *, has_consent: bool) -> Permissions:
+def access_of(selected: Selected, settings: SandboxSettings, *, has_consent: bool) -> Permissions:
     """Return what a job may reach, apart from the paths in the setting `write`."""
     access = _declared(selected, settings, has_consent=has_consent)
     if settings.network or (settings.network is False and access is UNDECLARED_TARGET):
@@ -74,7 +74,7 @@ def access_of(selected: Selected, settings: Settings, *, has_consent: bool) -> P
     return access
 
 
-def _declared(selected: Selected, settings: Settings, *, has_consent: bool) -> Permissions:
+def _declared(selected: Selected, settings: SandboxSettings, *, has_consent: bool) -> Permissions:
     if engine_of(selected.check).capabilities.tests_project:
         return CONFINED_TESTS if settings.tests else TESTS
     declared = selected.check.permissions or selected.found.target.permissions

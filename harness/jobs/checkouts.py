@@ -13,10 +13,10 @@ from collections.abc import Sequence
 
 from packaging.utils import canonicalize_name
 
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import environments, instrumented_packages
 from fuzzfarm.harness.jobs.environments import INSTALL_TIMEOUT_S, Recipe
 from fuzzfarm.harness.jobs.interpreter import Environment
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.discovery import requirements
 from fuzzfarm.targets.discovery.registry import FARM
 from fuzzfarm.targets.discovery.selection import Selected, same_package

@@ -15,18 +15,18 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from fuzzfarm.harness.jobs import permissions
-from fuzzfarm.harness.protocol import last_input
 from fuzzfarm.harness.sandbox import advice, attempts, denials, folders, policy
 from fuzzfarm.harness.sandbox.attempts import BLOCKED, CONNECT, Attempt
 from fuzzfarm.harness.sandbox.denials import Denial, Peer
 from fuzzfarm.harness.sandbox.policy import ATTEMPTS, COPIED, SHARED, USED
+from fuzzfarm.harness.workers.protocol import last_input
 from fuzzfarm.targets.discovery.selection import Selected
 from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.support.removal import remove_tree
 from fuzzfarm.targets.support.temporary_folders import own_folder
 
 if TYPE_CHECKING:
-    from fuzzfarm.harness.sandbox.rehearsal import View, Write
+    from fuzzfarm.harness.sandbox.rehearsal import PrivateView, Write
     from fuzzfarm.harness.sandbox.seccomp import Client
 
 PREFIX = "fuzzfarm-sandbox-"
@@ -40,7 +40,7 @@ class _Command:
         for name in (SHARED, ATTEMPTS, COPIED):
             (self.root / name).mkdir()
         self.unread = attempts.Unread(str(self.root))
-        self.views: dict[str, View] = {}
+        self.views: dict[str, PrivateView] = {}
         self._monitors = False
         self._denied_groups: set[int] = set()
 
@@ -129,12 +129,12 @@ class Rehearsal:
     """A variant of a sandbox in which forbidden writes succeed on private copies."""
 
     def __init__(self, sandbox: str) -> None:
-        from fuzzfarm.harness.sandbox.rehearsal import View  # few commands need it
+        from fuzzfarm.harness.sandbox.rehearsal import PrivateView  # few commands need it
 
         self._folder = _command().root / SHARED / f"view-{os.urandom(4).hex()}"
         self._policy = dataclasses.replace(policy.from_json(sandbox), rehearsal=str(self._folder))
         self.sandbox = self._policy.to_json()
-        self.view = _command().views[str(self._folder)] = View(str(self._folder))
+        self.view = _command().views[str(self._folder)] = PrivateView(str(self._folder))
         if self._policy.is_monitored:
             _command().monitor_connections()
 

@@ -9,7 +9,7 @@ import sys
 from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.harness import locks
+from fuzzfarm.harness.support import locks
 
 WAIT_S: Final = 15.0
 """Seconds to wait for another process that builds or removes an environment."""

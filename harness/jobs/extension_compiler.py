@@ -8,21 +8,28 @@ import shlex
 import sys
 from typing import Final
 
-from fuzzfarm.harness.instrumentation import elf
 from fuzzfarm.harness.jobs import extensions, indexes, sanitizer_runtime
+from fuzzfarm.harness.workers.instrumentation import elf
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.uv_program import VARIABLES, find_uv
 from fuzzfarm.targets.toolkit.binaries import builds
 
 FLAGS: Final = (
     "-gdwarf-4",  # with version 5, LLVM's symbolizer repeats a relative folder in a file's path
-    *("-O1", "-gline-tables-only", "-fno-omit-frame-pointer", "-fno-optimize-sibling-calls"),
+    "-O1",
+    "-gline-tables-only",
+    "-fno-omit-frame-pointer",
+    "-fno-optimize-sibling-calls",
     # Two failures could share one call to abort, which has no line and no inlined frames.
-    *("-mllvm", "-enable-tail-merge=0"),
+    "-mllvm",
+    "-enable-tail-merge=0",
     "-fsanitize=address,fuzzer-no-link",
     # The depth of the stack depends on the caller, and cannot be forgotten after a failure.
     "-fno-sanitize-coverage=stack-depth",
-    *("-fno-lto", "-U_FORTIFY_SOURCE", "-Wno-error", "-Qunused-arguments"),
+    "-fno-lto",
+    "-U_FORTIFY_SOURCE",
+    "-Wno-error",
+    "-Qunused-arguments",
 )
 _WRAPPER: Final = """#!/bin/sh
 for word do

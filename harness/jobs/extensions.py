@@ -16,14 +16,13 @@ import urllib.parse
 from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from fuzzfarm.harness.instrumentation import elf
+from fuzzfarm.harness.workers.instrumentation import elf
+from fuzzfarm.targets.support.foreign_folders import NO_SOURCES, walk
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.jobs.interpreter import Environment
     from fuzzfarm.targets.discovery.selection import Selected
 
-NOT_IMPORTED: Final = frozenset(("__pycache__", "node_modules", "site-packages", "build", "dist"))
-"""The names of folders that hold nothing of the project that is imported from there."""
 _NAME: Final = re.compile(r"[\w.-]+(?![\w.:-])")
 
 
@@ -99,12 +98,8 @@ def dependencies(code: Code) -> set[str]:
 
 def files_below(folder: str) -> Iterator[tuple[str, str]]:
     """Yield the folder and the name of each file, except in hidden folders and environments."""
-    for parent, below, names in os.walk(folder):
-        is_environment = "pyvenv.cfg" in names
-        below[:] = [it for it in below if it not in NOT_IMPORTED and not it.startswith(".")]
-        if is_environment:
-            below.clear()
-        yield from ((parent, name) for name in names)
+    for parent, _, names in walk(pathlib.Path(folder), NO_SOURCES):
+        yield from ((str(parent), name) for name in names)
 
 
 def libraries_below(folder: str) -> list[str]:

@@ -19,10 +19,13 @@ from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.harness.failures.meaning import meaning_of
 from fuzzfarm.harness.jobs import replay_meaning
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.jobs.replay import GRACE_S, START_LIMIT_S, Outcome, Replayer
+from fuzzfarm.harness.jobs.replay import GRACE_S, START_LIMIT_S, Replayer, ReplayOutcome
 from fuzzfarm.harness.jobs.worker import NUDGE_S, Worker
-from fuzzfarm.harness.protocol import case_log, messages, outlines
-from fuzzfarm.harness.protocol.messages import (
+from fuzzfarm.harness.workers import doubts, stored_values
+from fuzzfarm.harness.workers.fork_watchdog import BEYOND_S
+from fuzzfarm.harness.workers.limits import SANITIZER_MIB, limit_signal
+from fuzzfarm.harness.workers.protocol import case_log, messages, outlines
+from fuzzfarm.harness.workers.protocol.messages import (
     Begun,
     Ended,
     InternalError,
@@ -30,9 +33,6 @@ from fuzzfarm.harness.protocol.messages import (
     Message,
     Refused,
 )
-from fuzzfarm.harness.workers import doubts, stored_values
-from fuzzfarm.harness.workers.fork_watchdog import BEYOND_S
-from fuzzfarm.harness.workers.limits import SANITIZER_MIB, limit_signal
 from fuzzfarm.harness.workers.replay import NOTES, PROBE_LIMIT_S, PROGRAM, SMALLER, caveats_in
 from fuzzfarm.harness.workers.timing.import_time import SILENCE_S
 from fuzzfarm.harness.workers.timing.watchdog import SWALLOWED
@@ -85,8 +85,8 @@ class ForkReplayer(Replayer):
         self._input = self._folder = folder / "0"
         self._number = 0
         self._data = b""
-        self._request = case_log.Request()
-        self._of_choices: Outcome | None = None
+        self._request = case_log.CaseRequest()
+        self._of_choices: ReplayOutcome | None = None
         """The outcome of the input's choices, while its stored values are running."""
         self._is_single = True
         """Whether the input is a single one, and not a sequence with a time limit for each part."""
@@ -99,7 +99,7 @@ class ForkReplayer(Replayer):
         """The start of the current timeout period, and the process's CPU wait time at that
         point."""
         self._nudges: list[signal.Signals] = []
-        self._outcome: Outcome | None = None
+        self._outcome: ReplayOutcome | None = None
         self._is_loading = self._used_too_much = False
         self._loaded_s = 0.0
         """CPU seconds that the execution had used when it last imported or compiled code."""
@@ -147,14 +147,14 @@ class ForkReplayer(Replayer):
 
     def submit(self, data: bytes) -> None:
         """Start running `data`. The replayer must not be busy."""
-        self._start(data, case_log.Request())
+        self._start(data, case_log.CaseRequest())
 
-    def examine(self, data: bytes, request: case_log.Request) -> Outcome:
+    def examine(self, data: bytes, request: case_log.CaseRequest) -> ReplayOutcome:
         """Run a test case like `run`, but with further instructions."""
         self._start(data, request)
         return self.wait()
 
-    def _start(self, data: bytes, request: case_log.Request) -> None:
+    def _start(self, data: bytes, request: case_log.CaseRequest) -> None:
         worker = self.prepare()
         self._data, self._request, self._of_choices = data, request, None
         shutil.rmtree(self._folder, ignore_errors=True)
@@ -185,7 +185,7 @@ class ForkReplayer(Replayer):
         self._is_loading, self._loaded_s = False, 0.0
         self._began_s, self._usage = time.monotonic(), own_time.Usage(worker.pid)
 
-    def poll(self) -> Outcome | None:
+    def poll(self) -> ReplayOutcome | None:
         """Return the outcome, or None if there is none yet, without blocking."""
         worker = self._worker
         if worker is None or not self._busy:
@@ -210,7 +210,7 @@ class ForkReplayer(Replayer):
             self._busy = False
             log = worker.folder / "log.txt"
             text = f"the replay process ended ({cause_of(code)}); see {log}"
-            return Outcome(refused=text, is_unloadable=self._pid is None)
+            return ReplayOutcome(refused=text, is_unloadable=self._pid is None)
         self._enforce_limits(worker)
         return None
 
@@ -226,7 +226,7 @@ class ForkReplayer(Replayer):
             self._spare = False
         return outlines.read(self._folder)
 
-    def _retries_without_limit(self, worker: Worker, outcome: Outcome) -> bool:
+    def _retries_without_limit(self, worker: Worker, outcome: ReplayOutcome) -> bool:
         """Run an input that crashed its process again without a memory limit, and return True.
 
         C code that does not check its allocations crashes when it reaches the memory limit. The
@@ -243,7 +243,7 @@ class ForkReplayer(Replayer):
         self._ask(worker, limited=False)
         return True
 
-    def _by_meaning(self, outcome: Outcome) -> Outcome | None:
+    def _by_meaning(self, outcome: ReplayOutcome) -> ReplayOutcome | None:
         """Return the input's outcome, or start to run its stored values and return None."""
         stored = meaning_of(self._data)
         if stored is not None and self._of_choices is not None:
@@ -254,7 +254,7 @@ class ForkReplayer(Replayer):
         self._of_choices = outcome
         return None
 
-    def _final_outcome(self, outcome: Outcome) -> Outcome:
+    def _final_outcome(self, outcome: ReplayOutcome) -> ReplayOutcome:
         """Return the final outcome, with the test case or the notes before the failure's text."""
         reply = stored_values.reply_in(self._folder)
         is_doubtful = (self._folder / doubts.MARK).exists()
@@ -286,18 +286,18 @@ class ForkReplayer(Replayer):
             last = collections.deque(file, maxlen=MAX_NOTES)
         return mask(f"{notes.HEADING}\n  " + "  ".join(last)).rstrip() if last else ""
 
-    def _combine_attempts(self, outcome: Outcome) -> Outcome:
+    def _combine_attempts(self, outcome: ReplayOutcome) -> ReplayOutcome:
         first = self._death_within_limit
         if first is None or (outcome.failure is not None and outcome.failure.type == first.type):
             return outcome
         text = f"{first.text}\nThis crash does not occur without the memory limit.\n"
         failure = dataclasses.replace(first, kind="memory", text=text)
-        return Outcome(failure, fingerprint(failure, self._own))
+        return ReplayOutcome(failure, fingerprint(failure, self._own))
 
     def _take(self, message: Message, folder: pathlib.Path) -> None:
         match message:
             case Refused(message=text, exit_code=code):
-                self._outcome = Outcome(refused=text, exit_code=code)
+                self._outcome = ReplayOutcome(refused=text, exit_code=code)
             case InternalError(text=text):
                 raise RuntimeError(f"the replay process hit an internal error:\n{text}")
             case Begun(pid=pid):
@@ -314,18 +314,18 @@ class ForkReplayer(Replayer):
                     self._began_s, self._usage = time.monotonic(), own_time.Usage(self._pid)
                     self._loaded_s = running.user_s(self._pid)
                     self._nudges = [*_NUDGES]
-            case messages.Outcome(failure=None):
-                self._outcome = Outcome(caveats=caveats_in(folder))
-            case messages.Outcome(failure=dict(record), fingerprint=identity):
+            case messages.Replayed(failure=None):
+                self._outcome = ReplayOutcome(caveats=caveats_in(folder))
+            case messages.Replayed(failure=dict(record), fingerprint=identity):
                 smaller = (folder / SMALLER).read_bytes() if self._is_leak else b""
-                self._outcome = Outcome(from_record(record), identity, smaller=smaller)
+                self._outcome = ReplayOutcome(from_record(record), identity, smaller=smaller)
             case Ended(code=code) if self._outcome is None and cause_of(code) in REPLAY_TIMERS:
                 problem = timer_problem(cause_of(code))
                 text = f"the input neither passed nor failed, because {problem}"
-                self._outcome = Outcome(refused=text, exit_code=MissingError.exit_code)
+                self._outcome = ReplayOutcome(refused=text, exit_code=MissingError.exit_code)
             case Ended(code=code) if self._outcome is None:
                 failure = self._death(code, folder)
-                self._outcome = Outcome(failure, fingerprint(failure, self._own))
+                self._outcome = ReplayOutcome(failure, fingerprint(failure, self._own))
 
     def _death(self, code: int, folder: pathlib.Path) -> Failure:
         hung = len(self._nudges) < 2

@@ -18,11 +18,11 @@ import sys
 from collections.abc import Hashable, Iterable
 from typing import TYPE_CHECKING, Any
 
-from fuzzfarm.harness import early_start
 from fuzzfarm.harness.jobs import confinement, strays, suite_groups
-from fuzzfarm.harness.protocol.channel import SIZE_BYTES
-from fuzzfarm.harness.protocol.messages import Apart, Begun, Ended, Message
-from fuzzfarm.harness.protocol.spec import read
+from fuzzfarm.harness.support import early_start
+from fuzzfarm.harness.workers.protocol.channel import SIZE_BYTES
+from fuzzfarm.harness.workers.protocol.messages import Apart, Begun, Ended, Message
+from fuzzfarm.harness.workers.protocol.spec import read
 from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.support.processes import running
 from fuzzfarm.targets.support.secrets import masking
@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from fuzzfarm.targets.support.platform.interface import Exit
 
 
-class Prepared:
+class ForkServerProcess:
     """A fork server. It takes over the process `started` if given, or else starts a new one."""
 
     def __init__(self, python: str, started: early_start.Started | None = None) -> None:
@@ -94,7 +94,7 @@ class Fork:
     Its state is learned from the messages that are passed to `receive`. `pid` is 0 until it exists.
     """
 
-    def __init__(self, prepared: Prepared, number: int, log: pathlib.Path) -> None:
+    def __init__(self, prepared: ForkServerProcess, number: int, log: pathlib.Path) -> None:
         self.pid = 0
         self._log = log
         self._prepared = prepared
@@ -174,8 +174,8 @@ class ForkServers:
         order in which they start.
         """
         self._apart = apart
-        self._of: dict[Hashable, Prepared] = {}
-        self._all: list[Prepared] = []
+        self._of: dict[Hashable, ForkServerProcess] = {}
+        self._all: list[ForkServerProcess] = []
         self._groups = suite_groups.groups_of(jobs)
         self._collected: dict[str, tuple[str, ...]] = {}
         """The files that were collected together for the latest worker of each job."""
@@ -220,16 +220,16 @@ class ForkServers:
 
         return begin
 
-    def _new(self, python: str, variables: dict[str, str]) -> Prepared:
+    def _new(self, python: str, variables: dict[str, str]) -> ForkServerProcess:
         # The early fork server has no sanitizer, and remains available for another subject.
         fits = python == sys.executable and not variables and early_start.first
         started = early_start.first.pop() if fits else early_start.start(python, variables)
-        self._all.append(Prepared(python, started))
+        self._all.append(ForkServerProcess(python, started))
         return self._all[-1]
 
     def close(self) -> None:
         """Kill all fork servers, including one that was started early and never used."""
-        unused = [Prepared(sys.executable, started) for started in early_start.first]
+        unused = [ForkServerProcess(sys.executable, started) for started in early_start.first]
         early_start.first.clear()
         for prepared in (*self._all, *unused):
             prepared.close()

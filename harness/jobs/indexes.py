@@ -24,7 +24,7 @@ _NAMED: Final = re.compile(r"([\w.-]+)=(.+)", re.ASCII)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Index:
+class PackageIndex:
     """A package index in uv's settings. An explicit index serves only the packages that name it."""
 
     url: str
@@ -64,7 +64,7 @@ def variables(start: pathlib.Path, wanted: Sequence[str] = ()) -> dict[str, str]
     return found
 
 
-def only(start: pathlib.Path, package: str) -> Index | None:
+def only(start: pathlib.Path, package: str) -> PackageIndex | None:
     """Return the index that the project assigns to a package, or None if it assigns none."""
     folder, settings = _settings(start)
     return next(iter(_own(settings, list(_indexes(folder, settings)), [package])), None)
@@ -87,12 +87,12 @@ def with_login(url: str, environ: Mapping[str, str]) -> str:
     return url
 
 
-def _named(environ: Mapping[str, str]) -> Iterator[Index]:
+def _named(environ: Mapping[str, str]) -> Iterator[PackageIndex]:
     """Yield the named indexes from environment variables, then from user and system settings."""
     listed = f"{environ.get('UV_INDEX', '')} {environ.get('UV_DEFAULT_INDEX', '')}"
     for text in listed.split():
         if found := _NAMED.fullmatch(text):
-            yield Index(found[2], found[1])
+            yield PackageIndex(found[2], found[1])
     home = environ.get("XDG_CONFIG_HOME") or "~/.config"
     files = [pathlib.Path(home).expanduser() / "uv/uv.toml", pathlib.Path("/etc/uv/uv.toml")]
     if given := environ.get("UV_CONFIG_FILE"):
@@ -103,13 +103,13 @@ def _named(environ: Mapping[str, str]) -> Iterator[Index]:
                 yield index
 
 
-def _indexes(folder: pathlib.Path, settings: Mapping[str, Any]) -> Iterator[Index]:
+def _indexes(folder: pathlib.Path, settings: Mapping[str, Any]) -> Iterator[PackageIndex]:
     """Yield the indexes of a settings file in uv's order: `index`, `extra-index-url`,
     `index-url`."""
     tables = settings.get("index", ())
     for table in tables if isinstance(tables, list) else ():
         if isinstance(table, dict) and isinstance(table.get("url"), str):
-            yield Index(
+            yield PackageIndex(
                 url=_absolute(folder, table["url"]),
                 name=str(table.get("name", "")),
                 is_default=table.get("default") is True,
@@ -117,14 +117,14 @@ def _indexes(folder: pathlib.Path, settings: Mapping[str, Any]) -> Iterator[Inde
                 is_flat=table.get("format") == "flat",
             )
     for url in settings.get("extra-index-url", ()):
-        yield Index(_absolute(folder, url))
+        yield PackageIndex(_absolute(folder, url))
     if "index-url" in settings:
-        yield Index(_absolute(folder, settings["index-url"]), is_default=True)
+        yield PackageIndex(_absolute(folder, settings["index-url"]), is_default=True)
 
 
 def _own(
-    settings: Mapping[str, Any], indexes: Sequence[Index], wanted: Sequence[str]
-) -> list[Index]:
+    settings: Mapping[str, Any], indexes: Sequence[PackageIndex], wanted: Sequence[str]
+) -> list[PackageIndex]:
     """Return the indexes that the project's `sources` assign to any of the wanted packages."""
     names = set()
     for text in wanted:

@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 
 from fuzzfarm.harness.crashes import input_records
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.jobs.replay import Outcome, Replayer
+from fuzzfarm.harness.jobs.replay import Replayer, ReplayOutcome
 from fuzzfarm.targets.support.errors import FarmError
 
 LARGEST_BYTES: Final = 64 << 20
@@ -93,7 +93,7 @@ def replayed(
     replayer: Replayer,
     inputs: Iterable[Input],
     is_stopped: Callable[[], bool] = lambda: False,
-) -> Iterator[tuple[Input, Outcome]]:
+) -> Iterator[tuple[Input, ReplayOutcome]]:
     """Yield each input with its outcome, in order, until `is_stopped` returns True.
 
     An input that cannot be run has a `refused` outcome. Raise FarmError or MissingError if the
@@ -109,7 +109,7 @@ def replayed(
         if not waiting:
             return
         if problem := waiting[0].problem:
-            yield waiting.popleft(), Outcome(refused=problem, exit_code=FarmError.exit_code)
+            yield waiting.popleft(), ReplayOutcome(refused=problem, exit_code=FarmError.exit_code)
             continue
         readable = itertools.takewhile(lambda it: not it.problem, itertools.islice(waiting, ahead))
         replayer.submit_any([it.data for it in readable])
@@ -119,7 +119,7 @@ def replayed(
         if outcome.is_unloadable:
             raise replayer.error_of(outcome)
         for _ in range(outcome.passed_before):
-            yield waiting.popleft(), Outcome()
+            yield waiting.popleft(), ReplayOutcome()
         yield waiting.popleft(), outcome
         if is_stopped():
             return

@@ -20,9 +20,9 @@ from typing import Final
 
 from packaging.requirements import InvalidRequirement, Requirement
 
-from fuzzfarm.harness.home import Home, write_atomic
 from fuzzfarm.harness.jobs import extension_compiler, extensions
 from fuzzfarm.harness.jobs.interpreter import Environment, InstrumentedBuild
+from fuzzfarm.harness.support.home import Home, write_atomic
 from fuzzfarm.targets.discovery.selection import Selected
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
@@ -30,13 +30,13 @@ from fuzzfarm.targets.support.user_code import located, portable
 
 _ARCHIVES: Final = (".tar.gz", ".tgz", ".tar.bz2", ".tar.xz", ".zip")
 _SOURCES: Final = (
-    *(".c", ".h", ".cc", ".cpp", ".cxx", ".hh", ".hpp", ".inc", ".in", ".pyx", ".pxd", ".pxi"),
-    *("setup.py", "setup.cfg", "pyproject.toml", "meson.build", "CMakeLists.txt"),
-)
+    ".c", ".h", ".cc", ".cpp", ".cxx", ".hh", ".hpp", ".inc", ".in", ".pyx", ".pxd", ".pxi",
+    "setup.py", "setup.cfg", "pyproject.toml", "meson.build", "CMakeLists.txt",
+)  # fmt: skip
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Record:
+class BuildRecord:
     """The origin of an instrumented package, and its latest build."""
 
     package: str
@@ -51,7 +51,7 @@ class Record:
     """The name of the build's folder."""
 
 
-def instrument(given: str, home: Home) -> Record:
+def instrument(given: str, home: Home) -> BuildRecord:
     """Build a source folder, a source archive or a requirement, and use it in later jobs.
 
     Raise FarmError if it is none of these or the build fails, and MissingError without clang.
@@ -88,12 +88,12 @@ def _requirement(given: str) -> Requirement:
     return wanted
 
 
-def records(home: Home) -> list[Record]:
+def records(home: Home) -> list[BuildRecord]:
     """Return the records of all instrumented packages. Raise FarmError if one is damaged."""
     found = []
     for file in sorted(home.instrumented.glob("*.json")):
         try:
-            found.append(Record(**json.loads(file.read_bytes())))
+            found.append(BuildRecord(**json.loads(file.read_bytes())))
         except (OSError, ValueError, TypeError) as error:
             raise FarmError(
                 f"{file} is damaged: delete it, and run fuzz instrument again"
@@ -142,7 +142,7 @@ def applied(
     return dataclasses.replace(environment, builds=tuple(builds))
 
 
-def _current(home: Home, record: Record) -> InstrumentedBuild:
+def _current(home: Home, record: BuildRecord) -> InstrumentedBuild:
     """Return the build for the record's source as it is at this time."""
     if not record.path:
         version = _installed(record.package, home) if record.follows_installed else None
@@ -169,7 +169,7 @@ def _release_name(package: str, version: str) -> str:
     return f"{package}-{version}-{sys.implementation.cache_tag}"
 
 
-def _from_path(home: Home, path: str) -> Record:
+def _from_path(home: Home, path: str) -> BuildRecord:
     folder = _build(home, str(located(path)), None, "local")
     return _save(home, folder, path, follows_installed=False)
 
@@ -202,12 +202,12 @@ def _described(folder: pathlib.Path, *, is_release: bool) -> InstrumentedBuild:
     return InstrumentedBuild(extensions.normalized(name), version, folder, is_release)
 
 
-def _save(home: Home, folder: pathlib.Path, path: str, *, follows_installed: bool) -> Record:
+def _save(home: Home, folder: pathlib.Path, path: str, *, follows_installed: bool) -> BuildRecord:
     own = _described(folder, is_release=not path)
     suffixes = ("", ".py", ".so")
     names = {it.name.partition(".")[0] for it in folder.iterdir() if it.suffix in suffixes}
     modules = sorted(names - {"", "bin", "tests", "__pycache__"})
-    record = Record(own.package, path, own.version, follows_installed, modules, folder.name)
+    record = BuildRecord(own.package, path, own.version, follows_installed, modules, folder.name)
     text = json.dumps(dataclasses.asdict(record), indent=2)
     write_atomic(home.instrumented / f"{own.package}.json", text.encode())
     return record

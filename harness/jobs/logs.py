@@ -20,7 +20,7 @@ MOST_WAITING_BYTES: Final = 16 << 20
 """Size at which the file that a worker writes to is emptied."""
 
 
-class Log:
+class WorkerLog:
     """The stdout and stderr of one worker, which end up in `log.txt`.
 
     If there are secrets, the worker writes to a file without a name, and its output is masked on

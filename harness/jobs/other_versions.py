@@ -9,7 +9,7 @@ import sys
 
 from fuzzfarm.harness.changes.changed_files import since
 from fuzzfarm.harness.changes.checkout import Checkout, checkout_of
-from fuzzfarm.harness.home import Home, default_root
+from fuzzfarm.harness.support.home import Home, default_root
 from fuzzfarm.targets.support.user_code import project_root
 from fuzzfarm.targets.toolkit.kinds import Subject
 

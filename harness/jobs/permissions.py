@@ -13,7 +13,7 @@ from collections.abc import Iterable, Iterator
 from typing import Final
 
 from fuzzfarm.harness.engines.registry import engine_of
-from fuzzfarm.harness.jobs.access import Settings, access_of
+from fuzzfarm.harness.jobs.access import SandboxSettings, access_of
 from fuzzfarm.harness.sandbox import advice, landlock
 from fuzzfarm.harness.sandbox.attempts import TABLE
 from fuzzfarm.harness.sandbox.policy import Policy, is_within
@@ -47,11 +47,11 @@ _placeholders: Final[set[str]] = set()
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Project:
+class ProjectPermissions:
     """The folder that relative paths in permissions start from, and its settings."""
 
     folder: pathlib.Path
-    settings: Settings = dataclasses.field(default_factory=Settings)
+    settings: SandboxSettings = dataclasses.field(default_factory=SandboxSettings)
 
 
 def mode() -> str:
@@ -82,7 +82,7 @@ def closed_addresses() -> frozenset[tuple[str, int]]:
     return frozenset((host, port) for host, port in json.loads(os.environ.get(CLOSED) or "[]"))
 
 
-def project() -> Project:
+def project() -> ProjectPermissions:
     """Return the project of the working directory; raise FarmError if its table is malformed."""
     start = pathlib.Path.cwd()
     try:
@@ -91,15 +91,15 @@ def project() -> Project:
         found = None
     if found is None:
         folders = (one for one in (start, *start.parents) if (one / "pyproject.toml").is_file())
-        return Project(next(folders, start))
+        return ProjectPermissions(next(folders, start))
     file, table = found[0], found[1].get("sandbox", {})
-    settings = read(Settings, table, f"{file}: [{TABLE}]")
+    settings = read(SandboxSettings, table, f"{file}: [{TABLE}]")
     if any("\0" in path for path in settings.write):
         raise FarmError(f"{file}: [{TABLE}]: a path in write has a NUL character: remove it")
-    return Project(file.parent, settings)
+    return ProjectPermissions(file.parent, settings)
 
 
-def _builds(server: ServerSettings | None, project: Project) -> list[str]:
+def _builds(server: ServerSettings | None, project: ProjectPermissions) -> list[str]:
     """Return the build folder of a server's command such as `cargo run`, and create it."""
     tool = pathlib.PurePath(server.command[0]).name if server and server.command else ""
     paths = list(_paths(_BUILDS.get(tool, ()), project.folder))[:1]
@@ -157,7 +157,7 @@ def _hypothesis_storage() -> str:
     return str(pathlib.Path(given).absolute())
 
 
-def _allowed_by_settings(project: Project) -> list[str]:
+def _allowed_by_settings(project: ProjectPermissions) -> list[str]:
     paths = []
     for entry in project.settings.write:
         for path in _paths([entry.removeprefix(advice.FILE)], project.folder):

@@ -10,12 +10,12 @@ from collections.abc import Sequence
 from fuzzfarm.harness.crashes import packages
 from fuzzfarm.harness.engines.interface import Engine, Forking, Setting
 from fuzzfarm.harness.engines.registry import engine_named, engine_of, name_for, require_usable
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import confinement, extensions
 from fuzzfarm.harness.jobs.interpreter import Environment
 from fuzzfarm.harness.jobs.other_versions import with_other_release
-from fuzzfarm.harness.protocol import subjects
-from fuzzfarm.harness.protocol.spec import NO_DEADLINE, Spec
+from fuzzfarm.harness.support.home import Home
+from fuzzfarm.harness.workers.protocol import subjects
+from fuzzfarm.harness.workers.protocol.spec import NO_DEADLINE, Spec
 from fuzzfarm.targets.discovery import server_subjects
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.discovery.requirements import installed, is_third_party, require
@@ -25,10 +25,7 @@ from fuzzfarm.targets.support import progress
 from fuzzfarm.targets.support.platform import IS_LINUX
 from fuzzfarm.targets.toolkit import dictionaries, formats, front_ends
 from fuzzfarm.targets.toolkit.front_ends import CommonSettings
-from fuzzfarm.targets.toolkit.kinds import (
-    Inputs,
-    spelled,
-)
+from fuzzfarm.targets.toolkit.kinds import Inputs, spelled
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -107,7 +104,7 @@ class Job:
         if package is None:
             return None
         name = extensions.normalized(package)
-        built = (it.version for it in self.environment.builds if it.package == name)
+        built = (build.version for build in self.environment.builds if build.package == name)
         return next(built, None) or self.environment.version or installed(package)
 
     @property
@@ -161,7 +158,9 @@ class Job:
         code = "" if is_pinned else self.usual_engine.digest(self.selected)
         described = self.selected.subject.described
         # The name of a build's folder ends with a digest of its sources.
-        code += "".join(it.folder.name[-12:] for it in self.environment.builds if not it.is_release)
+        code += "".join(
+            build.folder.name[-12:] for build in self.environment.builds if not build.is_release
+        )
         if code or described is None or not described.files:
             return code
         from fuzzfarm.harness.crashes.lifecycle import RELEASED
@@ -190,15 +189,18 @@ class Job:
         engine = self.usual_engine
         forking = engine.forking or Forking("")
         subject, sys_path = self.selected.subject, self.selected.found.sys_path
-        if subject.described is not None and self.environment.python != pathlib.Path(
-            sys.executable
-        ):
+        is_pinned = self.environment.python != pathlib.Path(sys.executable)
+        if subject.described is not None and is_pinned:
             # The project's folders come last, or its checkout would hide the version under test.
             sys_path = (*sys_path, *subject.described.folders)
             described = dataclasses.replace(subject.described, folders=())
             subject = dataclasses.replace(subject, described=described)
         variables = self.variables
         reserves = variables or (subject.described and subject.described.reserves_memory)
+        memory_limit = engine.capabilities.memory_limit
+        # Only Linux limits the address space, of which sanitizers reserve far more than they use.
+        if reserves or not IS_LINUX:
+            memory_limit = "resident"
         return Spec(
             job=self.name,
             package=self.selected.found.module,
@@ -215,9 +217,7 @@ class Job:
             focus=self.focus,
             comparison=self.comparison,
             waits_for_server=forking.waits_for_server,
-            memory_limit=engine.capabilities.memory_limit
-            if IS_LINUX and not reserves
-            else "resident",
+            memory_limit=memory_limit,
             extensions=self.extensions if variables else (),
             builds=tuple(str(build.folder) for build in self.environment.builds),
             variables=variables,
@@ -251,8 +251,10 @@ class Job:
         """The path of a dictionary with the job's own words and those of its format, if any."""
         own, name = self.own_dictionary, CommonSettings.of_subject(self.selected.subject).format
         path = formats.FORMATS[name].dictionary_path() if name else None
-        if path is None or own is None or own == pathlib.Path(path) or self.home is None:
-            return own or (pathlib.Path(path) if path else None)
+        if own is None:
+            return pathlib.Path(path) if path else None
+        if path is None or own == pathlib.Path(path) or self.home is None:
+            return own
         from fuzzfarm.harness.jobs import collected_seeds
 
         return collected_seeds.merged_dictionary(own, name, self._collected_in(self.home))
@@ -374,9 +376,7 @@ def _prepared(item: Selected, home: Home) -> Selected:
 def _environment(item: Selected, home: Home, with_: tuple[str, ...]) -> Environment:
     if item.version is None and not with_:
         return Environment(pathlib.Path(sys.executable), None)
-    from fuzzfarm.harness.jobs.environments import (
-        prepare,
-    )  # requirement parsing is slow to import
+    from fuzzfarm.harness.jobs.environments import prepare  # it is slow to import
 
     with progress.phase("installing the pinned packages"):
         return prepare(home.envs, item.subject, item.version, with_, item.found.brings)

@@ -1,4 +1,4 @@
-"""The result of one check of `fuzz doctor`."""
+"""Something that a job needs from the machine, as `fuzz doctor` lists it."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from fuzzfarm.targets.support.errors import FarmError, MissingError
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Finding:
+class Prerequisite:
     """The state of one prerequisite: `ok`, `missing` or `broken`.
 
     It is `required` if something in the project cannot run without it.
@@ -21,7 +21,7 @@ class Finding:
     required: bool = False
 
 
-def of_error(what: str, error: FarmError) -> Finding:
-    """Return the finding for an error that a run would report. Its message includes the fix."""
+def of_error(what: str, error: FarmError) -> Prerequisite:
+    """Return the prerequisite for an error of a run, whose message includes the fix."""
     state = "missing" if isinstance(error, MissingError) else "broken"
-    return Finding(what, state, str(error), required=True)
+    return Prerequisite(what, state, str(error), required=True)

@@ -8,17 +8,23 @@ import shutil
 import time
 from collections.abc import Sequence
 
-from fuzzfarm.harness.exit_status import InternalError as BrokeError
 from fuzzfarm.harness.failures.case_report import CaseReport
 from fuzzfarm.harness.failures.exit_cause import cause_of
 from fuzzfarm.harness.failures.failure import Failure, as_hang, from_death
 from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.jobs.replay import GRACE_S, START_LIMIT_S, Outcome, Replayer
+from fuzzfarm.harness.jobs.replay import GRACE_S, START_LIMIT_S, Replayer, ReplayOutcome
 from fuzzfarm.harness.jobs.worker import NUDGE_S, Worker
-from fuzzfarm.harness.protocol.messages import Begun, Ended, InternalError, Progress, Refused
-from fuzzfarm.harness.protocol.outlines import Outline
-from fuzzfarm.harness.protocol.spec import PASSED, UNLOADABLE
+from fuzzfarm.harness.support.exit_status import InternalError as BrokeError
+from fuzzfarm.harness.workers.protocol.messages import (
+    Begun,
+    Ended,
+    InternalError,
+    Progress,
+    Refused,
+)
+from fuzzfarm.harness.workers.protocol.outlines import Outline
+from fuzzfarm.harness.workers.protocol.spec import PASSED, UNLOADABLE
 from fuzzfarm.harness.workers.replay import caveats_in
 from fuzzfarm.targets.support.platform import host
 
@@ -32,7 +38,7 @@ class ProcessReplayer(Replayer):
         self._folder = folder / "replay"
         self._deadline_s = 0.0
         self._is_late = False
-        self._refusal: Outcome | None = None
+        self._refusal: ReplayOutcome | None = None
         self._offered: Sequence[bytes] = ()
         """The inputs that a waiting program has been sent, until it begins to run them."""
         self._calls: dict[int, CaseReport | None] = {}
@@ -75,7 +81,7 @@ class ProcessReplayer(Replayer):
         self._deadline_s = time.monotonic() + START_LIMIT_S
         self._busy, self._is_late, self._refusal = True, False, None
 
-    def poll(self) -> Outcome | None:
+    def poll(self) -> ReplayOutcome | None:
         """Return the outcome once the input has ended, without blocking."""
         worker, check = self._worker, self._job.selected.check
         if worker is None or not self._busy:
@@ -88,7 +94,7 @@ class ProcessReplayer(Replayer):
             elif isinstance(message, Ended):
                 code = message.code
             elif isinstance(message, Refused):
-                self._refusal = Outcome(refused=message.message, exit_code=message.exit_code)
+                self._refusal = ReplayOutcome(refused=message.message, exit_code=message.exit_code)
             elif isinstance(message, InternalError):
                 raise BrokeError(message.text)
         if code is None:
@@ -124,9 +130,9 @@ class ProcessReplayer(Replayer):
             self._is_late = True
             worker.abort()
 
-    def _outcome(self, worker: Worker, code: int) -> Outcome:
+    def _outcome(self, worker: Worker, code: int) -> ReplayOutcome:
         if code == 0 and not self._is_late:
-            return Outcome(caveats=caveats_in(self._folder))
+            return ReplayOutcome(caveats=caveats_in(self._folder))
         failure: Failure = worker.death(code) or from_death(cause_of(code), "")
         failure = as_hang(failure) if self._is_late else failure
-        return Outcome(failure, fingerprint(failure, self._job.selected.subject.instrument))
+        return ReplayOutcome(failure, fingerprint(failure, self._job.selected.subject.instrument))

@@ -13,12 +13,16 @@ import time
 from collections.abc import Callable, Sequence
 from typing import Any, Final
 
-from fuzzfarm.harness.early_start import variables
 from fuzzfarm.harness.engines.programs.processes import call_recorder
-from fuzzfarm.harness.engines.programs.recordings import Output, Request, current_file
-from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.engines.programs.recordings import (
+    RecorderOutput,
+    RecordingRequest,
+    current_file,
+)
 from fuzzfarm.harness.jobs import confinement, strays
 from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.support.early_start import variables
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.support import progress
 from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
@@ -49,12 +53,14 @@ def applied(
     return [with_recording(job) for job in jobs]
 
 
-def request_of(job: Job) -> Request:
+def request_of(job: Job) -> RecordingRequest:
     """Return the request to record a job's package, in that job's environment and sandbox."""
-    return Request(job.selected.subject, job.subject_version, functools.partial(_record, job))
+    return RecordingRequest(
+        job.selected.subject, job.subject_version, functools.partial(_record, job)
+    )
 
 
-def _record(job: Job, task: dict[str, Any]) -> Output:
+def _record(job: Job, task: dict[str, Any]) -> RecorderOutput:
     left_s = max(round(job.deadline_s - time.monotonic()), 1)
     task = {**task, "seconds": min(task["seconds"], left_s)}
     limit_s = task["seconds"] + GRACE_S
@@ -88,8 +94,8 @@ def _record(job: Job, task: dict[str, Any]) -> Output:
         confinement.new_attempts()  # the recording names the callables that made them
         file = scratch / call_recorder.RECORDING
         if not file.exists():
-            return Output(b"", problem)
-        return Output(file.read_bytes(), problem)
+            return RecorderOutput(b"", problem)
+        return RecorderOutput(file.read_bytes(), problem)
 
 
 def _ends_within(recorder: subprocess.Popen[bytes], limit_s: float) -> bool:

@@ -12,7 +12,7 @@ from typing import Any
 
 from fuzzfarm.harness.jobs.interpreter import Environment, InstrumentedBuild
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.protocol.spec import NO_DEADLINE
+from fuzzfarm.harness.workers.protocol.spec import NO_DEADLINE
 from fuzzfarm.targets.discovery.registry import open_target
 from fuzzfarm.targets.discovery.selection import Selected, resolved
 from fuzzfarm.targets.support.errors import FarmError, one_line

@@ -15,9 +15,9 @@ from typing import Final
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.jobs import confinement
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.jobs.replay import Outcome, Replayer
-from fuzzfarm.harness.protocol.outlines import Outline
+from fuzzfarm.harness.jobs.replay import Replayer, ReplayOutcome
 from fuzzfarm.harness.sandbox.attempts import BLOCKED, UNFINISHED
+from fuzzfarm.harness.workers.protocol.outlines import Outline
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.support.removal import remove_tree
 
@@ -39,7 +39,7 @@ class RehearsingReplayer(Replayer):
         self._folder, self._make = folder, make
         self._usual = self._active = make(job, folder, "")
         self._rehearsal: tuple[Replayer, confinement.Rehearsal] | None = None
-        self._steps: Generator[None, Outcome, Outcome] | None = None
+        self._steps: Generator[None, ReplayOutcome, ReplayOutcome] | None = None
         self._genuine: set[tuple[str | None, ...]] = set()
         """The failures that do not depend on the sandbox."""
 
@@ -71,7 +71,7 @@ class RehearsingReplayer(Replayer):
         self._busy, self._active, self._steps = True, self._usual, self._judge(inputs)
         next(self._steps)
 
-    def poll(self) -> Outcome | None:
+    def poll(self) -> ReplayOutcome | None:
         """Return the outcome once there is one, without blocking."""
         if self._steps is None or (outcome := self._active.poll()) is None:
             return None
@@ -79,7 +79,7 @@ class RehearsingReplayer(Replayer):
             self._steps.send(outcome)
         except StopIteration as end:
             self._busy, self._active, self._steps = False, self._usual, None
-            final: Outcome = end.value
+            final: ReplayOutcome = end.value
             return final
         return None
 
@@ -93,7 +93,7 @@ class RehearsingReplayer(Replayer):
         self._end_rehearsal()
         self._busy, self._active, self._steps = False, self._usual, None
 
-    def _judge(self, inputs: Sequence[bytes]) -> Generator[None, Outcome, Outcome]:
+    def _judge(self, inputs: Sequence[bytes]) -> Generator[None, ReplayOutcome, ReplayOutcome]:
         """Submit one replay at each step, receive its outcome, and return the final one."""
         self._usual.submit_any(inputs)
         first = yield
@@ -120,14 +120,14 @@ class RehearsingReplayer(Replayer):
                 return first
             text = f"{UNFINISHED}: {rehearsal.report(self._job.selected.name, data)}"
             code, before = MissingError.exit_code, first.passed_before
-            return Outcome(refused=text, exit_code=code, passed_before=before)
+            return ReplayOutcome(refused=text, exit_code=code, passed_before=before)
         is_other = second.fingerprint != first.fingerprint and rehearsal.has_passed_a_block()
         if is_other and second.failure is not None and second.failure.kind not in _LIMITS:
             return dataclasses.replace(second, passed_before=first.passed_before)
         self._genuine.add(key)
         return first
 
-    def _is_doubtful(self, outcome: Outcome) -> bool:
+    def _is_doubtful(self, outcome: ReplayOutcome) -> bool:
         failure, engine = outcome.failure, self._job.usual_engine
         if failure is None or failure.kind in _LIMITS or _MEMORY_BUG.search(failure.type):
             return False

@@ -8,14 +8,14 @@ import pathlib
 import select
 from collections.abc import Sequence
 
-from fuzzfarm.harness.exit_status import BrokenCheckError
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.masked import remember
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.worker import Worker
-from fuzzfarm.harness.protocol.case_log import Log
-from fuzzfarm.harness.protocol.outlines import Outline
 from fuzzfarm.harness.sandbox.attempts import UNFINISHED
+from fuzzfarm.harness.support.exit_status import BrokenCheckError
+from fuzzfarm.harness.workers.protocol.case_log import CaseLog
+from fuzzfarm.harness.workers.protocol.outlines import Outline
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.toolkit.caveats import Caveat
 
@@ -26,7 +26,7 @@ GRACE_S = 3.0
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Outcome:
+class ReplayOutcome:
     """The result of one execution.
 
     `failure` is None if the check passed. `refused` is the reason why the input could not be run,
@@ -47,7 +47,7 @@ class Outcome:
     """Whether the sandbox may have caused the failure; see `workers.doubts`."""
     caveats: tuple[Caveat, ...] = ()
     """The observations that limit what a pass proves; see `replay_evidence`."""
-    log: Log | None = dataclasses.field(default=None, compare=False)
+    log: CaseLog | None = dataclasses.field(default=None, compare=False)
     """The description of the Hypothesis test case that ran, if any."""
 
     def __post_init__(self) -> None:
@@ -100,26 +100,26 @@ class Replayer(abc.ABC):
         self.submit(inputs[0])
 
     @abc.abstractmethod
-    def poll(self) -> Outcome | None:
+    def poll(self) -> ReplayOutcome | None:
         """Return the outcome once there is one, without blocking."""
 
     @abc.abstractmethod
     def outline(self, data: bytes, *, spare: bool) -> Outline:
         """Return the steps of a Hypothesis test case; the outline is empty for other inputs."""
 
-    def run(self, data: bytes) -> Outcome:
+    def run(self, data: bytes) -> ReplayOutcome:
         """Run `data` and return the outcome. Raise FarmError if it cannot be run."""
         self.submit(data)
         return self.wait()
 
-    def attempt(self, data: bytes) -> Outcome:
+    def attempt(self, data: bytes) -> ReplayOutcome:
         """Run `data` and return the outcome, even if that is a refusal."""
         self.submit(data)
         while (outcome := self.poll_briefly()) is None:
             pass
         return outcome
 
-    def wait(self) -> Outcome:
+    def wait(self) -> ReplayOutcome:
         """Wait for the outcome. Raise FarmError or MissingError if the input cannot be run."""
         while (outcome := self.poll_briefly()) is None:
             pass
@@ -127,13 +127,13 @@ class Replayer(abc.ABC):
             raise self.error_of(outcome)
         return outcome
 
-    def poll_briefly(self) -> Outcome | None:
+    def poll_briefly(self) -> ReplayOutcome | None:
         """Return the outcome, or else wait a moment for the process and return None."""
         if (outcome := self.poll()) is None:
             select.select(self.fds, [], [], 0.02)
         return outcome
 
-    def error_of(self, outcome: Outcome) -> FarmError:
+    def error_of(self, outcome: ReplayOutcome) -> FarmError:
         """Return the error for an input that could not be run."""
         if outcome.exit_code == BrokenCheckError.exit_code:
             return BrokenCheckError(outcome.refused)

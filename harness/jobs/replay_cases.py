@@ -17,12 +17,12 @@ from fuzzfarm.harness.crashes.succession import is_edited
 from fuzzfarm.harness.failures.extension_reports import PYTHON_STACK
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.fingerprint import former
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import replay_conditions
 from fuzzfarm.harness.jobs.fork_replay import ForkReplayer
 from fuzzfarm.harness.jobs.plan import Job, make_jobs, with_instrumented_builds
-from fuzzfarm.harness.jobs.replay import Outcome, Replayer
+from fuzzfarm.harness.jobs.replay import Replayer, ReplayOutcome
 from fuzzfarm.harness.jobs.replayers import replayer_for
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.discovery.own_code import named_in, selection_of
 from fuzzfarm.targets.discovery.registry import Found, Registry
 from fuzzfarm.targets.discovery.requirements import installed
@@ -36,7 +36,7 @@ ALLOWING = ("allow", "only-allow")
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Case:
+class ReplayCase:
     """An input to replay, the selection to run it on, and its expected fingerprint, if known.
 
     If the installed code is used instead of a pinned version, `found_on` is the version on which
@@ -53,7 +53,7 @@ class Case:
     crash: Crash | None = dataclasses.field(default=None, compare=False)
     """The stored crash that the input comes from, if any."""
 
-    def is_shown_by(self, outcome: Outcome) -> bool:
+    def is_shown_by(self, outcome: ReplayOutcome) -> bool:
         """Return whether a replay failed with the expected fingerprint.
 
         The input of a stored crash may have got another fingerprint from newer rules, or from an
@@ -75,7 +75,7 @@ class Case:
 
 def of_crash(
     crash: Crash, registry: Registry, selection: str | None = None, arguments: Sequence[str] = ()
-) -> Case:
+) -> ReplayCase:
     """Return the replay case for a stored crash. It runs on the version on which the crash was
     found, unless `selection` is given.
 
@@ -99,8 +99,8 @@ def of_crash(
     sanitized = PYTHON_STACK in example.failure.text
     if selection is None and not example.requirements and here:
         chosen, _, found_on = chosen.partition("==")
-        return Case(crash.data, chosen, (), line, found_on, sanitized, crash)
-    return Case(crash.data, chosen, example.requirements, line, "", sanitized, crash)
+        return ReplayCase(crash.data, chosen, (), line, found_on, sanitized, crash)
+    return ReplayCase(crash.data, chosen, example.requirements, line, "", sanitized, crash)
 
 
 def target_of(crash: Crash, registry: Registry) -> Found:
@@ -119,7 +119,7 @@ def target_of(crash: Crash, registry: Registry) -> Found:
     return registry.found[crash.target]
 
 
-def job_of(case: Case, registry: Registry, home: Home) -> Job:
+def job_of(case: ReplayCase, registry: Registry, home: Home) -> Job:
     """Return the case's job and build its environment. Raise FarmError if several jobs match."""
     jobs, _ = make_jobs([case.selection], registry, home, case.requirements, 1)
     if len(jobs) != 1:

@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator
 from typing import Final
 
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.harness.crashes.needs import Need, Rule
+from fuzzfarm.harness.crashes.needs import Need, NeedRule
 from fuzzfarm.harness.failures.extension_reports import PYTHON_STACK
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.jobs import replay_reach, replay_sanitizers
@@ -52,7 +52,7 @@ def needs_of(job: Job, failure: Failure) -> tuple[Need, ...]:
     now = _conditions(job)
     for name, rule in _relevant(failure, job):
         if now.get(name):
-            needs.append(Need(name, rule, "" if rule is Rule.ON else now[name]))
+            needs.append(Need(name, rule, "" if rule is NeedRule.ON else now[name]))
     # A detector that seems off although it has just reported cannot be observed in this job.
     return tuple(need for need in needs if not unmet(job, [need]))
 
@@ -66,7 +66,7 @@ def needs_of_stored(crash: Crash) -> tuple[Need, ...]:
     failure = crash.example.failure
     needs = [*_shown_by(failure, crash.example.selection), *replay_reach.function_needs(crash)]
     if failure.kind == "hang" and (limit := re.search(r"after (\d+\.?\d*) s", failure.message)):
-        needs.append(Need(TIME, Rule.AT_MOST, float(limit[1])))
+        needs.append(Need(TIME, NeedRule.AT_MOST, float(limit[1])))
     return tuple(needs)
 
 
@@ -117,7 +117,7 @@ def _shown_by(failure: Failure, selection: str) -> Iterator[Need]:
     operation, is_unauthorized, what = failure.about.partition(": unauthorized: ")
     if is_unauthorized:
         yield Need(CREDENTIALS)
-        yield Need(_ACCESS.format(operation), Rule.ON, PRIVATE if "private" in what else PUBLIC)
+        yield Need(_ACCESS.format(operation), NeedRule.ON, PRIVATE if "private" in what else PUBLIC)
     options = named_in(selection)[1]
     if failure.kind == "exception" and options.get("only-allow"):
         yield Need(_ONLY_ALLOW)
@@ -129,31 +129,31 @@ def _shown_by(failure: Failure, selection: str) -> Iterator[Need]:
             yield Need(f"`{key}`")
 
 
-def _relevant(failure: Failure, job: Job) -> Iterator[tuple[str, Rule]]:
+def _relevant(failure: Failure, job: Job) -> Iterator[tuple[str, NeedRule]]:
     """Yield the settings that decide whether a failure of this kind is seen."""
     if failure.kind == "hang":
-        yield TIME, Rule.AT_MOST
+        yield TIME, NeedRule.AT_MOST
     if failure.kind == "memory":
-        yield from ((name, Rule.AT_MOST) for name in (MEMORY, ALLOCATION, SERVER_MEMORY))
+        yield from ((name, NeedRule.AT_MOST) for name in (MEMORY, ALLOCATION, SERVER_MEMORY))
     if failure.server:
-        yield LATE, Rule.AT_LEAST
+        yield LATE, NeedRule.AT_LEAST
     if _is_logged(failure):
-        yield LOG, Rule.SAME
+        yield LOG, NeedRule.SAME
     if injection.detector_of(failure.about) == "path":
-        yield ROOT, Rule.SAME
+        yield ROOT, NeedRule.SAME
     if failure.kind == "exception" and job.selected.subject.of_target:
-        yield _ONLY_ALLOW, Rule.ON
+        yield _ONLY_ALLOW, NeedRule.ON
     if failure.kind != "oracle" or failure.server:
         return
-    yield from ((name, Rule.ON) for name in _declarations(job))
+    yield from ((name, NeedRule.ON) for name in _declarations(job))
     if re.search(r": 2\d\d ", failure.about):  # a successful response broke its schema
-        yield SCHEMA, Rule.ON
+        yield SCHEMA, NeedRule.ON
     if cluster := clusters.entry_of(job.selected.subject):
         named = [name for name in cluster.promises if name in failure.about]
         for name in named or cluster.promises:
-            yield _PROMISE.format(name), Rule.ON
+            yield _PROMISE.format(name), NeedRule.ON
         for name in named or (*cluster.promises, *cluster.limits):
-            yield _DEADLINE.format(name), Rule.AT_MOST
+            yield _DEADLINE.format(name), NeedRule.AT_MOST
 
 
 def _conditions(job: Job) -> Conditions:

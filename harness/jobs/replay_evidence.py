@@ -18,7 +18,6 @@ from fuzzfarm.harness.crashes.facts import Gap
 from fuzzfarm.harness.crashes.needs import Need
 from fuzzfarm.harness.failures.fingerprint import title
 from fuzzfarm.harness.failures.masked import Scope, masked
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import (
     replay_cases,
     replay_conditions,
@@ -27,8 +26,9 @@ from fuzzfarm.harness.jobs import (
     witness_replays,
 )
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.jobs.replay import Outcome, Replayer
-from fuzzfarm.harness.jobs.replay_cases import Case
+from fuzzfarm.harness.jobs.replay import Replayer, ReplayOutcome
+from fuzzfarm.harness.jobs.replay_cases import ReplayCase
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.discovery.own_code import named_in, recognized, short_form
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.secrets.masking import mask
@@ -39,7 +39,7 @@ class Unshown(NamedTuple):
     """A crash whose examples have been replayed `tries` times without showing it."""
 
     crash: Crash
-    outcomes: Sequence[Outcome]
+    outcomes: Sequence[ReplayOutcome]
     tries: int
     reason: str = ""
     """The suspected cause, in case the crash turns out to be flaky."""
@@ -59,7 +59,7 @@ class Unshown(NamedTuple):
 
 
 def gap_in(
-    outcome: Outcome, job: Job, crash: Crash | None, needs: Sequence[Need] = ()
+    outcome: ReplayOutcome, job: Job, crash: Crash | None, needs: Sequence[Need] = ()
 ) -> Gap | None:
     """Return why a replay that did not show a crash is no evidence of a fix, or None if it is.
 
@@ -90,7 +90,7 @@ def gap_in(
     return gap(reason) if reason else None
 
 
-def _gap_in_caveats(outcome: Outcome, crash: Crash | None) -> Gap | None:
+def _gap_in_caveats(outcome: ReplayOutcome, crash: Crash | None) -> Gap | None:
     if change := replay_meaning.change_in(outcome):
         advice = "restore the test to check a fix"
         if crash is not None:
@@ -115,7 +115,7 @@ def needs_of_kept(job: Job, name: str, crash: Crash | None) -> Sequence[Need]:
     return kept.needs if kept.package == job.package else ()
 
 
-def required(outcome: Outcome, job: Job, crash: Crash | None) -> Outcome:
+def required(outcome: ReplayOutcome, job: Job, crash: Crash | None) -> ReplayOutcome:
     """Return an outcome. Raise MissingError if it is a pass that shows nothing.
 
     The user may try a crash's input on other code, where it only has to run.
@@ -128,7 +128,9 @@ def required(outcome: Outcome, job: Job, crash: Crash | None) -> Outcome:
     return outcome
 
 
-def first_failure(replayer: Replayer, job: Job, case: Case) -> tuple[Case, Outcome]:
+def first_failure(
+    replayer: Replayer, job: Job, case: ReplayCase
+) -> tuple[ReplayCase, ReplayOutcome]:
     """Replay an input, and if it passes, the other witnesses of its crash until one fails.
 
     Return that input and its outcome. If none fails, raise MissingError like `required`.
@@ -159,7 +161,7 @@ def record_gap(home: Home, crash: Crash, found: Gap) -> Crash:
     return crashes.add(home, crash.id, lambda known: dataclasses.replace(known, last_gap=found))
 
 
-def _why_unread(outcome: Outcome, needs: Sequence[Need]) -> str:
+def _why_unread(outcome: ReplayOutcome, needs: Sequence[Need]) -> str:
     """Return why a crash that a server only logged may have been logged unseen, or else ""."""
     for kind, path in outcome.caveats:
         if kind is Kind.UNREAD_LOG and Need(replay_conditions.OUTPUT) in needs:

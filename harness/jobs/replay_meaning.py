@@ -9,7 +9,7 @@ from fuzzfarm.harness.crashes import renamed_tests
 from fuzzfarm.harness.failures.case_report import CaseReport
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.meaning import Meaning, Owner, digest
-from fuzzfarm.harness.jobs.replay import Outcome
+from fuzzfarm.harness.jobs.replay import ReplayOutcome
 from fuzzfarm.targets.support.secrets.masking import MASK, mask
 from fuzzfarm.targets.toolkit.caveats import Caveat, Kind
 
@@ -45,7 +45,7 @@ def with_reply(failure: Failure, reply: CaseReport | None, data: bytes) -> Failu
     return dataclasses.replace(failure, case=case)
 
 
-def has_changed(stored: Meaning, outcome: Outcome) -> bool:
+def has_changed(stored: Meaning, outcome: ReplayOutcome) -> bool:
     """Return whether the test must run on the stored values, given the outcome of the choices."""
     if outcome.refused is not None and stored.steps and not outcome.is_blocked:
         return True  # this version of Hypothesis may be unable to read the choices
@@ -57,7 +57,7 @@ def has_changed(stored: Meaning, outcome: Outcome) -> bool:
     return not stored.is_repeated_by(seen, has_failed=outcome.failure is not None)
 
 
-def combined(stored: Meaning, of_choices: Outcome, of_values: Outcome) -> Outcome:
+def combined(stored: Meaning, of_choices: ReplayOutcome, of_values: ReplayOutcome) -> ReplayOutcome:
     """Return the outcome of the stored values, unless only the choices have given a verdict."""
     failure = of_values.failure
     if failure is not None and failure.case is not None:
@@ -78,7 +78,7 @@ def combined(stored: Meaning, of_choices: Outcome, of_values: Outcome) -> Outcom
     return of_values
 
 
-def change_in(outcome: Outcome) -> str:
+def change_in(outcome: ReplayOutcome) -> str:
     """Return why an edited test could not take the stored values, or else ""."""
     for kind, text in outcome.caveats:
         if kind is Kind.TEST_CHANGED:

@@ -12,7 +12,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.harness.crashes.needs import Need, Rule
+from fuzzfarm.harness.crashes.needs import Need, NeedRule
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.targets.toolkit import front_ends
 from fuzzfarm.targets.toolkit.caveats import Caveat, Kind
@@ -26,7 +26,7 @@ NAMES: Final = (TEST, FUNCTIONS)
 def source_needs(job: Job) -> Iterator[Need]:
     """Yield the record of the job's test as it is now, if that can end early."""
     if digest := _digest(job):
-        yield Need(TEST, Rule.SAME, digest)
+        yield Need(TEST, NeedRule.SAME, digest)
 
 
 def function_needs(crash: Crash) -> Iterator[Need]:
@@ -38,7 +38,7 @@ def function_needs(crash: Crash) -> Iterator[Need]:
         if frame.function != "<module>"
     ]
     if names and front_ends.named(crash.target).records_calls:
-        yield Need(FUNCTIONS, Rule.ON, " ".join(dict.fromkeys(names)))
+        yield Need(FUNCTIONS, NeedRule.ON, " ".join(dict.fromkeys(names)))
 
 
 def why_avoided(job: Job, caveats: Sequence[Caveat], needs: Sequence[Need]) -> str:

@@ -10,7 +10,7 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
-from fuzzfarm.harness.instrumentation import elf
+from fuzzfarm.harness.workers.instrumentation import elf
 from fuzzfarm.harness.workers.sanitizer import ORIGINAL
 from fuzzfarm.targets.support.errors import MissingError
 
@@ -30,7 +30,11 @@ _REQUIRED: Final = (
     "detect_leaks=0",  # the interpreter never frees much of its own memory
     "symbolize=0",  # the farm does that, once for each address
     "allocator_may_return_null=0",
-    *("halt_on_error=1", "abort_on_error=0", "exitcode=1", "log_path=stderr", "color=never"),
+    "halt_on_error=1",
+    "abort_on_error=0",
+    "exitcode=1",
+    "log_path=stderr",
+    "color=never",
     # With 2, no other handler can replace the runtime's and hide the faulting address.
     *(f"handle_{name}=2" for name in ("segv", "sigbus", "sigfpe", "sigill", "abort")),
 )

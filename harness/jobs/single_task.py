@@ -8,11 +8,11 @@ import subprocess
 from collections.abc import Sequence
 from typing import Any, Final
 
-from fuzzfarm.harness.early_start import variables
 from fuzzfarm.harness.failures.exit_cause import EXTERNAL, cause_of
 from fuzzfarm.harness.jobs import strays
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.protocol import answers
+from fuzzfarm.harness.support.early_start import variables
+from fuzzfarm.harness.workers.protocol import answers
 
 _PACKAGE: Final = "fuzzfarm.harness.workers"
 

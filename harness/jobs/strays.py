@@ -11,7 +11,7 @@ import os
 import subprocess
 import sys
 
-from fuzzfarm.harness import early_start
+from fuzzfarm.harness.support import early_start
 from fuzzfarm.targets.support.platform import IS_LINUX, host
 
 

@@ -13,13 +13,13 @@ from fuzzfarm.harness.crashes.examples import has_test, with_example
 from fuzzfarm.harness.crashes.witnesses import Witness
 from fuzzfarm.harness.failures import fingerprint
 from fuzzfarm.harness.failures.failure import Failure
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.toolkit import doubts, front_ends, input_sequences
 
 
-class Failed(NamedTuple):
+class FailedInput(NamedTuple):
     """An input that has just failed in a clean process."""
 
     job: Job
@@ -100,7 +100,7 @@ def further_inputs(crash: Crash, job: Job) -> list[bytes]:
     return sorted((data for data in dict.fromkeys(inputs) if data not in examples), key=doubts.size)
 
 
-def make_example(home: Home, crash: str, failed: Failed) -> Crash:
+def make_example(home: Home, crash: str, failed: FailedInput) -> Crash:
     """Store an input as the example of a crash whatever its size, and return the crash."""
     latest, before = failed.as_crash(home), crashes.load(home, crash)
     if renamed_tests.is_renamed(before.example.failure, failed.failure):

@@ -17,17 +17,23 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Protocol
 
 from fuzzfarm.harness.jobs import confinement, strays
-from fuzzfarm.harness.jobs.logs import Log
+from fuzzfarm.harness.jobs.logs import WorkerLog
 from fuzzfarm.harness.jobs.pipe import Pipe
-from fuzzfarm.harness.protocol.messages import Begun, Environment, Limits, Message, from_line
-from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.workers.limits import SANITIZER_MIB, limit_signal
+from fuzzfarm.harness.workers.protocol.messages import (
+    Begun,
+    Limits,
+    Message,
+    PossibleSecrets,
+    from_line,
+)
+from fuzzfarm.harness.workers.protocol.spec import Spec
 from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.support.processes import own_time, running
 from fuzzfarm.targets.support.secrets import masking
 
 if TYPE_CHECKING:
-    from fuzzfarm.harness.engines.interface import Command, Program
+    from fuzzfarm.harness.engines.interface import Command, EngineProgram
     from fuzzfarm.harness.failures.failure import Failure
 
 NUDGE_S = 2.0
@@ -39,7 +45,7 @@ Otherwise its watchdog, which runs on a periodic signal, would have sent a messa
 """
 
 
-class Process(Protocol):
+class WorkerProcess(Protocol):
     """A worker's process, with `poll` and `wait` as in `subprocess.Popen`.
 
     `pid` is 0 until the process exists.
@@ -63,7 +69,7 @@ class Process(Protocol):
         """Release the resources of the process after it has been killed."""
 
 
-Begin = Callable[[pathlib.Path, tuple[int, int, int]], Process]
+Begin = Callable[[pathlib.Path, tuple[int, int, int]], WorkerProcess]
 """A function that starts a worker from a spec file and descriptors for events, stats and log."""
 
 
@@ -108,7 +114,7 @@ class Worker:
 
     def __init__(
         self,
-        program: Program,
+        program: EngineProgram,
         spec: Spec,
         *,
         requests: bool = False,
@@ -123,7 +129,7 @@ class Worker:
         self._program, self._spec = program, spec
         path = self.folder / "spec.json"
         spec.write(path)
-        self._log = Log(self.folder)
+        self._log = WorkerLog(self.folder)
         with contextlib.ExitStack() as undo, contextlib.ExitStack() as of_child:
             for pipe in (self._messages, self._stats):
                 undo.callback(pipe.close)
@@ -183,7 +189,7 @@ class Worker:
                 self._fork = message.pid
             elif isinstance(message, Limits):
                 self._limits = message
-            elif isinstance(message, Environment):
+            elif isinstance(message, PossibleSecrets):
                 masking.current().learn(message.variables.items(), message.folders)
                 if message.files:
                     masking.current().learn_files(message.files)
@@ -191,7 +197,7 @@ class Worker:
             self.heard_s = time.monotonic()
             self._usage = own_time.Usage(self._fork or self.pid)
             self._nudged_s = None
-        return [message for message in received if not isinstance(message, Environment)]
+        return [message for message in received if not isinstance(message, PossibleSecrets)]
 
     def ended(self) -> int | None:
         """Return the exit code (negative for a signal), or None while running, without blocking."""

@@ -17,13 +17,13 @@ import time
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from fuzzfarm.harness.blockers.source import FileCoverage
-from fuzzfarm.harness.confirmation.rechecks import names_of
 from fuzzfarm.harness.crashes import regressions
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import single_task
 from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.measurement.blockers.source import FileCoverage
+from fuzzfarm.harness.runs.confirmation.rechecks import names_of
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.workers import failing_inputs
 from fuzzfarm.harness.workers.analysis import arc_log, line_tracer
 from fuzzfarm.harness.workers.analysis.time_limit import HANG_S
@@ -46,7 +46,7 @@ _VARIANT = re.compile(r"(\?|==|#\d+$).*", re.DOTALL)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Part:
+class CoverageCounts:
     """The covered and total numbers of lines and branches, for one file or for all files."""
 
     name: str
@@ -60,22 +60,22 @@ class Part:
 class Reached:
     """The combined coverage of all inputs. `lost` counts the batches whose process crashed."""
 
-    files: tuple[Part, ...]
-    total: Part
+    files: tuple[CoverageCounts, ...]
+    total: CoverageCounts
     inputs: int
     lost: int
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Report:
+class CoverageReport:
     """The combined coverage: one entry of `files` and `details` for each file, and the total."""
 
-    files: tuple[Part, ...] = ()
-    total: Part = Part("total", 0, 0, 0, 0)
+    files: tuple[CoverageCounts, ...] = ()
+    total: CoverageCounts = CoverageCounts("total", 0, 0, 0, 0)
     details: tuple[FileCoverage, ...] = ()
 
 
-class Traced(NamedTuple):
+class TracedInputs(NamedTuple):
     """The inputs that ran, the batches that were lost, and the inputs that came too late."""
 
     done: int
@@ -126,7 +126,9 @@ def _failing_in_runs(job: Job, home: Home) -> Iterator[pathlib.Path]:
                 )
 
 
-def trace_crashes(job: Job, home: Home, crashes: Sequence[Crash], folder: pathlib.Path) -> Traced:
+def trace_crashes(
+    job: Job, home: Home, crashes: Sequence[Crash], folder: pathlib.Path
+) -> TracedInputs:
     """Run the inputs that have failed, like `trace`. The corpus lacks them, and so their paths."""
     paths = write_failing(job, home, crashes, folder)
     batches = [(batch, limit_s) for limit_s in paths for batch in _batches(paths[limit_s])]
@@ -157,7 +159,7 @@ def write_failing(
 
 def trace(
     job: Job, inputs: Sequence[pathlib.Path], folder: pathlib.Path, *, always_loads: bool = False
-) -> Traced:
+) -> TracedInputs:
     """Run `inputs` under coverage.py, and write its data files to `folder`.
 
     Raise FarmError or MissingError if the job cannot run at all. With `always_loads`, the subject's
@@ -176,7 +178,7 @@ def _batches(inputs: Sequence[pathlib.Path]) -> list[Sequence[pathlib.Path]]:
 
 def _trace_batches(
     job: Job, batches: Sequence[tuple[Sequence[pathlib.Path], float]], folder: pathlib.Path
-) -> Traced:
+) -> TracedInputs:
     """Trace batches, each with the time limit of its inputs, until the job's deadline.
 
     If an input kills its process, repeat the batch and that input separately.
@@ -199,7 +201,7 @@ def _trace_batches(
         if time.monotonic() >= job.deadline_s:
             late = 0 if count is None else len(batch) - count
             break
-    return Traced(done, lost, late + sum(len(batch) for batch, _ in waiting))
+    return TracedInputs(done, lost, late + sum(len(batch) for batch, _ in waiting))
 
 
 def _run_batch(
@@ -236,7 +238,9 @@ def _run_batch(
         return None, int(position) if position else None
 
 
-def combine(folders: Sequence[pathlib.Path], html: pathlib.Path | None) -> tuple[Part, ...]:
+def combine(
+    folders: Sequence[pathlib.Path], html: pathlib.Path | None
+) -> tuple[CoverageCounts, ...]:
     """Combine the coverage data in `folders`, and return one entry per file and then the total.
 
     If `html` is given, also write an HTML report to that folder.
@@ -247,7 +251,7 @@ def combine(folders: Sequence[pathlib.Path], html: pathlib.Path | None) -> tuple
 
 def report(
     folders: Sequence[pathlib.Path], html: pathlib.Path | None, lcov: pathlib.Path | None
-) -> Report:
+) -> CoverageReport:
     """Combine the coverage data in `folders`, and write it as HTML and as LCOV if paths are given.
 
     The paths in the LCOV file are relative for the files below the working directory.
@@ -256,7 +260,7 @@ def report(
 
     data = [str(path) for folder in folders for path in sorted(folder.glob("coverage.*"))]
     if not data:
-        return Report()
+        return CoverageReport()
     with temporary_folder("fuzzfarm-coverage-") as scratch:
         with contextlib.chdir(scratch):  # the names of files must be absolute
             tracer = _reporter(scratch / "all")
@@ -264,7 +268,7 @@ def report(
             try:
                 tracer.json_report(outfile="all.json", ignore_errors=True)
             except coverage.exceptions.NoDataError:
-                return Report()
+                return CoverageReport()
             if html is not None:
                 tracer.html_report(directory=str(html), ignore_errors=True)
         record = json.loads((scratch / "all.json").read_text(encoding="utf-8"))
@@ -277,7 +281,7 @@ def report(
             records = (scratch / "lcov").read_text(encoding="utf-8").split("\n")
             lcov.write_text("\n".join(_for_any_lcov(records)), encoding="utf-8")
     files = tuple(_part(name, item["summary"]) for name, item in items)
-    return Report(files, _part("total", record["totals"]), details)
+    return CoverageReport(files, _part("total", record["totals"]), details)
 
 
 def _for_any_lcov(records: Sequence[str]) -> Iterator[str]:
@@ -320,8 +324,8 @@ def _details(name: str, item: dict[str, Any], data: CoverageData) -> FileCoverag
     )
 
 
-def _part(name: str, summary: dict[str, int]) -> Part:
-    return Part(
+def _part(name: str, summary: dict[str, int]) -> CoverageCounts:
+    return CoverageCounts(
         name,
         summary["covered_lines"],
         summary["num_statements"],

@@ -9,7 +9,7 @@ from typing import Final
 from fuzzfarm.harness.events.records import Item
 from fuzzfarm.harness.output import omissions
 from fuzzfarm.harness.output.wording import counted
-from fuzzfarm.harness.protocol.evidence import Owed
+from fuzzfarm.harness.workers.protocol.evidence import Owed
 from fuzzfarm.targets.discovery.own_code import short_form
 
 MOST_NAMES, MOST_REASONS, MOST_STATEMENTS = 4, 6, 16

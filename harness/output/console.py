@@ -24,8 +24,9 @@ from fuzzfarm.harness.events.events import (
     RunStarted,
     WorkerDied,
 )
+from fuzzfarm.harness.events.stop_reason import StopReason
 from fuzzfarm.harness.output import fitting, job_lines
-from fuzzfarm.harness.output.findings import Layout, crash_line
+from fuzzfarm.harness.output.findings import SummaryLayout, crash_line
 from fuzzfarm.harness.output.job_rows import MOST_ROWS, row_of, total
 from fuzzfarm.harness.output.node_counts import NodeCounts
 from fuzzfarm.harness.output.outlook import duration
@@ -51,8 +52,8 @@ _TERMINAL_VARIABLES: Final = ("FORCE_COLOR", "TTY_COMPATIBLE")
 class Console:
     """The event sink that writes to the console. It closes the live table at `RunFinished`."""
 
-    def __init__(self, layout: Layout | None = None, *, summarizes: bool = True) -> None:
-        self._layout, self._summarizes = layout or Layout(), summarizes
+    def __init__(self, layout: SummaryLayout | None = None, *, summarizes: bool = True) -> None:
+        self._layout, self._summarizes = layout or SummaryLayout(), summarizes
         self._screen: Screen | None = None
         self._record = RunRecord()
         self._progress: dict[str, Progress] = {}
@@ -206,7 +207,7 @@ class Console:
         if not idle:
             return ""
         shown = ", ".join(idle[:3]) + (f" and {len(idle) - 3} more" if len(idle) > 3 else "")
-        if run.reason == "cluster-lost":  # a longer budget would not help
+        if run.stop_reason is StopReason.CLUSTER_LOST:  # a longer budget would not help
             return f"{len(idle)} of {len(self._jobs)} jobs did not start: {shown}"
         enough_s = 1.2 * run.wall_s * len(self._jobs) / max(len(began), 1)
         return (

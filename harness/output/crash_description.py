@@ -57,6 +57,20 @@ def describe(crash: Crash, job: Job, suffix: str = "") -> CrashTold:
     )
 
 
+def redescribed(earlier: CrashTold, crash: Crash) -> CrashTold:
+    """Return a run's description of a crash, with the findings of its present example."""
+    finding, *others = presenting.all_examples(crash, "")
+    findings = [dataclasses.replace(finding, command=earlier.replay), *others]
+    if not earlier.behind:  # a public log withholds the inputs that ran before
+        findings = [dataclasses.replace(each, earlier=()) for each in findings]
+    return earlier._replace(
+        title=crash.title,
+        input=_input(presenting.failing_of(crash), finding, is_choices=bool(earlier.test)),
+        size_bytes=len(crash.data),
+        findings=tuple(findings),
+    )
+
+
 def _input(failing: Failing, finding: Finding, *, is_choices: bool) -> tuple[str, ...]:
     is_repeated = finding.kind == "leak" and not failing.failure.tool
     if is_repeated and (is_choices or failing.last_input != failing.data):

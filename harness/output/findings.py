@@ -7,12 +7,7 @@ from collections import Counter
 from collections.abc import Collection, Iterator, Sequence
 from typing import Final, NamedTuple
 
-from fuzzfarm.harness.events.events import (
-    PRIVATE,
-    CrashesGrouped,
-    CrashFound,
-    RunFinished,
-)
+from fuzzfarm.harness.events.events import PRIVATE, CrashesGrouped, CrashFound, RunFinished
 from fuzzfarm.harness.events.finding import Certainty, Finding
 from fuzzfarm.harness.output import blocked, fitting, packages
 from fuzzfarm.harness.output.presentation import layout as text_layout
@@ -30,7 +25,7 @@ BRIEF: Final = 3
 """The number of sentences of evidence, suspicious lines and calls of possible bugs to show."""
 
 
-class Layout(NamedTuple):
+class SummaryLayout(NamedTuple):
     """The user's choices for a summary."""
 
     is_verbose: bool = False
@@ -45,7 +40,7 @@ class Layout(NamedTuple):
         return self.terminal or fitting.USUAL_COLUMNS
 
     @property
-    def limits(self) -> text_layout.Limits:
+    def limits(self) -> text_layout.LineLimits:
         """The limits for a reproducer of one line."""
         return text_layout.BRIEF._replace(value=self.width - 2, command=3 * self.width)
 
@@ -81,7 +76,7 @@ def _state(found: CrashFound, old: Collection[str]) -> str:
 def crashes(
     record: RunRecord,
     run: RunFinished,
-    layout: Layout,
+    layout: SummaryLayout,
     most_lines: int = sys.maxsize,
 ) -> Iterator[str]:
     """Yield the lines that describe the groups of crashes, or else every crash.
@@ -126,7 +121,7 @@ def crashes(
 
 
 def _short_reproducers(
-    record: RunRecord, groups: Sequence[CrashesGrouped], layout: Layout
+    record: RunRecord, groups: Sequence[CrashesGrouped], layout: SummaryLayout
 ) -> dict[str, str]:
     """Return one line that reproduces the first crash of each group, by crash."""
     findings = filter(None, (_findings(record, group)[0] for group in groups))
@@ -134,7 +129,7 @@ def _short_reproducers(
 
 
 def _whole(
-    record: RunRecord, group: CrashesGrouped, old: Collection[str], layout: Layout
+    record: RunRecord, group: CrashesGrouped, old: Collection[str], layout: SummaryLayout
 ) -> Iterator[str]:
     """Yield the description of a group, or nothing if its first crash has none."""
     first, *others = (record.found[crash] for crash in group.crashes)
@@ -166,7 +161,7 @@ def _findings(record: RunRecord, group: CrashesGrouped) -> tuple[Finding | None,
 
 
 def _briefly(
-    record: RunRecord, group: CrashesGrouped, old: Collection[str], layout: Layout
+    record: RunRecord, group: CrashesGrouped, old: Collection[str], layout: SummaryLayout
 ) -> Iterator[str]:
     first, *others = (record.found[crash] for crash in group.crashes)
     finding, further = _findings(record, group)

@@ -7,11 +7,11 @@ from collections.abc import Iterable, Iterator
 from typing import Final
 
 from fuzzfarm.harness.crashes import pending, store, store_lock
+from fuzzfarm.harness.crashes.cause_groups.groups import Group, SuspiciousLine, groups_of
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.events.events import CrashesGrouped, RunFinished
-from fuzzfarm.harness.grouping.groups import Group, SuspiciousLine, groups_of
-from fuzzfarm.harness.home import Home
-from fuzzfarm.harness.output.wording import short_path
+from fuzzfarm.harness.output.presentation.suspects import source_path
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.secrets.publishing import published
 
@@ -57,7 +57,7 @@ def described(group: Group) -> CrashesGrouped:
 
 
 def _located(line: SuspiciousLine) -> str:
-    return f"{short_path(line.file)}:{line.line}" + (f": {line.code}" if line.code else "")
+    return f"{source_path(line.file)}:{line.line}" + (f": {line.code}" if line.code else "")
 
 
 def _one_line_each(texts: Iterable[str]) -> tuple[str, ...]:

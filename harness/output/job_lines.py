@@ -10,7 +10,7 @@ from typing import Final
 
 from fuzzfarm.harness.events.events import JobFinished, SuiteTestFinished
 from fuzzfarm.harness.events.records import RejectionCount
-from fuzzfarm.harness.output import outlook, packages, rejections
+from fuzzfarm.harness.output import outlook, packages, rejections, trends
 from fuzzfarm.harness.output.omissions import Omissions
 from fuzzfarm.harness.output.run_record import RunRecord
 from fuzzfarm.harness.output.suite_counts import with_xfail_notes
@@ -122,6 +122,25 @@ def shortcomings(record: RunRecord, *, is_verbose: bool = False) -> Iterator[str
     else:
         lines += (f"{job}: {text}" for job, text in remarks)
     return map(with_short_names, lines)
+
+
+def against_history(record: RunRecord) -> Iterator[str]:
+    """Yield the jobs that have collapsed, and one line for all saturated ones."""
+    saturated = []
+    collapsed: dict[str, list[str]] = {}
+    for check, lanes in _checks(record).items():
+        ends = [record.finished[job] for job in lanes]
+        if (trend := trends.of_lanes(ends)) is None:
+            continue
+        if loss := trends.collapse(trend, max(end.edges for end in ends)):
+            collapsed.setdefault(trends.collapse_advice(trend), []).append(f"{check}: {loss}")
+        elif trend["saturated"]:
+            saturated.append(check)
+    if saturated:
+        more = f" and {len(saturated) - MOST_ALIKE:,} more" if saturated[MOST_ALIKE:] else ""
+        yield f"saturated (nothing new for a long time): {', '.join(saturated[:MOST_ALIKE])}{more}"
+    for advice, losses in collapsed.items():
+        yield from (*losses, f"  {advice}")
 
 
 def _folded(remarks: Sequence[tuple[str, str]], noun: str) -> Iterator[str]:

@@ -49,15 +49,17 @@ def row_of(job: str, rows: Mapping[str, str]) -> str:
 def total(reports: Sequence[Progress]) -> Progress:
     """Return the progress of the jobs that share a line.
 
-    Their branches and inputs overlap, so the result has those of the job with the most.
+    Their branches and inputs overlap, so the result has those of the job with the most. The rate
+    counts only active time, as in the summary, because a job's last second may have been a pause.
     """
-    if len(reports) == 1:
-        return reports[0]
     executions = sum(report.executions for report in reports)
     active_s = sum(report.active_s for report in reports)
+    rate = executions / active_s if active_s else 0.0
+    if len(reports) == 1:
+        return reports[0]._replace(executions_per_s=rate)
     return Progress(
         executions=executions,
-        executions_per_s=executions / active_s if active_s else 0.0,
+        executions_per_s=rate,
         edges=max(report.edges for report in reports),
         features=max(report.features for report in reports),
         corpus=max(report.corpus for report in reports),

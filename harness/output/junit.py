@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+import contextlib
 import pathlib
 import re
 import xml.etree.ElementTree as ET
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from typing import Final
 
 from fuzzfarm.harness.events.events import (
@@ -20,12 +21,12 @@ from fuzzfarm.harness.events.events import (
     SuiteTestFinished,
 )
 from fuzzfarm.harness.events.records import Item
-from fuzzfarm.harness.exit_status import INTERRUPTED
 from fuzzfarm.harness.output.findings import OLD
 from fuzzfarm.harness.output.job_names import full_name
 from fuzzfarm.harness.output.presentation import layout
 from fuzzfarm.harness.output.suite_counts import with_xfail_notes
-from fuzzfarm.harness.protocol.evidence import Owed
+from fuzzfarm.harness.support.exit_status import INTERRUPTED
+from fuzzfarm.harness.workers.protocol.evidence import Owed
 from fuzzfarm.targets.support.escaping import for_markup
 from fuzzfarm.targets.support.secrets.publishing import published
 
@@ -74,7 +75,7 @@ class Junit:
                 self._add_gaps()
                 for result in self._results:
                     self._settle(*result, run)
-                self._write()
+                _write(self._path, [_suite(job, cases) for job, cases in self._jobs.items()])
 
     def _add(self, job: str, name: str, time_s: float) -> ET.Element:
         case = _case(job, name, time_s)
@@ -154,24 +155,37 @@ class Junit:
             if finding.reproducer.test == test:
                 yield "\n".join([finding.title, *layout.report(finding), finding.command])
 
-    def _write(self) -> None:
-        top = ET.Element("testsuites", name="fuzzfarm")
-        for job, cases in self._jobs.items():
-            suite = ET.SubElement(
-                top, "testsuite", name=_safe(full_name(job)), tests=str(len(cases))
-            )
-            for plural, kind in (
-                ("errors", "error"),
-                ("failures", "failure"),
-                ("skipped", "skipped"),
-            ):
-                suite.set(plural, str(sum(case.find(kind) is not None for case in cases)))
-            suite.set("time", f"{sum(float(case.get('time', 0)) for case in cases):.3f}")
-            suite.extend(cases)
-        ET.indent(top, " ")
-        text = for_markup(ET.tostring(top, encoding="unicode"))
-        self._path.parent.mkdir(parents=True, exist_ok=True)
-        self._path.write_text(f'<?xml version="1.0" encoding="UTF-8"?>\n{text}\n', encoding="utf-8")
+
+def combine(reports: Mapping[str, pathlib.Path | None], path: pathlib.Path) -> None:
+    """Write the reports of several jobs as one. A job without a readable report is an error."""
+    suites: list[ET.Element] = []
+    for job, report in reports.items():
+        case = _case(job, job, 0.0)
+        ET.SubElement(case, "error", type="not tested", message="the job left no usable report")
+        own = [_suite(job, [case])]
+        if report is not None:
+            with contextlib.suppress(OSError, ET.ParseError):
+                own = ET.parse(report).findall("testsuite")
+        suites += own
+    _write(path, suites)
+
+
+def _suite(job: str, cases: list[ET.Element]) -> ET.Element:
+    suite = ET.Element("testsuite", name=_safe(full_name(job)), tests=str(len(cases)))
+    for plural, kind in (("errors", "error"), ("failures", "failure"), ("skipped", "skipped")):
+        suite.set(plural, str(sum(case.find(kind) is not None for case in cases)))
+    suite.set("time", f"{sum(float(case.get('time', 0)) for case in cases):.3f}")
+    suite.extend(cases)
+    return suite
+
+
+def _write(path: pathlib.Path, suites: list[ET.Element]) -> None:
+    top = ET.Element("testsuites", name="fuzzfarm")
+    top.extend(suites)
+    ET.indent(top, " ")
+    text = for_markup(ET.tostring(top, encoding="unicode"))
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_text(f'<?xml version="1.0" encoding="UTF-8"?>\n{text}\n', encoding="utf-8")
 
 
 def _fill(case: ET.Element, failures: list[str], note: str, *, skipped: bool) -> None:

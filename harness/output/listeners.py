@@ -6,8 +6,8 @@ import sys
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, Protocol
 
-from fuzzfarm.harness import signals
 from fuzzfarm.harness.planning.options import Stop
+from fuzzfarm.harness.support import signals
 from fuzzfarm.targets.support import descriptors
 
 if TYPE_CHECKING:

@@ -38,12 +38,12 @@ class Metrics:
         """Update the metrics from one event."""
         if isinstance(envelope.event, Progress | JobFinished):
             self._jobs[envelope.job or ""] = envelope.event
-        elif (
-            isinstance(envelope.event, CrashFound)
-            and envelope.event.new
-            and envelope.event.failed_again
-        ):
-            self._new.add(envelope.event.crash)
+        elif isinstance(envelope.event, CrashFound):
+            self._new.difference_update(envelope.event.former)
+            if not envelope.event.new:  # it may have turned out to belong to a known bug
+                self._new.discard(envelope.event.crash)
+            elif envelope.event.failed_again:
+                self._new.add(envelope.event.crash)
 
     def collect(self) -> Iterator[Metric]:
         """Yield the metrics.

@@ -41,6 +41,8 @@ def line_of(kind: str, names: Sequence[str], reason: str) -> str:
     """Return the line about what was left out for one reason."""
     if kind == "guidance":
         return f"tests ran without coverage guidance on {', '.join(names)}, because {reason}"
+    if kind == "direct":
+        return f"tests ran slowly, without direct calls, on {', '.join(names)}, because {reason}"
     if kind == "server":
         return f"the search was unguided for server {', '.join(names)}, because {reason}"
     if kind == "provider":

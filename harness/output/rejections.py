@@ -15,7 +15,7 @@ _RULES: Final = {
     "raised": "a raise statement",
     "documented": "{} is documented",
     "allowed": "{} is allowed",
-    "dependency": "{} of a dependency, which the caller raises too",
+    "dependency": "{} of a dependency",
     "native": "{} from compiled code",
 }
 

@@ -7,10 +7,10 @@ from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.events.events import SuiteTestFinished
-    from fuzzfarm.harness.protocol.messages import Test
+    from fuzzfarm.harness.workers.protocol.messages import Test
 
 
-class Tally:
+class SuiteTotals:
     """The results of one job's tests, accumulated over its processes."""
 
     def __init__(self) -> None:

@@ -9,10 +9,8 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.harness.engines.registry import engine_of
-from fuzzfarm.harness.events.events import (
-    RunFinished,
-)
-from fuzzfarm.harness.exit_status import INTERRUPTED
+from fuzzfarm.harness.events.events import RunFinished
+from fuzzfarm.harness.events.stop_reason import StopReason
 from fuzzfarm.harness.output import (
     account_lines,
     findings,
@@ -23,7 +21,8 @@ from fuzzfarm.harness.output import (
 )
 from fuzzfarm.harness.output.run_record import RunRecord
 from fuzzfarm.harness.output.wording import counted
-from fuzzfarm.harness.project_python import finding
+from fuzzfarm.harness.planning.project_python import finding
+from fuzzfarm.harness.support.exit_status import INTERRUPTED
 from fuzzfarm.targets.discovery import real_subjects
 from fuzzfarm.targets.discovery.own_code import command_form
 from fuzzfarm.targets.discovery.patterns import names_in
@@ -40,11 +39,12 @@ MOST_SELECTIONS: Final = 3
 
 
 def summary(
-    record: RunRecord, run: RunFinished, layout: findings.Layout, remarks: Sequence[str] = ()
+    record: RunRecord, run: RunFinished, layout: findings.SummaryLayout, remarks: Sequence[str] = ()
 ) -> Iterator[str]:
     """Yield the lines of the summary. `remarks` are further lines about the jobs."""
     lines = [*findings.blocked_attempts(record)]
     lines += job_lines.verbose(record) if layout.is_verbose else job_lines.brief(record)
+    lines += job_lines.against_history(record)
     lines += job_lines.shortcomings(record, is_verbose=layout.is_verbose)
     lines += account_lines.never_planned(record.items, record.omissions.reasons)
     lines += [*remarks, *_tested_code(record), *preparation(record)]
@@ -142,30 +142,30 @@ def _last(run: RunFinished) -> str:
     parts += [f"{len(run.old_crashes)} of them old"] if run.old_crashes else []
     parts += [f"{len(run.flaky_crashes)} flaky"] if run.flaky_crashes else []
     parts += [f"{len(run.fixed_crashes)} fixed"] if run.fixed_crashes else []
-    return f"{', '.join(parts)}; stopped after {run.wall_s:.1f} s because {_reason(run.reason)}"
+    return f"{', '.join(parts)}; stopped after {run.wall_s:.1f} s because {_reason(run)}"
 
 
-def _reason(reason: str) -> str:
-    match reason:
-        case "budget":
+def _reason(run: RunFinished) -> str:
+    match run.stop_reason:
+        case StopReason.BUDGET:
             return "the time budget was used up"
-        case "plateau":
+        case StopReason.PLATEAU:
             return "each job had reached a plateau or its end"
-        case "executions":
+        case StopReason.EXECUTIONS:
             return "the execution limit was reached"
-        case "replayed":
+        case StopReason.REPLAYED:
             return "the replay of the inputs was complete"
-        case "interrupted":
+        case StopReason.INTERRUPTED:
             return "the run was interrupted"
-        case "late":
+        case StopReason.TIME_LIMIT:
             return "the gate reached its time limit"
-        case "nothing-left":
+        case StopReason.NOTHING_LEFT:
             return "nothing was left to run"
-        case "cluster-lost":
+        case StopReason.CLUSTER_LOST:
             return "the cluster could not be used any further"
-        case "full":
+        case StopReason.DISK_FULL:
             return "the disk is full"
-        case "surroundings":
+        case StopReason.SYSTEM_ERROR:
             return "a system error occurred"
-        case _:
-            return f"fuzzfarm hit an internal error ({reason})"
+        case StopReason.INTERNAL_ERROR:
+            return f"fuzzfarm hit an internal error ({run.reason})"

@@ -7,10 +7,10 @@ from typing import NamedTuple
 
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.jobs.witness_replays import Failed
+from fuzzfarm.harness.jobs.witness_replays import FailedInput
 
 
-class Failing(NamedTuple):
+class FailingCrash(NamedTuple):
     """A confirmed crash that nobody has accepted."""
 
     crash: str
@@ -25,7 +25,7 @@ class Failing(NamedTuple):
     """Whether the base gets the values of a test case, instead of what it makes of the choices."""
 
 
-class Repeats(NamedTuple):
+class FailureRepeats(NamedTuple):
     """The inputs with which one job has shown a failure, any of which may pass on the base."""
 
     crash: Crash
@@ -41,5 +41,5 @@ class Comparison(NamedTuple):
     new: Sequence[str] = ()
     notices: Sequence[tuple[Job, str]] = ()
     """The reasons why other crashes were not compared with the base."""
-    widened: Mapping[str, Failed] = {}
+    widened: Mapping[str, FailedInput] = {}
     """An input that passes on the base, for each crash that would otherwise be tolerated."""

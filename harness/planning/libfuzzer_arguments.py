@@ -9,8 +9,8 @@ import re
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 
-from fuzzfarm.harness.home import Home, write_atomic
 from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.support.home import Home, write_atomic
 from fuzzfarm.targets.discovery.own_code import selections_of, suite_of
 from fuzzfarm.targets.support import user_code
 from fuzzfarm.targets.support.errors import FarmError
@@ -21,7 +21,7 @@ from fuzzfarm.targets.toolkit.front_ends import CommonSettings
 RUNS: Final = "runs"
 
 
-class Arguments(NamedTuple):
+class RunArguments(NamedTuple):
     """The positional arguments of a run, divided into selections and paths of inputs."""
 
     selections: tuple[str, ...]
@@ -29,14 +29,14 @@ class Arguments(NamedTuple):
     """The corpus folders and the input files."""
 
 
-def divided(arguments: Sequence[str], *, is_replay: bool = False) -> Arguments:
+def divided(arguments: Sequence[str], *, is_replay: bool = False) -> RunArguments:
     """Separate the corpus folders and input files, which follow a fuzz target and are no code.
 
     With `is_replay`, they may follow any selection, such as a function.
     """
     first, *rest = arguments or [""]
     if not any(map(os.path.lexists, rest)) or not (is_replay or _is_one_target(first)):
-        return Arguments(tuple(arguments), ())
+        return RunArguments(tuple(arguments), ())
     selections, paths = [first], []
     for text in rest:
         path = pathlib.Path(text)
@@ -44,7 +44,7 @@ def divided(arguments: Sequence[str], *, is_replay: bool = False) -> Arguments:
             selections.append(text)
         else:
             paths.append(path)
-    return Arguments(tuple(selections), tuple(paths))
+    return RunArguments(tuple(selections), tuple(paths))
 
 
 def _is_one_target(text: str) -> bool:

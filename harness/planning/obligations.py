@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from fuzzfarm.harness.events.records import Item
-from fuzzfarm.harness.protocol.evidence import Owed
+from fuzzfarm.harness.workers.protocol.evidence import Owed
 from fuzzfarm.targets.discovery.registry import Broken
 from fuzzfarm.targets.support.errors import MissingError
 

@@ -9,10 +9,12 @@ import time
 from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
+from fuzzfarm.harness.planning.modes import FUZZING, Mode
+
 if TYPE_CHECKING:
     from fuzzfarm.harness.events.records import Item
     from fuzzfarm.harness.jobs.plan import Job
-    from fuzzfarm.harness.planning.comparison import Comparison, Failing, Repeats
+    from fuzzfarm.harness.planning.comparison import Comparison, FailingCrash, FailureRepeats
 
 ENDLESS_S: Final = 86400.0
 """The time budget in seconds for a run that ends by itself, after N executions or a suite."""
@@ -73,12 +75,7 @@ class Options:
     """The time from the start of the command to that of the budget, if it is known."""
     plateau_s: float | None = None
     """The fuzzing time without a new branch or crash after which a job stops, or None."""
-    deterministic: bool = False
-    """Whether the run is deterministic: it depends on inputs, seed and counts, never on a clock.
-
-    Such a run reads the whole corpus and adds nothing to it. Its stored inputs do not count toward
-    `executions`.
-    """
+    mode: Mode = FUZZING
     checks_fix: bool = False
     """Whether `seeds` are the witnesses of crashes, and replace the seeds of the jobs."""
     resting: frozenset[str] = frozenset()
@@ -91,9 +88,13 @@ class Options:
     """A function that returns whether an optional job with this error counts nevertheless."""
     is_old_gap: Callable[[Item], bool] | None = None
     """A function that returns whether a job's item was untested on the base of a change, too."""
-    compare_with_base: Callable[[Sequence[Failing], Sequence[Repeats]], Comparison] | None = None
+    compare_with_base: (
+        Callable[[Sequence[FailingCrash], Sequence[FailureRepeats]], Comparison] | None
+    ) = None
     """A function that asks the base of a change which crashes count."""
     inherited: Mapping[str, Mapping[str, bytes]] = dataclasses.field(default_factory=dict)
     """The regression inputs that each job has from its earlier names."""
     fail_on: tuple[str, ...] = ("new", "regressed")
     """The kinds of crashes that result in exit code 1: `new`, `regressed` or `known`."""
+    records_returns: bool = True
+    """Whether later runs count the regressed crashes that this one reports as known."""

@@ -13,13 +13,13 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from fuzzfarm.harness.corpora.corpora import is_traced
-from fuzzfarm.harness.home import Home, default_root, open_home
-from fuzzfarm.harness.instrumentation.sys_monitoring import MECHANISM
 from fuzzfarm.harness.jobs import confinement
 from fuzzfarm.harness.jobs.plan import Job, make_jobs, make_remote_jobs
 from fuzzfarm.harness.planning import assignment, code_options, libfuzzer_arguments
 from fuzzfarm.harness.planning.options import ENDLESS_S, Options, new_name
 from fuzzfarm.harness.planning.request import CRASH_KINDS, USUAL_KINDS, RunRequest
+from fuzzfarm.harness.support.home import Home, default_root, open_home
+from fuzzfarm.harness.workers.instrumentation.sys_monitoring import MECHANISM
 from fuzzfarm.targets.discovery import attached_servers
 from fuzzfarm.targets.discovery.own_code import Options as CodeOptions
 from fuzzfarm.targets.discovery.own_code import short_form, suite_of
@@ -88,49 +88,54 @@ def planned(
         yield _plan(request, command, warn, make)
 
 
+class _Arguments(NamedTuple):
+    """The positional arguments of a run, which may include paths of inputs as for libFuzzer."""
+
+    selections: tuple[str, ...]
+    folders: tuple[pathlib.Path, ...]
+    files: tuple[pathlib.Path, ...]
+    runs: int | None
+    """The value of `-runs`. With 0, the run only replays inputs."""
+
+
 def _plan(request: RunRequest, command: str, warn: Callable[[str], None], make: MakeJobs) -> Plan:
-    assigned, for_nodes = assignment.current(), make is make_remote_jobs
-    runs = libfuzzer_arguments.runs_of(request.libfuzzer)
-    texts = assigned.runnable(request.selections)
-    named, paths = libfuzzer_arguments.divided(texts, is_replay=runs == 0)
-    folders = tuple(path for path in paths if path.is_dir())
-    files = tuple(path for path in paths if not path.is_dir())
+    # Resolve the command line into selections, such as `resp:parse@mylib:parse`.
+    assigned = assignment.current()
+    for_nodes = make is make_remote_jobs
+    arguments = _arguments(assigned.runnable(request.selections), request)
     flags = libfuzzer_arguments.options_of(request.libfuzzer)
-    runs = 0 if files else runs
-    if runs == 0 and for_nodes:
+    if arguments.runs == 0 and for_nodes:
         raise FarmError("-runs=0 and input files are replayed on this machine: remove --distribute")
     given = {**flags, **code_options.options_of(request)}
-    selections, unusable = _chosen(named, request, given, warn, for_nodes)
+    selections, unusable = _chosen(arguments.selections, request, given, warn, for_nodes)
     code_options.require_use(request, selections)
     code_options.warn_of_unfit(request, selections, warn)
-    parallel = request.jobs or len(host.cores())
-    seeds = _seed_folders((*folders, *map(pathlib.Path, request.seeds)))
+    seeds = _seed_folders((*arguments.folders, *map(pathlib.Path, request.seeds)))
     home = open_home(default_root() if request.home is None else pathlib.Path(request.home))
     if request.fault is not None:
         selections = tuple(with_fault(text, request.fault) for text in selections)
+
+    # Make a job for each check and subject.
     is_default = not (request.selections or request.pytest)
     registry = discover(names=None if is_default else names_in(selections))
+    executions = request.executions if arguments.runs is None else arguments.runs
+    parallel = request.jobs or len(host.cores())
     # Several workers on one check would split a fixed number of executions unpredictably.
-    lanes = parallel if request.executions is None and runs is None else 1
+    lanes = parallel if executions is None else 1
     jobs, missing = make(selections, registry, home, request.pins, lanes, request.engine)
     jobs = assigned.applied(jobs)
     for line in (*missing, *(f"{broken.name}: {broken.error}" for broken in registry.broken)):
         warn(f"left out: {line}")
     libfuzzer_arguments.require_use(request.libfuzzer, jobs)
-    if not for_nodes:
-        if any(map(is_traced, jobs)):
-            warn(f"running without atheris: coverage comes from {MECHANISM}, which is slower")
-        _require_consent(jobs, request.consent, warn)
-        jobs = jobs if runs == 0 else with_recordings(jobs, warn)
-    executions = request.executions if runs is None else runs
-    if runs and not for_nodes:
-        executions = _with_whole_corpus(runs, home, jobs, seeds)
-    suites_only = all(job.engine.capabilities.is_finite for job in jobs)
-    ends_by_itself = bool(executions or request.until_plateau or suites_only)
+    if not for_nodes:  # each node does this for itself
+        jobs = _for_this_machine(jobs, request, warn, is_replay=arguments.runs == 0)
+        if arguments.runs:
+            executions = _with_whole_corpus(arguments.runs, home, jobs, seeds)
+
     options = Options(
         run=new_name(),
         selections=selections,
-        budget_s=request.budget_s or (ENDLESS_S if ends_by_itself else DEFAULT_S),
+        budget_s=_budget_s(request, jobs, executions),
         seed=seed_of(request.seed),
         parallel=parallel,
         command=command,
@@ -142,13 +147,52 @@ def _plan(request: RunRequest, command: str, warn: Callable[[str], None], make: 
         optional=optional(jobs) if is_default else assigned.optional_among(jobs),
         fail_on=tuple(request.fail_on),
     )
-    if executions == 0:
-        plan = Plan(home, jobs, _for_replay(options), files=files, owes_kept_inputs=not files)
-    else:
-        plan = Plan(home, jobs, options, next(iter(folders), None))
+    plan = _with_inputs(Plan(home, jobs, options), arguments)
+    # Whatever could not become a job stays in the account, so that the run cannot pass over it.
     lost = broken_targets(registry, () if is_default else selections)
     plan = _with_missing(plan, (*unusable, *missing), lost)
     return with_project(plan, registry, is_whole=is_default)
+
+
+def _arguments(texts: Sequence[str], request: RunRequest) -> _Arguments:
+    runs = libfuzzer_arguments.runs_of(request.libfuzzer)
+    selections, paths = libfuzzer_arguments.divided(texts, is_replay=runs == 0)
+    folders = tuple(path for path in paths if path.is_dir())
+    files = tuple(path for path in paths if not path.is_dir())
+    if files:  # libFuzzer only replays the files that it is given
+        runs = 0
+    return _Arguments(selections, folders, files, runs)
+
+
+def _for_this_machine(
+    jobs: list[Job], request: RunRequest, warn: Callable[[str], None], *, is_replay: bool
+) -> list[Job]:
+    """Return the jobs ready to run here. Raise FarmError if they lack the user's consent."""
+    if any(map(is_traced, jobs)):
+        warn(f"running without atheris: coverage comes from {MECHANISM}, which is slower")
+    _require_consent(jobs, request.consent, warn)
+    return jobs if is_replay else with_recordings(jobs, warn)
+
+
+def _budget_s(request: RunRequest, jobs: Sequence[Job], executions: int | None) -> float:
+    """Return the time limit. A run that ends by itself has none, unless the user gives one."""
+    if request.budget_s:
+        return request.budget_s
+    has_only_suites = all(job.engine.capabilities.is_finite for job in jobs)
+    if executions or request.until_plateau or has_only_suites:
+        return ENDLESS_S
+    return DEFAULT_S
+
+
+def _with_inputs(plan: Plan, arguments: _Arguments) -> Plan:
+    """Return the plan with the files to replay, or with the folder that receives new inputs."""
+    if plan.options.executions == 0:
+        options = _for_replay(plan.options)
+        files = arguments.files
+        return plan._replace(options=options, files=files, owes_kept_inputs=not files)
+    if arguments.folders:
+        return plan._replace(corpus_folder=arguments.folders[0])
+    return plan
 
 
 def _chosen(
@@ -205,7 +249,7 @@ def with_project(
     `is_whole` is whether the jobs are meant to be all of the project. With `is_strict`, the run
     cannot pass if a regression input has lost its code.
     """
-    is_own = (it.selected.is_users or it.engine.capabilities.tests_project for it in plan.jobs)
+    is_own = (job.selected.is_users or job.engine.capabilities.tests_project for job in plan.jobs)
     if MIRROR in os.environ or not (is_whole or any(is_own)):  # a node has no history
         return plan
     from fuzzfarm.harness.corpora import inheritance
@@ -216,7 +260,8 @@ def with_project(
     inherited = inheritance.of(chosen, plan.home)
     inherited.notices += unmatched_settings.notices()
     unused = unused_parts.of_selection(chosen, inherited.paths)
-    unused += unused_parts.of_project(chosen, registry, inherited.paths) if is_whole else []
+    if is_whole:
+        unused += unused_parts.of_project(chosen, registry, inherited.paths)
     if is_whole and not is_strict:  # the gate has jobs for the packages
         unused += unused_parts.packages(chosen, registry)
     options = dataclasses.replace(plan.options, inherited=inherited.inputs)
@@ -284,7 +329,7 @@ def selected(
             "(fuzz run mylib), a built-in target (fuzz run resp) or your Hypothesis tests (fuzz "
             "run tests/test_x.py), or create a target with fuzz new NAME"
         )
-    named = (one for text in selections for one in with_settings(text, options))
+    named = (selection for text in selections for selection in with_settings(text, options))
     return (*named, *map(suite_of, suites))
 
 

@@ -16,6 +16,7 @@ from fuzzfarm.targets.discovery import attached_servers, ignored
 from fuzzfarm.targets.discovery.own_code import recognized, selections_of
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.foreign_folders import Foreign, walk
 from fuzzfarm.targets.support.project import find_project
 
 
@@ -91,9 +92,10 @@ def _exists(root: pathlib.Path, pattern: str) -> bool:
     if next(glob.iglob(pattern, root_dir=root, recursive=True), None):  # noqa: PTH207
         return True
     # In `ignore`, an asterisk also matches slashes.
-    for parent, folders, files in os.walk(root):
-        folders[:] = [name for name in folders if name not in (".git", "site-packages")]
-        here = pathlib.Path(parent).relative_to(root)
+    for folder, below, files in walk(root, Foreign.INSTALLED):
+        if ".git" in below:
+            below.remove(".git")
+        here = folder.relative_to(root)
         if any(ignored.covers(pattern, str(here / name)) for name in files):
             return True
     return False

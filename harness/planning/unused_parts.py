@@ -16,7 +16,7 @@ from fuzzfarm.harness.engines.registry import engine_of
 from fuzzfarm.harness.events.events import LeftOut
 from fuzzfarm.harness.events.records import Item
 from fuzzfarm.harness.planning.obligations import not_tested
-from fuzzfarm.harness.protocol.evidence import Owed
+from fuzzfarm.harness.workers.protocol.evidence import Owed
 from fuzzfarm.targets.discovery import attached_servers, cluster_tables, project_code
 from fuzzfarm.targets.discovery.former_names import C_SUFFIXES
 from fuzzfarm.targets.discovery.ignored import SETTING, is_ignored
@@ -25,7 +25,7 @@ from fuzzfarm.targets.discovery.registry import Found, Registry
 from fuzzfarm.targets.discovery.selection import Selected, select
 from fuzzfarm.targets.frontends.project_parts import DISCOVERED, Parts
 from fuzzfarm.targets.support.errors import FarmError, MissingError
-from fuzzfarm.targets.support.inventory.roles import is_foreign
+from fuzzfarm.targets.support.foreign_folders import own_files
 from fuzzfarm.targets.support.project import find_project
 from fuzzfarm.targets.support.user_code import project_root
 from fuzzfarm.targets.toolkit.binaries.companions import SEED_PARENTS
@@ -117,11 +117,10 @@ def _unbuilt_sources(selected: Sequence[Selected]) -> Iterator[LeftOut]:
     root, sources = project_root(), list[pathlib.Path]()
     if not project_code.is_project(root):
         return
-    for parent, folders, names in os.walk(root):
-        folders[:] = sorted(it for it in folders if not is_foreign(pathlib.Path(parent, it)))
-        files = (pathlib.Path(parent, it) for it in sorted(names) if it.endswith(C_SUFFIXES))
-        likely = (it for it in files if "fuzz" in str(it.relative_to(root)).lower())
-        sources += (it for it in likely if it.is_file() and _ENTRY.search(it.read_bytes()))
+    for file in own_files(root, C_SUFFIXES):
+        is_likely = "fuzz" in str(file.relative_to(root)).lower()
+        if is_likely and file.is_file() and _ENTRY.search(file.read_bytes()):
+            sources.append(file)
     paths = (CommonSettings.of_subject(it.subject).binary for it in selected)
     binaries = [pathlib.Path(it) for it in paths if it]
     stems = {binary.name for binary in binaries}

@@ -14,7 +14,7 @@ from fuzzfarm.harness.changes.changed_files import Changes
 from fuzzfarm.harness.crashes import rulings
 from fuzzfarm.harness.engines.registry import engine_of
 from fuzzfarm.harness.revisions import native
-from fuzzfarm.harness.revisions.import_graph import Project, Reach, names_of
+from fuzzfarm.harness.revisions.import_graph import ImportGraph, ImportReach, names_of
 from fuzzfarm.targets.discovery.registry import Found
 from fuzzfarm.targets.discovery.selection import Selected
 from fuzzfarm.targets.support.inventory.file_kinds import Kind, kind_of
@@ -89,7 +89,7 @@ def choose(
         groups.setdefault(name_of(one), []).append(one)
     paths = dict.fromkeys(path for one in selected for path in one.found.sys_path)
     # Harnesses in different folders may each have a helper module of the same name.
-    project_for = functools.cache(lambda folders: Project(changes.root, (*folders, *paths)))
+    project_for = functools.cache(lambda folders: ImportGraph(changes.root, (*folders, *paths)))
     choices = []
     for name, group in groups.items():
         described = group[0].subject.described
@@ -146,7 +146,7 @@ def _owns(found: Found, file: pathlib.Path, kind: Kind) -> bool:
     return kind in (Kind.DATA, Kind.TEXT) and file.is_relative_to(found.folder)
 
 
-def _choice(name: str, group: Sequence[Selected], changed: Changed, project: Project) -> Choice:
+def _choice(name: str, group: Sequence[Selected], changed: Changed, project: ImportGraph) -> Choice:
     own = (*changed.owned.get(group[0].found.name, ()), *_companions(group[0], changed))
     imported, hidden = _imported(group, changed, project)
     # A program in any language may load any file, which no import graph shows.
@@ -173,7 +173,7 @@ def _choice(name: str, group: Sequence[Selected], changed: Changed, project: Pro
 
 
 def _imported(
-    group: Sequence[Selected], changed: Changed, project: Project
+    group: Sequence[Selected], changed: Changed, project: ImportGraph
 ) -> tuple[list[pathlib.Path], str]:
     """Return the changed files that a target imports or finds in its packages.
 
@@ -224,14 +224,14 @@ def _companions(selected: Selected, changed: Changed) -> list[pathlib.Path]:
     ]
 
 
-def _files(group: Sequence[Selected], project: Project) -> list[pathlib.Path]:
+def _files(group: Sequence[Selected], project: ImportGraph) -> list[pathlib.Path]:
     """Return the project's files that a harness or function is loaded from."""
     described = (one.subject.described for one in group)
     files = (pathlib.Path(file).resolve() for it in described if it for file in it.files)
     return [file for file in files if project.is_own(file)]
 
 
-def _is_imported(file: pathlib.Path, root: pathlib.Path, reach: Reach) -> bool:
+def _is_imported(file: pathlib.Path, root: pathlib.Path, reach: ImportReach) -> bool:
     """Return whether a source file is imported, or may have been before it was deleted."""
     path = root / file
     if path.exists():
@@ -268,7 +268,7 @@ def _modules(group: Sequence[Selected]) -> set[str]:
     return found
 
 
-def _tests(group: Sequence[Selected], project: Project) -> list[pathlib.Path]:
+def _tests(group: Sequence[Selected], project: ImportGraph) -> list[pathlib.Path]:
     """Return the files of a test suite that pytest may collect, and those with its fixtures."""
     found: list[pathlib.Path] = []
     for one in group:

@@ -13,12 +13,12 @@ from fuzzfarm.harness.crashes.crash import SPLIT, Crash, exact_fingerprint
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.fingerprint import crash_id, title
 from fuzzfarm.harness.failures.masked import masked
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.interpreter import Environment
 from fuzzfarm.harness.jobs.plan import Job, with_instrumented_builds
-from fuzzfarm.harness.jobs.replay import Outcome, Replayer
+from fuzzfarm.harness.jobs.replay import Replayer, ReplayOutcome
 from fuzzfarm.harness.jobs.replay_cases import replaying
 from fuzzfarm.harness.jobs.replay_meaning import change_in
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.discovery.selection import Selected
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.secrets.masking import mask
@@ -32,7 +32,7 @@ MISSED = 0.01
 """The acceptable probability of missing a flaky crash in a version that has it."""
 
 
-class Verdict(enum.StrEnum):
+class VersionVerdict(enum.StrEnum):
     """The result of trying a version: the bug is absent, present, or the version is untestable."""
 
     GOOD = "good"
@@ -45,10 +45,10 @@ class OutOfTime(Exception):
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Attempt:
+class VersionAttempt:
     """The verdict on one version; `note` holds the reason for a skip, or another remark."""
 
-    verdict: Verdict
+    verdict: VersionVerdict
     note: str = ""
     failure: Failure | None = None
     """The failure of the input in this version, if it was replayed and failed."""
@@ -60,7 +60,9 @@ class Attempt:
     """Whether the version runs, but not with this input, as when it lacks a called function."""
 
 
-def attempt(home: Home, crash: Crash, selected: Selected, environment: Environment) -> Attempt:
+def attempt(
+    home: Home, crash: Crash, selected: Selected, environment: Environment
+) -> VersionAttempt:
     """Run the crash's input in `environment` and return the verdict.
 
     A version is bad if it fails with the same fingerprint, or with the same error at another source
@@ -78,7 +80,7 @@ def attempts(
     environment: Environment,
     *,
     deterministic: bool = False,
-) -> Generator[Attempt]:
+) -> Generator[VersionAttempt]:
     """Yield the verdict of `attempt` for each example of one crash."""
     try:
         job = job_for(home, crashes[0], selected, environment)
@@ -97,8 +99,8 @@ def job_for(home: Home, crash: Crash, selected: Selected, environment: Environme
     return with_instrumented_builds(job, release=environment.version)
 
 
-def _skipped(error: FarmError) -> Attempt:
-    return Attempt(Verdict.SKIP, mask(str(error)).partition("; see ")[0])
+def _skipped(error: FarmError) -> VersionAttempt:
+    return VersionAttempt(VersionVerdict.SKIP, mask(str(error)).partition("; see ")[0])
 
 
 def tries_of(failed: int, tries: int) -> int:
@@ -110,8 +112,8 @@ def tries_of(failed: int, tries: int) -> int:
     return min(MAX_TRIES, math.ceil(math.log(MISSED) / math.log(1 - failed / tries)))
 
 
-def _verdict_of(crash: Crash, job: Job, replays: Replayer) -> Attempt:
-    other: Outcome | None = None
+def _verdict_of(crash: Crash, job: Job, replays: Replayer) -> VersionAttempt:
+    other: ReplayOutcome | None = None
     is_accepted = False
     for _ in range(tries_of(crash.example.failed, crash.example.tries)):
         outcome = replays.attempt(crash.data)
@@ -119,27 +121,29 @@ def _verdict_of(crash: Crash, job: Job, replays: Replayer) -> Attempt:
             skipped = _skipped(replays.error_of(outcome))
             return dataclasses.replace(skipped, is_unfit=not outcome.is_unloadable)
         if change := change_in(outcome):
-            return Attempt(Verdict.SKIP, change)
+            return VersionAttempt(VersionVerdict.SKIP, change)
         if outcome.failure is None:
             is_accepted = not outcome.caveats
             continue
         if _is_known(crash, outcome):
-            return Attempt(Verdict.BAD, failure=outcome.failure, is_exact=True)
+            return VersionAttempt(VersionVerdict.BAD, failure=outcome.failure, is_exact=True)
         other = outcome
     if other is None or other.failure is None:
-        return Attempt(Verdict.GOOD, is_accepted=is_accepted)
+        return VersionAttempt(VersionVerdict.GOOD, is_accepted=is_accepted)
     failure = masked(other.failure, crash.scope)
     summary = title(failure, job.selected.subject.instrument)
     with contextlib.suppress(FarmError):  # Go rejects the empty input that stands in for seeds
         if any(replays.run(seed).fingerprint == other.fingerprint for seed in _seeds(job)):
             note = f"incompatible with the target, because seeds fail too: {summary}"
-            return Attempt(Verdict.SKIP, note, failure)
+            return VersionAttempt(VersionVerdict.SKIP, note, failure)
     if _is_alike(crash.example.failure, failure):
-        return Attempt(Verdict.BAD, f"fails at another source location: {summary}", failure)
-    return Attempt(Verdict.GOOD, f"fails with a different crash: {summary}", failure)
+        return VersionAttempt(
+            VersionVerdict.BAD, f"fails at another source location: {summary}", failure
+        )
+    return VersionAttempt(VersionVerdict.GOOD, f"fails with a different crash: {summary}", failure)
 
 
-def _is_known(crash: Crash, outcome: Outcome) -> bool:
+def _is_known(crash: Crash, outcome: ReplayOutcome) -> bool:
     line = outcome.fingerprint or ""
     if line == exact_fingerprint(crash).partition(SPLIT)[0]:
         return True

@@ -15,8 +15,8 @@ from fuzzfarm.harness.changes.hunks import Change, Hunk, change_of
 from fuzzfarm.harness.events.records import Item
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.harness.planning.obligations import Results, not_tested, was_tested
-from fuzzfarm.harness.protocol.evidence import Owed
 from fuzzfarm.harness.revisions.affected import Choice
+from fuzzfarm.harness.workers.protocol.evidence import Owed
 from fuzzfarm.targets.support.inventory.file_kinds import Kind, is_compiled, kind_of
 from fuzzfarm.targets.support.inventory.package_files import Package
 from fuzzfarm.targets.support.inventory.project_files import Inventory

@@ -14,17 +14,16 @@ from typing import Final
 
 from fuzzfarm.harness.revisions.imports import defining_module, imports_of
 from fuzzfarm.targets.discovery.registry import FARM
+from fuzzfarm.targets.support.foreign_folders import NO_CODE, is_foreign, own_files
 from fuzzfarm.targets.support.inventory.package_files import Package, with_parents
 
-FOREIGN: Final = frozenset(("site-packages", "dist-packages", "node_modules", "__pycache__"))
-"""The names of folders inside a project that do not contain the project's own code."""
 _SUFFIXES: Final = tuple(importlib.machinery.SOURCE_SUFFIXES)
 _ROOT: Final = "<project>"
 """The name of the project's folder as a package. A plain `test` or `tests` may be another one."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Reach:
+class ImportReach:
     """The project's `files` and `packages` (folders) that some code may import.
 
     `names` are all module names that the code may request; a deleted file may have been one of
@@ -50,7 +49,7 @@ class _Location:
     is_missing: bool = False
 
 
-class Project:
+class ImportGraph:
     """The code under `root`. Modules are looked up in `places` first, and then on `sys.path`."""
 
     def __init__(self, root: pathlib.Path, places: Sequence[str] = ()) -> None:
@@ -61,7 +60,7 @@ class Project:
         self._known: dict[str, _Location] = {}
         self._by_end: Mapping[str, Collection[pathlib.Path]] | None = None
 
-    def reach(self, names: Iterable[str], files: Iterable[pathlib.Path] = ()) -> Reach:
+    def reach(self, names: Iterable[str], files: Iterable[pathlib.Path] = ()) -> ImportReach:
         """Return these modules and files, together with everything that they may import."""
         found: set[pathlib.Path] = set()
         packages: set[pathlib.Path] = set()
@@ -93,7 +92,7 @@ class Project:
                 if imports.hidden and not hidden and not _is_farm(package):
                     hidden = f"{file.relative_to(self._root)}:{imports.hidden}"
         asked = {name.removeprefix(f"{_ROOT}.") for name in asked}
-        return Reach(frozenset(found), frozenset(packages), frozenset(asked | texts), hidden)
+        return ImportReach(frozenset(found), frozenset(packages), frozenset(asked | texts), hidden)
 
     def _package_by_path(self, file: pathlib.Path) -> str:
         """Return the package for the relative imports of a file whose module name is unknown."""
@@ -105,9 +104,10 @@ class Project:
         """Return whether a file is the project's own, and not installed in one of its folders."""
         if not file.is_relative_to(self._root):
             return False
-        parts = file.relative_to(self._root).parts
-        is_hidden = any(part.startswith(".") for part in parts)
-        return not (is_hidden or FOREIGN & set(parts) or self._is_of_python(file))
+        folders = file.relative_to(self._root).parents[:-1]
+        if any(is_foreign(self._root / folder, NO_CODE) for folder in folders):
+            return False
+        return not (file.name.startswith(".") or self._is_of_python(file))
 
     def _is_of_python(self, file: pathlib.Path) -> bool:
         """Return whether a file belongs to a virtual environment that is inside the project."""
@@ -209,13 +209,9 @@ def names_of(file: pathlib.PurePath) -> list[str]:
 
 def _by_end(root: pathlib.Path) -> Mapping[str, Collection[pathlib.Path]]:
     found: dict[str, list[pathlib.Path]] = {}
-    for folder, below, files in os.walk(root):
-        below[:] = [name for name in below if name not in FOREIGN and not name.startswith(".")]
-        for name in files:
-            path = pathlib.Path(folder, name)
-            if path.suffix in _SUFFIXES:
-                for module in names_of(_ROOT / path.relative_to(root)):
-                    found.setdefault(module, []).append(path.resolve())
+    for path in own_files(root, _SUFFIXES, NO_CODE):
+        for module in names_of(_ROOT / path.relative_to(root)):
+            found.setdefault(module, []).append(path.resolve())
     return found
 
 

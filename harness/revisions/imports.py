@@ -22,8 +22,12 @@ _BY_NAME: Final = frozenset(
 """Functions that import the module that their first argument names."""
 _BY_FILE: Final = frozenset(
     (
-        *("exec", "run_path", "spec_from_file_location", "SourceFileLoader"),
-        *("entry_points", "iter_entry_points"),
+        "exec",
+        "run_path",
+        "spec_from_file_location",
+        "SourceFileLoader",
+        "entry_points",
+        "iter_entry_points",
     )
 )
 """Functions that load code in ways that static analysis cannot follow."""

@@ -14,10 +14,10 @@ from fuzzfarm.harness.engines.programs.processes import inspector
 from fuzzfarm.harness.events.records import Item
 from fuzzfarm.harness.jobs import confinement
 from fuzzfarm.harness.planning.obligations import not_tested
-from fuzzfarm.harness.protocol.evidence import Owed
 from fuzzfarm.harness.revisions.changed_code import ChangedCode
 from fuzzfarm.harness.revisions.versions import Pair, start
 from fuzzfarm.harness.runs.run_status import FAILED
+from fuzzfarm.harness.workers.protocol.evidence import Owed
 from fuzzfarm.targets.frontends.pyfunction.oracles.other_version import Ended
 from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
 from fuzzfarm.targets.support import progress
@@ -34,7 +34,7 @@ Ask = Callable[[Callable[..., object], object], Any]
 
 
 @dataclasses.dataclass
-class Imports:
+class ImportResults:
     """The result of importing the modules that a change may have broken."""
 
     imported: set[pathlib.Path] = dataclasses.field(default_factory=set)

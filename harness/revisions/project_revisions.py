@@ -17,9 +17,9 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.engines.registry import engine_of
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.interpreter import Environment
-from fuzzfarm.harness.revisions.attempts import Attempt, OutOfTime, Verdict, attempt
+from fuzzfarm.harness.revisions.attempts import OutOfTime, VersionAttempt, VersionVerdict, attempt
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.discovery import server_subjects
 from fuzzfarm.targets.discovery.patterns import parse
 from fuzzfarm.targets.discovery.registry import discover
@@ -69,7 +69,7 @@ class Builder:
         commit: str,
         scratch: pathlib.Path,
         deadline_s: float,
-    ) -> Attempt:
+    ) -> VersionAttempt:
         """Return the verdict on the revision whose project root is `checkout`.
 
         `scratch` takes the place of the state directory in builds, and lasts for the whole search.
@@ -83,7 +83,9 @@ class Builder:
                     raise OutOfTime from error
                 if isinstance(error, builds.MissingToolError):
                     raise
-                return Attempt(Verdict.SKIP, self.reason(error, checkout, f"bisect-{commit[:12]}"))
+                return VersionAttempt(
+                    VersionVerdict.SKIP, self.reason(error, checkout, f"bisect-{commit[:12]}")
+                )
             environment = Environment(pathlib.Path(sys.executable), None)
             return attempt(self.home, crash, selected, environment)
 

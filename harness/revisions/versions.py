@@ -15,13 +15,13 @@ from typing import Final, NamedTuple
 
 from fuzzfarm.harness.changes.changed_files import Changes, changes, since
 from fuzzfarm.harness.changes.checkout import Checkout, checkout_of
-from fuzzfarm.harness.early_start import variables
 from fuzzfarm.harness.engines.programs.differences.comparisons import Side
 from fuzzfarm.harness.engines.programs.processes import observer
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import checkouts, strays
 from fuzzfarm.harness.jobs.other_versions import release_python
 from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.support.early_start import variables
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.frontends.pyfunction.names import canonical
 from fuzzfarm.targets.frontends.pyfunction.oracles.other_version import OtherVersion
 from fuzzfarm.targets.frontends.pyfunction.seeds import files

@@ -15,26 +15,29 @@ from fuzzfarm.harness.crashes import input_records, regressions
 from fuzzfarm.harness.events import events
 from fuzzfarm.harness.events.events import Envelope, Event
 from fuzzfarm.harness.events.records import Item
-from fuzzfarm.harness.exit_status import BROKEN, INTERRUPTED
+from fuzzfarm.harness.events.stop_reason import StopReason
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.output.suite_counts import together
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.harness.planning.obligations import Results, as_old, not_tested, was_tested
 from fuzzfarm.harness.planning.planning import Plan
-from fuzzfarm.harness.protocol.evidence import Owed
 from fuzzfarm.harness.runs import suite_account
-from fuzzfarm.harness.runs.run_status import FAILED, NOT_TESTED, is_error, sorted_crashes
+from fuzzfarm.harness.runs.run_status import FAILED, NOT_TESTED, sorted_crashes
+from fuzzfarm.harness.support.exit_status import BROKEN, INTERRUPTED
+from fuzzfarm.harness.workers.protocol.evidence import Owed
 from fuzzfarm.targets.support.errors import FarmError
 
 _PRECEDENCE: Final = (FAILED, BROKEN, FarmError.exit_code, NOT_TESTED, INTERRUPTED)
-_OF_REASON: Final = {"late": NOT_TESTED, "interrupted": INTERRUPTED}
+_OF_REASON: Final = {StopReason.TIME_LIMIT: NOT_TESTED, StopReason.INTERRUPTED: INTERRUPTED}
 _LANE: Final = re.compile(r"#\d+$")
 
 
-def exit_code(reason: str, items: Iterable[Item], *, has_findings: bool) -> int:
+def exit_code(reason: StopReason, items: Iterable[Item], *, has_findings: bool) -> int:
     """Return the exit code of a run that ended for this reason. It is 0 only if nothing objects."""
-    if is_error(reason):
-        return BROKEN if reason.startswith("broke") else FarmError.exit_code
+    if reason is StopReason.INTERNAL_ERROR:
+        return BROKEN
+    if reason.is_error:
+        return FarmError.exit_code
     if has_findings:
         return FAILED
     codes = {_OF_REASON.get(reason, 0), *(item["exit_code"] for item in items)}
@@ -51,7 +54,7 @@ def settled(
         account.note(envelope.job or "", event)
         if isinstance(event, events.RunFinished):
             items = tuple(account.items(event))
-            code = exit_code(event.reason, items, has_findings=event.exit_code == FAILED)
+            code = exit_code(event.stop_reason, items, has_findings=event.exit_code == FAILED)
             yield envelope._replace(event=events.Accounted(items))
             yield envelope._replace(event=event._replace(exit_code=code))
         elif isinstance(event, events.SuiteTestFinished) and not forwards_evidence:
@@ -126,7 +129,7 @@ class Account:
     def items(self, end: events.RunFinished) -> Iterator[Item]:
         """Yield the final state of all items."""
         # An interruption is reason enough for whatever is left.
-        code = INTERRUPTED if end.reason == "interrupted" else NOT_TESTED
+        code = INTERRUPTED if end.stop_reason is StopReason.INTERRUPTED else NOT_TESTED
         fuzzed = [job for name, job in self._jobs.items() if name not in self._options.resting]
         jobs = [self._job(job, code) for job in fuzzed]
         untested = [item["name"] for item in jobs if not item["tested"]]
@@ -182,7 +185,7 @@ class Account:
         """Return an item without its exit code if the base of the change has the same gap."""
         is_old = self._options.is_old_gap
         # Asking the base takes time, and cannot help a run that does not pass anyway.
-        is_lost = end.exit_code == FAILED or end.reason in _OF_REASON or is_error(end.reason)
+        is_lost = end.exit_code == FAILED or end.stop_reason.is_cut_short
         if item["exit_code"] and is_old is not None and not is_lost and is_old(item):
             return as_old(item)
         return item

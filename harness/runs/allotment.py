@@ -24,7 +24,7 @@ class Limit:
     def __init__(self, job: Job, options: Options) -> None:
         self._is_suite = job.engine.capabilities.tests_project
         self._executions = options.executions
-        if options.executions is not None and options.deterministic:
+        if options.executions is not None and not options.mode.grows_corpus:
             cost = job.usual_engine.capabilities.execution_cost
             self._executions = math.ceil(options.executions / cost)
         self.stored = 0

@@ -19,11 +19,11 @@ import weakref
 from collections.abc import Iterator, Mapping
 from typing import Any, Final, Self
 
-from fuzzfarm.harness import early_start
-from fuzzfarm.harness.exit_status import InternalError
+from fuzzfarm.harness.planning.project_python.interpreter import probe
+from fuzzfarm.harness.planning.project_python.switch import variables_for
 from fuzzfarm.harness.planning.request import RunRequest
-from fuzzfarm.harness.project_python.interpreter import probe
-from fuzzfarm.harness.project_python.switch import variables_for
+from fuzzfarm.harness.support import early_start
+from fuzzfarm.harness.support.exit_status import InternalError
 from fuzzfarm.targets.support import temporary_folders
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.platform import host

@@ -5,17 +5,18 @@ from __future__ import annotations
 import collections
 from collections.abc import Collection, Generator, Iterator
 
-from fuzzfarm.harness.confirmation.findings import Findings
-from fuzzfarm.harness.confirmation.reproduction import SURE
 from fuzzfarm.harness.crashes import rulings, store
+from fuzzfarm.harness.crashes.cause_groups.acceptance import acceptance_of
 from fuzzfarm.harness.events.events import Event, Noticed
 from fuzzfarm.harness.failures.frames import is_library
 from fuzzfarm.harness.jobs import replay_cases, witness_replays
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.jobs.witness_replays import Failed
+from fuzzfarm.harness.jobs.witness_replays import FailedInput
 from fuzzfarm.harness.output.crash_description import describe
-from fuzzfarm.harness.planning.comparison import Failing, Repeats
+from fuzzfarm.harness.planning.comparison import FailingCrash, FailureRepeats
 from fuzzfarm.harness.planning.options import Options
+from fuzzfarm.harness.runs.confirmation.findings import Findings
+from fuzzfarm.harness.runs.confirmation.reproduction import SURE
 from fuzzfarm.harness.runs.fix_check import shown_input
 from fuzzfarm.harness.runs.run_status import SortedCrashes, sorted_crashes
 
@@ -59,13 +60,13 @@ def _as_new(findings: Findings, name: str) -> Iterator[tuple[Job, Event]]:
         yield findings.jobs[name], findings.found[name]
 
 
-def _widened(findings: Findings, failed: Failed) -> Iterator[tuple[Job, Event]]:
+def _widened(findings: Findings, failed: FailedInput) -> Iterator[tuple[Job, Event]]:
     """Report an input that passes on the base. Unless its crash is accepted, that crash is new."""
     job, crash = failed.job, failed.as_crash(findings.home)
     text = f"now also fails for an input that passes on the base: {shown_input(crash)}"
     before = findings.found.get(crash.id)
     decided = rulings.read(rulings.place(job.selected.found))
-    if decided.acceptance(crash) or (before and before.accepted):
+    if acceptance_of(crash, decided) or (before and before.accepted):
         yield job, Noticed(f"{crash.id} is accepted, but {text}")
         return
     yield from ((job, event) for event in findings.confirm(failed, job, SURE))
@@ -75,7 +76,9 @@ def _widened(findings: Findings, failed: Failed) -> Iterator[tuple[Job, Event]]:
     yield job, describe(crash, job, findings.suffix)
 
 
-def _repeats(findings: Findings, names: Collection[str], options: Options) -> Iterator[Repeats]:
+def _repeats(
+    findings: Findings, names: Collection[str], options: Options
+) -> Iterator[FailureRepeats]:
     """Yield the inputs with which each job has shown each of these crashes."""
     inputs: dict[tuple[str, str], list[bytes]] = collections.defaultdict(list)
     jobs = {job.name: job for job in findings.jobs.values()}
@@ -87,23 +90,23 @@ def _repeats(findings: Findings, names: Collection[str], options: Options) -> It
     for (name, job), own in sorted(inputs.items()):
         if name in names and job not in options.resting:
             crash, is_possible = store.load(findings.home, name), findings.found[name].is_optional
-            yield Repeats(crash, jobs[job], [*dict.fromkeys(own)], is_possible)
+            yield FailureRepeats(crash, jobs[job], [*dict.fromkeys(own)], is_possible)
             # The change may undo the fix of a witness that the search cannot find.
             stored = witness_replays.further_inputs(crash, jobs[job])
-            yield Repeats(
+            yield FailureRepeats(
                 crash, jobs[job], [data for data in stored if data not in own], is_possible
             )
 
 
-def _expected(findings: Findings) -> Iterator[Repeats]:
+def _expected(findings: Findings) -> Iterator[FailureRepeats]:
     """Yield the inputs of each failure that an `xfail` mark has kept from becoming a crash."""
     for _, offers in sorted(findings.witnesses.offers.items()):
         if inputs := offers.inputs(expected=True):
             with replay_cases.replaying(findings.home, offers.job, deterministic=True) as replayer:
                 failure = replayer.attempt(inputs[0]).failure
             if failure is not None:
-                crash = Failed(offers.job, inputs[0], failure).as_crash(findings.home)
-                yield Repeats(crash, offers.job, inputs)
+                crash = FailedInput(offers.job, inputs[0], failure).as_crash(findings.home)
+                yield FailureRepeats(crash, offers.job, inputs)
 
 
 def _by_size(data: bytes) -> tuple[int, bytes]:
@@ -130,7 +133,7 @@ def _twins(findings: Findings, names: Collection[str], options: Options) -> dict
     return {name: firsts[location(name)] for name in undecided if location(name) in firsts}
 
 
-def _failing(findings: Findings, crash: str) -> Failing:
+def _failing(findings: Findings, crash: str) -> FailingCrash:
     event, inputs = findings.found[crash], findings.inputs_of(crash)
     is_known = not (event.new or event.regressed)
-    return Failing(crash, findings.jobs[crash], inputs, is_known, event.is_optional)
+    return FailingCrash(crash, findings.jobs[crash], inputs, is_known, event.is_optional)

@@ -12,8 +12,6 @@ import time
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.harness.confirmation.findings import Findings
-from fuzzfarm.harness.confirmation.reproduction import Suspect, Trials, Verdict
 from fuzzfarm.harness.corpora import existing_inputs
 from fuzzfarm.harness.events.events import (
     Envelope,
@@ -26,18 +24,21 @@ from fuzzfarm.harness.events.events import (
     Noticed,
     Progress,
 )
-from fuzzfarm.harness.exit_status import BROKEN
-from fuzzfarm.harness.home import Home, home_option
+from fuzzfarm.harness.events.stop_reason import StopReason
 from fuzzfarm.harness.jobs import input_files, replay_cases
 from fuzzfarm.harness.jobs.input_files import Input
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.jobs.replay import Outcome
+from fuzzfarm.harness.jobs.replay import ReplayOutcome
 from fuzzfarm.harness.jobs.replay_evidence import gap_in, needs_of_kept
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.harness.planning.options import Options, Stop
-from fuzzfarm.harness.protocol.evidence import Owed
+from fuzzfarm.harness.runs.confirmation.findings import Findings
+from fuzzfarm.harness.runs.confirmation.reproduction import Suspect, Trials, Verdict
 from fuzzfarm.harness.runs.results import run_started
 from fuzzfarm.harness.runs.run_status import cause_of, sorted_crashes
+from fuzzfarm.harness.support.exit_status import BROKEN
+from fuzzfarm.harness.support.home import Home, home_option
+from fuzzfarm.harness.workers.protocol.evidence import Owed
 from fuzzfarm.targets.support.errors import FarmError
 
 REPORT_S: Final = 5.0
@@ -72,13 +73,13 @@ class CorpusReplay:
             self._envelope(description, job) for job, description in self._findings.descriptions()
         )
         crashes = sorted_crashes(self._findings.found, self._options)
-        reason = "replayed" if self._has_run else "nothing-left"
+        reason = StopReason.REPLAYED if self._has_run else StopReason.NOTHING_LEFT
         if stop.requested:
-            reason = "interrupted"
+            reason = StopReason.INTERRUPTED
         if error := error or stop.error or self._findings.error:
             reason, error = cause_of(error, self._folder)
         failing, wall_s = crashes.failing(self._options, ()), time.monotonic() - self._began_s
-        yield self._envelope(crashes.finished(reason, failing, wall_s, ()))
+        yield self._envelope(crashes.finished(reason.stored(error), failing, wall_s, ()))
         if error is not None:
             raise error
 
@@ -126,7 +127,7 @@ class CorpusReplay:
         path = pathlib.Path(item.name)
         return any(map(path.is_relative_to, (*self._files, *self._options.seeds)))
 
-    def _judge(self, job: Job, item: Input, outcome: Outcome) -> Iterator[Event]:
+    def _judge(self, job: Job, item: Input, outcome: ReplayOutcome) -> Iterator[Event]:
         if outcome.refused is not None and outcome.exit_code == BROKEN:
             name, _, detail = outcome.refused.partition(": ")
             yield Evidence(Owed.CHECK, (name,), False, detail)

@@ -8,13 +8,13 @@ import pathlib
 from collections.abc import Sequence
 from typing import Final
 
-from fuzzfarm.harness.confirmation.culprit_search import Names
-from fuzzfarm.harness.confirmation.diagnosis import LOAD, SETUP, Diagnosis, Symptom
-from fuzzfarm.harness.confirmation.reproduction import Suspect, Trials, Verdict
 from fuzzfarm.harness.failures.exit_cause import EXTERNAL
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.jobs.fork_servers import subject_of
 from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.runs.confirmation.culprit_search import Names
+from fuzzfarm.harness.runs.confirmation.diagnosis import LOAD, SETUP, Diagnosis, Symptom
+from fuzzfarm.harness.runs.confirmation.reproduction import Suspect, Trials, Verdict
 from fuzzfarm.harness.runs.running_job import RunningJob
 from fuzzfarm.targets.frontends.pytest.stored import stored
 from fuzzfarm.targets.support.platform import host
@@ -28,7 +28,7 @@ failed to load), and the exclusions that applied when it occurred.
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Result:
+class DiagnosisResult:
     """The result of a diagnosis: whether instrumentation is the cause, and the code to exclude."""
 
     symptom: Symptom
@@ -69,7 +69,7 @@ class DiagnosingTrials(Trials):
         self._explained: set[Key] = set()
         """Failures that are known to be caused by instrumentation."""
         self._counts = collections.Counter[str]()
-        self.results: list[Result] = []
+        self.results: list[DiagnosisResult] = []
 
     @property
     def pending(self) -> int:
@@ -190,10 +190,10 @@ class DiagnosingTrials(Trials):
             diagnosis.close()
         if diagnosis is not None and diagnosis.is_cause:
             self._explained.add(key)
-            self.results.append(Result(case.symptom, key[1], True, diagnosis.names))
+            self.results.append(DiagnosisResult(case.symptom, key[1], True, diagnosis.names))
             return []
         self._ruled_out.add(key)
-        self.results.append(Result(case.symptom, key[1], False, ()))
+        self.results.append(DiagnosisResult(case.symptom, key[1], False, ()))
         return case.verdicts
 
 

@@ -12,8 +12,7 @@ import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING
 
-from fuzzfarm.harness import signals
-from fuzzfarm.harness.instrumentation import code_cache
+from fuzzfarm.harness.events.stop_reason import StopReason
 from fuzzfarm.harness.jobs import strays
 from fuzzfarm.harness.output.listeners import Listeners, Sink
 from fuzzfarm.harness.planning.libfuzzer_arguments import write_back
@@ -22,6 +21,8 @@ from fuzzfarm.harness.planning.planning import Plan
 from fuzzfarm.harness.runs import run_phase
 from fuzzfarm.harness.runs.run_lock import in_use
 from fuzzfarm.harness.runs.slots import Slots
+from fuzzfarm.harness.support import signals
+from fuzzfarm.harness.workers.instrumentation import code_cache
 from fuzzfarm.targets.support import progress, status_line
 from fuzzfarm.targets.support.errors import FarmError
 
@@ -38,7 +39,7 @@ def execute(
 ) -> int:
     """Run the jobs, send their events to the event log and the sinks, and return the exit code.
 
-    The events in `opening` directly follow `RunStarted`.
+    The events in `opening` directly follow `RunStarted`. A steered mode needs `steering`.
     """
     if prepared_s := status_line.elapsed_s():
         plan = plan._replace(options=dataclasses.replace(plan.options, prepared_s=prepared_s))
@@ -49,17 +50,17 @@ def execute(
         return execute_elsewhere(plan, replay.events, sinks, opening)
 
     def supervise(stop: Stop) -> int:
-        slots = Slots(plan.home, plan.jobs, plan.options, is_steered=steering is not None)
+        slots = Slots(plan.home, plan.jobs, plan.options)
         # This import is slow, so it happens while the workers import their subjects.
         from fuzzfarm.harness.runs.supervisor import Supervisor
 
         _require_known(plan, slots.close)
         supervisor = Supervisor(plan.home, slots, plan.options, stop, steering)
         events = supervisor.events()
-        if steering is None:  # the coordinator groups the crashes of all nodes
+        if not plan.options.mode.is_steered:  # the coordinator groups the crashes of all nodes
             events = _with_groups(plan, events)
         with run_phase.fuzzing(slots, plan.options):
-            return _publish(plan, events, stop, sinks, opening, is_node=steering is not None)
+            return _publish(plan, events, stop, sinks, opening)
 
     return _as_run(plan, supervise)
 
@@ -133,25 +134,25 @@ def _publish(
     stop: Stop,
     sinks: Sequence[Callable[[], Sink]],
     opening: Sequence[Event],
-    *,
-    is_node: bool = False,
 ) -> int:
     """Pass the events of a run to its event log and its sinks, and return the exit code."""
     from fuzzfarm.harness.events.event_log import Journal
     from fuzzfarm.harness.runs.account import settled
     from fuzzfarm.harness.runs.run_status import NOT_TESTED
 
-    events = settled(plan, plan.review(events), forwards_evidence=is_node)
+    events = settled(plan, plan.review(events), forwards_evidence=plan.options.mode.is_steered)
     code, opening = NOT_TESTED, (*opening, *plan.notes)
     with Journal(plan.home.run(plan.options.run)) as journal:
         listeners = Listeners((make() for make in sinks), stop)
         for number, envelope in enumerate(events):
-            first = [envelope._replace(event=event) for event in opening] if number == 0 else []
-            for one in (envelope, *first):
-                journal.receive(one)
-                listeners.receive(one)
+            due = [envelope]
+            if number == 0:
+                due += [envelope._replace(event=event) for event in opening]
+            for published in due:
+                journal.receive(published)
+                listeners.receive(published)
             stop.error = journal.error
-            code = getattr(envelope.event, "exit_code", code)
+            code = getattr(envelope.event, "exit_code", code)  # `RunFinished` has the last word
     listeners.close()
     return code
 
@@ -165,6 +166,7 @@ def interrupted_events(
     started = RunStarted(
         tuple(selections), jobs=(), budget_s=0.0, seed=0, parallel=0, command=command
     )
-    finished = RunFinished("interrupted", signals.INTERRUPTED, (), (), (), round(wall_s, 3))
+    reason = StopReason.INTERRUPTED.stored()
+    finished = RunFinished(reason, signals.INTERRUPTED, (), (), (), round(wall_s, 3))
     name, now_s = new_name(), time.time()
     return Envelope(name, now_s, None, started), Envelope(name, now_s, None, finished)

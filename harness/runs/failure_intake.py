@@ -5,20 +5,20 @@ from __future__ import annotations
 import pathlib
 from collections.abc import Iterator, Sequence
 
-from fuzzfarm.harness.confirmation.findings import Findings
-from fuzzfarm.harness.confirmation.reproduction import Suspect, Verdict
-from fuzzfarm.harness.confirmation.resource_growth import Growth
 from fuzzfarm.harness.events.events import CrashFound, Noticed
 from fuzzfarm.harness.failures.exit_cause import WORKER_TIMERS, timer_problem
 from fuzzfarm.harness.failures.failure import Failure, from_record
 from fuzzfarm.harness.failures.fingerprint import fingerprint as fingerprint_of
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.output.crash_description import preview
-from fuzzfarm.harness.protocol import messages
+from fuzzfarm.harness.runs.confirmation.findings import Findings
+from fuzzfarm.harness.runs.confirmation.reproduction import Suspect, Verdict
+from fuzzfarm.harness.runs.confirmation.resource_growth import Growth
 from fuzzfarm.harness.runs.running_job import Death, RunningJob
 from fuzzfarm.harness.runs.unjudged_inputs import UnjudgedInputs
 from fuzzfarm.harness.workers.failure_recorder import RECENT
 from fuzzfarm.harness.workers.further_inputs import FurtherInputs
+from fuzzfarm.harness.workers.protocol import messages
 from fuzzfarm.targets.support import progress
 from fuzzfarm.targets.support.errors import MissingError
 
@@ -51,7 +51,7 @@ class FailureIntake:
         match message:
             case messages.Progress(counts=counts):
                 self._findings.count(job, counts)
-            case messages.Occurrence(fingerprint=fingerprint, failure=record, input=name):
+            case messages.FailureSeen(fingerprint=fingerprint, failure=record, input=name):
                 path = pathlib.Path(name)
                 recent = path.with_suffix(RECENT)
                 self.add((job, fingerprint, from_record(record), path.read_bytes(), recent))

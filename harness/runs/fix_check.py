@@ -12,20 +12,20 @@ import dataclasses
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
 
-from fuzzfarm.harness import signals
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import Crash, tried
 from fuzzfarm.harness.crashes.examples import without_examples
 from fuzzfarm.harness.crashes.facts import Gap
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import replay_cases, replay_evidence, witness_replays
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Replayer
 from fuzzfarm.harness.jobs.replay_evidence import Unshown
-from fuzzfarm.harness.jobs.witness_replays import Failed
+from fuzzfarm.harness.jobs.witness_replays import FailedInput
 from fuzzfarm.harness.output.presentation import presenting
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.harness.runs import fix_search
+from fuzzfarm.harness.support import signals
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.discovery.own_code import named_in
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError
@@ -48,7 +48,7 @@ class FixCheck:
     unshown: Unshown
     crash: Crash
     gap: Gap | None = None
-    failed: Failed | None = None
+    failed: FailedInput | None = None
     """The input that still shows the crash, and has become its example."""
     passing: int = 0
     """The number of its inputs that have passed."""
@@ -114,7 +114,7 @@ def _of_other_jobs(home: Home, job: Job, crash: Crash) -> Iterator[tuple[Job, li
             inputs[replay_cases.as_configured(witness.selection)].append(witness.input)
     for selection, own in inputs.items():
         with contextlib.suppress(FarmError):
-            other = replay_cases.job_of(replay_cases.Case(b"", selection), discover(), home)
+            other = replay_cases.job_of(replay_cases.ReplayCase(b"", selection), discover(), home)
             if other.package == crash.package:
                 yield other, sorted(own, key=len)
 
@@ -140,7 +140,7 @@ def _replay(
         outcome = replayer.attempt(data)
         if outcome.is_unloadable:
             return
-        failed = outcome.failure and Failed(job, data, outcome.failure)
+        failed = outcome.failure and FailedInput(job, data, outcome.failure)
         if failed and failed.shows(home, crash):
             found.failed, found.gap = failed, None
             return

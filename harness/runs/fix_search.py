@@ -14,22 +14,22 @@ import time
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.harness import signals
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.renamed_tests import current_name
-from fuzzfarm.harness.exit_status import InternalError
 from fuzzfarm.harness.failures.failure import from_record
 from fuzzfarm.harness.failures.meaning import meaning_of
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import permissions, replay_cases, witness_replays
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Replayer
-from fuzzfarm.harness.jobs.witness_replays import Failed
+from fuzzfarm.harness.jobs.witness_replays import FailedInput
 from fuzzfarm.harness.planning import planning
 from fuzzfarm.harness.planning.options import ENDLESS_S, Options
-from fuzzfarm.harness.protocol import messages
 from fuzzfarm.harness.runs.running_job import RunningJob
 from fuzzfarm.harness.runs.slots import Slots
+from fuzzfarm.harness.support import signals
+from fuzzfarm.harness.support.exit_status import InternalError
+from fuzzfarm.harness.support.home import Home
+from fuzzfarm.harness.workers.protocol import messages
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 from fuzzfarm.targets.toolkit import input_sequences
 
@@ -47,11 +47,11 @@ POLL_S: Final = 0.05
 
 
 @dataclasses.dataclass(slots=True)
-class Result:
+class FixSearchResult:
     """The result of a search for several crashes."""
 
     executions: int = 0
-    found: dict[str, Failed] = dataclasses.field(default_factory=dict)
+    found: dict[str, FailedInput] = dataclasses.field(default_factory=dict)
     """A confirmed input for each crash that has happened again."""
     unconfirmed: set[str] = dataclasses.field(default_factory=set)
     """The crashes that have happened in the worker, but not in a clean process."""
@@ -73,7 +73,7 @@ def obstacle(job: Job, crash: Crash) -> str:
     return ""
 
 
-def search(home: Home, job: Job, crashes: Sequence[Crash], executions: int) -> Result:
+def search(home: Home, job: Job, crashes: Sequence[Crash], executions: int) -> FixSearchResult:
     """Fuzz from the inputs of the crashes, with this many executions for each."""
     (job,) = planning.with_recordings([dataclasses.replace(job, focus="", comparison="")], str)
     cost = job.engine.capabilities.execution_cost
@@ -122,9 +122,9 @@ class _Search:
     def __init__(self, home: Home, crashes: Sequence[Crash], replayer: Replayer) -> None:
         self._home, self._wanted, self._replayer = home, [*crashes], replayer
         self._guessed: set[str] = set()
-        self._result = Result()
+        self._result = FixSearchResult()
 
-    def run(self, slots: Slots, limit_s: float) -> Result:
+    def run(self, slots: Slots, limit_s: float) -> FixSearchResult:
         (running,) = slots.jobs
         began_s = time.monotonic()
         while self._wanted and slots.has_work() and not signals.received():
@@ -148,7 +148,7 @@ class _Search:
             self._result.executions = running.totals.executions
         return self._result
 
-    def _examine(self, seen: Failed) -> None:
+    def _examine(self, seen: FailedInput) -> None:
         """Replay a worker's failure if it may be a wanted crash, and note the result."""
         alike = [crash for crash in self._wanted if crash.kind == seen.failure.kind]
         named = [crash.id for crash in alike if seen.shows(self._home, crash)]
@@ -166,7 +166,7 @@ class _Search:
                 self._result.found[crash.id] = confirmed
                 self._wanted.remove(crash)
 
-    def _is_worth_a_guess(self, seen: Failed) -> bool:
+    def _is_worth_a_guess(self, seen: FailedInput) -> bool:
         """Return whether a clean process may give a failure another ID than the worker did."""
         failure = seen.failure
         is_exact = failure.kind in ("exception", "oracle") and not (failure.tool or failure.server)
@@ -176,17 +176,17 @@ class _Search:
         return True
 
 
-def _failures(running: RunningJob) -> Iterator[Failed]:
+def _failures(running: RunningJob) -> Iterator[FailedInput]:
     """Yield the worker's new failures, and have it restarted if it has died."""
     has_ended = running.worker is not None and running.worker.ended() is not None
     for message in running.receive():
         match message:
-            case messages.Occurrence(failure=record, input=name):
-                yield Failed(running.job, pathlib.Path(name).read_bytes(), from_record(record))
+            case messages.FailureSeen(failure=record, input=name):
+                yield FailedInput(running.job, pathlib.Path(name).read_bytes(), from_record(record))
             case messages.InternalError(text=text):
                 raise InternalError(text)
     if death := running.reap(has_ended):
         if death.data is not None:
             running.avoid(death.data, has_hung=death.failure.kind == "hang")
-            yield Failed(running.job, death.data, death.failure)
-        running.go_on()
+            yield FailedInput(running.job, death.data, death.failure)
+        running.fork_again()

@@ -4,16 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from fuzzfarm.harness.confirmation.findings import Findings
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.events.events import Event, Evidence, Noticed
 from fuzzfarm.harness.jobs import witness_replays
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay_evidence import Unshown
 from fuzzfarm.harness.output.wording import counted
-from fuzzfarm.harness.protocol.evidence import Owed
 from fuzzfarm.harness.runs import fix_check
+from fuzzfarm.harness.runs.confirmation.findings import Findings
 from fuzzfarm.harness.runs.fix_check import Effort, FixCheck
+from fuzzfarm.harness.workers.protocol.evidence import Owed
 from fuzzfarm.targets.support import progress
 from fuzzfarm.targets.support.errors import FarmError
 

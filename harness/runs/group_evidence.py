@@ -9,12 +9,12 @@ from typing import TYPE_CHECKING, Final
 
 from fuzzfarm.harness.crashes import pending
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.runs.slots import Slots
+from fuzzfarm.harness.support.home import Home
 
 if TYPE_CHECKING:
-    from fuzzfarm.harness.grouping.collection import Case, Collection
+    from fuzzfarm.harness.runs.spectrum_collection import CrashToMeasure, SpectrumProcess
 
 SHARE: Final = 0.12
 """The share of a run's wall-clock time that one process may spend on a round."""
@@ -41,8 +41,8 @@ class Collector:
         """The length of the last round, or 0 once that has begun."""
         self._due_s = FIRST_S
         self._end_s = 0.0
-        self._waiting: list[list[Case]] = []
-        self._collection: Collection | None = None
+        self._waiting: list[list[CrashToMeasure]] = []
+        self._collection: SpectrumProcess | None = None
         self._started = 0
 
     @property
@@ -74,11 +74,14 @@ class Collector:
                 collection.finish()
 
     def _begin_round(self, end_s: float) -> None:
-        from fuzzfarm.harness.grouping.collection import Case, batches  # few runs get this far
+        from fuzzfarm.harness.runs.spectrum_collection import (  # few runs get this far
+            CrashToMeasure,
+            batches,
+        )
 
         stored = ((pending.known(self._home, (name,)), job) for name, job in self._found.items())
         cases = [
-            Case(crash, self._job_of(crash, job))
+            CrashToMeasure(crash, self._job_of(crash, job))
             for crash, job in stored
             if isinstance(crash, Crash)
         ]
@@ -92,7 +95,7 @@ class Collector:
 
     def _start_next(self, left_s: float) -> None:
         """Start the next batch, with a part of the round's remaining time that suits its size."""
-        from fuzzfarm.harness.grouping.collection import Collection
+        from fuzzfarm.harness.runs.spectrum_collection import SpectrumProcess
 
         total = sum(map(len, self._waiting))
         batch = self._waiting.pop(0)
@@ -103,4 +106,4 @@ class Collector:
         self._started += 1
         folder = self._folder / f"spectra-{self._started}"
         with contextlib.suppress(OSError):  # the run itself reports a full disk
-            self._collection = Collection(self._home, batch, folder, seconds)
+            self._collection = SpectrumProcess(self._home, batch, folder, seconds)

@@ -30,7 +30,7 @@ UNCALLED: Final = "uncalled"
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Facts:
+class HealthFacts:
     """The facts about a job at the end of a run."""
 
     executions: int
@@ -64,18 +64,18 @@ class Facts:
     """The totals of all workers of the same check and subject, whose evidence counts for each."""
 
 
-def check(facts: Facts) -> JobNotTested | None:
+def check(facts: HealthFacts) -> JobNotTested | None:
     """Return why a job did not test its subject, or None if it did."""
     return next((problem for rule in _RULES for problem in rule(facts)), None)
 
 
-def _ended_early(facts: Facts) -> Iterator[JobNotTested]:
+def _ended_early(facts: HealthFacts) -> Iterator[JobNotTested]:
     if facts.refusal:
         cause = f"it ended after {facts.executions:,} executions: {facts.refusal}"
         yield JobNotTested("ended", cause, "")
 
 
-def _called_nothing(facts: Facts) -> Iterator[JobNotTested]:
+def _called_nothing(facts: HealthFacts) -> Iterator[JobNotTested]:
     reports = [lane.uncalled for lane in facts.lanes if lane.uncalled is not None]
     if reports and all(reports):
         fix = (
@@ -85,7 +85,7 @@ def _called_nothing(facts: Facts) -> Iterator[JobNotTested]:
         yield JobNotTested(UNCALLED, f"no callable was tested: {reports[0]}", fix)
 
 
-def _entered_no_handler(facts: Facts) -> Iterator[JobNotTested]:
+def _entered_no_handler(facts: HealthFacts) -> Iterator[JobNotTested]:
     operations = [pair for lane in facts.lanes for pair in lane.operations.items()]
     if not operations or not all(reason for _, reason in operations):
         return
@@ -103,7 +103,7 @@ def _entered_no_handler(facts: Facts) -> Iterator[JobNotTested]:
     )
 
 
-def _did_nothing(facts: Facts) -> Iterator[JobNotTested]:
+def _did_nothing(facts: HealthFacts) -> Iterator[JobNotTested]:
     if facts.executions or facts.other_lanes:
         return
     if facts.is_in_trial:
@@ -117,26 +117,26 @@ def _did_nothing(facts: Facts) -> Iterator[JobNotTested]:
         )
 
 
-def _has_idle_tests(facts: Facts) -> Iterator[JobNotTested]:
+def _has_idle_tests(facts: HealthFacts) -> Iterator[JobNotTested]:
     if facts.idle_tests:
         first, *others = facts.idle_tests
         names = f"{first} and {len(others)} more" if others else first
         yield JobNotTested("idle", f"{names} ran no test case", "see the reasons above")
 
 
-def _was_blocked(facts: Facts) -> Iterator[JobNotTested]:
+def _was_blocked(facts: HealthFacts) -> Iterator[JobNotTested]:
     if 2 * facts.blocked > facts.executions:
         fix = "follow the advice for its blocked attempts"
         yield JobNotTested("blocked", "the sandbox ended most executions", fix)
 
 
-def _gave_no_verdict(facts: Facts) -> Iterator[JobNotTested]:
+def _gave_no_verdict(facts: HealthFacts) -> Iterator[JobNotTested]:
     if 2 * sum(facts.untested.values()) > facts.executions:
         reason = max(facts.untested, key=facts.untested.__getitem__)
         yield JobNotTested("undecided", f"most executions gave no verdict, because {reason}", "")
 
 
-def _saw_nothing(facts: Facts) -> Iterator[JobNotTested]:
+def _saw_nothing(facts: HealthFacts) -> Iterator[JobNotTested]:
     if not facts.is_blind:
         return
     modules = ", ".join(facts.instrument) or "the project"
@@ -148,14 +148,14 @@ def _saw_nothing(facts: Facts) -> Iterator[JobNotTested]:
         yield JobNotTested("blind", f"no branch of {modules} was reached", fix)
 
 
-def _missed_package(facts: Facts) -> Iterator[JobNotTested]:
+def _missed_package(facts: HealthFacts) -> Iterator[JobNotTested]:
     if facts.unreached and facts.executions >= FEW_EXECUTIONS:
         cause = f"none of its {facts.executions:,} executions called {facts.unreached}"
         fix = "look for an error that the harness hides with `except`, or for an early return"
         yield JobNotTested(UNREACHED, cause, fix)
 
 
-def _was_starved(facts: Facts) -> Iterator[JobNotTested]:
+def _was_starved(facts: HealthFacts) -> Iterator[JobNotTested]:
     if not facts.has_work or not facts.waited_s:
         return
     if facts.waited_s < LAST_MOMENT_S and facts.run_executions >= FEW_EXECUTIONS:
@@ -172,7 +172,7 @@ def _was_starved(facts: Facts) -> Iterator[JobNotTested]:
         )
 
 
-def _failed_unconfirmed(facts: Facts) -> Iterator[JobNotTested]:
+def _failed_unconfirmed(facts: HealthFacts) -> Iterator[JobNotTested]:
     count, title = facts.unconfirmed
     if count >= MIN_FAILURES and 2 * count > facts.executions:
         cause = (
@@ -183,7 +183,7 @@ def _failed_unconfirmed(facts: Facts) -> Iterator[JobNotTested]:
         yield JobNotTested("unconfirmed", cause, fix)
 
 
-_RULES: Final[tuple[Callable[[Facts], Iterator[JobNotTested]], ...]] = (
+_RULES: Final[tuple[Callable[[HealthFacts], Iterator[JobNotTested]], ...]] = (
     _ended_early,
     _did_nothing,
     _called_nothing,

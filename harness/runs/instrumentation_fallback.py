@@ -7,16 +7,16 @@ import dataclasses
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
-from fuzzfarm.harness.confirmation.diagnosis import LOAD, SETUP
-from fuzzfarm.harness.confirmation.findings import Findings
 from fuzzfarm.harness.events.events import Event, JobRefused, Noticed
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.output.omissions import Omissions
-from fuzzfarm.harness.protocol.corpus_index import NEEDED
-from fuzzfarm.harness.runs.diagnosis_queue import DiagnosingTrials, Result
+from fuzzfarm.harness.runs.confirmation.diagnosis import LOAD, SETUP
+from fuzzfarm.harness.runs.confirmation.findings import Findings
+from fuzzfarm.harness.runs.diagnosis_queue import DiagnosingTrials, DiagnosisResult
 from fuzzfarm.harness.runs.running_job import RunningJob
 from fuzzfarm.harness.runs.slots import USEFUL_S, Slots
+from fuzzfarm.harness.workers.protocol.corpus_index import NEEDED
 
 MAX_FOR_LIMITS: Final = 4
 """The number of functions or modules per check that may be excluded for reaching a limit.
@@ -67,7 +67,7 @@ class InstrumentationFallback:
             verdicts = {name: sign for name, sign in verdicts.items() if sign == NEEDED}
             for name in verdicts:
                 del self._measured[running][name]
-        running.corpus.judge(running.reader, verdicts, damaged)
+        running.judge(verdicts, damaged)
 
     def apply(self, left_s: float) -> Iterator[tuple[Job, Event]]:
         """Act on the results so far; workers may run for `left_s` more seconds."""
@@ -82,7 +82,7 @@ class InstrumentationFallback:
                     if running.refused is not None:
                         yield running.job, JobRefused(*running.refused)
         for running in [one for one in self._measured if not self._trials.has_doubts(one.job)]:
-            running.corpus.judge(running.reader, self._measured.pop(running))
+            running.judge(self._measured.pop(running))
 
     def unremedied(self, job: Job, counts: Mapping[str, int]) -> tuple[int, str]:
         """Return the count and description of the job's most frequent instrumentation failure.
@@ -96,7 +96,7 @@ class InstrumentationFallback:
         )
         return max(found, default=(0, ""))
 
-    def _remedy(self, result: Result, left_s: float) -> Iterator[Event]:
+    def _remedy(self, result: DiagnosisResult, left_s: float) -> Iterator[Event]:
         job, failure = result.symptom.job, result.symptom.failure
         check, lanes = job.selected.name, self._lanes(job)
         key, text = (check, result.fingerprint), f"{_described(failure)} only when instrumented"
@@ -130,7 +130,7 @@ class InstrumentationFallback:
             if result.names:
                 self._restart(running, result)
 
-    def _restart(self, running: RunningJob, result: Result) -> None:
+    def _restart(self, running: RunningJob, result: DiagnosisResult) -> None:
         excluded = (*running.job.uninstrumented, *result.names)
         running.job = dataclasses.replace(running.job, uninstrumented=excluded)
         if running.refused is None or running in self._refused:

@@ -11,7 +11,7 @@ import os
 import sys
 import time
 
-from fuzzfarm.harness import early_start, signals
+from fuzzfarm.harness.support import early_start, signals
 from fuzzfarm.targets.support import farm_packages
 
 TYPE_CHECKING = False  # importing `typing` would delay the first worker
@@ -25,7 +25,7 @@ CALLER_CHECK_MS = 200
 """Interval between two checks that the caller is still alive."""
 
 
-class Output:
+class EventFile:
     """The file that the caller reads. Unlike a pipe, it never blocks when the caller is slow."""
 
     def __init__(self, descriptor: int) -> None:
@@ -44,15 +44,15 @@ class Output:
             data = data[os.write(self._descriptor, data) :]
 
 
-def main(execute: Callable[[RunRequest, Output], int] | None = None) -> int:
+def main(execute: Callable[[RunRequest, EventFile], int] | None = None) -> int:
     """Execute the request, with `execute` if that is given, and return the run's exit code."""
     control, output = map(int, sys.argv[1:])
     for descriptor in (control, output):
         os.set_inheritable(descriptor, False)  # the code under test must not write events
-    return signals.run(lambda: _serve(control, Output(output), execute or _execute), held=True)
+    return signals.run(lambda: _serve(control, EventFile(output), execute or _execute), held=True)
 
 
-def _serve(control: int, output: Output, execute: Callable[[RunRequest, Output], int]) -> int:
+def _serve(control: int, output: EventFile, execute: Callable[[RunRequest, EventFile], int]) -> int:
     try:
         farm_packages.prefer_own_libraries()
         early_start.begin()
@@ -100,7 +100,7 @@ def _await_stop(control: int, caller: int) -> None:
     signal.pthread_kill(threading.main_thread().ident or 0, signal.SIGTERM)
 
 
-def _execute(request: RunRequest, output: Output) -> int:
+def _execute(request: RunRequest, output: EventFile) -> int:
     import importlib
 
     from fuzzfarm.harness.planning.planning import planned
@@ -126,12 +126,12 @@ def _execute(request: RunRequest, output: Output) -> int:
         return signals.INTERRUPTED
 
 
-def _report(error: Exception, output: Output) -> int:
+def _report(error: Exception, output: EventFile) -> int:
     """Write the masked message that `fuzz run` would print, and return its exit code."""
     import json
     import traceback
 
-    from fuzzfarm.harness.exit_status import BROKEN, system_problem
+    from fuzzfarm.harness.support.exit_status import BROKEN, system_problem
     from fuzzfarm.targets.support.errors import FarmError
     from fuzzfarm.targets.support.secrets import masking
 

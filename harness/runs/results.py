@@ -4,21 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 
-from fuzzfarm.harness.confirmation.findings import Findings
-from fuzzfarm.harness.events.events import (
-    Event,
-    JobFinished,
-    JobNotTested,
-    Progress,
-    RunStarted,
-)
+from fuzzfarm.harness.events.events import Event, JobFinished, JobNotTested, Progress, RunStarted
+from fuzzfarm.harness.events.stop_reason import StopReason
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.output import rejections
 from fuzzfarm.harness.planning.options import Options
-from fuzzfarm.harness.project_python import entry
+from fuzzfarm.harness.planning.project_python import entry
 from fuzzfarm.harness.runs import base_verdicts, health
+from fuzzfarm.harness.runs.confirmation import novelty
+from fuzzfarm.harness.runs.confirmation.findings import Findings
 from fuzzfarm.harness.runs.instrumentation_fallback import InstrumentationFallback
-from fuzzfarm.harness.runs.run_status import is_error, sorted_crashes
+from fuzzfarm.harness.runs.run_status import sorted_crashes
 from fuzzfarm.harness.runs.running_job import RunningJob
 from fuzzfarm.harness.runs.searches import Searches
 from fuzzfarm.harness.runs.slots import Slots
@@ -124,11 +120,11 @@ def job_finished(slots: Slots, index: int, findings: Findings) -> JobFinished:
 
 
 def not_tested(
-    slots: Slots, findings: Findings, fallback: InstrumentationFallback, reason: str
+    slots: Slots, findings: Findings, fallback: InstrumentationFallback, reason: StopReason
 ) -> list[tuple[Job, JobNotTested]]:
     """Return the jobs that began and fail the health check, in a run that ended for this reason."""
-    if reason not in ("budget", "executions", "plateau", "nothing-left"):
-        return []  # the run was cut short, and its exit code shows that already
+    if reason.is_cut_short:
+        return []  # the exit code already shows that there is no verdict
     found = []
     run_executions = sum(running.totals.executions for running in slots.jobs)
     for index, running in enumerate(slots.jobs):
@@ -143,13 +139,13 @@ def not_tested(
             source(job, totals.failures) for source in (findings.unconfirmed, fallback.unremedied)
         )
         lanes = slots.lanes()[job.selected.name]
-        facts = health.Facts(
+        facts = health.HealthFacts(
             executions=totals.executions - totals.repeated,
             refusal=refusal,
             is_blind=totals.is_blind and not totals.edges and not job.uninstrumented,
             instrument=job.selected.subject.instrument,
             unreached=_unreached(running),
-            starved_s=sum(totals.starved_s.values()) - totals.starved_starting_s,
+            starved_s=totals.starved_working_s,
             other_lanes=sum(slots.jobs[lane].totals.executions for lane in lanes if lane != index),
             run_executions=run_executions,
             failures=totals.failures.total(),
@@ -171,7 +167,7 @@ def extend_budget(slots: Slots, findings: Findings, fallback: InstrumentationFal
     """Give out the rest of a shared budget, once all jobs have ended."""
     if slots.shared is None or slots.alive():
         return
-    problems = not_tested(slots, findings, fallback, "executions")
+    problems = not_tested(slots, findings, fallback, StopReason.EXECUTIONS)
     curable = (health.UNREACHED, health.UNCALLED, "blind", "undecided")
     slots.shared.extend({job.name for job, problem in problems if problem.reason in curable})
 
@@ -186,15 +182,23 @@ def run_finished(
     slots: Slots,
     findings: Findings,
     options: Options,
-    reason: str,
+    reason: StopReason,
+    error: Exception | None,
     unhealthy: Sequence[tuple[Job, JobNotTested]],
 ) -> Iterator[tuple[Job | None, Event]]:
     """Yield the last events of a run that ended for this reason, up to `RunFinished`."""
+    decides_news = options.mode.decides_novelty and not reason.is_error
+    if decides_news:
+        targets = (job.selected.found for job in findings.jobs.values())
+        changes = novelty.count_as_known(findings.home, findings.found, targets, findings.kept)
+        yield from ((findings.jobs[crash], event) for crash, event in changes)
     crashes = sorted_crashes(findings.found, options)
     # A check that fails before it calls the subject has not found a bug in the subject.
     broken = {job.selected.name for job, problem in unhealthy if problem.reason == health.UNREACHED}
     excused = findings.only_of(broken)
-    if not is_error(reason):
+    if not reason.is_error:
         crashes = yield from base_verdicts.compared(findings, options, excused)
     failing = crashes.failing(options, excused)
-    yield None, crashes.finished(reason, failing, slots.passed_s(), findings.fixed)
+    if decides_news and options.records_returns and reason is not StopReason.INTERRUPTED:
+        novelty.record_returns(findings.home, set(crashes.regressed) - excused)
+    yield None, crashes.finished(reason.stored(error), failing, slots.passed_s(), findings.fixed)

@@ -7,7 +7,7 @@ import os
 import pathlib
 from collections.abc import Iterator
 
-from fuzzfarm.harness import locks
+from fuzzfarm.harness.support import locks
 
 
 @contextlib.contextmanager

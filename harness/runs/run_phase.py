@@ -17,13 +17,13 @@ def fuzzing(slots: Slots, options: Options) -> contextlib.AbstractContextManager
         done, left = 0, slots.shared.reserve if slots.shared else 0.0
         for running in slots.jobs:
             cost = running.job.usual_engine.capabilities.execution_cost
-            weight = cost if options.deterministic else 1
+            weight = cost if options.mode.is_deterministic else 1
             executions = running.totals.executions
             done += weight * executions
             if not running.over and running.refused is None:
                 left += weight * max(running.limit.expected(running.restarts + 1) - executions, 0)
         return done, done + round(left) if left else 0
 
-    has_deadline = options.budget_s < ENDLESS_S and not options.deterministic
+    has_deadline = options.budget_s < ENDLESS_S and not options.mode.is_deterministic
     limit_s = options.budget_s - slots.passed_s() if has_deadline else math.inf
     return progress.phase("fuzzing", limit_s, "executions", count)

@@ -8,9 +8,10 @@ from typing import Final, NamedTuple
 
 from fuzzfarm.harness.events.event_log import NAME
 from fuzzfarm.harness.events.events import CrashFound, RunFinished
-from fuzzfarm.harness.exit_status import is_full, system_problem
+from fuzzfarm.harness.events.stop_reason import StopReason
 from fuzzfarm.harness.planning.options import Options
 from fuzzfarm.harness.planning.request import POSSIBLE, USUAL_KINDS
+from fuzzfarm.harness.support.exit_status import is_full, system_problem
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 
 FAILED: Final = 1
@@ -36,7 +37,7 @@ class SortedCrashes(NamedTuple):
         """Return the crashes with those of the base among the known ones."""
 
         def others(crashes: tuple[str, ...]) -> tuple[str, ...]:
-            return tuple(it for it in crashes if it not in old)
+            return tuple(crash for crash in crashes if crash not in old)
 
         return self._replace(
             new=others(self.new),
@@ -49,10 +50,11 @@ class SortedCrashes(NamedTuple):
     def failing(self, options: Options, excused: Collection[str]) -> list[str]:
         """Return the crashes that make the run fail."""
         kinds = {"new": self.new, "regressed": self.regressed, "known": self.unaccepted}
-        wanted = [it for it in options.fail_on if it != POSSIBLE]
+        wanted = [kind for kind in options.fail_on if kind != POSSIBLE]
         if POSSIBLE not in options.fail_on:
             excused = (*excused, *self.optional)
-        wanted = wanted or (list(USUAL_KINDS) if options.fail_on else [])
+        if options.fail_on and not wanted:  # `possible` alone adds to the default
+            wanted = list(USUAL_KINDS)
         return [crash for kind in wanted for crash in kinds[kind] if crash not in excused]
 
     def finished(
@@ -78,7 +80,7 @@ def sorted_crashes(found: Mapping[str, CrashFound], options: Options) -> SortedC
     certain = {
         crash: event
         for crash, event in found.items()
-        if (event.state == "confirmed" if options.deterministic else event.failed_again)
+        if (event.state == "confirmed" if options.mode.is_deterministic else event.failed_again)
     }
     return SortedCrashes(
         new=tuple(crash for crash, event in certain.items() if event.new),
@@ -98,17 +100,11 @@ def sorted_crashes(found: Mapping[str, CrashFound], options: Options) -> SortedC
     )
 
 
-def cause_of(error: Exception, folder: pathlib.Path) -> tuple[str, Exception]:
+def cause_of(error: Exception, folder: pathlib.Path) -> tuple[StopReason, Exception]:
     """Return the reason to report for a run that `error` ended, and the exception to raise."""
     if system_problem(error):
-        return "full" if is_full(error) else "surroundings", error
+        return (StopReason.DISK_FULL if is_full(error) else StopReason.SYSTEM_ERROR), error
     if not (folder / NAME).exists():
-        return "surroundings", FarmError(
-            f"{folder} was removed during the run: start the run again"
-        )
-    return f"broke: {type(error).__name__}", error
-
-
-def is_error(reason: str) -> bool:
-    """Return whether an internal or system error ended a run."""
-    return reason.startswith("broke") or reason in ("full", "surroundings")
+        removal = FarmError(f"{folder} was removed during the run: start the run again")
+        return StopReason.SYSTEM_ERROR, removal
+    return StopReason.INTERNAL_ERROR, error

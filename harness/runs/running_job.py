@@ -7,23 +7,25 @@ import hashlib
 import pathlib
 import sys
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING
 
+from fuzzfarm.harness.corpora.code_changes import ChangeNearness
 from fuzzfarm.harness.corpora.corpora import reader_of, worker_folders
 from fuzzfarm.harness.corpora.corpus import Corpus
-from fuzzfarm.harness.early_start import ROOT
 from fuzzfarm.harness.failures.exit_cause import EXTERNAL, cause_of
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.fork_servers import ForkServers
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.worker import Worker
-from fuzzfarm.harness.output.suite_counts import Tally
+from fuzzfarm.harness.output.suite_counts import SuiteTotals
 from fuzzfarm.harness.planning.options import Options
-from fuzzfarm.harness.protocol.messages import (
-    IMPORTED,
-    INITIAL,
-    SEARCH,
+from fuzzfarm.harness.runs.allotment import Allotment, Limit
+from fuzzfarm.harness.runs.job_history import JobHistory
+from fuzzfarm.harness.runs.totals import Totals
+from fuzzfarm.harness.support.early_start import ROOT
+from fuzzfarm.harness.support.home import Home
+from fuzzfarm.harness.workers.limits import SANITIZER_MIB
+from fuzzfarm.harness.workers.protocol.messages import (
     Apart,
     Begun,
     Blocked,
@@ -40,9 +42,6 @@ from fuzzfarm.harness.protocol.messages import (
     Suspicious,
     Test,
 )
-from fuzzfarm.harness.runs.allotment import Allotment, Limit
-from fuzzfarm.harness.runs.totals import Gain, Totals
-from fuzzfarm.harness.workers.limits import SANITIZER_MIB
 from fuzzfarm.harness.workers.timing.import_time import SILENCE_S
 from fuzzfarm.targets.support.platform import IS_LINUX
 
@@ -53,7 +52,7 @@ FATAL_INPUTS, FATAL_BYTES = 32, 4096
 """The number and the largest size of the process crashes that a new worker learns from."""
 MAX_STARTUP_CRASHES = 3
 """A job is abandoned once its worker has crashed this many times in a row during startup."""
-KILLED = 30
+MAX_STARTUP_KILLS = 30
 """The higher limit that applies if the worker was killed from outside, which is not its fault."""
 MAX_LOG_BYTES = 16 << 20
 START_LIMIT_S = 120.0
@@ -72,6 +71,13 @@ class Death:
 
 class RunningJob:
     """A job in a run. It starts and restarts the job's worker, and adds up the worker's reports."""
+
+    history: JobHistory | None = None
+    load_s = 0.0
+    capacity = 0
+    """See `Spec`."""
+    starts_afresh = False
+    """Whether the lane has only a sample of the corpus, so that lane 1 judges its finds."""
 
     def __init__(
         self,
@@ -100,7 +106,7 @@ class RunningJob:
         """Whether the worker was asked to stop, so that its end is not a crash."""
         self.worker: Worker | None = None
         self.ready = False
-        self.tally = Tally()
+        self.tally = SuiteTotals()
         """The counts for each test, if the job is a test suite."""
         self.large_seeds: tuple[str, ...] = ()
         """Seeds to run once, but not to mutate."""
@@ -114,10 +120,10 @@ class RunningJob:
         """The wall-clock seconds from requesting the first worker to its first execution."""
         self.is_announced = False
         """Whether the `JobReady` event has been emitted."""
-        self._before = 0
-        self._inherited: int | None = None
+        self._earlier_executions = 0
+        """The executions of the job's previous workers. Each worker counts from 0."""
         self._startup_crashes = 0
-        self._deadly: dict[str, None] = {}
+        self._skipped_digests: dict[str, None] = {}
         self._fatal: tuple[str, ...] = ()
         self._hung: tuple[str, ...] = ()
         self._known_hangs: tuple[str, ...] = ()
@@ -139,7 +145,7 @@ class RunningJob:
     @property
     def discovered(self) -> int:
         """The number of features that this run found in addition to those of the initial corpus."""
-        return 0 if self._inherited is None else self.totals.features - self._inherited
+        return 0 if self.starts_afresh else self.totals.discovered
 
     @property
     def has_worked(self) -> bool:
@@ -151,7 +157,9 @@ class RunningJob:
     @property
     def exit_code(self) -> int | None:
         """The exit code of the worker or its fork, or None if it is running or has been closed."""
-        return self._died[0] if self._died else self.worker.ended() if self.worker else None
+        if self._died:
+            return self._died[0]
+        return self.worker.ended() if self.worker else None
 
     @property
     def waited_s(self) -> float:
@@ -162,29 +170,34 @@ class RunningJob:
     def start(self, fork_servers: ForkServers) -> None:
         """Start a new worker from a fork server. The worker's first message is `Begun`."""
         job, dictionary = self.job, self.job.dictionary
-        deterministic, tests = self._options.deterministic, self.limit.of_tests
+        mode, tests = self._options.mode, self.limit.of_tests
+        has_store = mode.grows_corpus and not self.starts_afresh
+        is_changed = self.history is not None and self.history.change is not ChangeNearness.NONE
         spec = dataclasses.replace(
             job.spec(self._folder / str(self.restarts + 1)),
             seed=self._next_seed(),
             corpus=self._found_folder(),
-            store="" if deterministic else str(self.corpus.folder),
-            index="" if deterministic else str(self.corpus.claims.path(self.reader)),
+            store=str(self.corpus.folder) if has_store else "",
+            index=str(self.corpus.claims.path(self.reader)) if has_store else "",
+            load_s=self.load_s if self.start_s is None else 0.0,
+            capacity=self.capacity if has_store else 0,
+            is_changed=is_changed and self.start_s is None,
             seeds=(str(self.seeds_folder),),
-            inputs=self.large_seeds if self._before == self.totals.repeated else (),
+            inputs=self.large_seeds if self._earlier_executions == self.totals.repeated else (),
             dictionary=str(dictionary) if dictionary else "",
             farm=(sys.executable, ROOT, *job.selected.found.sys_path),
-            deadly=tuple(self._deadly),
+            deadly=tuple(self._skipped_digests),
             fatal_inputs=self._fatal,
             hung_inputs=self._hung,
             known_hangs=self._known_hangs,
             known_failures=self._known_failures(),
             budget_s=self._options.budget_s,
             measure=job.lane == 1,
-            executions=self._left(),
+            executions=self._executions_left(),
             shared_cases=tests.executions if tests else 0,
             cases_by_test=dict(tests.by_test) if tests else {},
             scale=self._options.scale,
-            deterministic=deterministic,
+            deterministic=mode.is_deterministic,
             checks_fix=self._options.checks_fix,
             test_files=fork_servers.test_files(job, continues=self._continues),
             writable=tuple(map(str, (self._folder.parent, *worker_folders(self.corpus)))),
@@ -195,15 +208,14 @@ class RunningJob:
         self.worker = Worker(job.engine.fuzz(job.setting), spec, begin=begin)
 
     def _known_failures(self) -> tuple[str, ...]:
-        able, home = self.job.engine.capabilities, self.job.home
+        capabilities, home = self.job.engine.capabilities, self.job.home
         # A deterministic run must not depend on what earlier runs have stored.
-        may_skip = able.shrinks_failures and not self._options.deterministic
+        may_skip = capabilities.shrinks_failures and not self._options.mode.is_deterministic
         has_crashes = may_skip and home and any(Home(home).crashes.glob("crash-*"))
-        if not (able.repeats_trials or has_crashes):
+        if not (capabilities.repeats_trials or has_crashes):
             return ()
-        from fuzzfarm.harness.confirmation import (
-            rechecks,  # the crash store would delay other workers
-        )
+        # Importing the crash store earlier would delay the other workers.
+        from fuzzfarm.harness.runs.confirmation import rechecks
 
         return rechecks.reproduced(self.job)
 
@@ -211,9 +223,9 @@ class RunningJob:
         """End the worker and reset its failures, so that the next starts with new exclusions."""
         self.finish()
         self.totals.begin_again()
-        self._before = self.totals.executions
+        self._earlier_executions = self.totals.executions
         self.refused, self.over, self.ready, self.is_suspicious = None, self.rests, False, False
-        self._deadly, self._known_hangs, self._startup_crashes = {}, (), 0
+        self._skipped_digests, self._known_hangs, self._startup_crashes = {}, (), 0
         self._fatal = self._hung = ()
 
     def _found_folder(self) -> str:
@@ -221,14 +233,15 @@ class RunningJob:
 
         A deterministic run never collects them.
         """
-        if not self._options.deterministic:
-            return str(self.corpus.inbox.box(self._folder.name, self.reader))
+        if self._options.mode.grows_corpus:
+            finder = "" if self.starts_afresh else self.reader
+            return str(self.corpus.inbox.box(self._folder.name, finder))
         if not self._continues:
             self._found = self._folder / f"found-{self.restarts + 1}"
         self._found.mkdir(parents=True, exist_ok=True)
         return str(self._found)
 
-    def go_on(self) -> None:
+    def fork_again(self) -> None:
         """Have the worker fork again after its fork crashed, with the updated inputs to skip."""
         if self._died is None or self.worker is None:
             return
@@ -236,12 +249,14 @@ class RunningJob:
         self.worker.request(
             {
                 "seed": self._next_seed(),
-                "deadly": list(self._deadly),
+                "deadly": list(self._skipped_digests),
                 "fatal_inputs": self._fatal,
                 "hung_inputs": self._hung,
                 "known_hangs": self._known_hangs,
                 "inputs": [],
-                "executions": self._left(),
+                "load_s": 0.0,
+                "is_changed": False,
+                "executions": self._executions_left(),
             }
         )
 
@@ -251,10 +266,10 @@ class RunningJob:
         self.limit.renew(allotment, self.totals.executions, self.restarts + 1)
         self.over, self._continues = False, self.started
 
-    def _left(self) -> int:
+    def _executions_left(self) -> int:
         """Return the number of executions that remain, or -1 if there is no limit."""
         limit = self.limit.total(self.restarts + 2, self.totals.repeated)
-        return -1 if limit is None else max(limit - self._before, 1)
+        return -1 if limit is None else max(limit - self._earlier_executions, 1)
 
     @property
     def is_done(self) -> bool:
@@ -265,6 +280,7 @@ class RunningJob:
         return limit is not None and self.totals.executions >= limit
 
     def _next_seed(self) -> int:
+        """Return another seed for each worker, which would otherwise repeat the last search."""
         return (self._seed + 1000003 * (self.restarts + 1)) % 0xFFFFFFFF
 
     def receive(self) -> list[Message]:
@@ -327,28 +343,26 @@ class RunningJob:
                 return
             case Progress():
                 self._known_hangs = message.known_hangs
-                self.totals.add(message, self._before)
+                self.totals.add(message, self._earlier_executions)
         yield message
 
     def _cover(self, coverage: Coverage, worker: Worker) -> None:
         done = worker.executions() if coverage.executions is None else coverage.executions
-        executions = self._before + done
-        if coverage.edges > self.totals.edges:
-            self.totals.gains.append(Gain(executions, coverage.edges, coverage.origin == SEARCH))
-        before = self.totals.features
-        self.totals.edges = max(self.totals.edges, coverage.edges)
-        self.totals.features = max(before, coverage.features)
-        if coverage.origin == INITIAL and self._inherited is None:
-            self._inherited, self.totals.loaded = self.totals.features, executions
-        elif coverage.origin == IMPORTED and self._inherited is not None:
-            # These came from the corpus or other workers.
-            self._inherited += self.totals.features - before
+        self.totals.cover(coverage, self._earlier_executions + done)
+        if self.job.lane == 1:
+            self.judge({})  # the history may have held verdicts back until now
+
+    def judge(self, verdicts: Mapping[str, str], damaged: Sequence[str] = ()) -> None:
+        """Pass the worker's verdicts on stored inputs to the corpus."""
+        if self.history is not None:
+            verdicts = self.history.admit(verdicts, self.totals.edges)
+        self.corpus.judge(self.reader, verdicts, damaged)
 
     def reap(self, ended: bool) -> Death | None:
         """Handle the end of the worker or its fork, and return the crash if there was one.
 
         `ended` is whether the worker had exited before its messages were read. In that case the job
-        has no worker afterwards. If only the fork ended, call `go_on` to continue.
+        has no worker afterwards. If only the fork ended, call `fork_again` to continue.
         """
         worker = self.worker
         if worker is None:
@@ -364,31 +378,32 @@ class RunningJob:
         self._count(worker)
         if ended:
             self.discard()
-        self._before = self.totals.executions
+        self._earlier_executions = self.totals.executions
+        # The very last execution of a job may crash, too.
         died_last = self.is_done and not self.over and code != 0
         if self.is_done:
             self.over = True
             # Otherwise a fork that crashed last would be counted again in each round.
             self.discard()
+        # These ends are orderly: the job cannot run, has finished, or needs a process of its own.
         if self.refused is not None or (self.over and not died_last) or apart:
             return None
         if failure is None:  # the worker exited to avoid running out of a leaked resource
-            self.go_on()
+            self.fork_again()
             return None
         if not self.ready:
-            self._startup_crashes += 1
-            if self._startup_crashes >= (
-                KILLED if cause_of(code) in EXTERNAL else MAX_STARTUP_CRASHES
-            ):
-                log = worker.folder / "log.txt"
-                self.discard()
-                self.is_suspicious = cause_of(code) not in EXTERNAL
-                self.refused = (
-                    f"{self.job.name}: its worker keeps exiting during startup "
-                    f"({cause_of(code)}); see {log}",
-                    2,
-                )
+            self._count_startup_crash(cause_of(code), worker.folder / "log.txt")
         return Death(pid, cause_of(code), failure, data)
+
+    def _count_startup_crash(self, cause: str, log: pathlib.Path) -> None:
+        """Give the job up if its workers keep ending before their first execution."""
+        self._startup_crashes += 1
+        was_killed = cause in EXTERNAL
+        if self._startup_crashes >= (MAX_STARTUP_KILLS if was_killed else MAX_STARTUP_CRASHES):
+            self.discard()
+            self.is_suspicious = not was_killed
+            text = f"{self.job.name}: its worker keeps exiting during startup ({cause}); see {log}"
+            self.refused = (text, 2)
 
     def finish(self) -> None:
         """Close a stopped worker, and count the executions since its last report."""
@@ -397,7 +412,7 @@ class RunningJob:
         self.discard()
 
     def _count(self, worker: Worker) -> None:
-        executed = self._before + worker.executions()
+        executed = self._earlier_executions + worker.executions()
         self.totals.executions = max(self.totals.executions, executed)
 
     def discard(self) -> None:
@@ -405,12 +420,12 @@ class RunningJob:
         if self.worker is not None:
             self.worker.close()
             self.worker, self.is_retiring = None, False
-            self._before = self.totals.executions
+            self._earlier_executions = self.totals.executions
 
     def avoid(self, data: bytes, *, has_hung: bool) -> str:
         """Skip this input from now on, because it crashes the process. Return its SHA-256."""
         sha256 = hashlib.sha256(data).hexdigest()
-        self._deadly[sha256] = None
+        self._skipped_digests[sha256] = None
         if len(data) <= FATAL_BYTES:
             self._fatal = (*self._fatal[1 - FATAL_INPUTS :], data.hex())
             if has_hung:

@@ -7,8 +7,12 @@ measures real time.
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
+import math
+import random
 import re
+import shutil
 import time
 from collections.abc import Hashable, Sequence
 
@@ -16,13 +20,15 @@ from fuzzfarm.harness.corpora.corpora import Corpora, reader_of
 from fuzzfarm.harness.corpora.corpus import Corpus
 from fuzzfarm.harness.corpora.corpus_secrets import screened
 from fuzzfarm.harness.corpora.seeds import LARGE_BYTES, stage_seeds
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.fork_servers import ForkServers, subject_of
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.planning.options import Options
+from fuzzfarm.harness.runs.job_history import JobHistory
 from fuzzfarm.harness.runs.running_job import RunningJob
 from fuzzfarm.harness.runs.shared_budget import SharedBudget
 from fuzzfarm.harness.runs.time_slices import Turns
+from fuzzfarm.harness.support.home import Home
+from fuzzfarm.harness.workers.protocol.corpus_index import NEEDED
 from fuzzfarm.harness.workers.scheduler import SLICE_S
 
 USEFUL_S = 0.5
@@ -31,6 +37,9 @@ LONGEST_NAME = 240
 """The length at which the name of a job's folder is cut. File systems allow 255 bytes."""
 MARGIN = 1.5
 """The factor by which the next subject's import may be slower than the slowest one so far."""
+SAMPLE_SHARE = 0.1
+MOST_SAMPLED = 100
+"""The share and the greatest number of the stored inputs from which a lane starts afresh."""
 
 
 class Slots:
@@ -40,14 +49,14 @@ class Slots:
     import their subjects in the meantime.
     """
 
-    def __init__(
-        self, home: Home, jobs: Sequence[Job], options: Options, *, is_steered: bool = False
-    ) -> None:
+    def __init__(self, home: Home, jobs: Sequence[Job], options: Options) -> None:
         """Start the first jobs. In a steered run, no job belongs to the run before `add`."""
         self._began_s = time.monotonic()
         self._options = options
-        starting = [] if is_steered else [job for job in jobs if job.name not in options.resting]
-        self._fork_servers = ForkServers(starting, apart=options.deterministic)
+        starting = []
+        if not options.mode.is_steered:
+            starting = [job for job in jobs if job.name not in options.resting]
+        self._fork_servers = ForkServers(starting, apart=options.mode.is_deterministic)
         self._folder = home.run(options.run) / "jobs"
         self._names: set[str] = set()
         self._corpora = Corpora(home, options.run)
@@ -61,6 +70,9 @@ class Slots:
         self.budget_s = options.budget_s
         # Aim for two time slices per job, so that other jobs can use the inputs from its first one.
         mean_s = options.budget_s * options.parallel / max(len(jobs), 1)
+        checks = {job.selected.name for job in jobs}
+        self.equal_share_s = options.budget_s * options.parallel / max(len(checks), 1)
+        """The time of each check if all get the same."""
         slice_s = min(max(mean_s / 2, USEFUL_S), SLICE_S)
         self.turns = Turns([], slice_s)
         self.stop_s = 0.0
@@ -68,7 +80,7 @@ class Slots:
         self.problems: list[tuple[str, Job]] = []
         """Messages for the user about a job's seeds and corpus."""
         for index, job in enumerate(jobs):
-            if is_steered:  # the corpus has to keep the inputs that a later job may need
+            if options.mode.is_steered:  # the corpus must keep what a later job may need
                 self._corpus_of(job)
             else:
                 self.add(job, index)
@@ -87,9 +99,15 @@ class Slots:
             name += f"-{len(self.jobs)}"
         self._names.add(name.casefold())
         folder = self._folder / name
-        self.jobs.append(
-            RunningJob(job, folder, self._corpus_of(job), options.seed + seed_offset, options)
-        )
+        running = RunningJob(job, folder, self._corpus_of(job), options.seed + seed_offset, options)
+        if lanes := self._lanes.get(job.selected.name):
+            running.history = self.jobs[lanes[0]].history
+        elif options.mode.keeps_histories:
+            running.history = JobHistory(job, running.corpus)
+        if running.history is not None and options.executions is None:
+            running.load_s = running.history.load_s(self.equal_share_s, options.budget_s)
+            running.capacity = running.history.capacity(self.equal_share_s)
+        self.jobs.append(running)
         self.subjects.append(self._fork_servers.group_of(job) or subject_of(job))
         self._lanes.setdefault(job.selected.name, []).append(len(self.jobs) - 1)
         self.turns.add(job.selected.check.weight)
@@ -108,9 +126,13 @@ class Slots:
             ]
             if len(alive) >= self._options.parallel or not growing:
                 return
-            indexes = min(growing, key=len)
-            job = dataclasses.replace(self.jobs[indexes[0]].job, lane=len(indexes) + 1)
-            self.add(job, len(self.jobs))
+            self.add_lane(self.jobs[min(growing, key=len)[0]].job.selected.name)
+
+    def add_lane(self, name: str) -> RunningJob:
+        """Add a lane to the check with this name, and return it."""
+        indexes = self._lanes[name]
+        job = dataclasses.replace(self.jobs[indexes[0]].job, lane=len(indexes) + 1)
+        return self.jobs[self.add(job, len(self.jobs))]
 
     def _corpus_of(self, job: Job) -> Corpus:
         """Return the job's corpus, and register the job as one of its readers."""
@@ -154,9 +176,8 @@ class Slots:
         """Pause jobs whose time slice is over if others wait, and start or resume the next jobs."""
         alive = [index for index in self.alive() if index not in self.suspended]
         waiting = [index for index in alive if self._is_worth_it(index, left_s)]
-        # In a deterministic run each job ends after a fixed count, so time slices would only keep
-        # servers waiting.
-        crowded = len(waiting) > slots and not self._options.deterministic
+        # Where each job ends after a fixed count, time slices would only keep servers waiting.
+        crowded = len(waiting) > slots and self._options.mode.shares_slots
         for index in self.active():
             running = self.jobs[index]
             if running.is_retiring or not running.job.engine.capabilities.can_pause:
@@ -171,7 +192,7 @@ class Slots:
             index_next = self.turns.next([index for index in waiting if index not in active])
             if index_next is None:
                 return
-            self._go(index_next)
+            self._start_or_resume(index_next)
             active.append(index_next)
 
     def _is_worth_it(self, index: int, left_s: float) -> bool:
@@ -189,7 +210,7 @@ class Slots:
         slowest_s = max((taken_s for _, taken_s in starts), default=0.0)
         return left_s > MARGIN * slowest_s + USEFUL_S
 
-    def _go(self, index: int) -> None:
+    def _start_or_resume(self, index: int) -> None:
         running = self.jobs[index]
         if running.worker is not None:
             self.work(index)
@@ -201,8 +222,8 @@ class Slots:
 
     def _prepare(self, running: RunningJob) -> None:
         """Stage a job's seeds and prepare its corpus, before its first worker reads them."""
-        deterministic = self._options.deterministic
-        stored = [running.corpus.folder] if deterministic else []
+        grows_corpus = self._options.mode.grows_corpus
+        stored = [] if grows_corpus else [running.corpus.folder]
         checks_fix = self._options.checks_fix
         own = [] if checks_fix else [running.job.seeds]
         sources = [*own, *self._options.seeds, *stored]
@@ -216,13 +237,14 @@ class Slots:
             # A number of executions is meant to include all seeds.
             may_defer=running.job.engine.capabilities.defers_seeds and not self._options.executions,
         )
-        if deterministic:
+        if not grows_corpus:
             small = sum(1 for _ in running.seeds_folder.iterdir())
             running.limit.stored = small + len(running.large_seeds)
             self.problems += [(problem, running.job) for problem in problems]
             return
         adopted = screened(running.corpus, running.corpus.prepare(self.sharing(running.corpus)))
-        running.totals.had_corpus = running.corpus.size() > 0
+        if running.starts_afresh:
+            _stage_sample(running, random.Random(self._options.seed))
         self.problems += [(problem, running.job) for problem in (*problems, *adopted.problems)]
 
     def sharing(self, corpus: Corpus) -> set[str]:
@@ -248,3 +270,12 @@ class Slots:
         for running in self.jobs:
             running.discard()
         self._fork_servers.close()
+
+
+def _stage_sample(running: RunningJob, chance: random.Random) -> None:
+    """Add a few of the stored inputs that a job needs to its seeds."""
+    verdicts = running.corpus.claims.verdicts(running.reader)
+    names = sorted(name for name, verdict in verdicts.items() if verdict == NEEDED)
+    for name in chance.sample(names, min(math.ceil(SAMPLE_SHARE * len(names)), MOST_SAMPLED)):
+        with contextlib.suppress(OSError):  # another run has pruned it
+            shutil.copyfile(running.corpus.folder / name, running.seeds_folder / name)

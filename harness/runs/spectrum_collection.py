@@ -8,16 +8,16 @@ import time
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Final, NamedTuple
 
+from fuzzfarm.harness.crashes.cause_groups import traces
+from fuzzfarm.harness.crashes.cause_groups.suspects import analysis_of
 from fuzzfarm.harness.crashes.crash import Crash, exact_fingerprint
 from fuzzfarm.harness.engines.python_program import python_program
 from fuzzfarm.harness.failures.exit_cause import cause_of
-from fuzzfarm.harness.grouping import traces
-from fuzzfarm.harness.grouping.suspects import analysis_of
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.worker import Worker
-from fuzzfarm.harness.protocol import spectra
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.workers.analysis.spectra import CORPUS_PORTION, CORPUS_PORTIONS, LARGEST_BYTES
+from fuzzfarm.harness.workers.protocol import spectra
 from fuzzfarm.targets.toolkit import input_sequences
 
 ANSWER_S: Final = 0.5
@@ -25,14 +25,14 @@ ANSWER_S: Final = 0.5
 _PROGRAM: Final = python_program("fuzzfarm.harness.workers.analysis.spectra")
 
 
-class Case(NamedTuple):
+class CrashToMeasure(NamedTuple):
     """A crash and the job on which its input fails."""
 
     crash: Crash
     job: Job
 
 
-class Ending(NamedTuple):
+class CollectionEnd(NamedTuple):
     """The ID of the crash during which a child died, and the cause. Both may be empty."""
 
     deadly: str = ""
@@ -55,13 +55,13 @@ def has_lines(job: Job) -> bool:
     return engine.is_python and names_code and not (can.is_finite or can.repeats_trials)
 
 
-def batches(home: Home, cases: Iterable[Case]) -> list[list[Case]]:
+def batches(home: Home, cases: Iterable[CrashToMeasure]) -> list[list[CrashToMeasure]]:
     """Return the traceable cases of each subject that has a crash without a complete spectrum.
 
     A batch has the subject's other crashes too, after those, so that all spectra come from the
     same passing inputs.
     """
-    subjects: dict[object, list[Case]] = {}
+    subjects: dict[object, list[CrashToMeasure]] = {}
     for case in cases:
         if is_traceable(case.crash) and has_lines(case.job) and analysis_of(case.crash) is None:
             subjects.setdefault(_process_of(case.job), []).append(case)
@@ -80,7 +80,7 @@ def _process_of(job: Job) -> object:
     return subject, item.check.permissions, tuple(job.variables.values())
 
 
-def is_done(home: Home, case: Case) -> bool:
+def is_done(home: Home, case: CrashToMeasure) -> bool:
     """Return whether a crash has a complete spectrum of the job's code."""
     trace, job = traces.load(home, case.crash), case.job
     if trace is None or not trace.spectrum.is_complete:
@@ -88,11 +88,11 @@ def is_done(home: Home, case: Case) -> bool:
     return (trace.version, trace.source) == (job.subject_version, job.source)
 
 
-class Collection:
+class SpectrumProcess:
     """A sandboxed child process that measures one batch, and that ends after `seconds`."""
 
     def __init__(
-        self, home: Home, batch: Sequence[Case], folder: pathlib.Path, seconds: float
+        self, home: Home, batch: Sequence[CrashToMeasure], folder: pathlib.Path, seconds: float
     ) -> None:
         self._home, self._batch, self._folder = home, batch, folder
         self._until_s = time.monotonic() + seconds
@@ -103,11 +103,15 @@ class Collection:
             path.write_bytes(crash.data)
             check, fingerprint = job.selected.check_name, exact_fingerprint(crash)
             failing.append(
-                spectra.Failing(crash.id, check, str(path), fingerprint.removesuffix(crash.split))
+                spectra.CrashToExamine(
+                    crash.id, check, str(path), fingerprint.removesuffix(crash.split)
+                )
             )
         jobs = {job.selected.check_name: job for _, job in batch}
         loaders = {check: job.spec(folder).loader for check, job in jobs.items()}
-        request = spectra.Request(failing, _sample(home, jobs), loaders, self._until_s - ANSWER_S)
+        request = spectra.SpectraRequest(
+            failing, _sample(home, jobs), loaders, self._until_s - ANSWER_S
+        )
         spectra.write_request(folder, request)
         first = batch[0].job
         self._worker = Worker(_PROGRAM(first.setting), first.spec(folder))
@@ -116,19 +120,19 @@ class Collection:
         """Return whether the child has ended or its time is up, without blocking."""
         return self._worker.ended() is not None or time.monotonic() >= self._until_s
 
-    def finish(self) -> Ending:
+    def finish(self) -> CollectionEnd:
         """End the child, and store the spectra that it has measured."""
         code = self._worker.ended()
         self._worker.close()
-        found, ending = spectra.read_answer(self._folder), Ending()
+        found, ending = spectra.read_answer(self._folder), CollectionEnd()
         if code:
             log = _text(self._folder / "log.txt").strip().rpartition("\n")[2]
-            ending = Ending(_text(self._folder / spectra.CURRENT), log or cause_of(code))
+            ending = CollectionEnd(_text(self._folder / spectra.CURRENT), log or cause_of(code))
             found[ending.deadly] = spectra.Spectrum()  # it is not tried again on this code
         for case in self._batch:
             spectrum, job = found.get(case.crash.id), case.job
             if spectrum is not None and (spectrum.is_complete or not is_done(self._home, case)):
-                trace = traces.Trace(spectrum, job.subject_version, job.source)
+                trace = traces.StoredSpectrum(spectrum, job.subject_version, job.source)
                 traces.save(self._home, case.crash, trace)
         return ending
 

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Protocol
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.events.events import Event
+    from fuzzfarm.harness.events.stop_reason import StopReason
     from fuzzfarm.harness.runs.slots import Slots
 
 
@@ -14,8 +15,8 @@ class Steering(Protocol):
     """The source of a run's work. A steered run starts without jobs, and never ends by itself."""
 
     @property
-    def ending(self) -> str | None:
-        """The reason for which the run has to end, as in `RunFinished`, or None until then."""
+    def ending(self) -> StopReason | None:
+        """The reason for which the run has to end, or None until then."""
 
     def steer(self, slots: Slots) -> Iterable[tuple[str | None, Event]]:
         """Add, suspend and weigh jobs, and yield events with the names of their jobs.

@@ -8,11 +8,11 @@ from collections.abc import Iterable
 from fuzzfarm.harness.crashes import store
 from fuzzfarm.harness.events.events import SuiteTestFinished
 from fuzzfarm.harness.events.records import Item
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.output.crash_description import failing_cases
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.harness.planning.obligations import not_tested, was_tested
-from fuzzfarm.harness.protocol.evidence import Owed
+from fuzzfarm.harness.support.home import Home
+from fuzzfarm.harness.workers.protocol.evidence import Owed
 from fuzzfarm.targets.support.errors import FarmError
 
 

@@ -8,8 +8,10 @@ A run has these phases:
    reports each job's progress once a second.
 3. The loop ends when the budget is used up, no work is left, or the user interrupts the run.
 4. `_wind_down` stops the workers and confirms the last failures, if necessary after the budget.
+5. `_conclude` reports the result of each job and of the run.
 
 However the loop ends, no child process remains, and the last event is `RunFinished`.
+The gate and the nodes of a distributed run use the same phases; see `planning/modes.py`.
 """
 
 from __future__ import annotations
@@ -18,34 +20,29 @@ import math
 import select
 import shutil
 import time
-from collections.abc import Generator, Iterator
+from collections.abc import Generator, Iterable, Iterator
 
-from fuzzfarm.harness.confirmation import overtime
-from fuzzfarm.harness.confirmation.findings import Findings
 from fuzzfarm.harness.corpora import seed_reviews
-from fuzzfarm.harness.corpora.corpus_secrets import screened
 from fuzzfarm.harness.events.events import (
     Envelope,
     Event,
     Evidence,
-    InputKept,
     JobNotTested,
     JobReady,
     JobStarted,
     Noticed,
     WorkerDied,
 )
-from fuzzfarm.harness.exit_status import InternalError
-from fuzzfarm.harness.home import Home, home_option
+from fuzzfarm.harness.events.stop_reason import StopReason
 from fuzzfarm.harness.jobs import confinement
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.output import blocked
 from fuzzfarm.harness.output.omissions import Omissions
 from fuzzfarm.harness.planning.options import Options, Stop
-from fuzzfarm.harness.protocol import messages
-from fuzzfarm.harness.protocol.corpus_index import SPENT
-from fuzzfarm.harness.protocol.messages import Begun, Measured, Message, Ready
 from fuzzfarm.harness.runs import fix_verdicts, results
+from fuzzfarm.harness.runs.confirmation import overtime
+from fuzzfarm.harness.runs.confirmation.findings import Findings
+from fuzzfarm.harness.runs.corpus_updates import CorpusUpdates
 from fuzzfarm.harness.runs.diagnosis_queue import DiagnosingTrials
 from fuzzfarm.harness.runs.failure_intake import FailureIntake
 from fuzzfarm.harness.runs.group_evidence import Collector
@@ -56,6 +53,12 @@ from fuzzfarm.harness.runs.running_job import Death, RunningJob
 from fuzzfarm.harness.runs.searches import Searches
 from fuzzfarm.harness.runs.slots import Slots
 from fuzzfarm.harness.runs.steering import Steering
+from fuzzfarm.harness.runs.time_sharing import TimeSharing
+from fuzzfarm.harness.support.exit_status import InternalError
+from fuzzfarm.harness.support.home import Home, home_option
+from fuzzfarm.harness.workers.protocol import messages
+from fuzzfarm.harness.workers.protocol.corpus_index import SPENT
+from fuzzfarm.harness.workers.protocol.messages import Begun, Measured, Message, Ready
 from fuzzfarm.targets.support import progress
 
 LAST_S = 1.0
@@ -79,34 +82,34 @@ class Supervisor:
         stop: Stop,
         steering: Steering | None = None,
     ) -> None:
-        self._steering = steering
         self._options = options
+        self._mode = mode = options.mode
         self._stop = stop
+        self._steering = steering
         self._slots = slots
         self._jobs = slots.jobs
-        slots.problems += seed_reviews.problems((it.job for it in self._jobs), options.seeds)
-        folder = home.run(options.run) / "trials"
-        at_once = max(1, options.parallel // 2)
+        self._folder = home.run(options.run)
+        self._scratch = self._folder / "trials"
+        self._suffix = home_option(home.root) if options.elsewhere else ""
+        """The option that printed commands need to find the state directory."""
+        slots.problems += seed_reviews.problems(self._planned_jobs(), options.seeds)
+        replays_at_once = max(1, options.parallel // 2)
         self._trials = DiagnosingTrials(
-            folder, at_once, self._jobs, deterministic=options.deterministic
+            self._scratch, replays_at_once, self._jobs, deterministic=mode.is_deterministic
         )
-        self._scratch = folder
-        suffix = home_option(home.root) if options.elsewhere else ""
-        self._suffix = suffix
-        self._findings = Findings(home, options.run, self._trials, suffix)
-        self._findings.trusts_store = steering is not None
-        self._intake = FailureIntake(self._findings, is_deterministic=options.deterministic)
-        self._searches = Searches(slots, is_stored=steering is None and not options.deterministic)
+        self._findings = Findings(home, options.run, self._trials, self._suffix)
+        self._findings.trusts_store = mode.trusts_store
+        self._intake = FailureIntake(self._findings, is_deterministic=mode.is_deterministic)
+        self._corpus_updates = CorpusUpdates(slots)
+        self._searches = Searches(slots, self._findings, options.run)
+        self._sharing = TimeSharing(slots, self._searches, options)
         self._plateaus = Plateaus(slots, options.plateau_s, self._findings.crashes_of)
-        self._collector = Collector(home, folder, slots, self._findings.jobs)
-        self._reported_problems: set[str] = set()
-        """The problems with inputs that have been reported."""
+        self._collector = Collector(home, self._scratch, slots, self._findings.jobs)
         self._omissions = Omissions()
         self._fallback = InstrumentationFallback(
             slots, self._trials, self._findings, self._omissions
         )
         self._is_working = True
-        self._adopted_s = 0.0
         self._reported_s: dict[int, float] = {}
 
     def events(self) -> Iterator[Envelope]:
@@ -114,84 +117,79 @@ class Supervisor:
 
         The caller must exhaust the iterator.
         """
-        options = self._options
-        broke: Exception | None = None
-        reason = "broke"
-        yield self._envelope(results.run_started(options, [running.job for running in self._jobs]))
+        error: Exception | None = None
+        yield self._envelope(results.run_started(self._options, self._planned_jobs()))
         try:
             reason = yield from self._work()
             with progress.phase("confirming the last crashes"):
                 yield from self._wind_down()
-        except Exception as error:  # any error must leave a summary; it is raised below
-            reason, broke = cause_of(error, self._scratch.parent)
+        except Exception as raised:  # any error must leave a summary; `_conclude` raises it again
+            reason, error = cause_of(raised, self._folder)
         finally:
             self._slots.close()
             abandoned = self._trials.abandon()
             self._collector.close()
-        for job, found in (*self._findings.settle(), *self._findings.judge(abandoned)):
-            yield self._envelope(found, job)
-        if broke is None and not self._stop.requested:
-            yield from self._settle_fixes()
-        for owner, notice in overtime.unfinished(self._findings, self._suffix):
-            yield self._envelope(notice, owner)
-        yield from self._remedy(0.0)
-        self._findings.flush()
-        if broke is None and self._findings.error is not None:
-            reason, broke = cause_of(self._findings.error, self._scratch.parent)
-        yield from self._blocked()
-        yield from map(self._envelope, blocked.copies(confinement.copied_files()))
-        for job, text in self._intake.growth.unexplained():
-            yield self._envelope(Noticed(text), job)
-        unhealthy = results.not_tested(self._slots, self._findings, self._fallback, reason)
-        yield from self._final_events(self._jobs, unhealthy)
-        for job, description in self._findings.descriptions():
-            yield self._envelope(description, job)
-        shutil.rmtree(self._scratch, ignore_errors=True)
-        last = results.run_finished(self._slots, self._findings, options, reason, unhealthy)
-        yield from (self._envelope(event, owner) for owner, event in last)
-        if broke is not None:
-            raise broke
+        # A failure that had no time for its replay is stored too, as an unconfirmed crash.
+        yield from self._envelopes([*self._findings.settle(), *self._findings.judge(abandoned)])
+        yield from self._conclude(reason, error)
 
     # The main loop
 
-    def _work(self) -> Generator[Envelope, None, str]:
-        jobs = [running.job for running in self._jobs]
+    def _work(self) -> Generator[Envelope, None, StopReason]:
+        """Run the jobs until there is a reason to stop, and return it."""
+        jobs = self._planned_jobs()
         yield from map(self._envelope, blocked.unconfined(jobs))
         self._trials.expect_crashes()
-        for notice in self._findings.look_again(jobs, self._options):
-            yield self._envelope(notice)
+        yield from map(self._envelope, self._findings.replay_earlier_crashes(jobs, self._options))
         while True:
-            yield from self._notices()
-            if error := self._stop.error or self._findings.error:
-                raise error
-            if self._stop.requested:
-                return "interrupted"
-            left_s = self._left_s()
-            if self._steering is not None:
-                yield from self._steer(self._steering)
-                if self._steering.ending:
-                    return self._steering.ending
-                left_s = math.inf
-            elif left_s <= 0 and not self._is_about_to_begin(-left_s):
-                return "late" if self._options.deterministic else "budget"
-            elif not self._slots.has_work() and not self._trials.pending:
-                self._slots.stop()
-                yield from self._try_held()  # a diagnosis may restart a job
-                results.extend_budget(self._slots, self._findings, self._fallback)
-                if not self._slots.alive():
-                    return self._why_nothing_is_left()
-            if left_s > 0:
-                self._assign_slots()
-            self._wait(min(POLL_S, max(left_s, 0.01)))
-            for index, running in enumerate(self._jobs):
-                yield from self._read_worker(index, running)
-            self._searches.update()
-            yield from self._judge()
-            yield from (self._envelope(notice, job) for job, notice in self._plateaus.review())
-            if self._steering is None and not self._options.deterministic:
-                self._collector.poll()
-            yield from self._adopt()
-            yield from self._report()
+            yield from self._envelopes(self._corpus_updates.problems())
+            yield from self._blocked_attempts()
+            reason = yield from self._reason_to_stop()
+            if reason is not None:
+                return reason
+            yield from self._attend_to_workers()
+
+    def _reason_to_stop(self) -> Generator[Envelope, None, StopReason | None]:
+        """Return why the loop has to end, or None. The search for further work may yield events."""
+        if error := self._stop.error or self._findings.error:
+            raise error
+        if self._stop.requested:
+            return StopReason.INTERRUPTED
+        if self._steering is not None:
+            yield from self._steer(self._steering)
+            return self._steering.ending
+        if self._is_out_of_time():
+            return StopReason.TIME_LIMIT if self._mode.must_finish else StopReason.BUDGET
+        if self._slots.has_work() or self._trials.pending:
+            return None
+        # All jobs have ended, but a diagnosis or the rest of a shared budget may restart some.
+        self._slots.stop()
+        yield from self._confirm_postponed()
+        results.extend_budget(self._slots, self._findings, self._fallback)
+        if self._slots.alive():
+            return None
+        if self._plateaus.has_stopped:
+            return StopReason.PLATEAU
+        if all(running.is_done for running in self._jobs if not running.rests):
+            return StopReason.EXECUTIONS
+        return StopReason.NOTHING_LEFT
+
+    def _attend_to_workers(self) -> Iterator[Envelope]:
+        """Assign the worker slots, wait briefly for messages, and handle those."""
+        left_s = math.inf if self._mode.is_steered else self._left_s()
+        if left_s > 0:
+            self._assign_slots()
+        self._wait(min(POLL_S, max(left_s, 0.01)))
+        for index, running in enumerate(self._jobs):
+            yield from self._read_worker(index, running)
+        self._searches.update()
+        yield from self._take_verdicts()
+        yield from self._envelopes([*self._plateaus.review(), *self._sharing.review()])
+        if self._mode.collects_group_evidence:
+            self._collector.poll()
+        if self._mode.grows_corpus:
+            yield from self._envelopes(self._corpus_updates.adopt())
+        yield from self._report_progress()
 
     def _steer(self, steering: Steering) -> Iterator[Envelope]:
         """Take over the jobs that the steering adds, and report those that have ended."""
@@ -199,31 +197,20 @@ class Supervisor:
         for name, event in steering.steer(self._slots):
             yield Envelope(self._options.run, time.time(), name, event)
         if added := [running.job for running in self._jobs[known:] if running.job.lane == 1]:
-            yield from map(self._envelope, self._findings.look_again(added, self._options))
+            yield from map(
+                self._envelope, self._findings.replay_earlier_crashes(added, self._options)
+            )
         if ended := results.newly_ended(self._jobs, self._trials.is_busy_with):
             unhealthy = results.not_tested(
-                self._slots, self._findings, self._fallback, "executions"
+                self._slots, self._findings, self._fallback, StopReason.EXECUTIONS
             )
             yield from self._final_events(ended, unhealthy)
-            steering.report_ended([it.job.name for it in ended if it.job.lane == 1])
+            steering.report_ended([running.job.name for running in ended if running.job.lane == 1])
 
-    def _final_events(
-        self, jobs: list[RunningJob], unhealthy: list[tuple[Job, JobNotTested]]
-    ) -> Iterator[Envelope]:
-        events = results.final_events(self._slots, self._findings, self._searches, jobs, unhealthy)
-        return (self._envelope(event, job) for job, event in events)
-
-    def _notices(self) -> Iterator[Envelope]:
-        for problem, job in self._slots.problems:
-            if problem not in self._reported_problems:
-                self._reported_problems.add(problem)
-                yield self._envelope(Noticed(problem), job)
-        self._slots.problems.clear()
-        yield from self._blocked()
-
-    def _blocked(self) -> Iterator[Envelope]:
+    def _blocked_attempts(self) -> Iterator[Envelope]:
+        """Report what the sandbox has denied the code under test since the last call."""
         for attempt in confinement.new_attempts():
-            event = blocked.event_of(attempt, self._scratch.with_name("blocked"), self._suffix)
+            event = blocked.event_of(attempt, self._folder / "blocked", self._suffix)
             yield Envelope(self._options.run, time.time(), attempt.job or None, event)
 
     def _left_s(self) -> float:
@@ -231,29 +218,27 @@ class Supervisor:
         # Reserve time for reproduction only while crashes are waiting for it.
         return self._slots.left_s(overtime.RESERVE_S if self._trials.pending else 0.0)
 
-    def _is_about_to_begin(self, late_s: float) -> bool:
-        """Return whether to keep waiting for a job's first execution, `late_s` past the
-        deadline."""
-        share = (
-            0.0 if self._options.deterministic else LAST_SHARE
-        )  # the budget of a gate is a hard limit
-        if late_s >= max(LAST_S, share * self._options.budget_s):
+    def _is_out_of_time(self) -> bool:
+        """Return whether the budget is over, and no starting job is worth waiting for."""
+        late_s = -self._left_s()
+        if late_s < 0:
             return False
-        return not all(self._jobs[index].has_worked for index in self._slots.active())
+        grace_s = LAST_S
+        if not self._mode.must_finish:
+            grace_s = max(LAST_S, LAST_SHARE * self._options.budget_s)
+        if late_s >= grace_s:
+            return True
+        return all(self._jobs[index].has_worked for index in self._slots.active())
 
     def _assign_slots(self) -> None:
         """Assign the worker slots. Replays take priority, as only confirmed crashes are useful."""
-        taken = 0 if self._options.deterministic else self._trials.running + self._collector.running
-        slots = max(1, self._options.parallel - taken)
-        self._slots.give(slots, self._left_s())
-
-    def _why_nothing_is_left(self) -> str:
-        if self._plateaus.has_stopped:
-            return "plateau"
-        done = all(running.is_done for running in self._jobs if not running.rests)
-        return "executions" if done else "nothing-left"
+        slots = self._options.parallel
+        if self._mode.shares_slots:
+            slots -= self._trials.running + self._collector.running
+        self._slots.give(max(1, slots), self._left_s())
 
     def _wait(self, timeout_s: float) -> None:
+        """Wait until a worker or a replay has sent something."""
         fds = list(self._trials.fds)
         for running in self._jobs:
             if running.worker is not None:
@@ -265,10 +250,12 @@ class Supervisor:
         poller.poll(timeout_s * 1000)
 
     def _read_worker(self, index: int, running: RunningJob) -> Iterator[Envelope]:
+        """Handle a worker's new messages, and its end if it has ended."""
+        # Look before reading: a worker that ends in between may have sent further messages.
         ended = running.worker is not None and running.worker.ended() is not None
         refused_before = running.refused is not None
         for message in running.receive():
-            yield from self._take(running, message)
+            yield from self._handle_message(running, message)
         self._intake.unjudged.watch(running)
         if ended:
             self._slots.turns.end(index, running.discovered)
@@ -276,18 +263,17 @@ class Supervisor:
         death = running.reap(ended)
         if death is not None:
             yield from self._handle_worker_crash(running, death)
-            running.go_on()
+            running.fork_again()
         if running.refused is not None and not refused_before:
-            yield from (
-                self._envelope(event, running.job) for event in self._fallback.refuse(running)
-            )
+            for event in self._fallback.refuse(running):
+                yield self._envelope(event, running.job)
 
-    def _take(self, running: RunningJob, message: Message) -> Iterator[Envelope]:
+    def _handle_message(self, running: RunningJob, message: Message) -> Iterator[Envelope]:
         match message:
             case Begun(pid=pid):
                 job = running.job
-                envelope = JobStarted(pid, running.restarts, job.subject_version, job.is_reference)
-                yield self._envelope(envelope, job)
+                started = JobStarted(pid, running.restarts, job.subject_version, job.is_reference)
+                yield self._envelope(started, job)
             case Ready(at_s=at_s):
                 self._slots.work(self._jobs.index(running))
                 if not running.is_announced:
@@ -309,11 +295,11 @@ class Supervisor:
                 for found in self._intake.receive(running, message):
                     yield self._envelope(found, running.job)
 
-    def _try_held(self) -> Iterator[Envelope]:
+    def _confirm_postponed(self) -> Iterator[Envelope]:
         """Reproduce the postponed failures one at a time, until the run's time limit."""
         for _ in self._intake.release(self._jobs):
             while self._trials.pending and self._left_s() > 0 and not self._stop.requested:
-                yield from self._judge()
+                yield from self._take_verdicts()
                 self._wait(POLL_S if self._trials.pending else 0.0)
 
     def _handle_worker_crash(self, running: RunningJob, death: Death) -> Iterator[Envelope]:
@@ -322,48 +308,31 @@ class Supervisor:
             if notice := self._intake.add_death(running, death, death.data):
                 yield self._envelope(notice, running.job)
             sha256 = running.avoid(death.data, has_hung=death.failure.kind == "hang")
-            if not self._options.deterministic:
+            if self._mode.grows_corpus:
                 self._fallback.judge(running, {sha256: SPENT})
         yield self._envelope(WorkerDied(death.pid, death.cause, sha256), running.job)
 
-    def _judge(self) -> Iterator[Envelope]:
-        for job, found in self._findings.judge(self._trials.poll()):
-            yield self._envelope(found, job)
-        if not self._options.deterministic:
+    def _take_verdicts(self) -> Iterator[Envelope]:
+        """Store the crashes whose replays have ended, and act on the finished diagnoses."""
+        yield from self._envelopes(self._findings.judge(self._trials.poll()))
+        if self._mode.stores_witnesses_early:
             self._findings.witnesses.store(is_urgent=not self._is_working)
-        if self._steering is not None:
+        if self._mode.settles_fixes_early:
             yield from self._settle_fixes()
-        # A gate's result must not depend on the clock, so it always restarts the job, even if it
-        # then times out.
-        left_s = math.inf if self._options.deterministic else self._slots.left_s()
-        yield from self._remedy(left_s if self._is_working else 0.0)
+        yield from self._envelopes(self._fallback.apply(self._time_for_restart_s()))
+
+    def _time_for_restart_s(self) -> float:
+        """Return the time that a job would have if it started again with less instrumentation."""
+        if not self._is_working:
+            return 0.0
+        if self._mode.must_finish:  # the clock must not decide, even if the run then times out
+            return math.inf
+        return self._slots.left_s()
 
     def _settle_fixes(self) -> Iterator[Envelope]:
-        events = fix_verdicts.settled(self._findings, is_node=self._steering is not None)
-        return (self._envelope(event, job) for job, event in events)
+        return self._envelopes(fix_verdicts.settled(self._findings, is_node=self._mode.is_steered))
 
-    def _remedy(self, left_s: float) -> Iterator[Envelope]:
-        return (self._envelope(event, job) for job, event in self._fallback.apply(left_s))
-
-    def _adopt(self, *, last: bool = False) -> Iterator[Envelope]:
-        now_s = time.monotonic()
-        if self._options.deterministic or (not last and now_s - self._adopted_s < REPORT_S):
-            return
-        self._adopted_s = now_s
-        first = {running.corpus: running for running in reversed(self._jobs) if running.started}
-        for corpus, running in first.items():
-            adopted = screened(corpus, corpus.adopt(self._slots.sharing(corpus), settled=last))
-            for sha256, size_bytes in adopted.kept:
-                yield self._envelope(InputKept(sha256, size_bytes), running.job)
-            self._slots.problems += [(problem, running.job) for problem in adopted.problems]
-            yield from self._notices()
-            if last and corpus.removed:
-                text = (
-                    f"corpus minimized: {corpus.removed:,} removed, {corpus.size():,} inputs left"
-                )
-                yield self._envelope(Noticed(text), running.job)
-
-    def _report(self) -> Iterator[Envelope]:
+    def _report_progress(self) -> Iterator[Envelope]:
         now_s = time.monotonic()
         for index in self._slots.active():
             running = self._jobs[index]
@@ -381,12 +350,13 @@ class Supervisor:
         """Stop the workers, and confirm the remaining failures."""
         self._is_working = False
         self._slots.stop()
-        is_bounded = self._steering is not None or self._options.deterministic
+        is_bounded = not self._mode.allows_overtime
         extra = overtime.Overtime(self._slots.left_s() + self._slots.stop_s, is_bounded)
-        repeating = [it for it in self._jobs if self._is_repeating(it)]
-        yield from self._stop_workers([it for it in self._jobs if it not in repeating])
-        yield from self._adopt(last=True)
-        yield from self._try_held()
+        repeating = [job for job in self._jobs if self._is_repeating(job)]
+        yield from self._stop_workers([job for job in self._jobs if job not in repeating])
+        if self._mode.grows_corpus:
+            yield from self._envelopes(self._corpus_updates.adopt(is_last=True))
+        yield from self._confirm_postponed()
         self._findings.witnesses.store(is_urgent=True)
         self._trials.hurry(self._options.parallel)
         while self._trials.pending or repeating:
@@ -401,9 +371,9 @@ class Supervisor:
             self._wait(POLL_S if repeating else 0.005)
             for running in repeating:
                 yield from self._read_worker(self._jobs.index(running), running)
-            yield from self._stop_workers([it for it in repeating if not self._is_repeating(it)])
-            repeating = [it for it in repeating if it.worker is not None]
-            yield from self._judge()
+            yield from self._stop_workers([job for job in repeating if not self._is_repeating(job)])
+            repeating = [job for job in repeating if job.worker is not None]
+            yield from self._take_verdicts()
         yield from self._stop_workers(repeating)
 
     def _is_repeating(self, running: RunningJob) -> bool:
@@ -424,9 +394,44 @@ class Supervisor:
                 worker.kill()
         for running in jobs:
             for message in running.receive():
-                yield from self._take(running, message)
+                yield from self._handle_message(running, message)
             self._intake.unjudged.hand_over(running, was_stopped=True)
             running.finish()
+
+    def _conclude(self, reason: StopReason, error: Exception | None) -> Iterator[Envelope]:
+        """Yield the results of the jobs and of the run. Then raise the error that ended it."""
+        findings = self._findings
+        if error is None and not self._stop.requested:
+            yield from self._settle_fixes()
+        yield from self._envelopes(overtime.unfinished(findings, self._suffix))
+        yield from self._envelopes(self._fallback.apply(0.0))
+        findings.flush()
+        if error is None and findings.error is not None:
+            reason, error = cause_of(findings.error, self._folder)
+        yield from self._blocked_attempts()
+        yield from map(self._envelope, blocked.copies(confinement.copied_files()))
+        for job, text in self._intake.growth.unexplained():
+            yield self._envelope(Noticed(text), job)
+        unhealthy = results.not_tested(self._slots, findings, self._fallback, reason)
+        yield from self._final_events(self._jobs, unhealthy)
+        yield from self._envelopes(findings.descriptions())
+        shutil.rmtree(self._scratch, ignore_errors=True)
+        last = results.run_finished(self._slots, findings, self._options, reason, error, unhealthy)
+        yield from self._envelopes(last)
+        if error is not None:
+            raise error
+
+    def _final_events(
+        self, jobs: list[RunningJob], unhealthy: list[tuple[Job, JobNotTested]]
+    ) -> Iterator[Envelope]:
+        events = results.final_events(self._slots, self._findings, self._searches, jobs, unhealthy)
+        return self._envelopes(events)
+
+    def _planned_jobs(self) -> list[Job]:
+        return [running.job for running in self._jobs]
+
+    def _envelopes(self, events: Iterable[tuple[Job | None, Event]]) -> Iterator[Envelope]:
+        return (self._envelope(event, job) for job, event in events)
 
     def _envelope(self, event: Event, job: Job | None = None, ago_s: float = 0.0) -> Envelope:
         """Wrap an event that happened `ago_s` seconds ago in its envelope."""

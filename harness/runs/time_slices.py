@@ -8,6 +8,9 @@ from collections.abc import Mapping, Sequence
 
 from fuzzfarm.harness.workers import scheduler
 
+LIGHT = 8
+"""The factor by which a job must weigh less than another to get shorter time slices."""
+
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class _Slice:
@@ -26,14 +29,14 @@ class Turns:
         job thus gets a short slice early, which finds shallow bugs without delay.
         """
         self._slice_s = slice_s
-        self._accounts = [scheduler.Account(weight) for weight in weights]
+        self._accounts = [scheduler.TimeAccount(weight) for weight in weights]
         self._slices: dict[int, _Slice] = {}
         self._floor = scheduler.FLOOR
         self._weighed: set[int] = set()
 
     def add(self, weight: float) -> None:
         """Create the account of one more job."""
-        self._accounts.append(scheduler.Account(weight))
+        self._accounts.append(scheduler.TimeAccount(weight))
 
     def weigh(self, weights: Mapping[int, float]) -> None:
         """Replace the weights of the jobs that compete from now on.
@@ -53,6 +56,26 @@ class Turns:
             )
         self._weighed = set(weights)
 
+    def reweigh(self, weights: Mapping[int, float]) -> None:
+        """Change the weights of the competing jobs, for the time from now on.
+
+        Each job keeps its lead over the others in real seconds, so one that finds something again
+        runs soon. The weights include each job's minimum share.
+        """
+        self._floor = 0.0
+        known = self._weighed & weights.keys() or weights.keys()
+        least_s = min((self._accounts[index].virtual_s for index in known), default=0.0)
+        for index, weight in weights.items():
+            account = self._accounts[index]
+            lead_s = max(account.virtual_s - least_s, 0.0) * account.weight
+            # Jobs drift apart while each of them has a slot of its own.
+            virtual_s = least_s + min(lead_s, 2 * self._slice_s) / weight
+            self._accounts[index] = dataclasses.replace(account, weight=weight, virtual_s=virtual_s)
+            if current := self._slices.get(index):
+                pull = current.pull * weight / account.weight
+                self._slices[index] = dataclasses.replace(current, pull=pull)
+        self._weighed = set(weights)
+
     def next(self, waiting: Sequence[int]) -> int | None:
         """Return the index of the waiting job that runs next."""
         return scheduler.pick(self._accounts, waiting, self._floor)
@@ -69,7 +92,10 @@ class Turns:
     def is_over(self, index: int) -> bool:
         """Return whether the job has used up its time slice."""
         current = self._slices.get(index)
-        slice_s = min(max(self._accounts[index].ran_s, scheduler.FIRST_S), self._slice_s)
+        account, heaviest = self._accounts[index], max(other.weight for other in self._accounts)
+        # One whole slice could be more than the share of a light job in a short run.
+        longest_s = self._slice_s * min(1.0, LIGHT * account.weight / heaviest)
+        slice_s = min(max(min(account.ran_s, longest_s), scheduler.FIRST_S), self._slice_s)
         return current is None or time.monotonic() - current.began_s >= slice_s
 
     def end(self, index: int, discovered: int) -> None:

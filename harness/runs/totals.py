@@ -8,8 +8,15 @@ from typing import NamedTuple, cast
 
 from fuzzfarm.harness.events.event_fields import converted
 from fuzzfarm.harness.events.records import ApiTotals, StrategyTotals
-from fuzzfarm.harness.protocol.evidence import Owed
-from fuzzfarm.harness.protocol.messages import Evidence, Progress
+from fuzzfarm.harness.workers.protocol.evidence import Owed
+from fuzzfarm.harness.workers.protocol.messages import (
+    IMPORTED,
+    INITIAL,
+    SEARCH,
+    Coverage,
+    Evidence,
+    Progress,
+)
 
 
 class Gain(NamedTuple):
@@ -38,8 +45,12 @@ class Totals:
     """The increases of `edges` that `Searches` has not taken yet."""
     loaded: int = 0
     """The executions in which the first worker ran its initial inputs."""
-    had_corpus: bool = False
-    """Whether the corpus had any input when the job started."""
+    loaded_edges: int | None = None
+    """The branches when a worker had replayed the inputs that earlier runs needed, if one has."""
+    has_caught_up: bool = False
+    """Whether it has done so, and each of its tests has had what a plain run would give it."""
+    _inherited: int | None = None
+    """The features that came from seeds, the corpus and other workers."""
     plateau_s: float | None = None
     """The duration of `--until-plateau`, if that has stopped the job."""
     slowest_s: float = 0.0
@@ -107,6 +118,32 @@ class Totals:
         return max(
             self.blocked, sum(self.failures[fingerprint] for fingerprint in self.blocked_failures)
         )
+
+    @property
+    def discovered(self) -> int:
+        """The number of features that this run found in addition to those of the corpus."""
+        return 0 if self._inherited is None else self.features - self._inherited
+
+    @property
+    def starved_working_s(self) -> float:
+        """The time for which the job has waited for a CPU since it was ready."""
+        return sum(self.starved_s.values()) - self.starved_starting_s
+
+    def cover(self, coverage: Coverage, executions: int) -> None:
+        """Add a worker's report on its coverage after this many executions of the job."""
+        if coverage.edges > self.edges:
+            self.gains.append(Gain(executions, coverage.edges, coverage.origin == SEARCH))
+        before = self.features
+        self.edges = max(self.edges, coverage.edges)
+        self.features = max(before, coverage.features)
+        if coverage.origin == INITIAL and self._inherited is None:
+            self._inherited, self.loaded = self.features, executions
+        elif coverage.origin == IMPORTED and self._inherited is not None:
+            self._inherited += self.features - before
+        if self._inherited is not None and not coverage.is_loading:
+            self.has_caught_up = self.has_caught_up or not coverage.owes_plain_runs
+            if self.loaded_edges is None:
+                self.loaded_edges = self.edges
 
     def begin_worker(self) -> None:
         """Record that a new process of the job starts counting from zero."""

@@ -13,11 +13,11 @@ import pathlib
 import time
 from typing import Final
 
-from fuzzfarm.harness.confirmation.findings import Findings
 from fuzzfarm.harness.failures.exit_cause import EXTERNAL, cause_of
 from fuzzfarm.harness.failures.failure import Failure, from_record
-from fuzzfarm.harness.protocol.messages import Judged, Judging
+from fuzzfarm.harness.runs.confirmation.findings import Findings
 from fuzzfarm.harness.runs.running_job import RunningJob
+from fuzzfarm.harness.workers.protocol.messages import Judged, Judging
 
 STALL_S: Final = 0.5
 """The duration from which an interrupted execution is run again to its end."""

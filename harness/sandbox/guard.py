@@ -27,7 +27,13 @@ from fuzzfarm.targets.support.unpatched import Patches
 
 _SQLITE_DENIALS: Final = ("SQLITE_READONLY", "SQLITE_CANTOPEN")
 _REHEARSED: Final = (
-    *("open", "os.truncate", "os.mkdir", "os.rename", "os.remove", "os.rmdir", "shutil.rmtree"),
+    "open",
+    "os.truncate",
+    "os.mkdir",
+    "os.rename",
+    "os.remove",
+    "os.rmdir",
+    "shutil.rmtree",
     "sqlite3.connect",
 )
 _UNNAMED: Final = platform.host.UNNAMED_FILE

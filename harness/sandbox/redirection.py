@@ -24,11 +24,22 @@ WRITING: Final = os.O_WRONLY | os.O_RDWR | os.O_CREAT | os.O_TRUNC
 _FLAGS: Final = {"w": os.O_TRUNC, "a": os.O_APPEND, "x": os.O_EXCL, "+": os.O_RDWR}
 _READING: Final = frozenset(("r", "rb", "rt", "br", "tr"))
 _EXAMINING: Final = (
-    *("stat", "lstat", "access", "chdir", "chmod", "chown", "utime"),
-    *("listxattr", "getxattr", "setxattr"),
+    "stat",
+    "lstat",
+    "access",
+    "chdir",
+    "chmod",
+    "chown",
+    "utime",
+    "listxattr",
+    "getxattr",
+    "setxattr",
 )
 _CAPABILITIES: Final = (
-    *(os.supports_dir_fd, os.supports_fd, os.supports_follow_symlinks, os.supports_effective_ids),
+    os.supports_dir_fd,
+    os.supports_fd,
+    os.supports_follow_symlinks,
+    os.supports_effective_ids,
 )
 _T = TypeVar("_T")
 Choose = Callable[..., str | None]

@@ -44,14 +44,18 @@ _CALLS: Final = {
         | dict.fromkeys((268, 260, 280), "change"),
         {2: "open", 85: "creat", 4: "stat", 6: "stat", 21: "access", 83: "mkdir", 87: "remove"}
         | {84: "remove", 82: "rename", 76: "truncate", 89: "readlink", 90: "change", 92: "change"},
-        *(262, 332, 144),
+        262,
+        332,
+        144,
     ),
     "aarch64": _Calls(
         {56: "open", 79: "stat", 291: "statx", 48: "access", 439: "access", 34: "mkdir"}
         | {35: "remove", 38: "rename", 276: "rename", 78: "readlink"}
         | dict.fromkeys((53, 54, 88), "change"),
         {45: "truncate"},
-        *(79, 291, 128),
+        79,
+        291,
+        128,
     ),
 }.get(os.uname().machine, _Calls({}, {}, 0, 0, 0))
 CALLS: Final = (*_CALLS.at, *_CALLS.plain)
@@ -72,7 +76,7 @@ class Write(NamedTuple):
     is_folder: bool = False
 
 
-class View:
+class PrivateView:
     """The private copies of one replay process, in `folder`, and the changes that led to them."""
 
     def __init__(self, folder: str) -> None:

@@ -48,6 +48,10 @@ LOOPBACK: Final = "loopback"
 _SOCKET: Final = "monitor"
 _LOAD, _JUMP_IF_EQUAL, _RETURN = 0x20, 0x15, 0x06
 _ALLOW, _NOTIFY = 0x7FFF_0000, 0x7FC0_0000
+_NEXT: Final = 0
+_CALL_OFFSET, _ARCHITECTURE_OFFSET, _ADDRESS_OFFSET = 0, 4, 48
+"""Positions in `struct seccomp_data`. The address is the fifth argument of `sendto`."""
+_Step = tuple[int, int, int, int]
 _SET_FILTER: Final = 1
 _FLAGS: Final = 4 | 8 | 32
 """SPEC_ALLOW, without which some kernels slow the process down, NEW_LISTENER, and
@@ -104,25 +108,36 @@ def new_listener(calls: Sequence[int] = ()) -> int:
     """
     if _MACHINE is None:
         raise OSError(errno.ENOSYS, "unknown architecture")
-    # Offsets in `struct seccomp_data`: 0 the call, 4 the architecture, 48 the fifth argument.
-    steps = (
-        (_LOAD, 0, 0, 4),
-        (_JUMP_IF_EQUAL, 0, 7 + len(calls), _MACHINE.audit),
-        (_LOAD, 0, 0, 0),
-        *((_JUMP_IF_EQUAL, 6 + len(calls) - at, 0, call) for at, call in enumerate(calls)),
-        (_JUMP_IF_EQUAL, 6, 0, _MACHINE.connect),
-        (_JUMP_IF_EQUAL, 0, 4, _MACHINE.sendto),
-        (_LOAD, 0, 0, 48),  # `send` is `sendto` without an address, and must stay fast
-        (_JUMP_IF_EQUAL, 0, 3, 0),
-        (_LOAD, 0, 0, 52),
-        (_JUMP_IF_EQUAL, 0, 1, 0),
-        (_RETURN, 0, 0, _ALLOW),
-        (_RETURN, 0, 0, _NOTIFY),
+    # A step is an operation, where to go if it holds, where to go if not, and its operand.
+    steps = _assembled(
+        [
+            (_LOAD, _NEXT, _NEXT, _ARCHITECTURE_OFFSET),
+            (_JUMP_IF_EQUAL, _NEXT, _ALLOW, _MACHINE.audit),
+            (_LOAD, _NEXT, _NEXT, _CALL_OFFSET),
+            *((_JUMP_IF_EQUAL, _NOTIFY, _NEXT, call) for call in (*calls, _MACHINE.connect)),
+            (_JUMP_IF_EQUAL, _NEXT, _ALLOW, _MACHINE.sendto),
+            # `send` is `sendto` without an address, and must stay fast.
+            # Each load reads one half of the pointer.
+            (_LOAD, _NEXT, _NEXT, _ADDRESS_OFFSET),
+            (_JUMP_IF_EQUAL, _NEXT, _NOTIFY, 0),
+            (_LOAD, _NEXT, _NEXT, _ADDRESS_OFFSET + 4),
+            (_JUMP_IF_EQUAL, _ALLOW, _NOTIFY, 0),
+        ]
     )
     code = ctypes.create_string_buffer(b"".join(struct.pack("=HBBI", *step) for step in steps))
     libc.forbid_new_privileges()
     program = struct.pack("@HP", len(steps), ctypes.addressof(code))
     return libc.call("syscall", _MACHINE.seccomp, _SET_FILTER, _FLAGS, program)
+
+
+def _assembled(steps: Sequence[_Step]) -> list[_Step]:
+    """Append the two results, and turn each jump to one into the number of steps that it skips."""
+    program = []
+    for index, (operation, if_true, if_false, operand) in enumerate(steps):
+        remaining = len(steps) - index - 1
+        skipped = {_NEXT: 0, _ALLOW: remaining, _NOTIFY: remaining + 1}
+        program.append((operation, skipped[if_true], skipped[if_false], operand))
+    return [*program, (_RETURN, 0, 0, _ALLOW), (_RETURN, 0, 0, _NOTIFY)]
 
 
 class Monitor:
@@ -134,9 +149,9 @@ class Monitor:
         """Start the thread. In `closed`, the host `LOOPBACK` stands for all of loopback."""
         self._closed = closed
         self._client_of: dict[int, Client] = {}
-        self.views: dict[str, rehearsal.View] = {}
+        self.views: dict[str, rehearsal.PrivateView] = {}
         """The views of the rehearsals, by folder."""
-        self._view_of: dict[int, rehearsal.View | None] = {}
+        self._view_of: dict[int, rehearsal.PrivateView | None] = {}
         self._blocked = blocked
         self._network = private_networks.identity()
         with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as inbox:

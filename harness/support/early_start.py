@@ -18,7 +18,7 @@ CODE = (
 )
 """The child's program. It equals `-m fuzzfarm.harness.workers`, but starts 14 ms sooner."""
 
-ROOT = __file__.removesuffix("/fuzzfarm/harness/early_start.py")
+ROOT = __file__.removesuffix("/fuzzfarm/harness/support/early_start.py")
 """The folder from which fuzzfarm is imported."""
 _RANDOM = int.from_bytes(os.urandom(7)) | 1 << 56
 Started = tuple[int, _socket.socket, int]

@@ -152,6 +152,11 @@ def find_home(root: pathlib.Path) -> Home:
         home = Home(pathlib.Path(os.path.abspath(root.expanduser())))  # noqa: PTH100 - as above
         os.listdir(home.root)  # noqa: PTH208 - its error explains the cause
     except (OSError, ValueError, RuntimeError) as error:
+        if isinstance(error, FileNotFoundError) and root.name == DEFAULT:
+            raise FarmError(
+                f"nothing has been fuzzed yet, so there is no state directory {root}: start with "
+                "`fuzz run`, or choose another with --home DIR or FUZZ_HOME"
+            ) from error
         raise FarmError(
             f"the state directory {root} cannot be read: {_reason(error)}; create it with `fuzz "
             "run`, or choose another with --home DIR or FUZZ_HOME"

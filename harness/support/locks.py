@@ -10,7 +10,7 @@ import sys
 import time
 from typing import Final
 
-from fuzzfarm.harness import signals
+from fuzzfarm.harness.support import signals
 from fuzzfarm.targets.support.platform import host
 
 POLL_S: Final = 0.005

@@ -10,7 +10,7 @@ from typing import Any
 
 import click
 
-from fuzzfarm.harness.help_pages import GroupedCommands
+from fuzzfarm.harness.support.help_pages import GroupedCommands
 
 python_option = click.option(
     "--python",

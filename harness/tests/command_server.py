@@ -25,7 +25,7 @@ import threading
 import time
 from collections.abc import Mapping, Sequence
 
-from fuzzfarm.harness import early_start
+from fuzzfarm.harness.support import early_start
 
 PROGRAMS = {"fuzz": "harness", "triage": "triage", "reports": "reports"}
 """The package of each program."""
@@ -38,7 +38,7 @@ PRELOADED = (
     "fuzzfarm.harness.output.group_description",
     "fuzzfarm.harness.engines.source_digest",
     "fuzzfarm.harness.engines.registry",
-    "fuzzfarm.harness.project_python.switch",
+    "fuzzfarm.harness.planning.project_python.switch",
     "packaging.requirements",
 )
 """The modules that many commands import only once they run."""

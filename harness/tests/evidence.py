@@ -6,7 +6,7 @@ import sys
 
 LISTENING = """
 import json, sys
-from fuzzfarm.harness.protocol import messages
+from fuzzfarm.harness.workers.protocol import messages
 
 log, decode = open(sys.argv[1], "w", buffering=1), messages.from_line
 

@@ -20,7 +20,7 @@ from typing import Any
 import psutil
 from hypothesis import core
 
-from fuzzfarm.harness import early_start
+from fuzzfarm.harness.support import early_start
 from fuzzfarm.harness.tests import command_server
 from fuzzfarm.harness.tests.lean import FEW_PLUGINS
 from fuzzfarm.targets.support.platform.portable import environment_of

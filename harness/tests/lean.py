@@ -10,7 +10,7 @@ from __future__ import annotations
 import os
 import sys
 
-from fuzzfarm.harness.instrumentation import code_cache
+from fuzzfarm.harness.workers.instrumentation import code_cache
 
 FEW_PLUGINS = {
     "PYTEST_ADDOPTS": "-p no:faker -p no:valkey -p no:detangle -p no:schemathesis",

@@ -19,7 +19,7 @@ from collections.abc import Sequence
 
 import click
 
-from fuzzfarm.harness import exit_status
+from fuzzfarm.harness.support import exit_status
 from fuzzfarm.harness.tests.farm import ROOT, Done, bytecode_settings
 from fuzzfarm.harness.tests.lean import FEW_PLUGINS
 

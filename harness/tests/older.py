@@ -6,7 +6,7 @@ import shutil
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.migration import TYPES
 from fuzzfarm.harness.failures.fingerprint import crash_id, former
-from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.support.home import Home
 
 VERSION = 4
 """The fingerprint version of that format."""

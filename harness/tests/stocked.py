@@ -8,14 +8,14 @@ import random
 import subprocess
 import sys
 
-from fuzzfarm.harness.archive import local_corpus
-from fuzzfarm.harness.archive.pack import Key
-from fuzzfarm.harness.archive.pull import pull
-from fuzzfarm.harness.archive.push import Push
-from fuzzfarm.harness.archive.remote import Remote, open_place
-from fuzzfarm.harness.home import Home, open_home
-from fuzzfarm.harness.protocol.corpus_index import lines_of
+from fuzzfarm.harness.corpora.archive import local_corpus
+from fuzzfarm.harness.corpora.archive.pack import Key
+from fuzzfarm.harness.corpora.archive.pull import pull
+from fuzzfarm.harness.corpora.archive.push import Push
+from fuzzfarm.harness.corpora.archive.remote import Remote, open_place
+from fuzzfarm.harness.support.home import Home, open_home
 from fuzzfarm.harness.tests.farm import pause
+from fuzzfarm.harness.workers.protocol.corpus_index import lines_of
 
 LIMIT_S = 240.0
 PARSE, TOTAL = Key("resp", "parse"), Key("sql", "total")

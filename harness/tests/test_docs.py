@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import inspect
+import json
 import pathlib
 import re
 import shlex
@@ -15,12 +16,13 @@ import click.testing
 import pytest
 import yaml
 
-from fuzzfarm.harness import exit_status
-from fuzzfarm.harness.commands import libfuzzer_flags
+from fuzzfarm.harness.commands.options import libfuzzer_flags
 from fuzzfarm.harness.crashes.crash import STATES, Bisection, Crash, Example, Issue, Seen, Trial
+from fuzzfarm.harness.engines.programs import rules
 from fuzzfarm.harness.events import events
-from fuzzfarm.harness.help_pages import OPTION_GROUPS
 from fuzzfarm.harness.jobs import permissions
+from fuzzfarm.harness.support import exit_status
+from fuzzfarm.harness.support.help_pages import OPTION_GROUPS
 from fuzzfarm.harness.tests import cli_page
 from fuzzfarm.harness.tests.cli_page import GROUPS, group
 from fuzzfarm.reports.nightly import jobs as nightly
@@ -89,7 +91,7 @@ def objection(command: Quoted) -> str | None:
         if inner is None:
             return f"{context.command_path} has no command {rest[0]}"
         found, context = inner, click.Context(inner, info_name=rest.pop(0), parent=context)
-    if isinstance(found, libfuzzer_flags.Command):
+    if isinstance(found, libfuzzer_flags.CommandWithFlags):
         rest = libfuzzer_flags.translated(rest, (), print)
     try:
         values, left, _ = found.make_parser(context).parse_args(args=list(rest))
@@ -197,8 +199,8 @@ def test_every_option_of_a_run_is_in_a_group() -> None:
     ("page", "keys"),
     [
         ("configuration", project.SETTINGS),
-        ("configuration", dataclasses.fields(nightly.Settings)),
-        ("sandbox", dataclasses.fields(permissions.Settings)),
+        ("configuration", dataclasses.fields(nightly.NightlySettings)),
+        ("sandbox", dataclasses.fields(permissions.SandboxSettings)),
         ("secrets", dataclasses.fields(credentials.Settings)),
         ("servers", dataclasses.fields(ServerSettings)),
         ("clusters", dataclasses.fields(ClusterSettings)),
@@ -266,11 +268,27 @@ def test_every_page_is_linked_from_another() -> None:
     assert [page.name for page in (ROOT / "docs").rglob("*.md") if page not in linked] == []
 
 
+def test_the_sample_event_has_the_fields_of_a_real_one() -> None:
+    text = (ROOT / "docs/reference/json.md").read_text(encoding="utf-8")
+    sample = json.loads(text.partition("```json\n")[2].partition("```")[0])
+    assert set(sample) == {"run", "time_s", "job", "event", *events.KINDS[sample["event"]]._fields}
+
+
+def test_each_doubt_is_documented_with_its_weight() -> None:
+    text = (ROOT / "docs/reference/python-code.md").read_text(encoding="utf-8")
+    documented = dict(re.findall(r"(?m)^\| `([\w-]+)` \| (\d) \|", text))
+    weights = {
+        rule.code: rules.RuleVerdict.of(rules.Reason(rule, "")).weakness for rule in rules.Rule
+    }
+    assert documented == {code: str(weight) for code, weight in weights.items() if weight}
+
+
 def test_every_field_of_an_event_and_a_crash_is_documented() -> None:
     """Programs read these fields, and can rely only on documented ones."""
     text = (ROOT / "docs/reference/json.md").read_text(encoding="utf-8")
     for name, kind in events.KINDS.items():
-        rows = "".join(line for line in text.splitlines() if line.startswith(f"| `{name}` |"))
+        # An event's further rows have an empty first cell.
+        rows = "".join(re.findall(rf"(?m)^\| `{name}` \|.*\n(?:\| \|.*\n)*", text))
         assert {name, *kind._fields} <= set(re.findall(r"`(\w+)`", rows)), name
     facts = (Crash, Example, Seen, Trial, Issue, Bisection)
     fields = {field.name for kind in facts for field in dataclasses.fields(kind)} - {"data"}

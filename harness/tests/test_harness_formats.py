@@ -9,10 +9,10 @@ import sys
 
 import pytest
 
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.plan import make_jobs
 from fuzzfarm.harness.planning import code_options, unmatched_settings
 from fuzzfarm.harness.planning.request import RunRequest
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.tests.farm import Farm
 from fuzzfarm.reports.nightly import jobs
 from fuzzfarm.targets.discovery.own_code import named_in, replay_form, selections_of

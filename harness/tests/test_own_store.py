@@ -14,7 +14,7 @@ from fuzzfarm.harness.tests.farm import Farm, write_project
 pytestmark = pytest.mark.integration
 
 pytest.importorskip("detangle")
-MANUAL = pathlib.Path(__file__).parents[2] / "targets/kv/CLIENTS.md"
+MANUAL = pathlib.Path(__file__).parents[2] / "targets/kv/checks/README.md"
 STORE = '''"""A store in memory, shared by all clients."""
 
 import threading
@@ -123,7 +123,7 @@ def test_a_shared_store_keeps_its_data_and_passes(farm: Farm, tmp_path_factory) 
         link.executemany("INSERT INTO data VALUES (?, ?)", theirs)
         link.execute("DELETE FROM written")
         done = farm.fuzz(
-            *("run", "mine", "mine:stress", "--executions", "60", "--scale", "0.005", "--jobs", "2")
+            "run", "mine", "mine:stress", "--executions", "60", "--scale", "0.005", "--jobs", "2"
         )
         assert done.code == 0, done.stdout + done.stderr
         assert {*link.execute("SELECT * FROM data")} == theirs

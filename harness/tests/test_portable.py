@@ -36,20 +36,24 @@ FOR_LINUX = {
         "harness/sandbox/libc.py",
     ),
     "features that are rejected elsewhere": (
-        *("harness/distributed/", "harness/engines/libfuzzer/", "harness/engines/wire/"),
-        *("targets/frontends/cluster/", "targets/support/private_networks.py"),
+        "harness/distributed/",
+        "harness/engines/libfuzzer/",
+        "harness/engines/wire/",
+        "targets/frontends/cluster/",
+        "targets/support/private_networks.py",
     ),
     "servers, which `ProcessTree` refuses to start elsewhere": (
-        *("targets/support/processes/tree.py", "targets/toolkit/servers/"),
+        "targets/support/processes/tree.py",
+        "targets/toolkit/servers/",
         "targets/kv/checks/stress/",
-        *("targets/toolkit/wire/activity.py", "targets/mysql_proxy/backends/", "targets/release/"),
+        "targets/toolkit/wire/activity.py",
+        "targets/mysql_proxy/backends/",
+        "targets/release/",
     ),
     "names that are only compared": (
-        *(
-            "harness/sandbox/redirection.py",
-            "targets/frontends/pyfunction/programs/recording/encoding.py",
-        ),
-        *("targets/support/moved.py", "triage/export/statements.py"),
+        "harness/sandbox/redirection.py",
+        "targets/frontends/pyfunction/programs/recording/encoding.py",
+        "triage/export/statements.py",
     ),
     "benchmarks for developers": ("reports/bench/",),
 }
@@ -170,7 +174,7 @@ def python(farm, *arguments):
 
 ABANDONED = """
 import os, subprocess
-from fuzzfarm.harness.protocol.channel import Channel
+from fuzzfarm.harness.workers.protocol.channel import Channel
 
 subprocess.Popen(["sleep", "600"])  # it holds the pipes of the test open
 supervisor, ours = os.pipe()

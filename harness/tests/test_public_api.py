@@ -13,7 +13,7 @@ from collections.abc import Iterator
 import pytest
 
 import fuzzfarm
-from fuzzfarm.harness.revisions.import_graph import Project
+from fuzzfarm.harness.revisions.import_graph import ImportGraph
 from fuzzfarm.harness.tests.test_tidy import ROOT, own_files
 
 PAGE = (ROOT / "docs/reference/api.md").read_text(encoding="utf-8")
@@ -44,10 +44,10 @@ def test_documents_and_templates_import_only_public_names() -> None:
     used = {
         (file.path, name)
         for file in own_files()
-        if file.path.endswith(".md") or file.path.startswith("harness/templates/")
+        if file.path.endswith(".md") or file.path.startswith("harness/commands/templates/")
         for name in imported(file.text)
     }
-    assert ("harness/templates/parse.py.txt", "fuzzfarm.Violation") in used
+    assert ("harness/commands/templates/parse.py.txt", "fuzzfarm.Violation") in used
     old_forms = {
         ("docs/reference/upgrading.md", f"{top}targets.kinds.Target") for top in ("", "fuzzfarm.")
     }
@@ -104,7 +104,7 @@ def test_the_gate_follows_a_name_to_its_module_only(tmp_path: pathlib.Path, sour
     """This matters where the farm is part of the project, as in its own repository."""
     file = tmp_path / "check.py"
     file.write_text(source, encoding="utf-8")
-    reach = Project(ROOT).reach([], [file])
+    reach = ImportGraph(ROOT).reach([], [file])
     assert ROOT / "targets/toolkit/oracles.py" in reach.files
     assert ROOT / "targets/toolkit/kinds.py" not in reach.files
     assert not reach.hidden
@@ -117,4 +117,4 @@ def test_the_gate_assumes_all_names_if_it_cannot_see_which(
 ) -> None:
     file = tmp_path / "check.py"
     file.write_text(source, encoding="utf-8")
-    assert ROOT / "targets/toolkit/grammar.py" in Project(ROOT).reach([], [file]).files
+    assert ROOT / "targets/toolkit/grammar.py" in ImportGraph(ROOT).reach([], [file]).files

@@ -12,7 +12,7 @@ import time
 
 import pytest
 
-from fuzzfarm.harness.confirmation import overtime
+from fuzzfarm.harness.runs.confirmation import overtime
 from fuzzfarm.harness.tests.farm import (
     PATIENCE_S,
     Done,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from fuzzfarm.harness import scaffold
+from fuzzfarm.harness.commands import scaffold
 from fuzzfarm.harness.tests.examples import CLEAN
 from fuzzfarm.harness.tests.farm import Example, Farm, write_project
 from fuzzfarm.targets.support.project import find_project

@@ -11,7 +11,7 @@ import pytest
 from fuzzfarm.harness.crashes import store
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.fingerprint import fingerprint
-from fuzzfarm.harness.home import open_home
+from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.harness.tests.farm import PATIENCE_S, Farm
 from fuzzfarm.harness.workers.failure_paths import path_of
 from fuzzfarm.harness.workers.servers import failure_of

@@ -33,7 +33,11 @@ def test_newer_and_damaged_crashes_stay_as_they_are(farm, tmp_path):
     (tmp_path / "seeds").mkdir()
     shutil.copy(file.with_name("input"), tmp_path / "seeds")
     done = farm.hunt(
-        *(*RUN, "--minutes", "4", "--seeds", str(tmp_path / "seeds")),
+        *RUN,
+        "--minutes",
+        "4",
+        "--seeds",
+        str(tmp_path / "seeds"),
         until=(farm.home / "set-aside" / "crashes" / file.parent.name).exists,
     )
     assert "it was left unchanged" in done.stderr

@@ -15,15 +15,15 @@ from collections.abc import Iterator
 
 import pytest
 
-from fuzzfarm.harness import locks, signals
 from fuzzfarm.harness.corpora import corpus_claims
 from fuzzfarm.harness.crashes import pending, store, store_lock
 from fuzzfarm.harness.crashes.tests.test_crashes import seen
-from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.jobs import environment_locks, environments
-from fuzzfarm.harness.protocol.corpus_index import IDLE, NEEDED
+from fuzzfarm.harness.support import locks, signals
+from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.harness.tests.between import cut_in
 from fuzzfarm.harness.tests.farm import check_journal
+from fuzzfarm.harness.workers.protocol.corpus_index import IDLE, NEEDED
 from fuzzfarm.targets.support.errors import FarmError
 
 

@@ -8,11 +8,10 @@ import subprocess
 import sys
 
 import pytest
+import yaml
 
 from fuzzfarm.harness.tests.farm import LIMIT_S
 from fuzzfarm.harness.tests.lean import FEW_PLUGINS
-
-pytestmark = pytest.mark.integration
 
 PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs" / "tutorial.md"
 BLOCK = re.compile(r'^```(\w+)(?: title="(.+?)")?\n(.*?)^```', re.MULTILINE | re.DOTALL)
@@ -39,16 +38,43 @@ def shell(line, folder):
     return done.stdout
 
 
-def test_the_tutorial_leads_from_nothing_to_fixed_bugs(tmp_path):
+def follow_tutorial(project):
+    """Write the page's files, run its commands, compare their output, and return the crashes."""
     printed = ""
     for language, name, content in BLOCK.findall(PAGE.read_text(encoding="utf-8")):
         if name:
-            (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
-            (tmp_path / name).write_text(content, encoding="utf-8")
+            (project / name).parent.mkdir(parents=True, exist_ok=True)
+            (project / name).write_text(content, encoding="utf-8")
         elif language == "sh":
-            printed = "".join(shell(line, tmp_path) for line in content.splitlines())
+            printed = "".join(shell(line, project) for line in content.splitlines())
         else:
             assert [line for line in content.splitlines() if line not in printed] == [], printed
-    assert "path:contain" in (tmp_path / ".github/workflows/fuzz.yml").read_text(encoding="utf-8")
-    crashes = json.loads(shell("triage list --json", tmp_path))["crashes"]
+    return json.loads(shell("triage list --json", project))["crashes"]
+
+
+@pytest.mark.integration
+def test_the_tutorial_leads_from_nothing_to_fixed_and_guarded_bugs(tmp_path):
+    crashes = follow_tutorial(tmp_path)
     assert [crash["state"] for crash in crashes] == ["fixed", "fixed"]
+    committed = shell("git ls-files .fuzzfarm", tmp_path)
+    report = (tmp_path / "report.html").read_text(encoding="utf-8")
+    for crash in crashes:
+        assert f"/{crash['id']}\n" in committed
+        assert crash["id"] in report
+    # A selection would leave out the other jobs, and switch `fuzz diff` off.
+    workflow = yaml.safe_load((tmp_path / ".github/workflows/fuzz.yml").read_text(encoding="utf-8"))
+    for job in ("plan", "gate"):
+        assert not any("select" in step.get("with", {}) for step in workflow["jobs"][job]["steps"])
+
+
+@pytest.mark.nightly
+def test_the_gate_fails_in_a_fresh_checkout_if_a_bug_of_the_tutorial_returns(tmp_path):
+    crashes = follow_tutorial(tmp_path)
+    gate = "fuzz gate --base main --executions 20 --jobs 1"
+
+    shell("git clean -dxf && git restore --source HEAD~1 cache", tmp_path)
+    printed = shell(f"{gate}  # exits with code 1", tmp_path)
+    assert [crash["id"] for crash in crashes if crash["id"] not in printed] == []
+
+    shell("git restore cache && sed -i 's|size < 1000:|size <= 1000:|' cache/sizes.py", tmp_path)
+    assert "size=1000\n" in shell(f"{gate} tests/  # exits with code 1", tmp_path)

@@ -11,13 +11,13 @@ from typing import TYPE_CHECKING, Final
 
 import click
 
-from fuzzfarm.harness.commands import help_texts
-from fuzzfarm.harness.durations import DAYS
-from fuzzfarm.harness.home import DEFAULT, Home, default_root, find_home
+from fuzzfarm.harness.commands.options import help_texts
+from fuzzfarm.harness.commands.options.durations import DAYS
+from fuzzfarm.harness.support.home import DEFAULT, Home, default_root, find_home
 from fuzzfarm.targets.support.errors import FarmError
 
 if TYPE_CHECKING:
-    from fuzzfarm.harness.cleaning.removing import Item
+    from fuzzfarm.harness.commands.clean.removing import RemovedPath
 
 OLDER = (
     "Remove runs, environments and collected seeds that have not been used for TIME, e.g. 7d or "
@@ -57,7 +57,7 @@ def command(
     code cache. Crashes, the corpus and anything that a running or suspended command uses are never
     removed.
     """
-    from fuzzfarm.harness.cleaning.removing import clean
+    from fuzzfarm.harness.commands.clean.removing import clean
 
     if not 0 <= older_than < float("inf"):
         raise FarmError(
@@ -96,7 +96,7 @@ def _home(given: pathlib.Path | None) -> Home | None:
     return find_home(root)
 
 
-def _lines(items: Sequence[Item], dry_run: bool) -> Iterator[str]:
+def _lines(items: Sequence[RemovedPath], dry_run: bool) -> Iterator[str]:
     from fuzzfarm.harness.output.wording import counted
 
     if not items:
@@ -114,7 +114,7 @@ def _lines(items: Sequence[Item], dry_run: bool) -> Iterator[str]:
     yield f"{'would free' if dry_run else 'freed'} {_size(items)}"
 
 
-def _size(items: Sequence[Item]) -> str:
+def _size(items: Sequence[RemovedPath]) -> str:
     size_bytes = sum(item.size_bytes for item in items)
     for unit, shift in (("GiB", 30), ("MiB", 20), ("KiB", 10)):
         if size_bytes >> shift:

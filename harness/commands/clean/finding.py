@@ -14,11 +14,11 @@ import time
 from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.harness import locks
 from fuzzfarm.harness.events.event_log import NAME
-from fuzzfarm.harness.home import Home
-from fuzzfarm.harness.instrumentation import code_cache
 from fuzzfarm.harness.jobs.environments import MADE, MAKING
+from fuzzfarm.harness.support import locks
+from fuzzfarm.harness.support.home import Home
+from fuzzfarm.harness.workers.instrumentation import code_cache
 from fuzzfarm.targets.support import temporary_folders
 
 DAY_S: Final = 86400.0

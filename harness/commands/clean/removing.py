@@ -11,11 +11,11 @@ import stat
 from collections.abc import Iterator
 from typing import Literal
 
-from fuzzfarm.harness.cleaning import finding
+from fuzzfarm.harness.commands.clean import finding
 from fuzzfarm.harness.events.event_log import NAME
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import environment_locks
 from fuzzfarm.harness.jobs.environments import MAKING
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.support import temporary_folders
 from fuzzfarm.targets.support.removal import remove_tree
 
@@ -23,7 +23,7 @@ Kind = Literal["run", "environment", "seeds", "leftover", "cache"]
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Item:
+class RemovedPath:
     """A folder or file that was removed, or that a dry run would remove."""
 
     kind: Kind
@@ -33,7 +33,9 @@ class Item:
     """Whether some of it could not be removed."""
 
 
-def clean(home: Home | None, older_than_s: float, keep: int, *, dry_run: bool) -> Iterator[Item]:
+def clean(
+    home: Home | None, older_than_s: float, keep: int, *, dry_run: bool
+) -> Iterator[RemovedPath]:
     """Remove old state, and yield each item. If `home` is None, clean only the shared folders."""
     sources: dict[Kind, Iterator[pathlib.Path]] = {}
     if home is not None:
@@ -46,9 +48,11 @@ def clean(home: Home | None, older_than_s: float, keep: int, *, dry_run: bool) -
         for path in paths:
             size_bytes = _size_bytes(path)
             if dry_run or _remove(kind, path):
-                yield Item(kind, str(path), size_bytes)
+                yield RemovedPath(kind, str(path), size_bytes)
             else:
-                yield Item(kind, str(path), max(size_bytes - _size_bytes(path), 0), failed=True)
+                yield RemovedPath(
+                    kind, str(path), max(size_bytes - _size_bytes(path), 0), failed=True
+                )
 
 
 def _remove(kind: Kind, path: pathlib.Path) -> bool:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import click
 
-from fuzzfarm.harness.subcommands import Verbs
+from fuzzfarm.harness.support.subcommands import Verbs
 
 VERBS = ("push", "pull", "merge", "prune", "stats")
 

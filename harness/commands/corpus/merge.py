@@ -8,8 +8,8 @@ import pathlib
 
 import click
 
-from fuzzfarm.harness.commands import help_texts
-from fuzzfarm.harness.home import default_root, open_home
+from fuzzfarm.harness.commands.options import help_texts
+from fuzzfarm.harness.support.home import default_root, open_home
 
 
 @click.command("merge")
@@ -28,7 +28,7 @@ def command(homes: tuple[pathlib.Path, ...], home: pathlib.Path | None, as_json:
     coverage results are copied, and HOME itself is not modified. Merging twice has no further
     effect. To merge crashes, use `triage import`.
     """
-    from fuzzfarm.harness.archive import merge
+    from fuzzfarm.harness.corpora.archive import merge
 
     others = [merge.opened(path) for path in homes]
     store = open_home(home or default_root())

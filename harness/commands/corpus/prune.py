@@ -9,15 +9,14 @@ from typing import TYPE_CHECKING
 
 import click
 
-from fuzzfarm.harness import completion
-from fuzzfarm.harness.commands import help_texts
 from fuzzfarm.harness.commands.corpus import names
-from fuzzfarm.harness.commands.sandbox_option import consent, no_sandbox
-from fuzzfarm.harness.home import Home, default_root, find_home
+from fuzzfarm.harness.commands.options import completion, help_texts
+from fuzzfarm.harness.commands.options.sandbox_option import consent, no_sandbox
+from fuzzfarm.harness.support.home import Home, default_root, find_home
 
 if TYPE_CHECKING:
-    from fuzzfarm.harness.archive.pack import Key
-    from fuzzfarm.harness.archive.prune import Pruned
+    from fuzzfarm.harness.corpora.archive.pack import Key
+    from fuzzfarm.harness.corpora.archive.prune import Pruned
     from fuzzfarm.harness.jobs.plan import Job
     from fuzzfarm.targets.discovery.registry import Registry
 
@@ -44,7 +43,7 @@ def command(selections: tuple[str, ...], home: pathlib.Path | None, as_json: boo
     An input is kept if any other subject needs it or has not measured it yet. A corpus with at most
     64 inputs is not pruned.
     """
-    from fuzzfarm.harness.archive.prune import prune
+    from fuzzfarm.harness.corpora.archive.prune import prune
 
     store = find_home(home or default_root())
     done: list[Pruned] = []
@@ -60,8 +59,8 @@ def command(selections: tuple[str, ...], home: pathlib.Path | None, as_json: boo
 
 def _jobs(store: Home, selections: tuple[str, ...]) -> dict[Key, list[Job]]:
     """Return the jobs that will measure each corpus, and print the ones that are skipped."""
-    from fuzzfarm.harness.archive import local_corpus
-    from fuzzfarm.harness.archive.pack import Key
+    from fuzzfarm.harness.corpora.archive import local_corpus
+    from fuzzfarm.harness.corpora.archive.pack import Key
     from fuzzfarm.harness.corpora.corpora import reader_of
     from fuzzfarm.harness.corpora.corpus_claims import Claims
     from fuzzfarm.harness.jobs.plan import make_jobs
@@ -94,7 +93,7 @@ def _jobs(store: Home, selections: tuple[str, ...]) -> dict[Key, list[Job]]:
 
 def _all_subjects(store: Home, registry: Registry, target: str) -> list[str]:
     """Return selections for every subject of a target that may have used the corpus."""
-    from fuzzfarm.harness.archive.named_code import selections_in
+    from fuzzfarm.harness.corpora.archive.named_code import selections_in
 
     found = registry.found[target]
     if found.runs_named_code:

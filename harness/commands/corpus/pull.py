@@ -9,12 +9,12 @@ from typing import TYPE_CHECKING
 
 import click
 
-from fuzzfarm.harness.commands import help_texts
-from fuzzfarm.harness.exit_status import SHRUNK
-from fuzzfarm.harness.home import default_root, open_home
+from fuzzfarm.harness.commands.options import help_texts
+from fuzzfarm.harness.support.exit_status import SHRUNK
+from fuzzfarm.harness.support.home import default_root, open_home
 
 if TYPE_CHECKING:
-    from fuzzfarm.harness.archive.pull import Pulled
+    from fuzzfarm.harness.corpora.archive.pull import Pulled
 
 FIRST = "Accept an empty REMOTE. Use this before the first push."
 
@@ -38,8 +38,8 @@ def command(remotes: tuple[str, ...], first: bool, home: pathlib.Path | None, as
     Exits with code 4 if the corpus is missing, has shrunk or is damaged in every remote. All
     readable inputs are still restored.
     """
-    from fuzzfarm.harness.archive.pull import pull
-    from fuzzfarm.harness.archive.remote import open_place
+    from fuzzfarm.harness.corpora.archive.pull import pull
+    from fuzzfarm.harness.corpora.archive.remote import open_place
 
     store = open_home(home or default_root())
     opened = [open_place(place) for place in remotes]

@@ -8,12 +8,12 @@ import pathlib
 
 import click
 
-from fuzzfarm.harness.commands import help_texts
-from fuzzfarm.harness.home import default_root, find_home
+from fuzzfarm.harness.commands.options import help_texts
+from fuzzfarm.harness.support.home import default_root, find_home
 
 PRUNE = (
-    "Also remove from REMOTE the inputs that were pulled or pushed earlier and have since been "
-    "removed locally."
+    "Also remove from REMOTE the inputs that were pulled or pushed earlier and that you have "
+    "since deleted."
 )
 
 
@@ -27,17 +27,17 @@ def command(place: str, prune: bool, home: pathlib.Path | None, as_json: bool) -
 
     \b
     Examples:
-      fuzz corpus push ../corpus                   # upload to a folder
-      fuzz corpus push s3://bucket/corpus --prune  # remove redundant inputs first
+      fuzz corpus push ../corpus           # upload to a folder
+      fuzz corpus push s3://bucket/corpus  # upload to a bucket
 
-    REMOTE is a folder or s3://BUCKET/PREFIX. Only new inputs are uploaded, and several machines can
-    push at the same time.
+    REMOTE is a folder or s3://BUCKET/PREFIX. New inputs and the history of each job are uploaded,
+    and the inputs that runs have found redundant are removed. Several machines can push at once.
 
     Access to a bucket is configured with AWS_ENDPOINT_URL, AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY
     and AWS_REGION.
     """
-    from fuzzfarm.harness.archive.push import Push
-    from fuzzfarm.harness.archive.remote import open_place
+    from fuzzfarm.harness.corpora.archive.push import Push
+    from fuzzfarm.harness.corpora.archive.remote import open_place
 
     store = find_home(home or default_root())
     remote = open_place(place)

@@ -10,13 +10,12 @@ from typing import TYPE_CHECKING
 
 import click
 
-from fuzzfarm.harness import completion
-from fuzzfarm.harness.commands import help_texts
 from fuzzfarm.harness.commands.corpus import names
-from fuzzfarm.harness.home import default_root, find_home
+from fuzzfarm.harness.commands.options import completion, help_texts
+from fuzzfarm.harness.support.home import default_root, find_home
 
 if TYPE_CHECKING:
-    from fuzzfarm.harness.archive.stats import Stats
+    from fuzzfarm.harness.corpora.archive.stats import Stats
     from fuzzfarm.targets.discovery.selection import Selected
 
 
@@ -37,7 +36,7 @@ def command(selections: tuple[str, ...], home: pathlib.Path | None, as_json: boo
     For each subject, also show how many inputs add coverage, are not yet measured, or are excluded
     because they failed. Each SELECTION is as for `fuzz run`; the default is every corpus.
     """
-    from fuzzfarm.harness.archive import local_corpus, named_code, stats
+    from fuzzfarm.harness.corpora.archive import local_corpus, named_code, stats
     from fuzzfarm.targets.discovery.registry import discover
 
     store = find_home(home or default_root())

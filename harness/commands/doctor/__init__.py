@@ -7,7 +7,7 @@ import pathlib
 
 import click
 
-from fuzzfarm.harness.commands import help_texts
+from fuzzfarm.harness.commands.options import help_texts
 
 
 @click.command("doctor")
@@ -31,9 +31,10 @@ def command(
       fuzz doctor        # check what this project needs
       fuzz doctor --all  # also check every optional tool
 
-    The checks cover Python, atheris, uv, cores, memory, the state directory and the sandbox, and
-    then the project: its settings, the imports of its targets, harnesses, functions and Hypothesis
-    tests, the toolchains of its native targets, and the commands of its servers and clusters.
+    The checks cover Python, the libraries that fuzzfarm builds on, uv, cores, memory, the state
+    directory and the sandbox. Then they cover the project: its settings, the imports of its
+    targets, harnesses, functions and Hypothesis tests, the toolchains of its native targets, and
+    the commands of its servers and clusters.
 
     Exits with code 3 if something that the project needs is missing or broken. FUZZ_REQUIRE=all
     implies --all, and exits with code 3 if anything is missing.
@@ -41,8 +42,8 @@ def command(
     import dataclasses
     import os
 
-    from fuzzfarm.harness.doctor.examination import examine
-    from fuzzfarm.harness.home import default_root
+    from fuzzfarm.harness.commands.doctor.examination import examine
+    from fuzzfarm.harness.support.home import default_root
     from fuzzfarm.targets.discovery import registry, requirements
     from fuzzfarm.targets.support.escaping import for_terminal
 

@@ -6,15 +6,16 @@ import concurrent.futures
 import contextlib
 import dataclasses
 import pathlib
+import re
 import sys
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.harness.doctor import servers, toolchains
-from fuzzfarm.harness.doctor.finding import Finding, of_error
+from fuzzfarm.harness.commands.doctor import servers, toolchains
 from fuzzfarm.harness.jobs import single_task
 from fuzzfarm.harness.jobs.interpreter import Environment
 from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.jobs.prerequisites import Prerequisite, of_error
 from fuzzfarm.targets.discovery import attached_servers, cluster_tables, requirements
 from fuzzfarm.targets.discovery.own_code import short_form, suite_of
 from fuzzfarm.targets.discovery.project_code import PartKind
@@ -61,39 +62,52 @@ class _Outcome:
     unguided: str = ""
 
 
-def of_project(registry: Registry) -> list[Finding]:
-    """Check all that the project around the working directory needs."""
-    found = [Finding(it.name, "broken", str(it.error), required=True) for it in registry.broken]
+def of_project(registry: Registry) -> tuple[list[Prerequisite], set[str]]:
+    """Check all that the project around the working directory needs.
+
+    Also return the names of the packages that its jobs require.
+    """
+    found = [
+        Prerequisite(it.name, "broken", str(it.error), required=True) for it in registry.broken
+    ]
     found += _of_tables()
     groups = _own_selections(registry, found)
-    native = []
+    native: list[Selected] = []
+    used: set[str] = set()
     for kind, texts in groups.items():
         jobs = _selected(texts, registry, found)
         found += _of_jobs(kind, jobs)
+        used |= _packages_of(jobs)
         native += [job for job in jobs if front_ends.named(job.found.name).is_compiled]
     if _HEADINGS[PartKind.PACKAGE] not in groups:
         found += _of_other_packages(registry)
     found += toolchains.needed_by(native)
-    found += _of_servers(registry)
+    found += _of_servers(registry, used)
     with _reporting("clusters", found):
         found += _of_clusters()
     # Each reader of a broken pyproject.toml reports the same error.
     first = {item.detail: item for item in reversed(found) if item.state != "ok"}
-    return [item for item in found if first.get(item.detail, item) is item]
+    used.update(item.what for item in found if item.state == "broken")  # an unguided Hypothesis
+    return [item for item in found if first.get(item.detail, item) is item], used
 
 
-def of_cluster_extra(*, required: bool = False) -> Finding:
+def _packages_of(jobs: Sequence[Selected]) -> set[str]:
+    required = (text for job in jobs for text in job.subject.requires)
+    return {re.split(r"[^\w.-]", text)[0] for text in required}
+
+
+def of_cluster_extra(*, required: bool = False) -> Prerequisite:
     """Report whether the extra `distributed` is installed, without the slow import of dask."""
     if version := requirements.installed("distributed"):
-        return Finding("--distribute", "ok", f"dask.distributed {version}", required=required)
+        return Prerequisite("--distribute", "ok", f"dask.distributed {version}", required=required)
     detail = "not found; runs on many machines need dask"
-    return Finding(
+    return Prerequisite(
         "--distribute", "missing", detail, install_advice.for_extra("distributed"), required
     )
 
 
 @contextlib.contextmanager
-def _reporting(what: str, found: list[Finding]) -> Iterator[None]:
+def _reporting(what: str, found: list[Prerequisite]) -> Iterator[None]:
     """Add the user's mistake in this block to `found`, so that the other checks still run."""
     try:
         yield
@@ -101,8 +115,8 @@ def _reporting(what: str, found: list[Finding]) -> Iterator[None]:
         found.append(of_error(what, error))
 
 
-def _of_tables() -> list[Finding]:
-    found: list[Finding] = []
+def _of_tables() -> list[Prerequisite]:
+    found: list[Prerequisite] = []
     with _reporting("pyproject.toml", found):
         _, table = find_project(pathlib.Path.cwd()) or (None, {})
         for name in (name for name in _OTHER_TABLES if name in table):
@@ -112,7 +126,7 @@ def _of_tables() -> list[Finding]:
     return found
 
 
-def _own_selections(registry: Registry, found: list[Finding]) -> dict[str, list[str]]:
+def _own_selections(registry: Registry, found: list[Prerequisite]) -> dict[str, list[str]]:
     """Return the selections of each kind of the project's code, and add mistakes to `found`."""
 
     def left_out(line: str) -> None:
@@ -123,14 +137,14 @@ def _own_selections(registry: Registry, found: list[Finding]) -> dict[str, list[
             found.append(of_error(_HEADINGS[kind], error))
 
     def unselected(line: str) -> None:
-        found.append(Finding("left out", "ok", line.removeprefix("left out: ")))
+        found.append(Prerequisite("left out", "ok", line.removeprefix("left out: ")))
 
     groups: dict[str, list[str]] = {}
     project = Parts(registry, left_out, on_error=mistaken, on_unselected=unselected)
     parts = project.default()
     if applications := [part.name for part in project.of(PartKind.APPLICATION)]:
         detail = f"{_listed(applications)}; without an entry, only the gate tests them"
-        found.append(Finding("applications", "ok", detail, required=True))
+        found.append(Prerequisite("applications", "ok", detail, required=True))
     for part in parts:
         subjects = registry.found[part.name].target.subjects if part.kind is PartKind.TARGET else {}
         # A subject that takes an argument is checked through the entry of its server.
@@ -144,18 +158,20 @@ def _own_selections(registry: Registry, found: list[Finding]) -> dict[str, list[
     return groups
 
 
-def _of_other_packages(registry: Registry) -> list[Finding]:
+def _of_other_packages(registry: Registry) -> list[Prerequisite]:
     """Report the packages that a bare run leaves out, and that mostly fail to import."""
     parts = Parts(registry, on_error=lambda _kind, _error: None).of(PartKind.PACKAGE)
     jobs = _selected([text for part in parts for text in part.selections], registry, [])
     return [
-        Finding(_name(job), "broken", outcome.failed_imports)
+        Prerequisite(_name(job), "broken", outcome.failed_imports)
         for job, outcome in zip(jobs, _outcomes(jobs), strict=True)
         if outcome.failed_imports
     ]
 
 
-def _selected(texts: Sequence[str], registry: Registry, found: list[Finding]) -> list[Selected]:
+def _selected(
+    texts: Sequence[str], registry: Registry, found: list[Prerequisite]
+) -> list[Selected]:
     jobs: list[Selected] = []
     for text in texts:
         with _reporting(short_form(text), found):
@@ -163,7 +179,7 @@ def _selected(texts: Sequence[str], registry: Registry, found: list[Finding]) ->
     return jobs
 
 
-def _of_jobs(kind: str, jobs: Sequence[Selected]) -> list[Finding]:
+def _of_jobs(kind: str, jobs: Sequence[Selected]) -> list[Prerequisite]:
     """Return one finding for all targets of a kind that are ready, and one for each other."""
     outcomes = _outcomes(jobs)
     failed = {
@@ -172,9 +188,9 @@ def _of_jobs(kind: str, jobs: Sequence[Selected]) -> list[Finding]:
         if outcome.error or outcome.failed_imports
     }
     ready = [name for name in dict.fromkeys(map(_name, jobs)) if name not in failed]
-    summary = [Finding(kind, "ok", _listed(ready), required=True)] if ready else []
+    summary = [Prerequisite(kind, "ok", _listed(ready), required=True)] if ready else []
     unguided = sorted({outcome.unguided for outcome in outcomes} - {""})
-    summary += (Finding("hypothesis", "broken", detail) for detail in unguided)
+    summary += (Prerequisite("hypothesis", "broken", detail) for detail in unguided)
     return [*summary, *(of_error(name, error) for name, error in failed.items())]
 
 
@@ -231,8 +247,8 @@ def _listed(names: Sequence[str]) -> str:
     return ", ".join(names[:count]) + (f" and {len(names) - count} more" if names[count:] else "")
 
 
-def _of_servers(registry: Registry) -> list[Finding]:
-    """Check each server's command, and the settings and packages that its target needs."""
+def _of_servers(registry: Registry, used: set[str]) -> list[Prerequisite]:
+    """Check each server's command, settings and packages, and add the packages to `used`."""
     found = servers.of_servers()
     if any(item.remedy == servers.NOT_INSTRUMENTED for item in found):
         found += servers.of_flags(project_root())
@@ -240,12 +256,14 @@ def _of_servers(registry: Registry) -> list[Finding]:
         for entry in attached_servers.entries().values():
             selection = f"{entry.target}@{entry.name}"
             with _reporting(selection, found):
-                requirements.require(select([selection], registry, suites=True), everything=False)
+                jobs = select([selection], registry, suites=True)
+                requirements.require(jobs, everything=False)
+                used |= _packages_of(jobs)
     return found
 
 
-def _of_clusters() -> list[Finding]:
-    found: list[Finding] = []
+def _of_clusters() -> list[Prerequisite]:
+    found: list[Prerequisite] = []
     for name in cluster_tables.tables()[1]:
         with _reporting(f"cluster {name}", found):
             found.append(servers.of_cluster(clusters.entry_named(name)))

@@ -8,7 +8,7 @@ import shutil
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
-from fuzzfarm.harness.doctor.finding import Finding, of_error
+from fuzzfarm.harness.jobs.prerequisites import Prerequisite, of_error
 from fuzzfarm.targets.discovery import attached_servers
 from fuzzfarm.targets.frontends.cluster.settings import ClusterSettings
 from fuzzfarm.targets.support.errors import FarmError, MissingError
@@ -25,7 +25,7 @@ _BUILD_FILES: Final = {
 """The files that show which toolchain builds a project."""
 
 
-def of_servers() -> list[Finding]:
+def of_servers() -> list[Prerequisite]:
     """Report whether each of the project's servers can start, and whether it offers coverage."""
     try:
         return [_server(entry) for entry in attached_servers.entries().values()]
@@ -33,46 +33,48 @@ def of_servers() -> list[Finding]:
         return [of_error("servers", error)]
 
 
-def of_flags(project: pathlib.Path | None = None) -> list[Finding]:
+def of_flags(project: pathlib.Path | None = None) -> list[Prerequisite]:
     """List the flags that build a server with coverage, for a project's toolchains or for all."""
     return [
-        Finding(f"server flags for {name}", "ok", command)
+        Prerequisite(f"server flags for {name}", "ok", command)
         for name, command in build_flags.COMMANDS.items()
         if project is None or any(any(project.glob(it)) for it in _BUILD_FILES.get(name, ()))
     ]
 
 
-def of_cluster(entry: ClusterSettings) -> Finding:
+def of_cluster(entry: ClusterSettings) -> Prerequisite:
     """Report whether the programs of all commands of a cluster exist."""
     what = f"cluster {entry.name}"
     commands = (entry.command, entry.sidecar, entry.setup, entry.admit, entry.join, entry.leave)
     absent = _absent(what, (*commands, entry.members, entry.leader), entry)
     detail = f"{entry.nodes} nodes of {entry.command[0]}"
-    return absent or Finding(what, "ok", detail, required=True)
+    return absent or Prerequisite(what, "ok", detail, required=True)
 
 
-def of_valkey() -> Finding:
+def of_valkey() -> Prerequisite:
     """Report the Valkey program with which the target `kv` compares servers."""
     from fuzzfarm.targets.toolkit import references
 
     oracle_program = references.load("fuzzfarm.targets.kv.subjects.adapters:oracle_program")
     try:
-        return Finding("valkey", "ok", f"{oracle_program()}; the target kv compares with it")
+        return Prerequisite("valkey", "ok", f"{oracle_program()}; the target kv compares with it")
     except MissingError as error:
-        return Finding("valkey", "missing", str(error))
+        return Prerequisite("valkey", "missing", str(error))
 
 
-def of_partitions() -> Finding:
+def of_partitions() -> Prerequisite:
     """Report whether the nodes of a cluster get network namespaces, which partitions need."""
     from fuzzfarm.targets.toolkit.world import lans
 
     if obstacle := lans.obstacle():
         detail = f"not available, because {obstacle}; clusters get process faults only"
-        return Finding("partitions", "ok", detail, "see docs/reference/clusters.md")
-    return Finding("partitions", "ok", "available; each node of a cluster gets a network namespace")
+        return Prerequisite("partitions", "ok", detail, "see docs/reference/clusters.md")
+    return Prerequisite(
+        "partitions", "ok", "available; each node of a cluster gets a network namespace"
+    )
 
 
-def _server(entry: ServerSettings) -> Finding:
+def _server(entry: ServerSettings) -> Prerequisite:
     what = f"server {entry.name}"
     try:
         entry.secret()
@@ -81,28 +83,32 @@ def _server(entry: ServerSettings) -> Finding:
     if not entry.address and (absent := _absent_for_start(what, entry)):
         return absent
     if entry.app:
-        return Finding(what, "ok", f"{entry.app} runs in process, with coverage")
+        return Prerequisite(what, "ok", f"{entry.app} runs in process, with coverage")
     if not entry.command:
-        return Finding(what, "ok", "unguided at its address", "give it a `command` for coverage")
+        return Prerequisite(
+            what, "ok", "unguided at its address", "give it a `command` for coverage"
+        )
     if python_probe.is_python(entry):
-        return Finding(what, "ok", "Python code is instrumented when it starts", required=True)
+        return Prerequisite(what, "ok", "Python code is instrumented when it starts", required=True)
     found = [_program(word, entry) for word in entry.command]
     libraries = _variable("LD_LIBRARY_PATH", entry.environment, entry.project)
     # A wrapper such as `env` has the real program among its arguments.
     for path in filter(None, found):
         if file := programs.instrumented_with_libraries(path, libraries):
-            return Finding(what, "ok", f"{file.path} is instrumented ({file.kind})", required=True)
+            return Prerequisite(
+                what, "ok", f"{file.path} is instrumented ({file.kind})", required=True
+            )
     detail = f"{found[0] or entry.command[0]} is not instrumented (a program that it starts may be)"
-    return Finding(what, "ok", detail, NOT_INSTRUMENTED, required=True)
+    return Prerequisite(what, "ok", detail, NOT_INSTRUMENTED, required=True)
 
 
-def _absent_for_start(what: str, entry: ServerSettings) -> Finding | None:
+def _absent_for_start(what: str, entry: ServerSettings) -> Prerequisite | None:
     """Return the finding for a missing program of the entry's command, backend or setup."""
     commands = [entry.command]
     if entry.backend != POSTGRESQL:
         commands.append(entry.backend)
     elif postgresql.programs_folder() is None:
-        return Finding(
+        return Prerequisite(
             what, "missing", "PostgreSQL was not found", postgresql.INSTALL, required=True
         )
     if entry.setup:
@@ -112,13 +118,13 @@ def _absent_for_start(what: str, entry: ServerSettings) -> Finding | None:
 
 def _absent(
     what: str, commands: Sequence[Sequence[str]], entry: ServerSettings | ClusterSettings
-) -> Finding | None:
+) -> Prerequisite | None:
     """Return the finding for the programs and scripts that are not there, if there are any."""
     names = dict.fromkeys(name for words in commands if words for name in _lacking(words, entry))
     if not names:
         return None
     fix = "build or install it, make it executable, or correct the command"
-    return Finding(what, "missing", f"{', '.join(names)} was not found", fix, required=True)
+    return Prerequisite(what, "missing", f"{', '.join(names)} was not found", fix, required=True)
 
 
 def _lacking(words: Sequence[str], entry: ServerSettings | ClusterSettings) -> Iterator[str]:

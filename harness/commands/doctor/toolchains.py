@@ -10,8 +10,8 @@ import subprocess
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.harness.doctor.finding import Finding
 from fuzzfarm.harness.failures.native import symbolizer
+from fuzzfarm.harness.jobs.prerequisites import Prerequisite
 from fuzzfarm.targets.discovery.selection import Selected
 from fuzzfarm.targets.support.processes import running
 from fuzzfarm.targets.toolkit import front_ends
@@ -22,12 +22,12 @@ _OTHER_COMPILER: Final = re.compile(r"clang(\+\+)?-\d|/clang|\b(cargo|zig|bazel|
 """The signs of a build command that does not use the `clang` on PATH."""
 
 
-def of_toolchains() -> list[Finding]:
+def of_toolchains() -> list[Prerequisite]:
     """Report all toolchains, whether or not the project uses them."""
     return [_clang(), _symbolizer(), _rust(), _go()]
 
 
-def needed_by(jobs: Sequence[Selected]) -> Iterator[Finding]:
+def needed_by(jobs: Sequence[Selected]) -> Iterator[Prerequisite]:
     """Report the toolchains of these jobs. A run also works without the symbolizer."""
     settings = [CommonSettings.of_subject(it.subject) for it in jobs]
     if commands := [it.build_command for it in settings if it.build_command]:
@@ -42,55 +42,57 @@ def needed_by(jobs: Sequence[Selected]) -> Iterator[Finding]:
         yield from by_compiler[compiler]()
 
 
-def _for_cargo() -> Iterator[Finding]:
+def _for_cargo() -> Iterator[Prerequisite]:
     yield dataclasses.replace(_rust(), required=True)
     if not (shutil.which("c++") or os.environ.keys() & {"CXX", "CUSTOM_LIBFUZZER_PATH"}):
         detail = "not found; libfuzzer-sys compiles libFuzzer with it"
-        yield Finding("c++", "missing", detail, "apt install g++", required=True)
+        yield Prerequisite("c++", "missing", detail, "apt install g++", required=True)
 
 
-def _for_go() -> Iterator[Finding]:
+def _for_go() -> Iterator[Prerequisite]:
     yield dataclasses.replace(_go(), required=True)
 
 
-def _build_tools(commands: Sequence[str]) -> Iterator[Finding]:
+def _build_tools(commands: Sequence[str]) -> Iterator[Prerequisite]:
     """Report the well-known build tools that the commands start, and that are not on PATH."""
     tools = r"(?:^|[;&\n])\s*(make|cmake|ninja|meson|bazel|cargo|zig|clang(?:\+\+)?-\d+)(?!\S)"
     for name in dict.fromkeys(it for command in commands for it in re.findall(tools, command)):
         if not shutil.which(name):
             detail = "not found; a command in [[tool.fuzzfarm.builds]] starts it"
-            yield Finding(name, "missing", detail, "install it, or add it to PATH", required=True)
+            yield Prerequisite(
+                name, "missing", detail, "install it, or add it to PATH", required=True
+            )
 
 
-def _symbolizer() -> Finding:
+def _symbolizer() -> Prerequisite:
     path = symbolizer.find_program(llvm_only=True)
     return _tool("symbolizer", path, "native stack traces need it", "apt install llvm")
 
 
-def _go() -> Finding:
+def _go() -> Prerequisite:
     version = _output("go", "version").removeprefix("go version ")
     return _tool("go", version, "Go packages need it", "install Go, and add it to PATH")
 
 
-def _tool(what: str, detail: str | None, purpose: str, remedy: str) -> Finding:
+def _tool(what: str, detail: str | None, purpose: str, remedy: str) -> Prerequisite:
     if detail:
-        return Finding(what, "ok", detail)
-    return Finding(what, "missing", f"not found; {purpose}", remedy)
+        return Prerequisite(what, "ok", detail)
+    return Prerequisite(what, "missing", f"not found; {purpose}", remedy)
 
 
-def _clang() -> Finding:
+def _clang() -> Prerequisite:
     version = _output("clang", "--version").partition("\n")[0]
     # The driver names the libraries that it would link, without checking that they exist.
     link = _output("clang", "-###", "-fsanitize=fuzzer,address", "-x", "c", os.devnull)
     libraries = [word.strip('"') for word in link.split() if word.endswith('.a"')]
     if not all(map(os.path.exists, libraries)):
         detail = f"{version}, without libFuzzer and the sanitizers"
-        return Finding("clang", "missing", detail, "apt install libclang-rt-dev")
+        return Prerequisite("clang", "missing", detail, "apt install libclang-rt-dev")
     purpose = "building C and C++ targets needs it"
     return _tool("clang", version, purpose, "apt install clang libclang-rt-dev")
 
 
-def _rust() -> Finding:
+def _rust() -> Prerequisite:
     from fuzzfarm.targets.frontends.libfuzzer import cargo_toolchain
 
     if not _output("cargo", "--version"):

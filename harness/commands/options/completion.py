@@ -30,7 +30,7 @@ def selections(_context: click.Context, _parameter: click.Parameter, typed: str)
 
 def crashes(context: click.Context, _parameter: click.Parameter, typed: str) -> list[str]:
     """Return the IDs of the stored crashes that start with `typed`."""
-    from fuzzfarm.harness.home import default_root
+    from fuzzfarm.harness.support.home import default_root
 
     home: pathlib.Path = context.params.get("home") or default_root()
     start = typed if typed.startswith("crash-") or "crash-".startswith(typed) else f"crash-{typed}"

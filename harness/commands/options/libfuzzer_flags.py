@@ -10,7 +10,7 @@ from typing import Final
 
 import click
 
-from fuzzfarm.harness.help_pages import GroupedOptions
+from fuzzfarm.harness.support.help_pages import GroupedOptions
 from fuzzfarm.targets.discovery.harness_arguments import END_OF_FLAGS
 from fuzzfarm.targets.support.errors import FarmError
 
@@ -47,7 +47,7 @@ _UNSUPPORTED: Final = frozenset(
 """libFuzzer's other flags, which must not be taken for arguments of a harness."""
 
 
-class Command(GroupedOptions):
+class CommandWithFlags(GroupedOptions):
     """A command that also accepts libFuzzer's flags, and the arguments of a harness after `--`."""
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
@@ -63,7 +63,7 @@ class Command(GroupedOptions):
         return translated(arguments, with_value, lambda line: click.echo(line, err=True))
 
 
-class WithoutFlags(Command):
+class WithoutFlags(CommandWithFlags):
     """A command that accepts the arguments of a harness after `--`, but no flags of libFuzzer."""
 
     def translated(self, arguments: Sequence[str], with_value: Collection[str]) -> list[str]:

@@ -11,7 +11,7 @@ from typing import Any, Final, TypeVar
 
 import click
 
-from fuzzfarm.harness.commands import libfuzzer_flags
+from fuzzfarm.harness.commands.options import libfuzzer_flags
 from fuzzfarm.harness.planning import code_options, libfuzzer_arguments
 from fuzzfarm.harness.planning.request import RunRequest
 from fuzzfarm.targets.discovery import harness_arguments
@@ -33,8 +33,15 @@ FORMAT = "Generate the input of a function or harness with a built-in grammar, s
 ROOT = "Report input that makes a function or harness open a path outside DIR. Can be repeated."
 NO_DETECT = "Turn off an injection detector: shell, eval, pickle, path or all. Can be repeated."
 _FIELDS: Final = (
-    *("libfuzzer", "arguments", "allow", "only_allow", "inverse", "same_as", "format"),
-    *("roots", "no_detect"),
+    "libfuzzer",
+    "arguments",
+    "allow",
+    "only_allow",
+    "inverse",
+    "same_as",
+    "format",
+    "roots",
+    "no_detect",
 )
 Function = TypeVar("Function", bound=Callable[..., Any])
 

@@ -9,10 +9,10 @@ from typing import Any
 
 import pytest
 
-from fuzzfarm.harness.blockers import results
 from fuzzfarm.harness.crashes import store
 from fuzzfarm.harness.failures.failure import Failure
-from fuzzfarm.harness.home import open_home
+from fuzzfarm.harness.measurement.blockers import results
+from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.harness.tests.farm import Example, Farm, write_project
 from fuzzfarm.targets.support import user_code
 

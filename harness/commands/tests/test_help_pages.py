@@ -3,7 +3,7 @@
 import pytest
 
 from fuzzfarm.harness import commands
-from fuzzfarm.harness.help_pages import summary_of
+from fuzzfarm.harness.support.help_pages import summary_of
 from fuzzfarm.harness.tests.cli_page import group
 from fuzzfarm.harness.tests.instrumented import python
 

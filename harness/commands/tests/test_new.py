@@ -11,7 +11,7 @@ import pytest
 from click.testing import CliRunner, Result
 
 from fuzzfarm import check_contract
-from fuzzfarm.harness import scaffold
+from fuzzfarm.harness.commands import scaffold
 from fuzzfarm.harness.commands.new import command
 from fuzzfarm.harness.tests.farm import bytecode_settings
 from fuzzfarm.harness.tests.lean import FEW_PLUGINS
@@ -20,7 +20,7 @@ from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import references
 from fuzzfarm.targets.toolkit.kinds import Fuzz
 
-ROOT = pathlib.Path(scaffold.__file__).parents[2]
+ROOT = pathlib.Path(scaffold.__file__).parents[3]
 
 
 @pytest.fixture(autouse=True)

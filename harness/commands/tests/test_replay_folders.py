@@ -8,7 +8,7 @@ import sys
 
 import pytest
 
-from fuzzfarm.harness.commands.libfuzzer_flags import translated
+from fuzzfarm.harness.commands.options.libfuzzer_flags import translated
 from fuzzfarm.harness.engines.go.tests import test_go
 from fuzzfarm.harness.jobs.input_files import files_in, read
 from fuzzfarm.harness.tests.farm import Farm, check_journal

@@ -7,7 +7,7 @@ import pathlib
 import click
 import pytest
 
-from fuzzfarm.harness.durations import MINUTES, SECONDS
+from fuzzfarm.harness.commands.options.durations import MINUTES, SECONDS
 from fuzzfarm.harness.tests.examples import EXAMPLES
 from fuzzfarm.harness.tests.farm import Farm, write_project
 

@@ -7,8 +7,8 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
-from fuzzfarm.harness.archive.errors import GoneError, NoCredentialsError, UnreachableError
-from fuzzfarm.harness.extras import needed
+from fuzzfarm.harness.corpora.archive.errors import GoneError, NoCredentialsError, UnreachableError
+from fuzzfarm.harness.support.extras import needed
 from fuzzfarm.targets.support.errors import FarmError
 
 SCHEME: Final = "s3://"

@@ -12,7 +12,7 @@ import pathlib
 import re
 from collections.abc import Iterable
 
-from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.support.home import Home
 
 _LINE = re.compile(r"^([0-9a-f]{64})( damaged)?$", re.MULTILINE)
 

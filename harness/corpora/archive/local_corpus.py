@@ -11,28 +11,29 @@ import re
 import stat
 from collections.abc import Iterable, Iterator, Mapping
 
-from fuzzfarm.harness.archive.pack import (
+from fuzzfarm.harness.corpora.archive.pack import (
     CLAIMED_LETTER,
     INPUT_BYTES,
     UNKNOWN,
     WEIGHT,
-    Item,
     Key,
+    PackedInput,
     is_folder,
     is_index_name,
 )
+from fuzzfarm.harness.corpora.archive.tombstones import is_redundant
 from fuzzfarm.harness.corpora.corpus_claims import OLD_COUNT, Claims
 from fuzzfarm.harness.corpora.seeds import too_big
-from fuzzfarm.harness.home import Home
-from fuzzfarm.harness.protocol.corpus_index import CLAIMED, IDLE, CorpusIndex
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.workers.corpus.corpus_backlog import read_plain
+from fuzzfarm.harness.workers.protocol.corpus_index import CLAIMED, CorpusIndex
 from fuzzfarm.targets.support.secrets import masking
 
 _SHA256 = re.compile(r"[0-9a-f]{64}")
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class File:
+class InputFile:
     """The size and modification time of a corpus input."""
 
     size_bytes: int
@@ -53,16 +54,16 @@ def _folders(path: pathlib.Path) -> list[pathlib.Path]:
     return []
 
 
-def files(home: Home, key: Key) -> dict[str, File]:
+def files(home: Home, key: Key) -> dict[str, InputFile]:
     """Return the inputs of a corpus by name, ignoring files not yet named by their SHA-256."""
-    found: dict[str, File] = {}
+    found: dict[str, InputFile] = {}
     with contextlib.suppress(FileNotFoundError), os.scandir(folder(home, key)) as entries:
         for entry in entries:
             if _SHA256.fullmatch(entry.name):
                 with contextlib.suppress(FileNotFoundError):  # a run has just removed it
                     status = entry.stat(follow_symlinks=False)
                     if stat.S_ISREG(status.st_mode):
-                        found[entry.name] = File(status.st_size, status.st_mtime)
+                        found[entry.name] = InputFile(status.st_size, status.st_mtime)
     return found
 
 
@@ -147,7 +148,7 @@ def keep(path: pathlib.Path, data: bytes, time_s: float | None = None) -> bool:
     return True
 
 
-class Intake:
+class CorpusImporter:
     """An importer of inputs and their verdicts into a state directory. Call `close` at the end.
 
     Local measurements take precedence over imported ones. An input that was measured and removed
@@ -170,10 +171,9 @@ class Intake:
             self._indexes[key] = read_indexes(self._home, key)
         if name in self._names[key]:
             return True
-        verdicts = [index[name] for index in self._indexes[key].values() if name in index]
-        return bool(verdicts) and all(verdict == IDLE for verdict in verdicts)
+        return is_redundant(letters(self._indexes[key], name))
 
-    def take(self, item: Item) -> None:
+    def take(self, item: PackedInput) -> None:
         """Store an input unless it is known, and merge its verdicts. Its hash must be verified."""
         known = self.has(item.key, item.name)
         if item.data is not None and not known:
@@ -204,10 +204,10 @@ class Intake:
         self._new_verdicts.clear()
 
 
-def items(home: Home, key: Key, names: Iterable[str]) -> Iterator[Item]:
+def items(home: Home, key: Key, names: Iterable[str]) -> Iterator[PackedInput]:
     """Yield the named inputs with their verdicts, skipping missing, damaged and oversized ones."""
     stored, indexes = files(home, key), read_indexes(home, key)
     for name in names:
         data = content(home, key, name) if name in stored else None
         if data is not None:
-            yield Item(key, name, data, int(stored[name].time_s), letters(indexes, name))
+            yield PackedInput(key, name, data, int(stored[name].time_s), letters(indexes, name))

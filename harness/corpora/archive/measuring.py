@@ -10,12 +10,12 @@ import select
 from collections.abc import Collection, Iterable
 from typing import Final
 
-from fuzzfarm.harness.exit_status import InternalError as BrokeError
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.worker import Worker
-from fuzzfarm.harness.protocol.corpus_index import NEEDED, REACHED, SPENT, lines_of
-from fuzzfarm.harness.protocol.messages import InternalError, Measured, Ready, Refused
-from fuzzfarm.harness.protocol.spec import Spec
+from fuzzfarm.harness.support.exit_status import InternalError as BrokeError
+from fuzzfarm.harness.workers.protocol.corpus_index import NEEDED, REACHED, SPENT, lines_of
+from fuzzfarm.harness.workers.protocol.messages import InternalError, Measured, Ready, Refused
+from fuzzfarm.harness.workers.protocol.spec import Spec
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 
@@ -27,7 +27,7 @@ POLL_S: Final = 1.0
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Reach:
+class CorpusReach:
     """A subject's verdicts on a corpus, and the feature counts of the needed and of all inputs."""
 
     verdicts: dict[str, str]
@@ -37,7 +37,7 @@ class Reach:
 
 def measure(
     job: Job, store: pathlib.Path, needed: Iterable[str], passed_over: Collection[str]
-) -> Reach:
+) -> CorpusReach:
     """Run the inputs in the folder `store` in a clean process, and return their verdicts.
 
     The inputs in `needed` run first, and those in `passed_over` are skipped. An input that crashes
@@ -52,7 +52,7 @@ def measure(
             verdicts, code, data = _run_worker(job, spec)
             if code == 0:
                 reached = json.loads((scratch / "job" / REACHED).read_text(encoding="ascii"))
-                return Reach(verdicts | deadly, *reached)
+                return CorpusReach(verdicts | deadly, *reached)
         if data is None:
             break
         deadly[hashlib.sha256(data).hexdigest()] = SPENT

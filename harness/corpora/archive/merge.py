@@ -5,13 +5,13 @@ from __future__ import annotations
 import dataclasses
 import pathlib
 
-from fuzzfarm.harness.archive import local_corpus
-from fuzzfarm.harness.home import Home, find_home
+from fuzzfarm.harness.corpora.archive import histories, local_corpus
+from fuzzfarm.harness.support.home import Home, find_home
 from fuzzfarm.targets.support.errors import FarmError
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Merged:
+class MergeResult:
     """The result of merging one state directory.
 
     `inputs` counts its inputs, `new` those that were added here, and `left_out` those that were
@@ -36,9 +36,9 @@ def opened(path: pathlib.Path) -> Home:
     return home
 
 
-def merge(home: Home, other: Home) -> Merged:
+def merge(home: Home, other: Home) -> MergeResult:
     """Copy the corpora of `other` into `home`, without modifying `other`."""
-    intake = local_corpus.Intake(home)
+    intake = local_corpus.CorpusImporter(home)
     inputs = readable = 0
     for key in local_corpus.keys(other):
         names = local_corpus.files(other, key)
@@ -47,4 +47,5 @@ def merge(home: Home, other: Home) -> Merged:
             readable += 1
             intake.take(item)
     intake.close()
-    return Merged(str(other.root), inputs, intake.new, inputs - readable)
+    histories.merge(home, other)
+    return MergeResult(str(other.root), inputs, intake.new, inputs - readable)

@@ -6,7 +6,7 @@ import contextlib
 import json
 
 from fuzzfarm.harness.events.event_log import NAME
-from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.discovery.own_code import named_in
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.discovery.selection import Selected, select

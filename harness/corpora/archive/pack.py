@@ -77,7 +77,7 @@ class Key:
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Part:
+class PackedCorpus:
     """The index entries of one corpus in a pack. Each sequence has one item for each input."""
 
     names: tuple[str, ...]
@@ -89,11 +89,11 @@ class Part:
     """For each corpus index, a string with one verdict character for each input."""
 
 
-Index = Mapping[Key, Part]
+Index = Mapping[Key, PackedCorpus]
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Item:
+class PackedInput:
     """An input in a pack, with a verdict character for each corpus index.
 
     `data` is None if the pack carries only the verdicts.
@@ -116,9 +116,9 @@ def is_index_name(name: str) -> bool:
     return _INDEX_NAME.fullmatch(name) is not None
 
 
-def packed(items: Iterable[Item]) -> Iterator[tuple[bytes, Index]]:
+def packed(items: Iterable[PackedInput]) -> Iterator[tuple[bytes, Index]]:
     """Yield packs of these inputs, each with its index. Only one pack is in memory at a time."""
-    waiting: list[Item] = []
+    waiting: list[PackedInput] = []
     size = 0
     for item in items:
         waiting.append(item)
@@ -130,14 +130,14 @@ def packed(items: Iterable[Item]) -> Iterator[tuple[bytes, Index]]:
         yield _pack(waiting)
 
 
-def single(items: list[Item]) -> bytes:
+def single(items: list[PackedInput]) -> bytes:
     """Return one pack of these inputs, or no bytes if there are none. The caller bounds them."""
     return _pack(items)[0] if items else b""
 
 
-def _pack(items: list[Item]) -> tuple[bytes, Index]:
+def _pack(items: list[PackedInput]) -> tuple[bytes, Index]:
     items.sort(key=lambda item: (item.key, item.name))
-    corpora: dict[Key, list[Item]] = {}
+    corpora: dict[Key, list[PackedInput]] = {}
     for item in items:
         corpora.setdefault(item.key, []).append(item)
     index = {key: _part(found) for key, found in corpora.items()}
@@ -161,9 +161,9 @@ def _pack(items: list[Item]) -> tuple[bytes, Index]:
     return b"".join((HEAD.pack(MARK, VERSION, len(head)), head, *pieces, body.flush())), index
 
 
-def _part(items: list[Item]) -> Part:
+def _part(items: list[PackedInput]) -> PackedCorpus:
     indexes = sorted({index for item in items for index in item.verdicts})
-    return Part(
+    return PackedCorpus(
         tuple(item.name for item in items),
         tuple(ELSEWHERE if item.data is None else len(item.data) for item in items),
         tuple(item.time_s for item in items),
@@ -203,7 +203,7 @@ def read_index(beginning: bytes) -> Index:
     return index
 
 
-def _read_part(record: Any) -> tuple[Key, Part]:
+def _read_part(record: Any) -> tuple[Key, PackedCorpus]:
     """Validate and return the index entry of one corpus. Raise ValueError if it is invalid."""
     key = Key(record["target"], record["check"])
     names, sizes, times = (tuple(record[name]) for name in ("names", "sizes", "times"))
@@ -220,10 +220,10 @@ def _read_part(record: Any) -> tuple[Key, Part]:
     )
     if not sound:
         raise ValueError("invalid index entry")
-    return key, Part(names, sizes, times, verdicts)
+    return key, PackedCorpus(names, sizes, times, verdicts)
 
 
-def items_of(pack: bytes, index: Index) -> Iterator[Item]:
+def items_of(pack: bytes, index: Index) -> Iterator[PackedInput]:
     """Yield the inputs of a pack whose content matches their hash.
 
     If any input does not match, raise DamagedError after the last one. If the stream cannot be
@@ -247,7 +247,7 @@ def items_of(pack: bytes, index: Index) -> Iterator[Item]:
             verdicts = {
                 corpus_index: letters[at] for corpus_index, letters in part.verdicts.items()
             }
-            yield Item(key, name, data, part.times[at], verdicts)
+            yield PackedInput(key, name, data, part.times[at], verdicts)
     if damaged:
         raise DamagedError(f"{damaged} of its inputs do not match their hashes")
 

@@ -10,14 +10,14 @@ import dataclasses
 from collections.abc import Mapping, Sequence
 from typing import Final
 
-from fuzzfarm.harness.archive import local_corpus
-from fuzzfarm.harness.archive.measuring import Reach, measure
-from fuzzfarm.harness.archive.pack import Key
+from fuzzfarm.harness.corpora.archive import local_corpus
+from fuzzfarm.harness.corpora.archive.measuring import CorpusReach, measure
+from fuzzfarm.harness.corpora.archive.pack import Key
 from fuzzfarm.harness.corpora.corpora import reader_of
 from fuzzfarm.harness.corpora.corpus_claims import Claims
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.protocol.corpus_index import IDLE, NEEDED, SPENT
+from fuzzfarm.harness.support.home import Home
+from fuzzfarm.harness.workers.protocol.corpus_index import IDLE, NEEDED, SPENT
 
 ROUNDS: Final = 5
 """The maximum number of verification passes.
@@ -111,5 +111,5 @@ def _needs(
     return verdicts, proof
 
 
-def _reaching(reach: Reach) -> set[str]:
+def _reaching(reach: CorpusReach) -> set[str]:
     return {name for name, verdict in reach.verdicts.items() if verdict != IDLE}

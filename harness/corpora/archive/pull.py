@@ -7,20 +7,20 @@ import dataclasses
 from collections.abc import Callable, Sequence
 from typing import Final
 
-from fuzzfarm.harness.archive import imported_packs
-from fuzzfarm.harness.archive.errors import GoneError, UnreachableError
-from fuzzfarm.harness.archive.local_corpus import Intake
-from fuzzfarm.harness.archive.pack import (
+from fuzzfarm.harness.corpora.archive import histories, imported_packs
+from fuzzfarm.harness.corpora.archive.errors import GoneError, UnreachableError
+from fuzzfarm.harness.corpora.archive.local_corpus import CorpusImporter
+from fuzzfarm.harness.corpora.archive.pack import (
     DamagedError,
     Key,
     LaterError,
     items_of,
     read_index,
 )
-from fuzzfarm.harness.archive.push import contents
-from fuzzfarm.harness.archive.remote import Remote
-from fuzzfarm.harness.archive.remote_contents import Holdings, Tally, describe_problems
-from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.corpora.archive.push import contents
+from fuzzfarm.harness.corpora.archive.remote import Remote
+from fuzzfarm.harness.corpora.archive.remote_contents import Holdings, InputCount, describe_problems
+from fuzzfarm.harness.support.home import Home
 
 TRIES: Final = 10
 """The maximum number of times that a remote is listed while another writer merges its packs."""
@@ -73,12 +73,12 @@ class _Pull:
     def __init__(self, home: Home, place: Remote) -> None:
         self._home = home
         self._held = Holdings(place)
-        self._intake = Intake(home)
+        self._intake = CorpusImporter(home)
         self._known = imported_packs.read(home)
         self._restored: set[tuple[Key, str]] = set()
         self._named: set[tuple[Key, str]] = set()
         self._done: set[str] = set()
-        self._tally: Tally | None = None
+        self._tally: InputCount | None = None
         self._problems: dict[str, DamagedError] = {}
 
     def run(self) -> Pulled:
@@ -86,6 +86,7 @@ class _Pull:
         broken: tuple[str, ...] = ()
         try:
             self._take_until_quiet()
+            histories.pull(self._home, self._held.place, self._held.objects)
         except UnreachableError as error:
             broken = (str(error),)
         self._intake.close()

@@ -3,24 +3,26 @@
 from __future__ import annotations
 
 import dataclasses
+import time
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Final
 
-from fuzzfarm.harness.archive import imported_packs, local_corpus
-from fuzzfarm.harness.archive.errors import GoneError
-from fuzzfarm.harness.archive.pack import (
+from fuzzfarm.harness.corpora.archive import histories, imported_packs, local_corpus, tombstones
+from fuzzfarm.harness.corpora.archive.errors import GoneError
+from fuzzfarm.harness.corpora.archive.pack import (
     ELSEWHERE,
     WEIGHT,
     DamagedError,
     Index,
-    Item,
     Key,
+    PackedInput,
     items_of,
     packed,
 )
-from fuzzfarm.harness.archive.remote import Remote
-from fuzzfarm.harness.archive.remote_contents import Holdings, describe_problems
-from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.corpora.archive.remote import Remote
+from fuzzfarm.harness.corpora.archive.remote_contents import Holdings, describe_problems
+from fuzzfarm.harness.support.home import Home
+from fuzzfarm.harness.workers.protocol.corpus_index import NEEDED
 from fuzzfarm.targets.support.secrets.publishing import published
 
 ROUNDS: Final = 20
@@ -55,8 +57,8 @@ class Pushed:
 class Push:
     """One push from the state directory `home` to the remote `place`.
 
-    With `prune`, it also removes the inputs that were pulled from or pushed to the remote and then
-    removed locally.
+    It removes the inputs that were pulled from or pushed to the remote, and then found redundant.
+    With `prune`, it also removes those that are missing locally for any other reason.
     """
 
     def __init__(self, home: Home, place: Remote, *, prune: bool) -> None:
@@ -82,6 +84,7 @@ class Push:
                 before = _all(held.indexes.values())
             self._round()
             seen = set(held.packs)
+        histories.push(self._home, held.place, held.objects)
         now = _all(held.indexes[name] for name in held.packs if name in held.indexes)
         return Pushed(
             there=len(now),
@@ -93,8 +96,9 @@ class Push:
         )
 
     def _round(self) -> None:
-        held = self._held
-        stale = self._stale()
+        held, known = self._held, imported_packs.read(self._home)
+        # The readable part of a damaged pack was imported, and is uploaded again.
+        stale = {name for name in held.packs if known.get(name) is False}
         relied = {
             name: index
             for name, index in held.indexes.items()
@@ -103,36 +107,40 @@ class Push:
         verdicts = joined(relied.values())
         new = [held.add(pack, index) for pack, index in packed(self._missing(relied, verdicts))]
         imported_packs.note(self._home, new)
-        small = [name for name in relied if held.packs[name] < SMALL_BYTES]
+        imported = {name: index for name, index in relied.items() if known.get(name)}
+        others = joined(index for name, index in relied.items() if name not in imported)
+        dropped = self._dropped(_all(imported.values()), others)
+        for (key, name), letters in dropped.items():
+            verdicts[key][name] = letters
+        rewritten = {name for name, index in imported.items() if _named(index) & dropped.keys()}
+        small = {name for name in relied if held.packs[name] < SMALL_BYTES}
         if len(small) > MOST_SMALL:
-            stale |= self._merge(small, verdicts)
+            rewritten |= small
+        if rewritten:
+            staying = _all(held.indexes[name] for name in (*relied, *new)) - dropped.keys()
+            stale |= self._rewrite(sorted(rewritten), verdicts, staying)
         held.settle(stale)
 
-    def _stale(self) -> set[str]:
-        """Return the packs that this push replaces.
+    def _dropped(self, imported: set[Input], others: Verdicts) -> dict[Input, dict[str, str]]:
+        """Return the imported inputs that leave the remote, with their local verdicts.
 
-        These are damaged packs whose readable part was imported and, when pruning, packs with
-        inputs that were removed locally.
+        `others` are the verdicts that other machines have pushed since, and which may need them.
         """
-        known = imported_packs.read(self._home)
-        stale = {name for name in self._held.packs if known.get(name) is False}
-        if self._prune:
-            here = {
-                key: local_corpus.files(self._home, key).keys()
-                for key in local_corpus.keys(self._home)
-            }
-            stale |= {
-                name
-                for name, index in self._held.indexes.items()
-                if known.get(name)
-                and name in self._held.packs
-                and any(not here.get(key, set()) >= set(part.names) for key, part in index.items())
-            }
-        return stale
+        keys = {key for key, _ in imported}
+        files = {key: local_corpus.files(self._home, key) for key in keys}
+        indexes = {key: local_corpus.read_indexes(self._home, key) for key in keys}
+        dropped = {}
+        for key, name in imported:
+            if name in files[key] or NEEDED in others.get(key, {}).get(name, {}).values():
+                continue
+            letters = local_corpus.letters(indexes[key], name)
+            if self._prune or tombstones.is_redundant(letters):
+                dropped[key, name] = letters
+        return dropped
 
-    def _missing(self, relied: Mapping[str, Index], verdicts: Verdicts) -> Iterator[Item]:
+    def _missing(self, relied: Mapping[str, Index], verdicts: Verdicts) -> Iterator[PackedInput]:
         """Yield the inputs that none of these packs has, and verdicts that override the packs'."""
-        present = _all(relied.values())
+        present, removed_s = _all(relied.values()), tombstones.times(relied.values())
         for key in local_corpus.keys(self._home):
             indexes = local_corpus.read_indexes(self._home, key)
             known = verdicts.get(key, {})
@@ -145,7 +153,10 @@ class Push:
                 }
                 if (key, name) in present:
                     if new:
-                        yield Item(key, name, None, int(file.time_s), new)
+                        yield PackedInput(key, name, None, int(file.time_s), new)
+                    continue
+                is_old_copy = int(file.time_s) <= removed_s.get((key, name), -1)
+                if is_old_copy and tombstones.covers(before, letters):
                     continue
                 data = local_corpus.content(self._home, key, name)
                 if data is None:
@@ -155,45 +166,50 @@ class Push:
                     self._withheld.add((key, name))
                     continue
                 self._sent.add((key, name))
-                yield Item(key, name, data, int(file.time_s), letters)
+                yield PackedInput(key, name, data, int(file.time_s), letters)
 
-    def _merge(self, names: list[str], verdicts: Verdicts) -> set[str]:
-        """Rewrite these packs as a few new ones, and return the names of those that can be
-        removed."""
+    def _rewrite(self, names: list[str], verdicts: Verdicts, staying: set[Input]) -> set[str]:
+        """Rewrite these packs as a few new ones, and return those that can now be removed."""
         merged: set[str] = set()
-        new = [
-            self._held.add(pack, index)
-            for pack, index in packed(self._contents(names, verdicts, merged.add))
-        ]
+        items = self._contents(names, verdicts, staying, merged.add)
+        new = [self._held.add(pack, index) for pack, index in packed(items)]
         known = imported_packs.read(self._home)
         if all(known.get(name) for name in merged):
             imported_packs.note(self._home, new)
         return merged
 
     def _contents(
-        self, names: list[str], verdicts: Verdicts, done: Callable[[str], None]
-    ) -> Iterator[Item]:
-        """Yield each input of these packs once, and call `done` for each pack that was fully
-        read."""
+        self, names: list[str], verdicts: Verdicts, staying: set[Input], done: Callable[[str], None]
+    ) -> Iterator[PackedInput]:
+        """Yield each input of these packs once, as a tombstone if it is not among `staying`.
+
+        Call `done` for each pack that was fully read.
+        """
         given: set[Input] = set()
-        verdicts_only: dict[Input, int] = {}
+        without_content = tombstones.times(self._held.indexes[pack] for pack in names)
         for pack in names:
             try:
                 for item in items_of(self._held.read(pack), self._held.indexes[pack]):
                     identity = (item.key, item.name)
-                    if item.data is None:
-                        verdicts_only[identity] = item.time_s
-                    elif identity not in given:
+                    if item.data is None or identity in given:
+                        continue
+                    if identity in staying:
                         given.add(identity)
-                        letters = verdicts[item.key][item.name]
-                        yield dataclasses.replace(item, verdicts=letters)
+                        yield dataclasses.replace(item, verdicts=verdicts[item.key][item.name])
+                    else:
+                        without_content[identity] = int(time.time())
                 done(pack)
             except (DamagedError, GoneError):
                 # `pull` reports a damaged pack, and a missing one was merged by another writer.
                 continue
-        for (key, name), time_s in verdicts_only.items():
-            if (key, name) not in given:
-                yield Item(key, name, None, time_s, verdicts[key][name])
+        removed: list[PackedInput] = []
+        for (key, name), time_s in without_content.items():
+            item = PackedInput(key, name, None, time_s, verdicts[key][name])
+            if (key, name) not in staying:
+                removed.append(item)
+            elif (key, name) not in given:
+                yield item
+        yield from tombstones.recent(it for it in removed if tombstones.is_redundant(it.verdicts))
 
 
 def joined(indexes: Iterable[Index]) -> Verdicts:
@@ -221,3 +237,7 @@ def contents(index: Index) -> Iterator[Input]:
 
 def _all(indexes: Iterable[Index]) -> set[Input]:
     return {item for index in indexes for item in contents(index)}
+
+
+def _named(index: Index) -> set[Input]:
+    return {(key, name) for key, part in index.items() for name in part.names}

@@ -8,9 +8,9 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import Protocol
 
-from fuzzfarm.harness.archive.bucket import SCHEME, Bucket
-from fuzzfarm.harness.archive.errors import GoneError, UnreachableError
-from fuzzfarm.harness.home import write_atomic
+from fuzzfarm.harness.corpora.archive.bucket import SCHEME, Bucket
+from fuzzfarm.harness.corpora.archive.errors import GoneError, UnreachableError
+from fuzzfarm.harness.support.home import write_atomic
 from fuzzfarm.targets.support.errors import FarmError
 
 POSSIBLE = "a corpus remote must be a folder or s3://BUCKET/PREFIX"

@@ -18,8 +18,8 @@ import time
 from collections.abc import Iterable, Mapping
 from typing import Final
 
-from fuzzfarm.harness.archive.errors import GoneError
-from fuzzfarm.harness.archive.pack import (
+from fuzzfarm.harness.corpora.archive.errors import GoneError
+from fuzzfarm.harness.corpora.archive.pack import (
     ELSEWHERE,
     MOST_BYTES,
     DamagedError,
@@ -28,7 +28,7 @@ from fuzzfarm.harness.archive.pack import (
     index_end,
     read_index,
 )
-from fuzzfarm.harness.archive.remote import Remote
+from fuzzfarm.harness.corpora.archive.remote import Remote
 
 PACK: Final = ".pack"
 INDEX: Final = ".index"
@@ -40,7 +40,7 @@ Counts = Mapping[Key, int]
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Tally:
+class InputCount:
     """The number of inputs that a remote had at the Unix time `time_s`."""
 
     time_s: float
@@ -58,23 +58,23 @@ class Holdings:
         """The indexes that have been read so far, by the pack's hash."""
         self.problems: dict[str, str] = {}
         """Packs that cannot be read, each with the reason."""
-        self.tallies: dict[str, Tally] = {}
-        self._objects: Mapping[str, int] = {}
+        self.tallies: dict[str, InputCount] = {}
+        self.objects: Mapping[str, int] = {}
 
     def look(self) -> None:
         """List the objects in the remote."""
-        self._objects = self.place.sizes()
+        self.objects = self.place.sizes()
         self.packs = {
             name.removesuffix(PACK): size
-            for name, size in self._objects.items()
+            for name, size in self.objects.items()
             if name.endswith(PACK)
         }
-        self.tallies = {name: self.tallies[name] for name in self.tallies if name in self._objects}
+        self.tallies = {name: self.tallies[name] for name in self.tallies if name in self.objects}
 
     @property
-    def tally(self) -> Tally | None:
+    def tally(self) -> InputCount | None:
         """The remote's latest tally, or None if it has none. Each writer removes older tallies."""
-        for name, size in self._objects.items():
+        for name, size in self.objects.items():
             if name.endswith(TALLY) and name not in self.tallies and size <= TALLY_BYTES:
                 try:
                     self.tallies[name] = _tally(self.place.read(name))
@@ -101,7 +101,7 @@ class Holdings:
 
     def _index(self, name: str) -> Index:
         own = f"{name}{INDEX}"
-        if own in self._objects:
+        if own in self.objects:
             with contextlib.suppress(DamagedError, GoneError):  # the pack contains the index too
                 return read_index(self.place.read(own))
         return read_index(self.read(name))
@@ -128,16 +128,16 @@ class Holdings:
         before = self.tally
         old: list[str] = []
         if before is None or before.inputs != now:
-            old = [name for name in self._objects if name.endswith(TALLY)]
+            old = [name for name in self.objects if name.endswith(TALLY)]
             # The new tally must be the latest one even if the machines' clocks differ.
             time_s = max(time.time(), before.time_s + 1 if before else 0.0)
-            text = _text(Tally(time_s, now))
+            text = _text(InputCount(time_s, now))
             self.place.write(f"{hashlib.sha256(text).hexdigest()}{TALLY}", text)
         # Remove objects last, so that a concurrent reader never finds fewer inputs than the tally
         # records.
         unused = [
             name
-            for name in self._objects
+            for name in self.objects
             if name.endswith(INDEX) and name.removesuffix(INDEX) not in self.packs
         ]
         packs = [f"{name}{end}" for name in names for end in (PACK, INDEX)]
@@ -162,15 +162,15 @@ def count(indexes: Iterable[Index]) -> dict[Key, int]:
     return {key: len(found) for key, found in names.items() if found}
 
 
-def _text(tally: Tally) -> bytes:
+def _text(tally: InputCount) -> bytes:
     inputs = [[key.target, key.check, number] for key, number in sorted(tally.inputs.items())]
     # As in a pack, the random field keeps equal tallies of different writers distinct.
     record = {"made": secrets.token_hex(8), "time_s": tally.time_s, "inputs": inputs}
     return json.dumps(record).encode("ascii")
 
 
-def _tally(text: bytes) -> Tally:
+def _tally(text: bytes) -> InputCount:
     """Parse a tally. Raise ValueError, TypeError or KeyError if it is malformed."""
     record = json.loads(text)
     inputs = {Key(str(target), str(check)): int(n) for target, check, n in record["inputs"]}
-    return Tally(float(record["time_s"]), inputs)
+    return InputCount(float(record["time_s"]), inputs)

@@ -6,10 +6,10 @@ import collections
 import dataclasses
 from collections.abc import Mapping
 
-from fuzzfarm.harness.archive import local_corpus
-from fuzzfarm.harness.archive.pack import Key
-from fuzzfarm.harness.home import Home
-from fuzzfarm.harness.protocol.corpus_index import CLAIMED, NEEDED, SPENT
+from fuzzfarm.harness.corpora.archive import local_corpus
+from fuzzfarm.harness.corpora.archive.pack import Key
+from fuzzfarm.harness.support.home import Home
+from fuzzfarm.harness.workers.protocol.corpus_index import CLAIMED, NEEDED, SPENT
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

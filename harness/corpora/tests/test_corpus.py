@@ -15,8 +15,8 @@ from fuzzfarm.harness.corpora import corpus_claims as claims_module
 from fuzzfarm.harness.corpora.corpus import Adopted, Corpus
 from fuzzfarm.harness.corpora.corpus_claims import Claims
 from fuzzfarm.harness.corpora.inbox import Inbox
-from fuzzfarm.harness.protocol.corpus_index import CLAIMED, IDLE, NEEDED, SPENT
 from fuzzfarm.harness.tests.farm import PATIENCE_S
+from fuzzfarm.harness.workers.protocol.corpus_index import CLAIMED, IDLE, NEEDED, SPENT
 
 GB = 1 << 30
 

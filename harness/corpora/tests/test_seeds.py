@@ -13,8 +13,8 @@ import pytest
 
 from fuzzfarm.harness.corpora import seeds
 from fuzzfarm.harness.corpora.seeds import LARGE_BYTES, stage_seeds
-from fuzzfarm.harness.protocol import later_seeds
 from fuzzfarm.harness.tests.farm import Farm
+from fuzzfarm.harness.workers.protocol import later_seeds
 from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import require
 
 GB = 1 << 30

@@ -6,8 +6,8 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from fuzzfarm.harness.crashes.cause_groups.clues import Basis, Clue, ids, sharing
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.harness.grouping.clues import Clue, ids, sharing
 
 SEARCHED_BYTES: Final = 1 << 14
 """The number of bytes of an input in which a command is looked for."""
@@ -25,9 +25,9 @@ def same_core(crashes: Sequence[Crash]) -> Iterator[Clue]:
     """Yield the clues from equal inputs, and from commands that violations name."""
     for (_, is_exact), members in sharing(crashes, _inputs):
         what = "input" if is_exact else "minimized input, apart from its numbers"
-        yield Clue(ids(members), f"have the same {what}", 2.5)
+        yield Clue(ids(members), f"have the same {what}", Basis.INPUT)
     for command, members in sharing(crashes, _commands):
-        yield Clue(ids(members), f"go wrong in the command {command}", 1.0)
+        yield Clue(ids(members), f"go wrong in the command {command}", Basis.COMMAND)
 
 
 def _inputs(crash: Crash) -> Iterator[tuple[bytes, bool]]:
@@ -35,6 +35,18 @@ def _inputs(crash: Crash) -> Iterator[tuple[bytes, bool]]:
         yield crash.data, True
         if crash.example.original_bytes is not None and crash.data.strip(b"-0123456789"):
             yield re.sub(rb"\d+", b"0", crash.data), False
+
+
+def command_and_result(key: str) -> tuple[str, str]:
+    """Return the command in a violation's key and the text after its options, or empty texts."""
+    found = _COMMAND.match(key)
+    return (found[1], key[found.end() :]) if found else ("", "")
+
+
+def reader_of(key: str) -> str:
+    """Return the command in a violation's key that only observes the damage, or ""."""
+    found = _COMMAND.match(key)
+    return key[: found.start(1)].partition(": ")[2].partition(" ")[0] if found else ""
 
 
 def _commands(crash: Crash) -> Iterator[str]:

@@ -7,10 +7,10 @@ from typing import Final, NamedTuple
 
 from packaging.version import Version
 
+from fuzzfarm.harness.crashes.cause_groups.clues import Basis, Clue, ids, sharing
+from fuzzfarm.harness.crashes.cause_groups.locations import site_of
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.lifecycle import is_local, version_key
-from fuzzfarm.harness.grouping.clues import Clue, ids, sharing
-from fuzzfarm.harness.grouping.locations import site_of
 
 _RELEASES: Final = "package "
 """The start of the name of a bisection of released versions."""
@@ -61,9 +61,9 @@ def same_fix(crashes: Sequence[Crash]) -> Iterator[Clue]:
     """
     bisected = [crash for crash in crashes if crash.bisections]
     for fact, members in sharing(bisected, _specific_facts):
-        yield Clue(ids(members), fact, 2.5)
+        yield Clue(ids(members), fact, Basis.FIX)
     for version, members in sharing(bisected, _releases):
-        yield Clue(ids(members), f"were fixed in version {version}", 0.0)
+        yield Clue(ids(members), f"were fixed in version {version}", Basis.RELEASE)
 
 
 def _releases(crash: Crash) -> list[str]:

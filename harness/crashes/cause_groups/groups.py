@@ -1,7 +1,8 @@
 """Divides crashes into groups that probably have one cause each, from stored data alone.
 
 Every member of a group shares one and the same clue with all the others. A crash that resembles
-two groups in different ways therefore joins one of them, and never links them.
+two groups in different ways therefore joins one of them, and never links them. Weak clues form no
+group.
 """
 
 from __future__ import annotations
@@ -11,21 +12,27 @@ import contextlib
 import dataclasses
 import heapq
 from collections.abc import Iterator, Mapping, Sequence
-from typing import Final
+from typing import Final, NamedTuple
 
 from fuzzfarm.harness.crashes import rulings
+from fuzzfarm.harness.crashes.cause_groups import traces
+from fuzzfarm.harness.crashes.cause_groups.acceptance import acceptance_of
+from fuzzfarm.harness.crashes.cause_groups.clues import Basis, Clue, ids
+from fuzzfarm.harness.crashes.cause_groups.cores import same_core
+from fuzzfarm.harness.crashes.cause_groups.differences import same_difference
+from fuzzfarm.harness.crashes.cause_groups.fixes import Fix, contradict, fix_of, same_fix
+from fuzzfarm.harness.crashes.cause_groups.locations import same_location
+from fuzzfarm.harness.crashes.cause_groups.severity import SEVERITIES, severity_of
+from fuzzfarm.harness.crashes.cause_groups.suspects import (
+    SuspiciousLine,
+    same_cause,
+    same_suspects,
+    suspicious,
+)
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.rulings import Rulings
-from fuzzfarm.harness.grouping import traces
-from fuzzfarm.harness.grouping.clues import Clue, ids
-from fuzzfarm.harness.grouping.cores import same_core
-from fuzzfarm.harness.grouping.differences import same_difference
-from fuzzfarm.harness.grouping.fixes import Fix, contradict, fix_of, same_fix
-from fuzzfarm.harness.grouping.locations import same_location
-from fuzzfarm.harness.grouping.severity import SEVERITIES, severity_of
-from fuzzfarm.harness.grouping.suspects import SuspiciousLine, same_cause, same_suspects, suspicious
-from fuzzfarm.harness.home import Home
-from fuzzfarm.harness.protocol.spectra import Spectrum
+from fuzzfarm.harness.support.home import Home
+from fuzzfarm.harness.workers.protocol.spectra import Spectrum
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.secrets.masking import mask
@@ -34,6 +41,13 @@ from fuzzfarm.targets.toolkit import doubts
 __all__ = ["SEVERITIES", "Group", "SuspiciousLine", "groups_of"]
 
 MAX_SENTENCE: Final = 300
+
+
+class Relative(NamedTuple):
+    """A crash outside a group that shares a clue with the group's simplest member."""
+
+    crash: str
+    basis: Basis
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -50,19 +64,25 @@ class Group:
     """The sentences that state what the members share. A group of one crash has none."""
     suspicious: tuple[SuspiciousLine, ...] = ()
     """The lines of the subject to look at first, with the most suspicious first."""
+    related: Relative | None = None
+    """The crash of another group that is most likely to be related."""
 
 
-def groups_of(home: Home, crashes: Sequence[Crash]) -> list[Group]:
+def groups_of(
+    home: Home, crashes: Sequence[Crash], decided: Mapping[str, Rulings] | None = None
+) -> list[Group]:
     """Return the groups of these crashes, the most severe first. Each crash is in exactly one.
 
     Fixed and accepted crashes have groups of their own, which come last. Possible security bugs
-    are grouped only with each other, so that no public report covers one.
+    are grouped only with each other, so that no public report covers one. `decided` replaces the
+    stored decisions of each target.
     """
-    decided = _decisions(crashes)
+    if decided is None:
+        decided = _decisions(crashes)
     parts: dict[tuple[bool, bool, bool, str, str, str], list[Crash]] = collections.defaultdict(list)
     for crash in sorted(crashes, key=_simplicity):
         ruled = decided.get(crash.target, rulings.NONE)
-        is_fixed, is_accepted = not crash.is_open, ruled.acceptance(crash) is not None
+        is_fixed, is_accepted = not crash.is_open, acceptance_of(crash, ruled) is not None
         apart = ""
         if crash.split or ruled.keeps_apart(crash):
             apart = crash.id
@@ -131,7 +151,7 @@ def _groups(home: Home, crashes: Sequence[Crash]) -> Iterator[Group]:
 def _divided(crashes: Sequence[Crash], clues: Sequence[Clue]) -> Iterator[list[Crash]]:
     """Let the clue with the greatest total weight take its crashes, and repeat with the rest."""
     left = {crash.id: (rank, fix_of(crash), crash) for rank, crash in enumerate(crashes)}
-    heap = [(-it.weight * len(it.crashes), at) for at, it in enumerate(clues) if it.weight]
+    heap = [(-it.weight * len(it.crashes), at) for at, it in enumerate(clues) if not it.is_weak]
     heapq.heapify(heap)
     while heap:
         promised, at = heapq.heappop(heap)
@@ -174,4 +194,12 @@ def _group(
     evidence = tuple(f"{subject} {mask(fact)[:MAX_SENTENCE]}." for fact in facts.values())
     severity = min(map(severity_of, members), key=SEVERITIES.index)
     lines = suspicious(members, spectra)
-    return Group(tuple(members), members[0], severity, members[0].title, evidence, lines)
+    related = _relative(names, [clue for _, clue in clues])
+    return Group(tuple(members), members[0], severity, members[0].title, evidence, lines, related)
+
+
+def _relative(members: frozenset[str], clues: Sequence[Clue]) -> Relative | None:
+    """Return another crash of the best clue that reaches beyond a group."""
+    wider = (clue for clue in clues if clue.weight and not clue.crashes <= members)
+    best = max(wider, key=lambda clue: clue.weight, default=None)
+    return Relative(min(best.crashes - members), best.basis) if best else None

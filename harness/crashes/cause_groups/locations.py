@@ -7,6 +7,7 @@ import dataclasses
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
+from fuzzfarm.harness.crashes.cause_groups.clues import Basis, Clue, Trait, ids, sharing
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.failures import databases
 from fuzzfarm.harness.failures.failure import NATIVE, Failure, Frame
@@ -15,7 +16,6 @@ from fuzzfarm.harness.failures.frames import OURS, Sieve, is_test_code, qualifie
 from fuzzfarm.harness.failures.origin import origin, replaced_error, resolved
 from fuzzfarm.harness.failures.ownership import INSTALLED_FILE, is_under_test
 from fuzzfarm.harness.failures.statement import raises
-from fuzzfarm.harness.grouping.clues import Clue, ids, sharing
 
 NEAR: Final = 5
 """The maximum distance in lines between two statements that one missing check could explain."""
@@ -29,7 +29,7 @@ _CAUSES: Final = {
 """The usual cause of each exception type."""
 
 
-class Site(NamedTuple):
+class CrashSite(NamedTuple):
     """The frame in which a crash began, and the type and constant words of its error."""
 
     frame: Frame
@@ -47,27 +47,27 @@ class Site(NamedTuple):
         return _CAUSES.get(self.type)
 
 
-def site_of(crash: Crash) -> Site | None:
+def site_of(crash: Crash) -> CrashSite | None:
     """Return where a crash began. A violation has a site only if it stands for an exception."""
     failure, own = resolved(crash.example.failure), crash.example.own
     if error := replaced_error(failure):
         frame = blamed(failure, own)
         # A framework rejects the different mistakes of all handlers in one `raise`.
-        return Site(frame, error.type, "") if frame and not raises(frame.source) else None
+        return CrashSite(frame, error.type, "") if frame and not raises(frame.source) else None
     if crash.kind == "oracle":
         site = _raised_in_subject(crash)
         # One `raise` rejects many inputs, rightly or for different wrong reasons.
         return site._replace(message="") if site and not raises(site.frame.source) else None
     if crash.kind != "exception" or failure.tool:
         frame = blamed(failure, own)
-        return Site(frame, failure.type, "") if frame else None
+        return CrashSite(frame, failure.type, "") if frame else None
     sieve = Sieve(failure, own)
     link = origin(failure, sieve)
     names = sieve.names(link.frames)
     frame = databases.sender(link, names) or next(reversed(names), None)
     if frame is None or (not own and is_test_code(frame)):  # tests only notice a bug
         return None
-    return Site(frame, link.type, template(link.message))
+    return CrashSite(frame, link.type, template(link.message))
 
 
 def _exception_of(crash: Crash) -> Failure | None:
@@ -85,7 +85,7 @@ def _exception_of(crash: Crash) -> Failure | None:
     return None
 
 
-def _raised_in_subject(crash: Crash) -> Site | None:
+def _raised_in_subject(crash: Crash) -> CrashSite | None:
     """Return the innermost line of the subject's packages that an exception passed, with its
     whole message.
 
@@ -100,50 +100,63 @@ def _raised_in_subject(crash: Crash) -> Site | None:
     frame = databases.sender(link, names) or next(reversed(names), None)
     if frame is None or not (frame.project or is_under_test(frame.module, frame.file, own)):
         return None
-    return Site(frame, link.type, link.message)
+    return CrashSite(frame, link.type, link.message)
 
 
-def _exception_facts(crash: Crash) -> Iterator[tuple[str, float]]:
+def _exception_traits(crash: Crash) -> Iterator[Trait]:
     """Yield the facts that hold however a check has reached or worded an exception."""
     site, error = _raised_in_subject(crash), _exception_of(crash)
     if site is None or error is None or not site.frame.source:
         return
     if site.type == "RecursionError":  # its innermost line is arbitrary
-        yield f"exceed the stack in a {fingerprint(error, ()).rpartition('|')[2]}", 3.0
+        recursion = fingerprint(error, ()).rpartition("|")[2]
+        yield Trait(Basis.RECURSION, (recursion,), f"exceed the stack in a {recursion}")
     elif raises(site.frame.source):
-        yield f'raise {site.type} "{site.message}" in {site.place}', 3.0
+        yield _with_message(Basis.RAISED, site)
     else:
-        yield _in_line(site), 3.0
+        yield _in_line(site)
 
 
-def _in_line(site: Site) -> str:
-    return f"begin in the line `{site.frame.source}` of {site.place}"
+def _in_line(site: CrashSite) -> Trait:
+    # All bugs of a library without Python frames surface in the one line that calls it.
+    basis = Basis.CALL if is_test_code(site.frame) else Basis.STATEMENT
+    source = site.frame.source
+    return Trait(basis, (site.place, source), f"begin in the line `{source}` of {site.place}")
+
+
+def _with_message(basis: Basis, site: CrashSite) -> Trait:
+    fact = f'raise {site.type} "{site.message}" in {site.place}'
+    return Trait(basis, (site.place, site.type, site.message), fact)
+
+
+def location_traits(crash: Crash, site: CrashSite | None) -> Iterator[Trait]:
+    """Yield the facts about the stack of a crash that has this site, the strongest first."""
+    yield from _exception_traits(crash)
+    if site is None:
+        return
+    line = f"line {site.frame.line} of {site.place}"
+    if is_in_framework(crash, site.frame):
+        # One line passes on each handler's status, headers and body, whatever is wrong.
+        yield Trait(Basis.LINE_NUMBER, (line, site.type), f"raise {site.type} in {line}")
+    elif site.frame.source:
+        yield _in_line(site)
+    elif site.frame.line:
+        yield Trait(Basis.LINE_NUMBER, (line,), f"begin in {line}")
+    if site.type == "AssertionError":
+        return
+    if site.message and not _is_of_request(crash):
+        yield _with_message(Basis.MESSAGE, site)
+    if crash.kind == "exception":
+        yield Trait(Basis.FUNCTION, (site.place,), f"begin in the function {site.place}")
 
 
 def same_location(crashes: Sequence[Crash]) -> Iterator[Clue]:
     """Yield the clues from the stacks of crashes."""
     sites = {crash.id: site for crash in crashes if (site := site_of(crash))}
     inexact = {crash.id for crash in crashes if not _is_of_request(crash)}
-
-    def facts(crash: Crash) -> Iterator[tuple[str, float]]:
-        yield from _exception_facts(crash)
-        if (site := sites.get(crash.id)) is None:
-            return
-        if is_in_framework(crash, site.frame):
-            # One line passes on each handler's status, headers and body, whatever is wrong.
-            yield f"raise {site.type} in line {site.frame.line} of {site.place}", 3.0
-        elif site.frame.source:
-            yield _in_line(site), 3.0
-        elif site.frame.line:
-            yield f"begin in line {site.frame.line} of {site.place}", 3.0
-        if crash.id in inexact and site.message and site.type != "AssertionError":
-            yield f'raise {site.type} "{site.message}" in {site.place}', 2.0
-        if crash.kind == "exception" and site.type != "AssertionError":
-            # One function often has several bugs, so this only supports other evidence.
-            yield f"begin in the function {site.place}", 0.0
-
-    for (fact, weight), members in sharing(crashes, facts):
-        yield Clue(ids(members), fact, weight)
+    shared = sharing(crashes, lambda crash: location_traits(crash, sites.get(crash.id)))
+    for trait, members in shared:
+        yield Clue(ids(members), trait.fact, trait.basis)
     yield from _near({crash: site for crash, site in sites.items() if crash in inexact})
 
 
@@ -165,7 +178,7 @@ def is_in_framework(crash: Crash, frame: Frame) -> bool:
     return not is_under_test(frame.module, frame.file, own)
 
 
-def _near(sites: dict[str, Site]) -> Iterator[Clue]:
+def _near(sites: dict[str, CrashSite]) -> Iterator[Clue]:
     """Yield a clue for each stretch of `NEAR` lines in which related errors begin."""
     related: dict[tuple[str, str], dict[int, list[str]]] = collections.defaultdict(dict)
     for crash, site in sites.items():
@@ -177,4 +190,4 @@ def _near(sites: dict[str, Site]) -> Iterator[Clue]:
             near = {crash: line for line in stretch for crash in lines.get(line, ())}
             if (last := max(near.values())) > first:
                 fact = f"begin in lines {first} to {last} of {place}, and suggest {cause}"
-                yield Clue(frozenset(near), fact, 2.2)
+                yield Clue(frozenset(near), fact, Basis.NEARBY)

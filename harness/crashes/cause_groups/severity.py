@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Final
 
+from fuzzfarm.harness.crashes.cause_groups.differences import is_wording
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.failures.security import security_reason
-from fuzzfarm.harness.grouping.differences import is_wording
 
 SEVERITIES: Final = (
     "security",

@@ -9,12 +9,12 @@ import math
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
+from fuzzfarm.harness.crashes.cause_groups.clues import Basis, Clue
+from fuzzfarm.harness.crashes.cause_groups.locations import site_of
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.failures.case_report import Cause
 from fuzzfarm.harness.failures.frames import OURS, test_of
-from fuzzfarm.harness.grouping.clues import Clue
-from fuzzfarm.harness.grouping.locations import site_of
-from fuzzfarm.harness.protocol.spectra import Jump, Spectrum
+from fuzzfarm.harness.workers.protocol.spectra import Jump, Spectrum
 
 LEAST_PASSING: Final = 10
 """The number of passing inputs below which every line looks rare."""
@@ -80,7 +80,7 @@ def same_suspects(spectra: Mapping[str, Spectrum]) -> Iterator[Clue]:
             ochiai = math.sqrt(_precision(len(crashes), passing))  # as all of them have the feature
             rarity = f"only {passing}" if passing else "none"
             sentence = f"{fact}, like {rarity} of {total} passing inputs"
-            yield Clue(frozenset(crashes), sentence, 2.4 * ochiai, least)
+            yield Clue(frozenset(crashes), sentence, Basis.RARE_FEATURE, least, ochiai)
 
 
 def same_cause(crashes: Sequence[Crash]) -> Iterator[Clue]:
@@ -93,7 +93,7 @@ def same_cause(crashes: Sequence[Crash]) -> Iterator[Clue]:
                 having[line.file, line.line].add(crash)
     for file, number in dict.fromkeys(cause.lines[0][:2] for cause in causes.values()):
         fact = f"{_described(file, 0, number)}, which their passing test cases execute least"
-        yield Clue(frozenset(having[file, number]), fact, 2.4)
+        yield Clue(frozenset(having[file, number]), fact, Basis.RARE_FEATURE)
 
 
 def analysis_of(crash: Crash) -> Cause | None:

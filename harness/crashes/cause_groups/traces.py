@@ -11,8 +11,8 @@ from typing import Final
 
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.lifecycle import is_local
-from fuzzfarm.harness.home import Home, write_atomic
-from fuzzfarm.harness.protocol.spectra import Spectrum, spectrum_of
+from fuzzfarm.harness.support.home import Home, write_atomic
+from fuzzfarm.harness.workers.protocol.spectra import Spectrum, spectrum_of
 from fuzzfarm.targets.support.secrets.masking import mask
 
 FILE: Final = "spectrum.json"
@@ -21,7 +21,7 @@ MAX_BYTES: Final = 1 << 20
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Trace:
+class StoredSpectrum:
     """A spectrum, the code on which it was measured, and the Unix time of that."""
 
     spectrum: Spectrum
@@ -31,7 +31,7 @@ class Trace:
     time_s: float = dataclasses.field(default_factory=time.time)
 
 
-def save(home: Home, crash: Crash, trace: Trace) -> None:
+def save(home: Home, crash: Crash, trace: StoredSpectrum) -> None:
     """Store the trace of a crash, unless the crash has been removed or renamed meanwhile."""
     if crash.example.has_secret:
         return
@@ -49,7 +49,7 @@ def save(home: Home, crash: Crash, trace: Trace) -> None:
         write_atomic(home.crash(crash.id) / FILE, json.dumps(record).encode(), durable=False)
 
 
-def load(home: Home, crash: Crash) -> Trace | None:
+def load(home: Home, crash: Crash) -> StoredSpectrum | None:
     """Return the trace of a crash, or None if it has none, or a damaged or outdated one.
 
     A trace of local code is outdated once the crash has been replayed on changed code.
@@ -74,11 +74,13 @@ def absorb(home: Home, crash: Crash, data: bytes) -> None:
         save(home, crash, theirs)
 
 
-def _parsed(data: bytes) -> Trace | None:
+def _parsed(data: bytes) -> StoredSpectrum | None:
     try:
         record = json.loads(data)
         version = None if record["version"] is None else str(record["version"])
-        trace = Trace(spectrum_of(record), version, str(record["source"]), float(record["time_s"]))
+        trace = StoredSpectrum(
+            spectrum_of(record), version, str(record["source"]), float(record["time_s"])
+        )
     except (KeyError, TypeError, ValueError, OverflowError, RecursionError):
         return None
     return trace if record.get("format") == FORMAT and math.isfinite(trace.time_s) else None

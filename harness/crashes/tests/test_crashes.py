@@ -14,9 +14,9 @@ from hypothesis import strategies as st
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes import store_lock
 from fuzzfarm.harness.crashes.crash import Bisection, Crash, Issue, Occurrence, merge, of
-from fuzzfarm.harness.crashes.store import Problem, Trial, absorb, change, load, record, tried
+from fuzzfarm.harness.crashes.store import DamagedCrash, Trial, absorb, change, load, record, tried
 from fuzzfarm.harness.failures.failure import MAX_TEXT, Failure, Frame
-from fuzzfarm.harness.home import Home, open_home
+from fuzzfarm.harness.support.home import Home, open_home
 from fuzzfarm.targets.support.errors import FarmError
 
 
@@ -223,7 +223,7 @@ def test_a_damaged_crash_is_named_and_kept(home: Home, how: str) -> None:
         assert left == contents(folder)
         return
 
-    problems = [found for found in crashes.crashes(home) if isinstance(found, Problem)]
+    problems = [found for found in crashes.crashes(home) if isinstance(found, DamagedCrash)]
     assert [bad.id] == [problem.id for problem in problems]
     assert [good] == [found for found in crashes.crashes(home) if isinstance(found, Crash)]
     assert left == contents(folder)

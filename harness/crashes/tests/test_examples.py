@@ -8,7 +8,7 @@ from fuzzfarm.harness.crashes import store
 from fuzzfarm.harness.failures import fingerprint
 from fuzzfarm.harness.failures.case_report import CaseReport, Cause, SuspectedLine
 from fuzzfarm.harness.failures.failure import Failure, Frame
-from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.support.home import Home
 
 
 def occurrence(data, test="test_a", suspect=None, *, is_provisional=False):

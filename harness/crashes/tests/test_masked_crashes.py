@@ -12,8 +12,8 @@ from fuzzfarm.harness.crashes.crash import Occurrence, exact_fingerprint, named,
 from fuzzfarm.harness.crashes.rulings import Merged, Rulings, Split, whole
 from fuzzfarm.harness.events.events import Envelope, Noticed, SuiteTestFinished, from_json, to_json
 from fuzzfarm.harness.failures.failure import MAX_MESSAGE, Failure, Frame
-from fuzzfarm.harness.home import open_home
-from fuzzfarm.harness.jobs.logs import MOST_COPIED_BYTES, Log
+from fuzzfarm.harness.jobs.logs import MOST_COPIED_BYTES, WorkerLog
+from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.harness.tests.leaky import TOKEN, environment, leaking_files, leaks
 
 SECRETS = {"API_TOKEN": TOKEN, "OTHER_TOKEN": f"4711{TOKEN[::-1]}", "CUT_KEY": f"{TOKEN[:8]}-1Zz"}
@@ -136,7 +136,7 @@ def test_events_are_masked_when_they_are_written_or_read(
 
 
 def test_a_log_never_holds_a_secret(tmp_path: pathlib.Path) -> None:
-    log = Log(tmp_path)
+    log = WorkerLog(tmp_path)
     with environment(**SECRETS), log.open() as file:
         file.write(f"{TOKEN}\n".encode() * MOST_COPIED_BYTES + b"last line")
         file.flush()

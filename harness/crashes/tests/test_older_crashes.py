@@ -11,7 +11,7 @@ from fuzzfarm.harness.crashes.crash import Crash, Occurrence
 from fuzzfarm.harness.crashes.store import Trial, change, load, record, tried
 from fuzzfarm.harness.crashes.tests.test_crashes import seen
 from fuzzfarm.harness.failures.failure import Frame
-from fuzzfarm.harness.home import Home, open_home
+from fuzzfarm.harness.support.home import Home, open_home
 from fuzzfarm.harness.tests.farm import Farm
 from fuzzfarm.harness.tests.older import make_older
 from fuzzfarm.targets.canary.reference import MINIMAL_INPUTS

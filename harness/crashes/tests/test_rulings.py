@@ -10,7 +10,7 @@ from fuzzfarm.harness.crashes.crash import Crash, Occurrence, named, of
 from fuzzfarm.harness.crashes.rulings import Accepted, Merged, Rulings, Split
 from fuzzfarm.harness.crashes.store import load, record
 from fuzzfarm.harness.failures.failure import Failure, Frame
-from fuzzfarm.harness.home import open_home
+from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError
 

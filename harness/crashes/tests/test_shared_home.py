@@ -9,8 +9,8 @@ import pytest
 
 from fuzzfarm.harness.corpora import inbox
 from fuzzfarm.harness.crashes import store, store_lock
-from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.revisions.gate import state
+from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.harness.tests.between import cut_in
 from fuzzfarm.targets.support.errors import FarmError
 

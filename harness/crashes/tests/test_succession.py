@@ -11,7 +11,7 @@ from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.fingerprint import title
 from fuzzfarm.harness.failures.native.blame import in_loop
 from fuzzfarm.harness.failures.native_reports import failure_from_output, parsed_output
-from fuzzfarm.harness.home import open_home
+from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.harness.workers.servers import failure_of
 from fuzzfarm.targets.toolkit.servers.failures import of_report
 

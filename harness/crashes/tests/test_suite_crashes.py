@@ -15,7 +15,7 @@ import pytest
 
 from fuzzfarm.harness.crashes import rulings, store
 from fuzzfarm.harness.crashes.crash import Crash, Issue, Occurrence
-from fuzzfarm.harness.home import Home, open_home
+from fuzzfarm.harness.support.home import Home, open_home
 from fuzzfarm.harness.tests.farm import Done, Farm
 
 STORED = pathlib.Path(__file__).parent / "data" / "version-7"

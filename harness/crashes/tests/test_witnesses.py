@@ -12,7 +12,7 @@ from fuzzfarm.harness.crashes.crash import Occurrence, Trial, merge, of, tried
 from fuzzfarm.harness.crashes.examples import with_example, with_witnesses
 from fuzzfarm.harness.failures.failure import Failure, Frame
 from fuzzfarm.harness.failures.meaning import Meaning, Step, Value, attached, meaning_of
-from fuzzfarm.harness.home import open_home
+from fuzzfarm.harness.support.home import open_home
 
 FAILURE = Failure("exception", "IndexError", frames=(Frame("shop", "first", 1, "shop.py"),))
 SELECTION = "rows:parse@shop"

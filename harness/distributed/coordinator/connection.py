@@ -14,11 +14,11 @@ import warnings
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any, Final
 
-from fuzzfarm.harness import extras
 from fuzzfarm.harness.distributed.coordinator import local_cluster
 from fuzzfarm.harness.distributed.coordinator.address import LOCAL, Address, parse, require_safe
 from fuzzfarm.harness.distributed.coordinator.nodes import Nodes
 from fuzzfarm.harness.planning.request import RunRequest
+from fuzzfarm.harness.support import extras
 from fuzzfarm.targets.support.errors import FarmError, MissingError, one_line
 from fuzzfarm.targets.support.platform import host, require_linux
 

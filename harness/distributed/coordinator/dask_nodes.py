@@ -12,7 +12,11 @@ from typing import Any, Final
 
 from distributed import Client, Security
 
-from fuzzfarm.harness.distributed.coordinator.nodes import Member, NoReplyError, SchedulerLostError
+from fuzzfarm.harness.distributed.coordinator.nodes import (
+    ClusterMember,
+    NoReplyError,
+    SchedulerLostError,
+)
 from fuzzfarm.harness.distributed.messages import NodeError, decode
 from fuzzfarm.targets.support.output_streams import printable
 
@@ -71,7 +75,7 @@ class DaskNodes:
         self._thread = threading.Thread(target=self._loop.run_forever, name="dask", daemon=True)
         self._thread.start()
         self._client: Any = None
-        self._members: Sequence[Member] = ()
+        self._members: Sequence[ClusterMember] = ()
         self.is_managed = False
         """Whether a cluster manager, such as dask-jobqueue, starts the nodes."""
         self._demand: Any = None
@@ -87,7 +91,7 @@ class DaskNodes:
         opening = asyncio.run_coroutine_threadsafe(self._open(address, security), self._loop)
         opening.result(CONNECT_S + 1)
 
-    def members(self) -> Sequence[Member]:
+    def members(self) -> Sequence[ClusterMember]:
         """Return the latest list of nodes. Raise SchedulerLostError if the scheduler is gone."""
         if self._loss:
             raise SchedulerLostError(self._loss)
@@ -155,7 +159,7 @@ class DaskNodes:
             return
         workers = (await self._client.scheduler.identity())["workers"]
         self._members = tuple(
-            Member(address, _name(address, worker["name"]), max(1, int(worker["nthreads"])))
+            ClusterMember(address, _name(address, worker["name"]), max(1, int(worker["nthreads"])))
             for address, worker in sorted(workers.items())
         )
         for task, address in self._calls.items():

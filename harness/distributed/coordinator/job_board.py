@@ -9,7 +9,7 @@ from typing import Final, NamedTuple
 
 from fuzzfarm.harness.distributed.coordinator.allocation import MOST_JOBS, Demand, allocate
 from fuzzfarm.harness.distributed.messages import SLICE_S
-from fuzzfarm.harness.workers.scheduler import Account, charge, pulls
+from fuzzfarm.harness.workers.scheduler import TimeAccount, charge, pulls
 
 LONGEST_TURN_S: Final = 60.0
 """The time after which a job makes room for one that has waited, if the cluster is crowded."""
@@ -28,7 +28,7 @@ class Work(NamedTuple):
 @dataclasses.dataclass(slots=True)
 class _Job:
     work: Work
-    account: Account
+    account: TimeAccount
     pull: float
     discoveries: int = 0
     reach: int = 0
@@ -53,7 +53,7 @@ class JobBoard:
     """The unfinished jobs and the nodes. Its cost per slice is independent of the node count."""
 
     def __init__(self, jobs: Sequence[Work], budget_s: float) -> None:
-        self._jobs = {it.name: _Job(it, Account(weight=it.weight), it.weight) for it in jobs}
+        self._jobs = {it.name: _Job(it, TimeAccount(weight=it.weight), it.weight) for it in jobs}
         self._nodes: dict[str, _Node] = {}
         self._budget_s = budget_s
         self._cores = 0

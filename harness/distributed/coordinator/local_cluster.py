@@ -10,8 +10,8 @@ import sys
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Final
 
-from fuzzfarm.harness import extras
 from fuzzfarm.harness.distributed.coordinator.address import Address, parse
+from fuzzfarm.harness.support import extras
 from fuzzfarm.targets.support.errors import MissingError
 
 if TYPE_CHECKING:

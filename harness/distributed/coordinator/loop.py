@@ -18,12 +18,13 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from fuzzfarm.harness.distributed.coordinator.job_board import JobBoard, Work
 from fuzzfarm.harness.distributed.coordinator.nodes import Nodes, NoReplyError, SchedulerLostError
 from fuzzfarm.harness.distributed.coordinator.roster import (
-    Failed,
+    FailedPreparation,
     Replied,
     Roster,
     Stay,
     Surveyed,
 )
+from fuzzfarm.harness.distributed.coordinator.weights import factors_of
 from fuzzfarm.harness.distributed.messages import (
     SLICE_S,
     NodeError,
@@ -41,6 +42,7 @@ from fuzzfarm.harness.events.events import (
     RunFinished,
     RunStarted,
 )
+from fuzzfarm.harness.events.stop_reason import StopReason
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.harness.planning.options import Stop
 from fuzzfarm.harness.runs.results import run_started
@@ -53,7 +55,6 @@ if TYPE_CHECKING:
     from fuzzfarm.harness.distributed.results.exchange import Hub
     from fuzzfarm.harness.distributed.results.merging import Merger
 
-CLUSTER_LOST: Final = "cluster-lost"
 LOOK_S: Final = 0.2
 GRACE_S: Final = 12.0
 """The time by which a report may be late before its node counts as lost."""
@@ -75,7 +76,7 @@ SEED_STEP: Final = 1_000_003
 """The distance between the seeds of two nodes. A node adds the index of each job to its own."""
 
 
-class Parts(NamedTuple):
+class LoopParts(NamedTuple):
     """The objects that the loop connects."""
 
     nodes: Nodes
@@ -89,7 +90,7 @@ class Coordinator:
 
     def __init__(
         self,
-        parts: Parts,
+        parts: LoopParts,
         stop: Stop,
         most_workers: int | None = None,
         clock: Callable[[], float] = time.monotonic,
@@ -101,12 +102,12 @@ class Coordinator:
         jobs = [
             Work(
                 job.name,
-                job.selected.check.weight,
+                job.selected.check.weight * factor,
                 is_finite=job.engine.capabilities.is_finite or plan.options.executions is not None,
                 needs_core=not job.engine.capabilities.can_pause,
                 is_parallel=job.runs_in_parallel,
             )
-            for job in plan.jobs
+            for job, factor in zip(plan.jobs, factors_of(plan), strict=True)
         ]
         self._board = JobBoard(jobs, plan.options.budget_s)
         is_strict = os.environ.get(EVERYTHING) == "all"
@@ -138,13 +139,13 @@ class Coordinator:
             reason = yield from self._work()
             yield from self._wind_down()
         except SchedulerLostError as error:
-            reason = CLUSTER_LOST
+            reason = StopReason.CLUSTER_LOST
             yield self._envelope(Noticed(f"{error}; the results so far are saved"))
         except Exception as error:  # any error must leave a summary; it is raised below
             reason, broke = cause_of(error, self._plan.home.run(self._options.run))
-        for envelope in self._merger.finish(reason):
+        for envelope in self._merger.finish(reason, broke):
             event = envelope.event
-            if reason == CLUSTER_LOST and isinstance(event, RunFinished):
+            if reason is StopReason.CLUSTER_LOST and isinstance(event, RunFinished):
                 event = event._replace(exit_code=event.exit_code or MissingError.exit_code)
             yield envelope._replace(event=event)
         if broke is not None:
@@ -156,14 +157,14 @@ class Coordinator:
             cores = sum(self._cores(member.cores) for member in self._nodes.members())
         return run_started(options, self._plan.jobs)._replace(parallel=cores, distributed=True)
 
-    def _work(self) -> Generator[Envelope, None, str]:
+    def _work(self) -> Generator[Envelope, None, StopReason]:
         while True:
             if self._stop.error:
                 raise self._stop.error
             if self._stop.requested:
-                return "interrupted"
+                return StopReason.INTERRUPTED
             if self._left_s() <= 0:
-                return "budget"
+                return StopReason.BUDGET
             if self._clock() - self._looked_s >= LOOK_S:
                 yield from self._look_around()
                 if self._is_deserted():
@@ -171,10 +172,11 @@ class Coordinator:
                     yield self._envelope(
                         Noticed(f"{text}; `fuzz distributed check` shows their state")
                     )
-                    return CLUSTER_LOST
+                    return StopReason.CLUSTER_LOST
             if not self._board.unfinished:
-                ended = "executions" if self._is_complete else "nothing-left"
-                return "plateau" if self._has_plateau else ended
+                if self._has_plateau:
+                    return StopReason.PLATEAU
+                return StopReason.EXECUTIONS if self._is_complete else StopReason.NOTHING_LEFT
             yield from self._take_news()
 
     def _wind_down(self) -> Iterator[Envelope]:
@@ -266,7 +268,7 @@ class Coordinator:
             match news:
                 case Surveyed():
                     yield from self._take_survey(news)
-                case Failed(error=error):
+                case FailedPreparation(error=error):
                     raise error
                 case Replied(stay=stay, reply=reply):
                     yield from self._take_report(stay, reply.result())

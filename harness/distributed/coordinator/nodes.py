@@ -6,11 +6,11 @@ from collections.abc import Sequence
 from concurrent.futures import CancelledError, Future
 from typing import NamedTuple, Protocol
 
-from fuzzfarm.harness.distributed.messages import Call, NodeError
+from fuzzfarm.harness.distributed.messages import NodeCall, NodeError
 from fuzzfarm.targets.support.errors import MissingError
 
 
-class Member(NamedTuple):
+class ClusterMember(NamedTuple):
     """A node of the cluster. `name` is the dask worker's name, or else its address."""
 
     address: str
@@ -29,14 +29,14 @@ class SchedulerLostError(MissingError):
 class Nodes(Protocol):
     """The nodes of a cluster. Any thread may call these methods, and none of them blocks."""
 
-    def members(self) -> Sequence[Member]:
+    def members(self) -> Sequence[ClusterMember]:
         """Return the latest list of nodes. Raise SchedulerLostError if the scheduler is gone."""
 
     def submit(self, address: str, handler: str, message: bytes, timeout_s: float) -> Future[bytes]:
         """Start a call on one node. The future has its reply or a NodeError after `timeout_s`."""
 
 
-def call_of(nodes: Nodes, address: str) -> Call:
+def call_of(nodes: Nodes, address: str) -> NodeCall:
     """Return the function that calls a handler on one node and waits for its reply."""
 
     def call(handler: str, message: bytes, timeout_s: float, /) -> bytes:

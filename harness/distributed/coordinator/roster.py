@@ -11,8 +11,13 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent.futures import Future
 from typing import Final, NamedTuple, Protocol
 
-from fuzzfarm.harness.distributed.coordinator.nodes import Member, Nodes, NoReplyError, call_of
-from fuzzfarm.harness.distributed.messages import Call
+from fuzzfarm.harness.distributed.coordinator.nodes import (
+    ClusterMember,
+    Nodes,
+    NoReplyError,
+    call_of,
+)
+from fuzzfarm.harness.distributed.messages import NodeCall
 
 RETRY_S: Final = 2.0
 """The pause before a node that failed is prepared again."""
@@ -30,13 +35,13 @@ class _Delivery(_Offer, Protocol):
     def workspace(self) -> str: ...
 
 
-class Project(Protocol):
+class NodePreparer(Protocol):
     """The part of a `Shipment` that prepares nodes."""
 
-    def survey(self, call: Call, /) -> _Offer:
+    def survey(self, call: NodeCall, /) -> _Offer:
         """Return the jobs that a node cannot run. Raise NodeError if it is unusable."""
 
-    def deliver(self, call: Call, /) -> _Delivery:
+    def deliver(self, call: NodeCall, /) -> _Delivery:
         """Send the project to a node. Raise NodeError if that fails."""
 
 
@@ -44,7 +49,7 @@ class Project(Protocol):
 class Stay:
     """One node's part in a run. A node that was lost and comes back begins a new one."""
 
-    member: Member
+    member: ClusterMember
     serial: int
     key: str
     """The node's name, with a number if the name has had a stay before."""
@@ -74,7 +79,7 @@ class Surveyed(NamedTuple):
     workspace: str | None = None
 
 
-class Failed(NamedTuple):
+class FailedPreparation(NamedTuple):
     """The error that ended the preparation of a node."""
 
     stay: Stay
@@ -88,13 +93,13 @@ class Replied(NamedTuple):
     reply: Future[bytes]
 
 
-News = Surveyed | Failed | Replied
+News = Surveyed | FailedPreparation | Replied
 
 
 class Roster:
     """The current stays by address. All that happens to them arrives in the queue `news`."""
 
-    def __init__(self, nodes: Nodes, project: Project, clock: Callable[[], float]) -> None:
+    def __init__(self, nodes: Nodes, project: NodePreparer, clock: Callable[[], float]) -> None:
         self._nodes, self._project, self._clock = nodes, project, clock
         self.stays: dict[str, Stay] = {}
         self.news: queue.SimpleQueue[News] = queue.SimpleQueue()
@@ -104,7 +109,7 @@ class Roster:
         self._failures: dict[str, int] = {}
         self._counts: dict[str, int] = {}
 
-    def arrivals(self, members: Sequence[Member]) -> Iterator[Stay]:
+    def arrivals(self, members: Sequence[ClusterMember]) -> Iterator[Stay]:
         """Begin to prepare the members that are new or due for another attempt, and yield them."""
         for address in self._retry_s.keys() - {member.address for member in members}:
             del self._retry_s[address]  # another worker may take the address
@@ -119,7 +124,7 @@ class Roster:
                 threading.Thread(target=self._prepare, args=(stay,), daemon=True).start()
                 yield stay
 
-    def departures(self, members: Sequence[Member]) -> list[Stay]:
+    def departures(self, members: Sequence[ClusterMember]) -> list[Stay]:
         """Return the idle stays whose nodes are gone. The call of a busy one fails by itself."""
         gone = self.stays.keys() - {member.address for member in members}
         return [self.stays[address] for address in gone if not self.stays[address].is_busy]
@@ -152,4 +157,4 @@ class Roster:
             delivery = self._project.deliver(call)
             self.news.put(Surveyed(stay, delivery.missing, delivery.workspace))
         except Exception as error:  # the loop raises it again unless it is the node's fault
-            self.news.put(Failed(stay, error))
+            self.news.put(FailedPreparation(stay, error))

@@ -5,10 +5,9 @@ from __future__ import annotations
 import contextlib
 from collections.abc import Callable, Iterator, Sequence
 
-from fuzzfarm.harness import early_start
 from fuzzfarm.harness.distributed.coordinator.address import LOCAL
 from fuzzfarm.harness.distributed.coordinator.connection import connect
-from fuzzfarm.harness.distributed.coordinator.loop import Coordinator, Parts
+from fuzzfarm.harness.distributed.coordinator.loop import Coordinator, LoopParts
 from fuzzfarm.harness.distributed.project.shipment import shipped
 from fuzzfarm.harness.distributed.results.exchange import Hub
 from fuzzfarm.harness.distributed.results.merging import Merger
@@ -17,6 +16,7 @@ from fuzzfarm.harness.output.listeners import Sink
 from fuzzfarm.harness.planning.options import Stop
 from fuzzfarm.harness.planning.request import RunRequest
 from fuzzfarm.harness.runs.execution import execute_elsewhere
+from fuzzfarm.harness.support import early_start
 
 
 def execute_on_cluster(
@@ -37,7 +37,7 @@ def execute_on_cluster(
 
         def events(stop: Stop) -> Iterator[Envelope]:
             with contextlib.closing(Hub(plan)) as hub:
-                parts = Parts(nodes, shipment, hub, Merger(plan, hub))
+                parts = LoopParts(nodes, shipment, hub, Merger(plan, hub))
                 most_workers = None if request.cluster == LOCAL else request.jobs
                 yield from Coordinator(parts, stop, most_workers).events()
 

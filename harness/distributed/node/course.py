@@ -7,7 +7,7 @@ import pathlib
 from collections.abc import Mapping
 from typing import Final, NamedTuple
 
-from fuzzfarm.harness.home import write_atomic
+from fuzzfarm.harness.support.home import write_atomic
 
 NAME: Final = "course.json"
 """The file's name in the state directory, which the sandbox protects from the code under test."""

@@ -12,7 +12,7 @@ from fuzzfarm.harness.distributed.messages import NodeError, encode
 from fuzzfarm.targets.support.errors import FarmError
 
 SLICE = "slice"
-"""The handler that answers an `Order` with a `Report`."""
+"""The handler that answers an `Order` with a `NodeReport`."""
 
 
 def call(

@@ -60,9 +60,9 @@ def apply(guarded: Guarded) -> None:
 
 def warnings() -> Iterator[str]:
     """Yield a line for each protection that the supervisor of this node lacks."""
-    from fuzzfarm.harness.doctor import machine  # as above
+    from fuzzfarm.harness.jobs import sandbox_probe  # as above
 
-    for finding in machine.of_sandbox():
+    for finding in sandbox_probe.protections():
         if finding.state != "ok" or "guard only" in finding.detail:
             remedy = f"; {finding.remedy}" if finding.remedy else ""
             yield f"{finding.what} on this node: {finding.detail}{remedy}"

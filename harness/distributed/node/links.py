@@ -14,9 +14,9 @@ import time
 from collections.abc import Callable
 from typing import Final
 
-from fuzzfarm.harness import early_start
 from fuzzfarm.harness.distributed.messages import NodeError, Order, decode, decode_order
 from fuzzfarm.harness.distributed.node import frames, isolation, lease
+from fuzzfarm.harness.support import early_start
 from fuzzfarm.targets.support.platform import host
 
 REPLY_S: Final = 60.0

@@ -9,10 +9,11 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from fuzzfarm.harness.distributed.node import course
 from fuzzfarm.harness.events.events import JobRefused
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
+from fuzzfarm.harness.planning.modes import NODE
 from fuzzfarm.harness.planning.planning import Plan, planned
 from fuzzfarm.harness.planning.request import RunRequest
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.discovery.selection import select
 from fuzzfarm.targets.support.errors import FarmError
@@ -48,5 +49,5 @@ def steered_plan(request: RunRequest) -> Iterator[tuple[Plan, Mapping[str, JobRe
     # The coordinator has shown the warnings, when it planned the same request.
     with planned(request, request.command_line(), lambda _: None, make) as plan:
         budget_s = max(course.read(plan.home.root).end_s - time.monotonic(), 1.0)
-        options = dataclasses.replace(plan.options, budget_s=budget_s)
+        options = dataclasses.replace(plan.options, budget_s=budget_s, mode=NODE)
         yield Plan(plan.home, plan.jobs, options), refused

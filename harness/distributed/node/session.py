@@ -10,15 +10,15 @@ import time
 from collections.abc import Callable
 from typing import Final
 
-from fuzzfarm.harness.distributed.messages import NodeError, Order, Report
+from fuzzfarm.harness.distributed.messages import NodeError, NodeReport, Order
 from fuzzfarm.harness.distributed.node import course, lease
 from fuzzfarm.harness.distributed.node.course import Course
 from fuzzfarm.harness.distributed.project.workspace import Workspace
 from fuzzfarm.harness.distributed.results.exchange import NodeExchange
-from fuzzfarm.harness.exit_status import InternalError
-from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.planning.request import RunRequest
 from fuzzfarm.harness.runs.api import SupervisorProcess
+from fuzzfarm.harness.support.exit_status import InternalError
+from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.targets.support.errors import FarmError
 
 MAX_EVENT_BYTES: Final = 4 << 20
@@ -28,7 +28,7 @@ CHECK_S: Final = 0.2
 _SUPERVISOR: Final = "fuzzfarm.harness.distributed.node.supervisor_process"
 
 
-class Session:
+class NodeSession:
     """A run in a workspace. It changes the working directory and environment of this process."""
 
     def __init__(self, workspace: Workspace, cores: int) -> None:
@@ -49,7 +49,7 @@ class Session:
         """The findings that did not fit into the report for the last order."""
         self._error = ""
 
-    def answer(self, order: Order, is_abandoned: Callable[[], bool]) -> Report:
+    def answer(self, order: Order, is_abandoned: Callable[[], bool]) -> NodeReport:
         """Work for one slice, and return its report.
 
         Raise NodeError if the supervisor has failed, once everything before that is reported.
@@ -74,7 +74,7 @@ class Session:
         findings = self._more_findings or self._exchange.give(is_last=order.is_last)
         self._more_findings = self._exchange.give(is_last=True) if order.is_last else b""
         has_ended = order.is_last and not (self._unsent or self._more_findings or self._error)
-        return Report(order.number, events, tuple(self._ended), has_ended, findings)
+        return NodeReport(order.number, events, tuple(self._ended), has_ended, findings)
 
     def stop(self) -> None:
         """Stop the supervisor because nobody renews its lease. Its events are kept."""

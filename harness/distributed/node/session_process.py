@@ -16,12 +16,12 @@ import threading
 import time
 from typing import Final
 
-from fuzzfarm.harness import signals
 from fuzzfarm.harness.distributed.messages import decode_order, encode, encode_report
 from fuzzfarm.harness.distributed.node import frames, isolation, lease
 from fuzzfarm.harness.distributed.node.entry import explain
-from fuzzfarm.harness.distributed.node.session import CHECK_S, Session
+from fuzzfarm.harness.distributed.node.session import CHECK_S, NodeSession
 from fuzzfarm.harness.distributed.project.workspace import open_workspace
+from fuzzfarm.harness.support import signals
 from fuzzfarm.targets.support import temporary_folders
 from fuzzfarm.targets.support.platform import guardian
 
@@ -77,7 +77,7 @@ def _run() -> int:
             temporary_folders.sweep("", workspace.folder.parent)  # those of killed sessions
             cleanup.callback(temporary_folders.sweep)
             cleanup.callback(guardian.end_descendants, ORPHANS_S)
-            session = Session(workspace, int(cores))
+            session = NodeSession(workspace, int(cores))
             cleanup.callback(session.stop)
             reply = _serve(session, worker)
     except Exception as error:  # the coordinator reports it
@@ -87,7 +87,7 @@ def _run() -> int:
     return 0
 
 
-def _serve(session: Session, worker: _Worker) -> bytes | None:
+def _serve(session: NodeSession, worker: _Worker) -> bytes | None:
     """Answer orders. Return the last reply without sending it, or None if nobody waits for one."""
     reported_s = time.monotonic()
     while not worker.is_gone():

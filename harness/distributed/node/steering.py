@@ -10,6 +10,7 @@ from typing import Final
 
 from fuzzfarm.harness.distributed.node import course, lease
 from fuzzfarm.harness.events.events import Event, JobRefused
+from fuzzfarm.harness.events.stop_reason import StopReason
 from fuzzfarm.harness.jobs.worker import Worker
 from fuzzfarm.harness.planning.planning import Plan
 from fuzzfarm.harness.runs.slots import Slots
@@ -47,7 +48,7 @@ class NodeSteering:
     def __init__(
         self, plan: Plan, refused: Mapping[str, JobRefused], write: Callable[[str], None]
     ) -> None:
-        self.ending: str | None = None
+        self.ending: StopReason | None = None
         self._plan, self._refused, self._write = plan, refused, write
         self._jobs = {job.name: job for job in plan.jobs}
         self._lanes: dict[str, list[int]] = {}
@@ -70,7 +71,7 @@ class NodeSteering:
         self._read_s, current = now_s, course.read(self._plan.home.root)
         # The session enforces the lease too, but it may be frozen itself.
         if current.is_last or now_s > current.report_s + lease.EXPIRE_S:
-            self.ending = "budget" if current.is_last else "interrupted"
+            self.ending = StopReason.BUDGET if current.is_last else StopReason.INTERRUPTED
             replays_s = LAST_REPLAYS_S if now_s >= current.end_s else INTERRUPTED_REPLAYS_S
             slots.budget_s = slots.passed_s() + replays_s
             return

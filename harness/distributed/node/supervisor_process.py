@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from fuzzfarm.harness import signals
 from fuzzfarm.harness.runs import request_process
+from fuzzfarm.harness.support import signals
 
 TYPE_CHECKING = False  # importing `typing` would delay the first worker
 if TYPE_CHECKING:
@@ -15,7 +15,7 @@ def main() -> int:
     return request_process.main(_execute)
 
 
-def _execute(request: RunRequest, output: request_process.Output) -> int:
+def _execute(request: RunRequest, output: request_process.EventFile) -> int:
     from fuzzfarm.harness.distributed.node import isolation
     from fuzzfarm.harness.distributed.node.planning import steered_plan
     from fuzzfarm.harness.distributed.node.steering import NodeSteering

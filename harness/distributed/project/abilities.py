@@ -9,8 +9,8 @@ import sys
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
-from fuzzfarm.harness.project_python.interpreter import PROBE_LIMIT_S, probe
-from fuzzfarm.harness.project_python.switch import variables_for
+from fuzzfarm.harness.planning.project_python.interpreter import PROBE_LIMIT_S, probe
+from fuzzfarm.harness.planning.project_python.switch import variables_for
 from fuzzfarm.targets.discovery import requirements
 from fuzzfarm.targets.support.errors import MissingError
 

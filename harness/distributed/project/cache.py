@@ -12,7 +12,7 @@ from collections.abc import Iterable
 from typing import Final
 
 from fuzzfarm.harness.distributed.messages import NodeError
-from fuzzfarm.harness.home import write_atomic
+from fuzzfarm.harness.support.home import write_atomic
 from fuzzfarm.targets.support import user_cache
 
 LIMIT_BYTES: Final = 4 << 30

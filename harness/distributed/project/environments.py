@@ -19,13 +19,13 @@ import sys
 import urllib.parse
 from typing import Final
 
-from fuzzfarm.harness import locks
 from fuzzfarm.harness.distributed.project.cache import shared_folder
 from fuzzfarm.harness.distributed.project.manifest import Manifest
 from fuzzfarm.harness.distributed.project.workspace import mirrored
 from fuzzfarm.harness.distributed.settings import NODE_PYTHON, TABLE
-from fuzzfarm.harness.project_python import installer, layout
-from fuzzfarm.harness.project_python.interpreter import PROBE_LIMIT_S, probe
+from fuzzfarm.harness.planning.project_python import installer, layout
+from fuzzfarm.harness.planning.project_python.interpreter import PROBE_LIMIT_S, probe
+from fuzzfarm.harness.support import locks
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.removal import remove_tree
 from fuzzfarm.targets.support.uv_program import uv
@@ -94,7 +94,7 @@ def provide(manifest: Manifest, workspace: pathlib.Path) -> str | None:
     return python
 
 
-def _extend(commands: installer.Installer, project: layout.Layout, python: str) -> None:
+def _extend(commands: installer.Installer, project: layout.ProjectLayout, python: str) -> None:
     """Create an environment that has the project's sources first, and then another's packages."""
     commands.create(python, FIX)
     listed = subprocess.run(
@@ -120,7 +120,7 @@ def _add_path(prefix: pathlib.Path, lines: tuple[str, ...]) -> None:
     (site / "_fuzzfarm_workspace.pth").write_text("".join(f"{it}\n" for it in lines), "utf-8")
 
 
-def _base_python(project: layout.Layout, wanted: str) -> str:
+def _base_python(project: layout.ProjectLayout, wanted: str) -> str:
     """Return the user's minor version of Python if the node has it, or else one that is allowed."""
     own = ".".join(map(str, sys.version_info[:3]))
     if own.startswith(f"{wanted}."):

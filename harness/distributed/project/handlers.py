@@ -15,13 +15,13 @@ import time
 from collections.abc import Callable, Mapping
 from typing import Any, Final
 
-from fuzzfarm.harness import early_start
 from fuzzfarm.harness.distributed.messages import NodeError, decode, encode
 from fuzzfarm.harness.distributed.project import abilities, environments, preparation
 from fuzzfarm.harness.distributed.project.cache import Cache
 from fuzzfarm.harness.distributed.project.machine import this_machine
 from fuzzfarm.harness.distributed.project.workspace import READY, folder_of
-from fuzzfarm.harness.home import write_atomic
+from fuzzfarm.harness.support import early_start
+from fuzzfarm.harness.support.home import write_atomic
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.removal import remove_tree
 

@@ -11,11 +11,17 @@ from pathspec import GitIgnoreSpec
 
 from fuzzfarm.targets.support import git
 from fuzzfarm.targets.support.errors import FarmError, one_line
+from fuzzfarm.targets.support.foreign_folders import is_cache, is_environment
 
 NEVER: Final = frozenset((".git", ".hg", ".svn", ".jj", ".fuzz", "__pycache__"))
 """The names of the files and folders that are not sent, whatever the settings are."""
 _CACHES: Final = (
-    *(".hypothesis/", ".pytest_cache/", ".mypy_cache/", ".ruff_cache/", ".tox/", ".nox/"),
+    ".hypothesis/",
+    ".pytest_cache/",
+    ".mypy_cache/",
+    ".ruff_cache/",
+    ".tox/",
+    ".nox/",
     "node_modules/",
 )
 _Rules = tuple[tuple[pathlib.Path, GitIgnoreSpec], ...]
@@ -45,11 +51,6 @@ def patterns(lines: Iterable[str], source: object) -> GitIgnoreSpec:
         return GitIgnoreSpec.from_lines(lines)
     except ValueError as error:
         raise FarmError(f"{source}: {one_line(error)}: correct the pattern") from error
-
-
-def is_environment(folder: pathlib.Path) -> bool:
-    """Return whether a folder is a virtual environment or a conda environment."""
-    return any(os.path.lexists(folder / name) for name in ("pyvenv.cfg", "conda-meta"))
 
 
 def _known_to_git(root: pathlib.Path) -> list[str]:
@@ -101,5 +102,6 @@ def _walk(root: pathlib.Path, rules: _Rules | None) -> Iterator[pathlib.Path]:
             if not is_folder:
                 yield path
             elif os.access(path, os.R_OK | os.X_OK) and not is_environment(path):
-                is_cache = rules is not None and (path / "CACHEDIR.TAG").exists()
-                pending += [] if is_cache else [(path, rules)]
+                is_left_out = rules is not None and is_cache(path)
+                if not is_left_out:
+                    pending.append((path, rules))

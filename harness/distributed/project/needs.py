@@ -11,7 +11,6 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.harness.crashes import rulings
-from fuzzfarm.harness.distributed.project.listing import is_environment
 from fuzzfarm.harness.distributed.project.package import absolute
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.targets.discovery import requirements, server_subjects
@@ -19,6 +18,7 @@ from fuzzfarm.targets.discovery.patterns import parse
 from fuzzfarm.targets.discovery.selection import Selected
 from fuzzfarm.targets.frontends.cluster import describing as clusters
 from fuzzfarm.targets.support import user_code
+from fuzzfarm.targets.support.foreign_folders import is_environment
 from fuzzfarm.targets.toolkit import front_ends
 from fuzzfarm.targets.toolkit.binaries import elf
 from fuzzfarm.targets.toolkit.front_ends import CommonSettings

@@ -17,8 +17,9 @@ from typing import IO, Final
 
 from fuzzfarm.harness.distributed.project import listing
 from fuzzfarm.harness.distributed.project.secret_files import Detector
-from fuzzfarm.harness.distributed.settings import TABLE, Settings
+from fuzzfarm.harness.distributed.settings import TABLE, DistributedSettings
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.foreign_folders import is_environment
 
 PIECE_BYTES: Final = 1 << 20
 _NAMED: Final = 8
@@ -57,7 +58,11 @@ class Package:
     """Collects the files of one run. Paths are absolute, as on the user's machine."""
 
     def __init__(
-        self, pieces: Pieces, settings: Settings, home: pathlib.Path, keys: Iterable[pathlib.Path]
+        self,
+        pieces: Pieces,
+        settings: DistributedSettings,
+        home: pathlib.Path,
+        keys: Iterable[pathlib.Path],
     ) -> None:
         self.files: dict[str, tuple[int, list[str]]] = {}
         """The mode and the pieces of each file."""
@@ -144,7 +149,7 @@ class Package:
             elif is_needed and destination.is_relative_to(self._settings.folder):
                 if destination.is_file():
                     self._chosen[path] = destination.stat().st_size
-            elif str(path) not in self.links and not listing.is_environment(destination):
+            elif str(path) not in self.links and not is_environment(destination):
                 self.withheld[path] = "a link that leads out of the project"
 
     def _is_excluded(self, path: pathlib.Path) -> bool:
@@ -156,7 +161,7 @@ class Package:
         """Return whether a folder is part of a state directory, a repository or an environment."""
         if folder == root:
             return False
-        if folder.name in listing.NEVER or listing.is_environment(folder):
+        if folder.name in listing.NEVER or is_environment(folder):
             return True
         is_home = all((folder / name).is_dir() for name in ("crashes", "runs", "set-aside"))
         return is_home or folder.resolve() == self._home or self._is_private(folder.parent, root)

@@ -16,15 +16,15 @@ from packaging.utils import canonicalize_name
 from fuzzfarm.harness.distributed.project.manifest import Manifest
 from fuzzfarm.harness.distributed.project.needs import Needs
 from fuzzfarm.harness.distributed.project.package import Package, absolute
-from fuzzfarm.harness.distributed.settings import TABLE, Settings
+from fuzzfarm.harness.distributed.settings import TABLE, DistributedSettings
 from fuzzfarm.harness.engines.source_digest import installed_from, is_released
-from fuzzfarm.harness.home import Home
-from fuzzfarm.harness.jobs.instrumented_packages import Record, records
+from fuzzfarm.harness.jobs.instrumented_packages import BuildRecord, records
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.planning.planning import Plan
-from fuzzfarm.harness.project_python import layout
-from fuzzfarm.harness.project_python.checkout import LOCK_FILES
-from fuzzfarm.harness.project_python.installer import TEST_SETS
+from fuzzfarm.harness.planning.project_python import layout
+from fuzzfarm.harness.planning.project_python.checkout import LOCK_FILES
+from fuzzfarm.harness.planning.project_python.installer import TEST_SETS
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.discovery.requirements import installed
 from fuzzfarm.targets.support import farm_packages, user_code
 from fuzzfarm.targets.support.errors import FarmError
@@ -33,7 +33,7 @@ from fuzzfarm.targets.support.errors import FarmError
 def pack(
     plan: Plan,
     needs: Mapping[str, Needs],
-    settings: Settings,
+    settings: DistributedSettings,
     package: Package,
     warn: Callable[[str], None],
 ) -> Manifest:
@@ -144,7 +144,9 @@ def _is_personal(folder: pathlib.Path) -> bool:
     return any(it.resolve().is_relative_to(folder) for it in general)
 
 
-def _settings(settings: Settings, project: layout.Layout | None) -> list[pathlib.Path]:
+def _settings(
+    settings: DistributedSettings, project: layout.ProjectLayout | None
+) -> list[pathlib.Path]:
     """Return the files with settings, and the lock files, which many libraries ignore."""
     own = [settings.folder / name for name in ("pyproject.toml", "uv.toml")]
     locks = [project.root / name for name in LOCK_FILES] if project else []
@@ -153,7 +155,7 @@ def _settings(settings: Settings, project: layout.Layout | None) -> list[pathlib
 
 def _python_project(
     root: pathlib.Path, jobs: Sequence[Job], needs: Mapping[str, Needs]
-) -> layout.Layout | None:
+) -> layout.ProjectLayout | None:
     """Return the project whose environment the jobs need, or None if the node's own will do."""
     is_needed = any(it.has_python for it in needs.values()) or any(map(_is_projects, jobs))
     if not is_needed or _is_personal(root):
@@ -169,7 +171,7 @@ def _project_version(root: pathlib.Path) -> str:
     return (installed(name) if name else None) or "0"
 
 
-def _installed_sets(project: layout.Layout) -> list[str]:
+def _installed_sets(project: layout.ProjectLayout) -> list[str]:
     """Return the project's extras and groups whose packages the user's environment all has."""
     own = [it for it in sys.path if it.startswith(sys.prefix)]
     present = {
@@ -194,7 +196,7 @@ def _applies(requirement: Requirement) -> bool:
     return requirement.marker is None or requirement.marker.evaluate()
 
 
-def _build_records(home: Home, jobs: Sequence[Job]) -> list[Record]:
+def _build_records(home: Home, jobs: Sequence[Job]) -> list[BuildRecord]:
     """Return the records of the instrumented packages in use, each fixed to the user's build."""
     pinned_first = sorted(jobs, key=lambda job: job.selected.version is None)
     builds = {build.package: build for job in pinned_first for build in job.environment.builds}

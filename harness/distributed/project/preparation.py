@@ -21,9 +21,9 @@ from fuzzfarm.harness.distributed.project import abilities, environments
 from fuzzfarm.harness.distributed.project.cache import Cache
 from fuzzfarm.harness.distributed.project.manifest import Manifest
 from fuzzfarm.harness.distributed.project.workspace import mirrored
-from fuzzfarm.harness.home import open_home, write_atomic
 from fuzzfarm.harness.jobs.environments import essence
 from fuzzfarm.harness.planning import assignment
+from fuzzfarm.harness.support.home import open_home, write_atomic
 from fuzzfarm.targets.support.errors import FarmError, one_line
 from fuzzfarm.targets.support.removal import remove_tree
 from fuzzfarm.targets.support.user_code import MIRROR

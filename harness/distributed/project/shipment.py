@@ -11,7 +11,7 @@ import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from fuzzfarm.harness.distributed.messages import Call, NodeError, decode, encode
+from fuzzfarm.harness.distributed.messages import NodeCall, NodeError, decode, encode
 from fuzzfarm.harness.distributed.project import machine, needs, packing
 from fuzzfarm.harness.distributed.project.abilities import Question
 from fuzzfarm.harness.distributed.project.manifest import Manifest
@@ -21,8 +21,8 @@ from fuzzfarm.harness.distributed.settings import TABLE, settings
 from fuzzfarm.harness.jobs.plan import make_remote_jobs
 from fuzzfarm.harness.planning.assignment import Assignment
 from fuzzfarm.harness.planning.planning import Plan, planned
+from fuzzfarm.harness.planning.project_python.installer import LIMIT_S
 from fuzzfarm.harness.planning.request import RunRequest
-from fuzzfarm.harness.project_python.installer import LIMIT_S
 from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.support.errors import FarmError
 
@@ -77,11 +77,11 @@ class Shipment:
         self._packages = {name: job.package for name, job in jobs.items()}
         self._closed = False
 
-    def survey(self, call: Call) -> Offer:
+    def survey(self, call: NodeCall) -> Offer:
         """Ask a node what it can run, and send it nothing. Raise NodeError if it is unusable."""
         return Offer(self._survey(call)[1])
 
-    def deliver(self, call: Call) -> Delivery:
+    def deliver(self, call: NodeCall) -> Delivery:
         """Send a node what it lacks, and let it make a workspace. Raise NodeError if that fails."""
         node, surveyed = self._survey(call)
         if len(surveyed) == len(self._packages):  # a node that can run nothing gets no files
@@ -110,7 +110,7 @@ class Shipment:
         """End the deliveries that are in progress, each after its current call."""
         self._closed = True
 
-    def _survey(self, call: Call) -> tuple[machine.Machine, dict[str, str]]:
+    def _survey(self, call: NodeCall) -> tuple[machine.Machine, dict[str, str]]:
         node = describe(call)
         machine.require_compatible(node, machine.this_machine())
         # A named environment exists already, so only one that will be built is still unknown.
@@ -131,7 +131,7 @@ class Shipment:
     def _missing(self, node: machine.Machine, answer: Mapping[str, Any]) -> dict[str, str]:
         return {**self._matcher.missing(node, answer), **self._obstacles}
 
-    def _send(self, call: Call, digests: Sequence[str]) -> int:
+    def _send(self, call: NodeCall, digests: Sequence[str]) -> int:
         """Send the pieces that a node lacks, and return their size."""
         total = 0
         for start in range(0, len(digests), BATCH_PIECES):
@@ -168,12 +168,12 @@ def shipped(request: RunRequest, command: str, warn: Callable[[str], None]) -> I
         yield shipment
 
 
-def describe(call: Call) -> machine.Machine:
+def describe(call: NodeCall) -> machine.Machine:
     """Return a node's description of itself. Raise NodeError if it has no usable fuzzfarm."""
     return machine.Machine.from_record(_ask(call, "describe", {}))
 
 
-def _ask(call: Call, handler: str, header: Mapping[str, Any]) -> dict[str, Any]:
+def _ask(call: NodeCall, handler: str, header: Mapping[str, Any]) -> dict[str, Any]:
     return decode(call(handler, encode(header), CALL_S))[0]
 
 

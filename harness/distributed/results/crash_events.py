@@ -7,12 +7,16 @@ from collections.abc import Collection, Iterator
 from typing import Final
 
 from fuzzfarm.harness.corpora import corpus_secrets
-from fuzzfarm.harness.distributed.results.crashes import Crashes, Entry
+from fuzzfarm.harness.crashes import regressions
+from fuzzfarm.harness.crashes.cause_groups.acceptance import acceptance_of
+from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.distributed.results.crashes import Crashes, SharedCrash
 from fuzzfarm.harness.distributed.results.untrusted import printable
 from fuzzfarm.harness.events.events import CrashFound, Event, Noticed
-from fuzzfarm.harness.home import home_option
 from fuzzfarm.harness.output.crash_description import describe, early_title, has_choices
 from fuzzfarm.harness.planning.planning import Plan
+from fuzzfarm.harness.runs.confirmation import novelty
+from fuzzfarm.harness.support.home import home_option
 
 MAX_WAITING: Final = 10_000
 """The most crashes that nodes may have announced without sending them."""
@@ -55,7 +59,7 @@ class CrashEvents:
                     yield from self._report(job, entry, max(trials, key=_rank, default=(0, 0)))
 
     def _report(
-        self, job: str, entry: Entry, attempts: tuple[int, int]
+        self, job: str, entry: SharedCrash, attempts: tuple[int, int]
     ) -> Iterator[tuple[str, Event]]:
         """Yield an event for a crash unless one was reported that is at least as conclusive."""
         crash, (failed, tries) = entry.crash, attempts
@@ -63,7 +67,7 @@ class CrashEvents:
             failed, tries = crash.example.failed, crash.example.tries  # an earlier run judged it
         self.of_job[job].add(crash.id)
         before = self.found.get(crash.id)
-        accepted = self._crashes.rulings[crash.target].acceptance(crash)
+        accepted = acceptance_of(crash, self._crashes.rulings[crash.target])
         event = CrashFound(
             crash=crash.id,
             new=accepted is None and entry.is_new,
@@ -75,7 +79,7 @@ class CrashEvents:
             size_bytes=len(crash.data),
             replay=crash.replay + self.suffix,
             accepted=accepted.reason if accepted else "",
-            regressed=accepted is None and crash.state == "regressed",
+            regressed=accepted is None and self._has_returned(crash, job),
             doubt=printable(crash.doubt),
             evidence=printable(crash.grounds.evidence),
             weakness=crash.grounds.weakness,
@@ -91,6 +95,23 @@ class CrashEvents:
             return
         self.found[crash.id] = event
         yield self._first_job.setdefault(crash.id, job), event
+
+    def _has_returned(self, crash: Crash, job: str) -> bool:
+        if crash.state != "regressed":  # other crashes need no look at the regression inputs
+            return False
+        kept = {regressions.crash_of(name) for name, _ in regressions.of(self._jobs[job].selected)}
+        is_kept = not kept.isdisjoint((crash.id, *crash.aliases))
+        return novelty.has_returned(crash, counts_reported=is_kept)
+
+    def record_returns(self, names: Collection[str]) -> None:
+        """Store that the run's verdict has reported the returns of these crashes."""
+        novelty.record_returns(self._home, names)
+
+    def count_as_known(self) -> Iterator[tuple[str, Event]]:
+        """Yield the events for the new crashes that turn out to belong to known bugs."""
+        targets = (job.selected.found for job in self._jobs.values())
+        for crash, event in novelty.count_as_known(self._home, self.found, targets):
+            yield self._first_job[crash], event
 
     def fixed(self) -> dict[str, str]:
         """Return the titles of the stored crashes that passed on the nodes and failed on none."""

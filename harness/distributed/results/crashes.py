@@ -13,7 +13,6 @@ import time
 from collections.abc import Collection, Iterator, Mapping
 from typing import Any, Final
 
-from fuzzfarm.harness.confirmation import rechecks
 from fuzzfarm.harness.crashes import folder as crash_folder
 from fuzzfarm.harness.crashes import pending, provenance, rulings, store, withheld
 from fuzzfarm.harness.crashes.crash import Crash, Occurrence, Seen, Trial, merge
@@ -24,10 +23,11 @@ from fuzzfarm.harness.distributed.results.parcel import ELSEWHERE, CrashNews
 from fuzzfarm.harness.distributed.results.paths import Translator
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.masking_note import Masking
-from fuzzfarm.harness.home import write_atomic
 from fuzzfarm.harness.jobs.input_files import LARGEST_BYTES
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.planning.planning import Plan
+from fuzzfarm.harness.runs.confirmation import rechecks
+from fuzzfarm.harness.support.home import write_atomic
 from fuzzfarm.targets.support.errors import FarmError
 
 ORDER_CRASHES: Final = 100
@@ -52,7 +52,7 @@ class RejectedError(Exception):
 
 
 @dataclasses.dataclass(slots=True)
-class Entry:
+class SharedCrash:
     """A crash of the run's jobs, as it is stored in the user's state directory."""
 
     crash: Crash
@@ -80,17 +80,17 @@ class Crashes:
         """The user's triage decisions, by target."""
         self._ids: dict[tuple[str, str], str] = {}
         """The user's ID for each ID that a node has used."""
-        self._recounted: dict[str, Entry] = {}
+        self._recounted: dict[str, SharedCrash] = {}
         store.require_known(plan.home)
         names = {name for job in plan.jobs for name in rechecks.names_of(job)}
         stored = list(store.crashes(plan.home, names))
-        self.entries = {it.id: Entry(it) for it in stored if isinstance(it, Crash)}
+        self.entries = {it.id: SharedCrash(it) for it in stored if isinstance(it, Crash)}
         self.notices = [
             f"{it}; it was left unchanged" for it in stored if not isinstance(it, Crash)
         ]
         """Messages about the crash store that have not been reported yet."""
 
-    def entry(self, node: str, name: str) -> Entry | None:
+    def entry(self, node: str, name: str) -> SharedCrash | None:
         """Return the crash that a node knows under this ID, if the coordinator has it."""
         return self.entries.get(self._ids.get((node, name), name))
 
@@ -194,16 +194,16 @@ class Crashes:
                     return job, version
         raise RejectedError("its selection is not a job of this run")
 
-    def _entry_for(self, crash: Crash) -> Entry:
+    def _entry_for(self, crash: Crash) -> SharedCrash:
         if crash.id in self.entries:
             return self.entries[crash.id]
         known = pending.known(self._home, (crash.id, *crash.aliases))
         if isinstance(known, Crash) and known.id == crash.id:
-            self.entries[crash.id] = Entry(known)
+            self.entries[crash.id] = SharedCrash(known)
             return self.entries[crash.id]
-        return Entry(crash, is_new=known is None and not withheld.has(self._home, crash))
+        return SharedCrash(crash, is_new=known is None and not withheld.has(self._home, crash))
 
-    def _with_example(self, entry: Entry, latest: Crash) -> Crash:
+    def _with_example(self, entry: SharedCrash, latest: Crash) -> Crash:
         """Merge a node's crash into the entry's. The input of an earlier run is never lost."""
         known = entry.crash
         try:
@@ -218,7 +218,7 @@ class Crashes:
             write_atomic(path, known.data)
         return merged
 
-    def _with_facts(self, entry: Entry, crash: Crash, trials: Collection[Trial]) -> Crash:
+    def _with_facts(self, entry: SharedCrash, crash: Crash, trials: Collection[Trial]) -> Crash:
         """Return the crash with this run's occurrences and most conclusive attempts."""
         facts = {}
         for trial in trials:
@@ -237,7 +237,7 @@ class Crashes:
             runs[self._run] = Seen(total, first_s, now_s, tuple(sorted(versions)))
         return dataclasses.replace(crash, runs=runs, trials={**crash.trials, **facts})
 
-    def _with_jobs(self, entry: Entry, crash: Crash, facts: Mapping[str, Any]) -> Crash:
+    def _with_jobs(self, entry: SharedCrash, crash: Crash, facts: Mapping[str, Any]) -> Crash:
         """Return the crash with the checks and subjects of this run in which a node saw it."""
         match facts:
             case {"checks": list(checks), "subjects": list(subjects)}:
@@ -268,7 +268,7 @@ class Crashes:
             number, size_bytes = number + 1, size_bytes + sum(map(len, entry.files.values()))
             yield CrashNews(crash.id, files=entry.files)
 
-    def current(self, entry: Entry) -> Crash:
+    def current(self, entry: SharedCrash) -> Crash:
         """Return a crash as it is stored now, because the user may have minimized it meanwhile."""
         try:
             return store.load(self._home, entry.crash.id)
@@ -285,7 +285,7 @@ def _without_ids(failure: Failure) -> Failure:
     return dataclasses.replace(failure, masking=Masking(input_spans=spans) if spans else None)
 
 
-def _is_as_good(entry: Entry | None, files: Mapping[str, bytes]) -> bool:
+def _is_as_good(entry: SharedCrash | None, files: Mapping[str, bytes]) -> bool:
     """Return whether a node's record adds no input to a crash, without parsing the record."""
     if entry is None or b'"replaced_s":' in files["crash.json"]:
         return False

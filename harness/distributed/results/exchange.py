@@ -9,11 +9,11 @@ import time
 from collections.abc import Callable, Collection
 from typing import Final
 
-from fuzzfarm.harness.archive.local_corpus import keep
+from fuzzfarm.harness.corpora.archive.local_corpus import keep
 from fuzzfarm.harness.distributed.messages import NodeError
 from fuzzfarm.harness.distributed.results import parcel
 from fuzzfarm.harness.distributed.results.crashes import Crashes, RejectedError
-from fuzzfarm.harness.distributed.results.inputs import Inputs
+from fuzzfarm.harness.distributed.results.inputs import SharedCorpora
 from fuzzfarm.harness.distributed.results.node_exchange import NodeExchange
 from fuzzfarm.harness.distributed.results.parcel import Parcel
 from fuzzfarm.harness.distributed.results.paths import Translator, folders_of
@@ -38,7 +38,7 @@ class Hub:
     """
 
     def __init__(self, plan: Plan, clock: Callable[[], float] = time.monotonic) -> None:
-        self.inputs = Inputs(plan, clock)
+        self.inputs = SharedCorpora(plan, clock)
         self.crashes = Crashes(plan)
         self.blocked = plan.home.run(plan.options.run) / "blocked"
         """The folder of the inputs on which a node's sandbox blocked an operation."""

@@ -14,14 +14,20 @@ import pathlib
 from collections.abc import Callable, Collection, Iterator, Mapping
 from typing import Final
 
-from fuzzfarm.harness.archive import local_corpus, pack
-from fuzzfarm.harness.archive.pack import CLAIMED_LETTER, UNKNOWN, DamagedError, Item, Key
+from fuzzfarm.harness.corpora.archive import local_corpus, pack
+from fuzzfarm.harness.corpora.archive.pack import (
+    CLAIMED_LETTER,
+    UNKNOWN,
+    DamagedError,
+    Key,
+    PackedInput,
+)
 from fuzzfarm.harness.corpora.corpus_claims import Claims
 from fuzzfarm.harness.distributed.results.parcel import MAX_INPUTS
-from fuzzfarm.harness.distributed.results.reviews import Tree
+from fuzzfarm.harness.distributed.results.reviews import ReviewTree
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.planning.planning import Plan
-from fuzzfarm.harness.protocol.corpus_index import IDLE, NEEDED, SPENT
+from fuzzfarm.harness.workers.protocol.corpus_index import IDLE, NEEDED, SPENT
 
 ORDER_INPUTS: Final = 500
 """The most inputs in one order."""
@@ -83,16 +89,16 @@ class _Corpus:
     unreviewed: _Feed = dataclasses.field(default_factory=_Feed)
 
 
-class Inputs:
+class SharedCorpora:
     """The corpora of a run on the coordinator. Nodes are numbered in the order of joining."""
 
     def __init__(self, plan: Plan, clock: Callable[[], float]) -> None:
         self._home, self._clock = plan.home, clock
         self._redundant = plan.home.run(plan.options.run) / REDUNDANT
-        self._intake = local_corpus.Intake(plan.home)
+        self._intake = local_corpus.CorpusImporter(plan.home)
         self._corpora: dict[Key, _Corpus] = {}
         self._of_job: dict[str, _Corpus] = {}
-        self._trees = {job.selected.name: Tree() for job in plan.jobs}
+        self._trees = {job.selected.name: ReviewTree() for job in plan.jobs}
         self._jobs: dict[int, frozenset[str]] = {}
         self._cache: collections.OrderedDict[str, bytes] = collections.OrderedDict()
         self._cached_bytes = 0
@@ -157,7 +163,7 @@ class Inputs:
         self._intake.close()
         return list(problems)
 
-    def _take_item(self, node: int, item: Item, finds: dict[str, list[str]]) -> str:
+    def _take_item(self, node: int, item: PackedInput, finds: dict[str, list[str]]) -> str:
         """Take an input or a verdict, add it to its jobs' `finds`, and return any problem."""
         if (corpus := self._corpora.get(item.key)) is None:
             return "no job of this run has that corpus"
@@ -222,7 +228,7 @@ class Inputs:
         trusted = (NEEDED, SPENT) if feed is corpus.needed else (SPENT,)
         letters = {at: it if it in trusted else CLAIMED_LETTER for at, it in known.verdicts.items()}
         known.verdicts = {index: it for index, it in letters.items() if it != CLAIMED_LETTER}
-        self._intake.take(Item(corpus.key, name, None, 0, letters))
+        self._intake.take(PackedInput(corpus.key, name, None, 0, letters))
 
     def assign(self, node: int, jobs: Collection[str]) -> None:
         """Record the jobs that a node runs from now on."""
@@ -245,7 +251,7 @@ class Inputs:
             itertools.islice(self._listed(node, corpus, corpus.unreviewed), UNREVIEWED)
             for corpus in corpora
         ]
-        items: dict[tuple[Key, str], Item] = {}
+        items: dict[tuple[Key, str], PackedInput] = {}
         size_bytes, turns = 0, collections.deque(queues)
         while turns and len(items) < ORDER_INPUTS and size_bytes < ORDER_BYTES:
             if (item := next(queue := turns.popleft(), None)) is not None:
@@ -256,13 +262,13 @@ class Inputs:
                 items[item.key, item.name] = item
         return pack.single(list(items.values()))
 
-    def _listed(self, node: int, corpus: _Corpus, feed: _Feed) -> Iterator[Item]:
+    def _listed(self, node: int, corpus: _Corpus, feed: _Feed) -> Iterator[PackedInput]:
         for name in feed.newest(node):
             known = corpus.inputs[name]
             if node not in known.holders and (data := self._content(corpus.key, name)) is not None:
-                yield Item(corpus.key, name, data, 0, known.verdicts)
+                yield PackedInput(corpus.key, name, data, 0, known.verdicts)
 
-    def _questions(self, node: int, job: str) -> Iterator[Item]:
+    def _questions(self, node: int, job: str) -> Iterator[PackedInput]:
         corpus = self._of_job[job]
         for name in self._trees[job].for_node(node):
             known = corpus.inputs[name]
@@ -272,7 +278,7 @@ class Inputs:
             is_there = node in known.holders
             known.holders += () if is_there else (node,)
             question = dict.fromkeys(indexes, CLAIMED_LETTER)
-            yield Item(corpus.key, name, None if is_there else data, 0, question)
+            yield PackedInput(corpus.key, name, None if is_there else data, 0, question)
 
     def _expire(self, jobs: Collection[str], now_s: float) -> None:
         for job in jobs:

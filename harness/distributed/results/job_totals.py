@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import dataclasses
+import time
 from collections.abc import Iterable
 from typing import Final
 
-from fuzzfarm.harness.corpora.history import Discovery, History
+from fuzzfarm.harness.corpora.history import Discovery, History, RunEntry
 from fuzzfarm.harness.events.events import (
     JobFinished,
     JobNotTested,
@@ -16,10 +17,13 @@ from fuzzfarm.harness.events.events import (
 )
 from fuzzfarm.harness.output import rejections
 from fuzzfarm.harness.runs.estimate import EXHAUSTED, LOADING, estimated
+from fuzzfarm.harness.runs.job_history import JobHistory
 from fuzzfarm.harness.runs.plateau import Lull
 
 MOST_OF_THE_BUDGET: Final = 0.8
 """The share of the budget after which a job counts as tested although its nodes were lost."""
+REPLAYED: Final = 10
+"""The executions for each stored input after which a worker has run them all."""
 _NOTHING: Final = JobFinished(0, 0, 0, 0, 0, 0.0, 0.0, 0.0, None, 0, 0)
 
 
@@ -76,6 +80,7 @@ class JobTotals:
     """The seconds from the start of the run to the job's latest progress."""
     history: History = dataclasses.field(default_factory=History)
     """The search on all nodes together, in the order in which their reports arrived."""
+    stored: JobHistory | None = None
     lull: Lull = dataclasses.field(default_factory=Lull)
     plateau_s: float | None = None
     """The duration of `--until-plateau`, if that has stopped the job."""
@@ -96,6 +101,8 @@ class JobTotals:
         history.executions += executions
         history.active_s += active_s
         history.edges = max(history.edges, event.edges)
+        if gain > 0 and self.stored is not None and event.edges > self.stored.earlier.edges:
+            history.note_find()
 
     def progress(self, corpus: int, crashes: int) -> Progress:
         """Return the job's progress over all nodes."""
@@ -137,10 +144,33 @@ class JobTotals:
             blocked_executions=sum(it.blocked_executions for it in final),
             rejections=rejections.merged(record for it in final for record in it.rejections),
             discovered_at=(),
+            trend=None,
             plateau_s=self.plateau_s,
         )
         doubt = best.no_estimate if best.no_estimate in (EXHAUSTED, LOADING) else ""
         return estimated(end, self.history, doubt)
+
+    def recorded(self, end: JobFinished, run: str, new_crashes: int) -> JobFinished:
+        """Add the run to the job's history, and return its last event with the trend."""
+        if self.stored is None or not end.executions:
+            return end
+        if new_crashes:
+            self.history.note_find()
+        entry = RunEntry(
+            run=run,
+            time_s=round(time.time(), 3),
+            active_s=end.active_s,
+            cpu_s=end.active_s,
+            executions=end.executions,
+            edges=end.edges,
+            new_edges=0,
+            crashes=end.crashes,
+            new_crashes=new_crashes,
+        )
+        # Nodes do not report the end of their replay, which takes half of their time until then.
+        if any(lane.figures.executions > REPLAYED * end.corpus for lane in self.lanes):
+            entry = entry._replace(loaded_edges=0)
+        return end._replace(trend=self.stored.add(self.history, entry)[1])
 
     def tests(self) -> Iterable[SuiteTestFinished]:
         """Return the results of the job's tests on all nodes."""

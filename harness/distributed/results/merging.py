@@ -13,6 +13,7 @@ import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Final
 
+from fuzzfarm.harness.corpora.corpora import Corpora
 from fuzzfarm.harness.distributed.results import untrusted
 from fuzzfarm.harness.distributed.results.crash_events import CrashEvents
 from fuzzfarm.harness.distributed.results.exchange import Hub
@@ -26,13 +27,15 @@ from fuzzfarm.harness.events.events import (
     Noticed,
     Progress,
 )
-from fuzzfarm.harness.exit_status import BROKEN
+from fuzzfarm.harness.events.stop_reason import StopReason
 from fuzzfarm.harness.output import blocked, outlook
 from fuzzfarm.harness.output.omissions import Omissions
 from fuzzfarm.harness.output.suite_counts import together
 from fuzzfarm.harness.planning.planning import Plan
-from fuzzfarm.harness.protocol.evidence import Owed
 from fuzzfarm.harness.runs import health, run_status
+from fuzzfarm.harness.runs.job_history import JobHistory
+from fuzzfarm.harness.support.exit_status import BROKEN
+from fuzzfarm.harness.workers.protocol.evidence import Owed
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 
 REPORT_S: Final = 1.0
@@ -48,7 +51,7 @@ _IGNORED: Final = re.compile(r'"event": "(?:InputKept|CrashTold)"')
 """The events that the coordinator derives from the user's state directory instead."""
 _ABOUT_THE_NODE: Final = re.compile(r"corpus minimized: |crash-\w+ is fixed: |the input of crash-")
 _VARYING: Final = re.compile(r"/tmp/\S+|[0-9a-f]{6,}|\d+")
-_IN_ORDER: Final = ("budget", "executions", "nothing-left")
+_IN_ORDER: Final = (StopReason.BUDGET, StopReason.EXECUTIONS, StopReason.NOTHING_LEFT)
 """The reasons for the end of a supervisor after which it runs the health check."""
 
 _Merged = Iterator[tuple[str | None, Event]]
@@ -68,9 +71,11 @@ class Merger:
     def __init__(self, plan: Plan, hub: Hub, clock: Callable[[], float] = time.monotonic) -> None:
         self._options, self._hub, self._clock = plan.options, hub, clock
         self._began_s = clock()
+        corpora = Corpora(plan.home, plan.options.run)
         self._jobs = {
             job.selected.name: JobTotals(
                 is_finite=job.engine.capabilities.is_finite or bool(plan.options.executions),
+                stored=JobHistory(job, corpora.of(job)),
             )
             for job in plan.jobs
         }
@@ -150,7 +155,7 @@ class Merger:
             [(job, Noticed(outlook.plateau(plateau_s, totals.history.edges > 0)))]
         )
 
-    def finish(self, reason: str) -> list[Envelope]:
+    def finish(self, reason: StopReason, error: Exception | None = None) -> list[Envelope]:
         """Return the last events of a run that ended for this reason, up to `RunFinished`."""
         crashes = self._crashes
         with contextlib.suppress(OSError):  # a full disk must not cost the summary
@@ -171,15 +176,20 @@ class Merger:
             )
             merged.append((None, Noticed(text)))
         merged += self._final_results()
-        is_cut_short = reason in ("interrupted", "full", "surroundings") or "broke" in reason
+        is_cut_short = reason.is_cut_short
         unhealthy = {} if is_cut_short else dict(self._unhealthy())
+        merged += [] if is_cut_short else crashes.count_as_known()
         merged += [*unhealthy.items(), *crashes.descriptions()]
         # A check that fails before it calls the subject has not found a bug in the subject.
         broken = [job for job, problem in unhealthy.items() if problem.reason == health.UNREACHED]
         kinds = run_status.sorted_crashes(crashes.found, self._options)
-        failing = kinds.failing(self._options, crashes.only_of(broken))
+        excused = crashes.only_of(broken)
+        failing = kinds.failing(self._options, excused)
+        if not is_cut_short:
+            crashes.record_returns(set(kinds.regressed) - excused)
         wall_s = self._clock() - self._began_s
-        return self._envelope([*merged, (None, kinds.finished(reason, failing, wall_s, fixed))])
+        end = kinds.finished(reason.stored(error), failing, wall_s, fixed)
+        return self._envelope([*merged, (None, end)])
 
     def _merge(self, node: str, name: str | None, event: Event) -> _Merged:
         found = _LANE.fullmatch(name or "")
@@ -191,8 +201,8 @@ class Merger:
                 self.lose(node)
                 self._confirm_finished()
                 self._nodes[node] = _Supervisor()
-            case events.RunFinished(reason=reason):
-                yield from self._end(node, reason)
+            case events.RunFinished():
+                yield from self._end(node, event)
             case Noticed(message=message) if not _ABOUT_THE_NODE.match(message):
                 yield from self._once(_VARYING.sub("", message), job, event)
             case events.LeftOut(kind=kind, names=names, reason=reason):
@@ -257,15 +267,17 @@ class Merger:
                 lane.figures, lane.is_final, lane.executions_per_s = event, True, 0.0
                 self._just_finished.append(lane)
 
-    def _end(self, node: str, reason: str) -> _Merged:
+    def _end(self, node: str, end: events.RunFinished) -> _Merged:
         """Record the end of a node's supervisor."""
-        if reason in _IN_ORDER:
+        if end.stop_reason in _IN_ORDER:
             self._nodes.setdefault(node, _Supervisor()).has_ended = True
             return
         self._has_lost = True
         self._just_finished.clear()
-        if reason != "interrupted":  # its lease has ended, and the next order restarts it
-            yield from self._once(reason, None, Noticed(f"node {node} stopped early: {reason}"))
+        # An interruption only means that its lease has ended, and the next order restarts it.
+        if end.stop_reason is not StopReason.INTERRUPTED:
+            notice = Noticed(f"node {node} stopped early: {end.reason}")
+            yield from self._once(end.reason, None, notice)
 
     def _confirm_finished(self) -> None:
         while self._just_finished:
@@ -318,7 +330,10 @@ class Merger:
                 yield from self._refuse(job, max(refusals, key=lambda it: it.exit_code))
             yield from ((job, test) for test in together(totals.tests()))
             if totals.started and totals.refused is None:
-                yield job, totals.finished(last[job], all_active_s)
+                end = totals.finished(last[job], all_active_s)
+                found = map(self._crashes.found.get, self._crashes.of_job.get(job, ()))
+                new_crashes = sum(event is not None and event.new for event in found)
+                yield job, totals.recorded(end, self._options.run, new_crashes)
             for lane in totals.lanes if any(lane.is_good for lane in totals.lanes) else ():
                 if lane.problem and lane.problem.reason != "idle":  # it may have joined late
                     text = f"node {lane.node} did not test the subject: {lane.problem.text}"

@@ -3,20 +3,21 @@
 from __future__ import annotations
 
 import contextlib
+import math
 import os
 import pathlib
 from collections.abc import Iterator
 from typing import Any, Final
 
-from fuzzfarm.harness.archive import local_corpus, pack
-from fuzzfarm.harness.archive.pack import CLAIMED_LETTER, UNKNOWN, Item, Key
+from fuzzfarm.harness.corpora.archive import local_corpus, pack
+from fuzzfarm.harness.corpora.archive.pack import CLAIMED_LETTER, UNKNOWN, Key, PackedInput
 from fuzzfarm.harness.crashes import folder as crash_folder
 from fuzzfarm.harness.crashes import store
 from fuzzfarm.harness.crashes.crash import Crash, Trial
 from fuzzfarm.harness.distributed.results import parcel, paths
 from fuzzfarm.harness.distributed.results.parcel import CrashNews, Parcel
-from fuzzfarm.harness.home import Home
-from fuzzfarm.harness.protocol.corpus_index import CLAIMED, IDLE, SHARED, CorpusIndex
+from fuzzfarm.harness.support.home import Home
+from fuzzfarm.harness.workers.protocol.corpus_index import CLAIMED, IDLE, SHARED, CorpusIndex
 
 REPORT_BYTES: Final = 8 << 20
 """The size of inputs, and separately of crashes, at which a report is full."""
@@ -52,7 +53,7 @@ class NodeExchange:
                 self._trials.setdefault(crash.id, set()).update(crash.trials.values())
                 store.join(self._home, crash)
         if received.pack:
-            items: dict[Key, list[Item]] = {}
+            items: dict[Key, list[PackedInput]] = {}
             for item in pack.items_of(received.pack, pack.read_index(received.pack)):
                 items.setdefault(item.key, []).append(item)
             for key, some in items.items():
@@ -66,13 +67,13 @@ class NodeExchange:
         corpora = [self._corpus(key) for key in local_corpus.keys(self._home)]
         for corpus in corpora:
             corpus.look()
-        items: list[Item] = []
+        items: list[PackedInput] = []
         left = min(self._quota * (LAST_QUOTAS if is_last else 1), parcel.MAX_INPUTS // 2)
         left_bytes = REPORT_BYTES
         # The corpora with few new inputs come first, and leave their share to the others.
         for number, corpus in enumerate(sorted(corpora, key=lambda it: len(it.unsent))):
             items += corpus.answers(parcel.MAX_INPUTS // 2 // len(corpora))
-            new = list(corpus.new(-(-left // (len(corpora) - number)), left_bytes))
+            new = list(corpus.new(math.ceil(left / (len(corpora) - number)), left_bytes))
             left, left_bytes = left - len(new), left_bytes - sum(len(it.data or b"") for it in new)
             items += new
         folders, self._folders = self._folders, {}
@@ -144,7 +145,7 @@ class _Corpus:
         self.unsent: list[str] = []
         """The inputs that were found here and are not sent yet, oldest first."""
 
-    def take(self, items: list[Item]) -> None:
+    def take(self, items: list[PackedInput]) -> None:
         """Store inputs from the coordinator. A claim among their verdicts asks for a review."""
         self._claims.mkdir(parents=True, exist_ok=True)
         self._folder.mkdir(exist_ok=True)
@@ -173,7 +174,7 @@ class _Corpus:
         self._known.update(recent)
         self.unsent += recent
 
-    def new(self, most: int, most_bytes: int) -> Iterator[Item]:
+    def new(self, most: int, most_bytes: int) -> Iterator[PackedInput]:
         """Yield unsent inputs, newest first, except those that have turned out to be redundant."""
         while self.unsent and most > 0 and most_bytes > 0:
             name = self.unsent.pop()
@@ -182,15 +183,15 @@ class _Corpus:
             data = local_corpus.content(self._home, self._key, name)
             if data is not None and set(verdicts.values()) != {IDLE}:
                 most, most_bytes = most - 1, most_bytes - len(data)
-                yield Item(self._key, name, data, 0, verdicts)
+                yield PackedInput(self._key, name, data, 0, verdicts)
 
-    def answers(self, most: int) -> list[Item]:
+    def answers(self, most: int) -> list[PackedInput]:
         """Return the verdicts that the coordinator asked for and that are available."""
         ready = [(name, index) for name, index in self._asked if self._verdict(index, name)]
         for question in ready[:most]:
             del self._asked[question]
         return [
-            Item(self._key, name, None, 0, {index: self._verdict(index, name)})
+            PackedInput(self._key, name, None, 0, {index: self._verdict(index, name)})
             for name, index in ready[:most]
         ]
 

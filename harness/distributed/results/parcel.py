@@ -7,7 +7,7 @@ import json
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
-from fuzzfarm.harness.archive.pack import MOST_BYTES
+from fuzzfarm.harness.corpora.archive.pack import MOST_BYTES
 from fuzzfarm.harness.crashes.crash import Crash, Trial
 from fuzzfarm.harness.crashes.crash_json import to_json
 from fuzzfarm.harness.distributed.messages import NodeError, decode, encode

@@ -9,9 +9,9 @@ import sysconfig
 from collections.abc import Mapping
 from typing import Final
 
-from fuzzfarm.harness import home as home_module
 from fuzzfarm.harness.failures.failure import Failure
-from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.support import home as home_module
+from fuzzfarm.harness.support.home import Home
 
 _ENDS: Final = r"(?![\w-]|\.\w)"
 """A pattern for the end of a folder's name."""
@@ -20,7 +20,7 @@ _PACKAGES: Final = r"/[^\s\"':]{0,300}?/(?:site|dist)-packages"
 
 def folders_of(home: Home, project: pathlib.Path | None) -> dict[str, str]:
     """Return the folders of this machine that tracebacks and messages may name, by role."""
-    folders = {"home": str(home.root), "farm": str(pathlib.Path(home_module.__file__).parents[1])}
+    folders = {"home": str(home.root), "farm": str(pathlib.Path(home_module.__file__).parents[2])}
     return folders | ({"project": str(project)} if project else {})
 
 

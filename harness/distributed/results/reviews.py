@@ -29,7 +29,7 @@ PATIENCE_S: Final = 60.0
 
 
 @dataclasses.dataclass(slots=True)
-class Review:
+class InputReview:
     """An input on its way to the root. Nodes are numbered in the order in which they joined."""
 
     name: str
@@ -39,12 +39,12 @@ class Review:
     since_s: float = 0.0
 
 
-class Tree:
+class ReviewTree:
     """The nodes that run one job, and the inputs that wait for their verdicts."""
 
     def __init__(self) -> None:
         self._members: list[int] = []
-        self._open: collections.OrderedDict[str, Review] = collections.OrderedDict()
+        self._open: collections.OrderedDict[str, InputReview] = collections.OrderedDict()
         """The inputs under review, with the one that has waited longest first."""
         self._unsent: dict[int, list[str]] = {}
         self._allowance, self._refilled_s = DIRECT_BURST, 0.0
@@ -70,7 +70,7 @@ class Tree:
 
     def submit(self, name: str, node: int, now_s: float) -> bool:
         """Start the review of a node's find. Return False if no earlier node can review it."""
-        return self._pass_up(Review(name, node), now_s)
+        return self._pass_up(InputReview(name, node), now_s)
 
     def is_with(self, name: str, node: int) -> bool:
         """Return whether the input waits for the verdict of this node."""
@@ -100,7 +100,7 @@ class Tree:
             names.append(self._open.popitem(last=False)[0])
         return names
 
-    def _pass_up(self, review: Review, now_s: float) -> bool:
+    def _pass_up(self, review: InputReview, now_s: float) -> bool:
         self._open.pop(review.name, None)
         earlier = bisect.bisect_left(self._members, review.holder)
         if not earlier:

@@ -7,8 +7,12 @@ from concurrent.futures import Future
 import pytest
 
 from fuzzfarm.harness.distributed.coordinator import loop, roster
-from fuzzfarm.harness.distributed.coordinator.nodes import Member, NoReplyError, SchedulerLostError
-from fuzzfarm.harness.distributed.messages import NodeError, Report, decode_order, encode_report
+from fuzzfarm.harness.distributed.coordinator.nodes import (
+    ClusterMember,
+    NoReplyError,
+    SchedulerLostError,
+)
+from fuzzfarm.harness.distributed.messages import NodeError, NodeReport, decode_order, encode_report
 from fuzzfarm.harness.distributed.results.exchange import Hub
 from fuzzfarm.harness.distributed.results.merging import Merger
 from fuzzfarm.harness.events import events
@@ -37,7 +41,7 @@ class Cluster:
     def members(self):
         if self.is_lost:
             raise SchedulerLostError("the scheduler at tls://secret-host:8786 is gone")
-        return [Member(f"tls://{name}:1", name, 4) for name in self.names]
+        return [ClusterMember(f"tls://{name}:1", name, 4) for name in self.names]
 
     def submit(self, address, handler, message, _timeout_s):
         name, future = address.removeprefix("tls://").removesuffix(":1"), Future()
@@ -61,7 +65,7 @@ class Cluster:
         if order.is_last:
             pending.append((None, events.RunFinished("budget", 0, (), (), (), 1.0)))
         lines = [events.to_json(events.Envelope("node", 1.0, *one)) for one in pending]
-        return encode_report(Report(order.number, lines, ended, order.is_last))
+        return encode_report(NodeReport(order.number, lines, ended, order.is_last))
 
     def survey(self, call):
         name = call("name", b"", 1.0).decode()
@@ -92,7 +96,7 @@ def run(tmp_path, monkeypatch):
         with planned(request, "fuzz run --distribute tls://secret-host:8786", print) as plan:
             cluster.plan, cluster.request = plan, request
             with contextlib.closing(Hub(plan)) as hub:
-                parts = loop.Parts(cluster, cluster, hub, Merger(plan, hub))
+                parts = loop.LoopParts(cluster, cluster, hub, Merger(plan, hub))
                 coordinator = loop.Coordinator(parts, cluster.stop, jobs, cluster.clock)
                 cluster.envelopes = list(settled(plan, coordinator.events()))
         assert isinstance(cluster.envelopes[0].event, events.RunStarted)

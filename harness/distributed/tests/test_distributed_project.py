@@ -18,9 +18,9 @@ from fuzzfarm.harness.distributed.project import cache, machine
 from fuzzfarm.harness.distributed.project.handlers import HANDLERS
 from fuzzfarm.harness.distributed.project.shipment import BATCH_BYTES, shipped
 from fuzzfarm.harness.distributed.project.workspace import open_workspace
+from fuzzfarm.harness.planning.project_python.interpreter import probe
+from fuzzfarm.harness.planning.project_python.switch import variables_for
 from fuzzfarm.harness.planning.request import RunRequest
-from fuzzfarm.harness.project_python.interpreter import probe
-from fuzzfarm.harness.project_python.switch import variables_for
 from fuzzfarm.harness.tests.test_packaging import pinned
 from fuzzfarm.targets.support import user_cache
 from fuzzfarm.targets.support.errors import FarmError

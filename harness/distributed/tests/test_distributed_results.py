@@ -8,8 +8,8 @@ import time
 import pytest
 
 import fuzzfarm
-from fuzzfarm.harness.archive import local_corpus, pack
-from fuzzfarm.harness.archive.pack import Item, Key
+from fuzzfarm.harness.corpora.archive import local_corpus, pack
+from fuzzfarm.harness.corpora.archive.pack import Key, PackedInput
 from fuzzfarm.harness.crashes import rulings, store
 from fuzzfarm.harness.crashes.crash import Issue, Occurrence, Trial, tried
 from fuzzfarm.harness.distributed.results import inputs, parcel
@@ -17,13 +17,14 @@ from fuzzfarm.harness.distributed.results.exchange import Hub, NodeExchange
 from fuzzfarm.harness.distributed.results.merging import Merger
 from fuzzfarm.harness.distributed.results.parcel import Parcel
 from fuzzfarm.harness.events import events
+from fuzzfarm.harness.events.stop_reason import StopReason
 from fuzzfarm.harness.failures.failure import Failure, Frame
 from fuzzfarm.harness.failures.masking_note import Masking
-from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.planning.planning import planned
 from fuzzfarm.harness.planning.request import RunRequest
-from fuzzfarm.harness.protocol.corpus_index import CorpusIndex
 from fuzzfarm.harness.runs.account import settled
+from fuzzfarm.harness.support.home import open_home
+from fuzzfarm.harness.workers.protocol.corpus_index import CorpusIndex
 from fuzzfarm.reports.bench.commands import distributed as benchmark
 
 JOB, KEY = "resp:parse@reference", Key("resp", "parse")
@@ -101,7 +102,9 @@ class Cluster:
         return crash, line(found)
 
     def finish(self, reason="budget"):
-        self.envelopes = [*settled(self.plan, [*self.envelopes, *self.merger.finish(reason)])]
+        self.envelopes = [
+            *settled(self.plan, [*self.envelopes, *self.merger.finish(StopReason(reason))])
+        ]
         self.hub.close()
         return self.envelopes[-1].event
 
@@ -182,7 +185,7 @@ def test_a_node_cannot_remove_or_exclude_the_inputs_of_the_user(unstarted):
     put(unstarted.home, b"mine", "")
     cluster = unstarted.start()
     for letter in "-!":
-        item = Item(KEY, sha(b"mine"), None, 0, {"reference": letter, "other": letter})
+        item = PackedInput(KEY, sha(b"mine"), None, 0, {"reference": letter, "other": letter})
         assert cluster.hub.take("a", parcel.wrap(Parcel(pack.single([item])))) == []
     cluster.finish()
     assert corpus(cluster.home) == {b"mine"}
@@ -192,10 +195,10 @@ def test_a_node_cannot_remove_or_exclude_the_inputs_of_the_user(unstarted):
 @pytest.mark.parametrize(
     ("item", "reason"),
     [
-        (Item(KEY, sha(b"x"), b"y", 0, {}), "do not match their hashes"),
-        (Item(Key("sql", "parse"), sha(b"x"), b"x", 0, {}), "no job of this run"),
-        (Item(Key("..", "parse"), sha(b"x"), b"x", 0, {}), "index is damaged"),
-        (Item(KEY, sha(bytes(1 << 22)), bytes(1 << 22), 0, {}), "an input for resp:parse"),
+        (PackedInput(KEY, sha(b"x"), b"y", 0, {}), "do not match their hashes"),
+        (PackedInput(Key("sql", "parse"), sha(b"x"), b"x", 0, {}), "no job of this run"),
+        (PackedInput(Key("..", "parse"), sha(b"x"), b"x", 0, {}), "index is damaged"),
+        (PackedInput(KEY, sha(bytes(1 << 22)), bytes(1 << 22), 0, {}), "an input for resp:parse"),
     ],
     ids=["hash", "corpus", "path", "size"],
 )

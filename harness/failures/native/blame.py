@@ -14,7 +14,7 @@ from typing import Final
 from fuzzfarm.harness.failures.failure import Failure, Frame
 from fuzzfarm.harness.failures.native import go, go_tests, naming, report, rust
 from fuzzfarm.harness.failures.native.stacks import is_harness
-from fuzzfarm.harness.failures.sources.sites import Site, site_of
+from fuzzfarm.harness.failures.sources.sites import SourceSite, site_of
 
 _DELIBERATE: Final = re.compile(
     r"SIG(?:ABRT|ILL|TRAP)|.*Sanitizer (?:ABRT|ILL|TRAP)|deadly signal|fuzz target exited|exit \d+"
@@ -122,7 +122,7 @@ def _owner_of_callback(frames: Sequence[Frame]) -> Frame | None:
     return owner if site and site.function.is_static else None
 
 
-def _site(frame: Frame) -> Site | None:
+def _site(frame: Frame) -> SourceSite | None:
     has_name = frame.function[:1].isidentifier() and not _FUZZ_TARGET.fullmatch(frame.function)
     return site_of(frame.file, frame.line, frame.function if has_name else "")
 
@@ -139,7 +139,7 @@ def _read(frame: Frame) -> Frame:
     return Frame(frame.module, function, frame.line, site.path, site.key, site.text)
 
 
-def _rust_name(symbol: str, site: Site | None) -> str:
+def _rust_name(symbol: str, site: SourceSite | None) -> str:
     """Return `Type::method` or a function's name. An inlined method's symbol may lack its type."""
     *owners, name = symbol.split("::")
     owner = owners[-1] if owners and owners[-1][:1].isupper() else ""

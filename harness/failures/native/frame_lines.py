@@ -16,7 +16,7 @@ FRAME: Final = re.compile(
 """One frame. Only a frame that was printed with `symbolize=0` has a `module` and an `offset`."""
 
 
-class Location(NamedTuple):
+class CodeAddress(NamedTuple):
     """An instruction, as an offset in a binary or in a shared library."""
 
     module: str
@@ -32,14 +32,14 @@ class Symbol(NamedTuple):
     line: int = 0
 
 
-def unsymbolized(report: str) -> Iterator[tuple[int, Location]]:
+def unsymbolized(report: str) -> Iterator[tuple[int, CodeAddress]]:
     """Yield the number and the location of each frame that has not been symbolized."""
     for frame in FRAME.finditer(report):
         if frame["module"]:
-            yield int(frame["number"]), Location(frame["module"], int(frame["offset"], 16))
+            yield int(frame["number"]), CodeAddress(frame["module"], int(frame["offset"], 16))
 
 
-def line(number: int, location: Location, symbol: Symbol, address: str = "") -> str:
+def line(number: int, location: CodeAddress, symbol: Symbol, address: str = "") -> str:
     """Return a frame as the sanitizers print it. The offset replaces a missing address."""
     function = f"in {symbol.function}" if symbol.function else ""
     source = symbol.source or f"({location.module}+{location.offset:#x})"

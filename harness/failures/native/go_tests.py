@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 from fuzzfarm.harness.failures.failure import MAX_MESSAGE, NATIVE, Failure, Frame
 from fuzzfarm.harness.failures.native import go, report
 from fuzzfarm.harness.failures.sources.files import written_words
-from fuzzfarm.harness.failures.sources.sites import Site, site_of
+from fuzzfarm.harness.failures.sources.sites import SourceSite, site_of
 
 MAX_WORDS: Final = 8
 """The number of words of an error that distinguish two failures of one assertion."""
@@ -84,7 +84,7 @@ def _path(file: str, folder: str) -> str:
     return f"{folder}/{file}" if folder and "/" not in file else file
 
 
-def _site(file: str, line: int) -> Site | None:
+def _site(file: str, line: int) -> SourceSite | None:
     """Return a location's site. The log has only the file's name, which may be in any package."""
     return site_of(file, line) or site_of(file.rpartition("/")[2], line)
 
@@ -95,7 +95,7 @@ def _has_failed(entry: _Entry) -> bool:
     return "Error" in _fields(entry.lines) or bool(site and site.calls(_FAILING))
 
 
-def _is_log(site: Site | None) -> bool:
+def _is_log(site: SourceSite | None) -> bool:
     return site is not None and site.calls(_LOGGING) and not site.calls(_FAILING)
 
 
@@ -127,7 +127,7 @@ def _inside_helper(fields: dict[str, list[str]], entry: _Entry, folder: str) -> 
 
 
 def _frames(
-    entry: _Entry, site: Site | None, test: Frame, calls: Sequence[Frame]
+    entry: _Entry, site: SourceSite | None, test: Frame, calls: Sequence[Frame]
 ) -> tuple[Frame, ...]:
     """Return the stack down to a message's location. Without a stack, return only that location."""
     name = entry.file.rpartition("/")[2]

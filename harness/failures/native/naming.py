@@ -7,7 +7,7 @@ import re
 from collections.abc import Sequence
 
 from fuzzfarm.harness.failures.failure import NATIVE, Failure, Frame
-from fuzzfarm.harness.failures.fingerprint_line import Parts
+from fuzzfarm.harness.failures.fingerprint_line import FingerprintParts
 from fuzzfarm.harness.failures.native import report
 from fuzzfarm.harness.failures.native.stacks import UNKNOWN, is_harness
 from fuzzfarm.targets.toolkit.servers.stack_traces import ANONYMOUS, NODE, TOP_LEVEL
@@ -65,9 +65,9 @@ def culprit(failure: Failure) -> Frame | None:
     return frames[-1] if frames else None
 
 
-def parts(failure: Failure) -> Parts:
+def parts(failure: Failure) -> FingerprintParts:
     """Return the parts of a native failure's fingerprint."""
-    return Parts(failure.kind, failure.type, location(failure), detail(failure))
+    return FingerprintParts(failure.kind, failure.type, location(failure), detail(failure))
 
 
 def location(failure: Failure) -> str:

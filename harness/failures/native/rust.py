@@ -11,7 +11,7 @@ from fuzzfarm.harness.failures.native import report
 from fuzzfarm.harness.failures.native.sanitizers import following_frames
 from fuzzfarm.harness.failures.native.stacks import (
     UNKNOWN,
-    Call,
+    NativeFrame,
     frame_of,
     is_system,
     own_frames,
@@ -59,7 +59,7 @@ def panic(found: re.Match[str], lines: Sequence[str]) -> Failure:
     """Parse a panic. Since Rust 1.73, the message follows the location on a line of its own."""
     message, source = _message(found["rest"], lines[1:MAX_MESSAGE_LINES])
     frames = _frames(lines)
-    call = Call(UNKNOWN, source["file"], int(source["line"])) if source else None
+    call = NativeFrame(UNKNOWN, source["file"], int(source["line"])) if source else None
     if call and not is_system(call):
         frames = _located(frames, frame_of(call))
     is_named = bool(frames) and frames[-1].function != UNKNOWN
@@ -92,7 +92,7 @@ def located(failure: Failure) -> tuple[Frame, ...]:
     first, *rest = failure.text.split("\n", MAX_MESSAGE_LINES)
     found = PANIC.search(first) if failure.tool == RUST else None
     source = _message(found["rest"], rest)[1] if found else None
-    call = Call(UNKNOWN, source["file"], int(source["line"])) if source else None
+    call = NativeFrame(UNKNOWN, source["file"], int(source["line"])) if source else None
     if call is None or is_system(call):
         return failure.frames
     frames, file = failure.frames, re.sub(r"^(?:\.\.?/)+", "", call.file)

@@ -14,7 +14,7 @@ from fuzzfarm.harness.failures.native import report
 from fuzzfarm.harness.failures.native.naming import location, racing
 from fuzzfarm.harness.failures.native.stacks import (
     UNKNOWN,
-    Call,
+    NativeFrame,
     frame_of,
     is_system,
     own_frames,
@@ -114,7 +114,7 @@ def _summarized(lines: Sequence[str]) -> tuple[Frame, ...]:
     """Return the frame in the summary line, for a report whose stack is missing."""
     for line in lines:
         if found := re.fullmatch(r"SUMMARY: \S+ \S+ ([^\s:]+):(\d{1,9})(?::\d+)? in (.+)", line):
-            return own_frames([Call(function_name(found[3]), found[1], int(found[2]))])
+            return own_frames([NativeFrame(function_name(found[3]), found[1], int(found[2]))])
     return ()
 
 
@@ -168,14 +168,14 @@ def undefined(found: re.Match[str], lines: Sequence[str]) -> Failure:
     stacks = sanitizer_stacks(lines) if is_near else []
     frames = own_frames(stacks[0][1]) if stacks else ()
     if not frames and found["line"]:
-        frames = (frame_of(Call(UNKNOWN, found["file"], int(found["line"]))),)
+        frames = (frame_of(NativeFrame(UNKNOWN, found["file"], int(found["line"]))),)
     return report.failure(UBSAN, f"{UBSAN} {name}", error, frames)
 
 
 def assertion(found: re.Match[str], lines: Sequence[str]) -> Failure:
     """Parse a failed `assert`. Its message names the function, so the stack is optional."""
     name = found["function"] or found.groupdict().get("name") or UNKNOWN
-    call = Call(function_name(name), found["file"], int(found["line"]))
+    call = NativeFrame(function_name(name), found["file"], int(found["line"]))
     frames = following_frames(lines)
     if not is_system(call):
         # The message is the same in every build, while inlining may shorten a name in the stack.
@@ -184,7 +184,7 @@ def assertion(found: re.Match[str], lines: Sequence[str]) -> Failure:
     return report.failure("assert", "assertion failure", condition, frames, condition)
 
 
-def _ends_in(frames: Sequence[Frame], call: Call) -> bool:
+def _ends_in(frames: Sequence[Frame], call: NativeFrame) -> bool:
     return bool(frames) and frames[-1].module == frame_of(call).module
 
 

@@ -42,8 +42,11 @@ _PARSERS: tuple[tuple[re.Pattern[str], Parser], ...] = (
     (go.FAILED_TEST, go.failed_test),
 )
 _ABORTING = (
-    *(sanitizers.assertion, sanitizers.exception),
-    *(rust.panic, rust.overflow, rust.allocation),
+    sanitizers.assertion,
+    sanitizers.exception,
+    rust.panic,
+    rust.overflow,
+    rust.allocation,
 )
 """The parsers of the messages that a program prints before it aborts."""
 _GO_CRASHES = (go.panic, go.fatal)

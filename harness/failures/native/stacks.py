@@ -67,7 +67,7 @@ _HARNESS = re.compile(
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Call:
+class NativeFrame:
     """One frame as a report prints it. A part that the report lacks is empty."""
 
     function: str
@@ -76,9 +76,9 @@ class Call:
     binary: str = ""
 
 
-def sanitizer_stacks(lines: Sequence[str]) -> list[tuple[str, list[Call]]]:
+def sanitizer_stacks(lines: Sequence[str]) -> list[tuple[str, list[NativeFrame]]]:
     """Return each numbered stack, innermost frame first, with the line that introduces it."""
-    stacks: list[tuple[str, list[Call]]] = []
+    stacks: list[tuple[str, list[NativeFrame]]] = []
     heading, last_number, last_at = "", -1, 0
     for at, line in enumerate(lines):
         found = FRAME.fullmatch(line)
@@ -99,28 +99,30 @@ def sanitizer_stacks(lines: Sequence[str]) -> list[tuple[str, list[Call]]]:
     return stacks
 
 
-def _call(text: str) -> Call:
+def _call(text: str) -> NativeFrame:
     text = text.partition(" (BuildId: ")[0]
     binary = _BINARY.search(text)
     text = text[: binary.start()] if binary else text
     library = (binary["binary"] or "").rpartition("/")[2] if binary else ""
     source = _SOURCE.search(text, max(len(text) - MAX_PATH, 0))
     if source is None or not (source.start() or source["line"]):
-        return Call(function_name(text), binary=library)
+        return NativeFrame(function_name(text), binary=library)
     file = "" if source["file"] == "<null>" or "-cgu." in source["file"] else source["file"]
-    return Call(function_name(text[: source.start()]), file, int(source["line"] or 0), library)
+    return NativeFrame(
+        function_name(text[: source.start()]), file, int(source["line"] or 0), library
+    )
 
 
-def rust_backtrace(lines: Sequence[str]) -> list[Call]:
+def rust_backtrace(lines: Sequence[str]) -> list[NativeFrame]:
     """Return the first backtrace that Rust's runtime printed, innermost frame first."""
     start = next((at for at, line in enumerate(lines) if line == "stack backtrace:"), len(lines))
-    calls, gap = list[Call](), 0
+    calls, gap = list[NativeFrame](), 0
     for line in lines[start + 1 :]:
         if found := _RUST_CALL.fullmatch(line):
-            calls.append(Call(function_name(found["symbol"])))
+            calls.append(NativeFrame(function_name(found["symbol"])))
             gap = 0
         elif calls and (found := _RUST_SOURCE.fullmatch(line)):
-            calls[-1] = Call(calls[-1].function, found["file"], int(found["line"]))
+            calls[-1] = NativeFrame(calls[-1].function, found["file"], int(found["line"]))
         else:
             gap += 1
         if gap > MAX_GAP or len(calls) > MAX_CALLS or line.startswith(("note: Some", "stack back")):
@@ -128,7 +130,7 @@ def rust_backtrace(lines: Sequence[str]) -> list[Call]:
     return calls
 
 
-def own_frames(calls: Sequence[Call]) -> tuple[Frame, ...]:
+def own_frames(calls: Sequence[NativeFrame]) -> tuple[Frame, ...]:
     """Return the frames outside the runtimes and standard libraries, outermost first."""
     own = [call for call in calls if call.function and not is_system(call)]
     if any(call.line and not _HARNESS.fullmatch(call.function) for call in own):
@@ -139,7 +141,7 @@ def own_frames(calls: Sequence[Call]) -> tuple[Frame, ...]:
     return tuple(frame_of(call) for call in reversed(own))
 
 
-def is_system(call: Call) -> bool:
+def is_system(call: NativeFrame) -> bool:
     """Return whether a call is in a sanitizer, a fuzzer, an interpreter or a standard library."""
     if _RESERVED.fullmatch(call.function) or _SYSTEM_FILE.search(call.file):
         return True
@@ -151,7 +153,7 @@ def is_system(call: Call) -> bool:
     )
 
 
-def frame_of(call: Call) -> Frame:
+def frame_of(call: NativeFrame) -> Frame:
     """Return a call as a frame whose module is its source file or else its shared library."""
     folders = call.file.replace("\\", "/").split("/")
     name = folders[-2] if folders[-1] == "mod.rs" and len(folders) > 1 else folders[-1]

@@ -15,7 +15,7 @@ import subprocess
 from collections.abc import Callable, Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.harness.failures.native.frame_lines import FRAME, Location, Symbol, line
+from fuzzfarm.harness.failures.native.frame_lines import FRAME, CodeAddress, Symbol, line
 from fuzzfarm.targets.support.processes.waits import polls
 
 LOOKUP_LIMIT_S: Final = 30.0
@@ -53,7 +53,10 @@ def _symbol(function: str, source: str, file: str, number: str) -> Symbol:
 
 
 def symbolized(
-    report: str, symbols_at: Callable[[Location], Sequence[Symbol]], *, keep_addresses: bool = False
+    report: str,
+    symbols_at: Callable[[CodeAddress], Sequence[Symbol]],
+    *,
+    keep_addresses: bool = False,
 ) -> str:
     """Return a report as `symbolize=1` prints it, but by default with offsets as its addresses."""
     numbers = itertools.count()
@@ -64,7 +67,7 @@ def symbolized(
             return frame[0]
         if frame["number"] == "0":
             numbers = itertools.count()
-        location = Location(frame["module"], int(frame["offset"], 16))
+        location = CodeAddress(frame["module"], int(frame["offset"], 16))
         address = frame["address"] if keep_addresses else ""
         return "".join(line(next(numbers), location, it, address) for it in symbols_at(location))
 
@@ -74,11 +77,11 @@ def symbolized(
 class Symbolizer:
     """One running program for each module. Several instances can share the results in `known`."""
 
-    def __init__(self, known: dict[Location, list[Symbol]] | None = None) -> None:
+    def __init__(self, known: dict[CodeAddress, list[Symbol]] | None = None) -> None:
         self._known = {} if known is None else known
         self._processes: dict[str, subprocess.Popen[bytes]] = {}
 
-    def symbols_at(self, location: Location) -> list[Symbol]:
+    def symbols_at(self, location: CodeAddress) -> list[Symbol]:
         """Return the symbols at a location, the innermost first, or [] if the lookup fails."""
         if location not in self._known:
             try:

@@ -13,6 +13,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
 from fuzzfarm.harness.failures.sources.statements import language_of
+from fuzzfarm.targets.support.foreign_folders import NO_CODE, Foreign, is_cache, walk
 from fuzzfarm.targets.support.project_folders import up_to_root
 
 MAX_FOLDERS: Final = 5000
@@ -21,7 +22,7 @@ MAX_BYTES: Final = 16 << 20
 """The size of the largest source file that is read."""
 MAX_PHRASE_BYTES: Final = 8 << 20
 """The amount of source code that is searched for the wording of messages."""
-_SKIPPED: Final = frozenset(("node_modules", "vendor", "site-packages", "testdata", "corpus"))
+_SKIPPED: Final = NO_CODE | Foreign.VENDORED | Foreign.SAMPLES
 _STRING: Final = re.compile(r'"((?:[^"\\\n]|\\.)*)"')
 _WORD: Final = re.compile(r"%[-+# 0-9.*\[\]]*[a-zA-Z]|\\.|[A-Za-z][A-Za-z'_-]*|\S*\d\S*")
 
@@ -104,16 +105,11 @@ def _folders(root: str) -> Iterator[tuple[str, list[str]]]:
     waiting = collections.deque([root])
     while waiting:
         folder = waiting.popleft()
-        _, below, names = next(os.walk(folder), ("", [], []))
-        if "CACHEDIR.TAG" in names or "pyvenv.cfg" in names:
+        path, below, names = next(walk(pathlib.Path(folder), _SKIPPED), (None, [], []))
+        if path is None or is_cache(path):
             continue
-        yield folder, sorted(names)
-        for name in sorted(below):
-            path = pathlib.Path(folder, name)
+        yield folder, names
+        for name in below:
             # A worker's folder consists of links to the entries of the project.
-            if (
-                name[0] != "."
-                and name not in _SKIPPED
-                and (folder == root or not path.is_symlink())
-            ):
-                waiting.append(str(path))
+            if folder == root or not (path / name).is_symlink():
+                waiting.append(str(path / name))

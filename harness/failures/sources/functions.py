@@ -8,7 +8,7 @@ import re
 from collections.abc import Sequence
 from typing import Final
 
-from fuzzfarm.harness.failures.sources.statements import GO, PHP, RUST, C, Statement
+from fuzzfarm.harness.failures.sources.statements import GO, PHP, RUST, C, NativeStatement
 
 MAX_HELPER_STATEMENTS: Final = 12
 NAME: Final = re.compile(r"[$A-Za-z_][$\w]*")
@@ -39,10 +39,10 @@ _ALLOCATING: Final = re.compile(r"(?i)\w*(?:alloc|strn?dup|memdup|memalign)\w*|n
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Function:
+class NativeFunction:
     """A function's definition. `name` is empty if the header is not understood."""
 
-    header: Statement
+    header: NativeStatement
     name: str = ""
     owner: str = ""
     """The type of a method in Rust."""
@@ -88,7 +88,7 @@ class Function:
         """Return whether only one statement calls a function whose name matches `failing`."""
         return sum(any(map(failing.fullmatch, called(it.tokens))) for it in self.header.walk()) == 1
 
-    def allocates_for_caller(self, statements: Sequence[Statement]) -> bool:
+    def allocates_for_caller(self, statements: Sequence[NativeStatement]) -> bool:
         """Return whether the statements allocate an amount of memory that the caller chooses."""
         tokens = [token for it in statements for token in it.tokens]
         arguments = list(itertools.dropwhile(lambda it: not _ALLOCATING.fullmatch(it), tokens))
@@ -96,7 +96,7 @@ class Function:
         is_typed = "sizeof" in arguments or "->" in arguments
         return is_returned and not is_typed and not self._parameters().isdisjoint(arguments)
 
-    def constructs(self, statements: Sequence[Statement]) -> bool:
+    def constructs(self, statements: Sequence[NativeStatement]) -> bool:
         """Return whether the statements allocate one object of a fixed type."""
         tokens = [token for it in statements for token in it.tokens]
         arguments = list(itertools.dropwhile(lambda it: not _ALLOCATING.fullmatch(it), tokens))
@@ -111,7 +111,7 @@ class Function:
             filter(NAME.fullmatch, tokens[tokens.index(self.name) + 1 :] if self.name else ())
         )
 
-    def _few_statements(self, *, with_loops: bool = False) -> list[Statement]:
+    def _few_statements(self, *, with_loops: bool = False) -> list[NativeStatement]:
         """Return the statements of a small function, and none for any other."""
         statements = list(itertools.islice(self.header.walk(), MAX_HELPER_STATEMENTS + 1))
         is_simple = with_loops or all(_LOOP.isdisjoint(it.tokens) for it in statements)
@@ -165,15 +165,15 @@ def _condition(tokens: Sequence[str]) -> list[str]:
     return rest if is_if else list(itertools.takewhile(lambda it: it[0] != '"', rest))
 
 
-def around(statement: Statement, language: str) -> Function:
+def around(statement: NativeStatement, language: str) -> NativeFunction:
     """Return the named function that contains a statement, or else its outermost block."""
     blocks = [it for it in statement.ancestors() if it.body is not None and it.parent is not None]
     # In C, a macro for a loop looks like a function inside a function.
     for header in reversed(blocks) if language == C else blocks:
         if name := _name(header.tokens, language):
-            return Function(header, name, _owner(header.parent) if language == RUST else "")
+            return NativeFunction(header, name, _owner(header.parent) if language == RUST else "")
     blocks = [it for it in blocks if _SCOPES.isdisjoint(it.tokens[:2])] or blocks
-    return Function(blocks[-1] if blocks else statement.parent or statement)
+    return NativeFunction(blocks[-1] if blocks else statement.parent or statement)
 
 
 def _name(tokens: Sequence[str], language: str) -> str:
@@ -199,7 +199,7 @@ def _name(tokens: Sequence[str], language: str) -> str:
     return names[-1] if names and not is_expression else ""
 
 
-def _owner(block: Statement | None) -> str:
+def _owner(block: NativeStatement | None) -> str:
     """Return the type or trait that an `impl` or `trait` block of Rust is about, or ""."""
     tokens = block.tokens if block else []
     depths = itertools.accumulate((it == "<") - (it == ">") for it in tokens)

@@ -10,8 +10,8 @@ from collections.abc import Callable, Sequence
 from typing import Final
 
 from fuzzfarm.harness.failures.sources import files, functions, statements
-from fuzzfarm.harness.failures.sources.functions import NAME, Function
-from fuzzfarm.harness.failures.sources.statements import Statement
+from fuzzfarm.harness.failures.sources.functions import NAME, NativeFunction
+from fuzzfarm.harness.failures.sources.statements import NativeStatement
 from fuzzfarm.harness.failures.statement import MAX_SHAPE, MAX_STATEMENT
 
 MAX_CONTEXT: Final = 4
@@ -25,14 +25,14 @@ _DECLARING: Final = frozenset(("let", "mut", "var", "const"))
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Site:
+class SourceSite:
     """A line of a source file, with its statements and their function."""
 
     path: str
     text: str
     """The line as it is written."""
-    statements: Sequence[Statement]
-    function: Function
+    statements: Sequence[NativeStatement]
+    function: NativeFunction
 
     @property
     def key(self) -> str:
@@ -44,7 +44,10 @@ class Site:
         if not set(self.statements) <= set(all_):
             return _shortened("; ".join(map(_shape, self.statements)))
         end, count = all_.index(self.statements[-1]) + 1, len(self.statements)
-        forms: list[tuple[Callable[[Statement], str], int]] = [(_shape, count), (_words, count)]
+        forms: list[tuple[Callable[[NativeStatement], str], int]] = [
+            (_shape, count),
+            (_words, count),
+        ]
         forms += [(_words, count + more) for more in range(1, MAX_CONTEXT + 1)]
         for form, size in forms:
             texts = list(map(form, all_))
@@ -65,7 +68,7 @@ class Site:
         return len(uses) > 2 or caller_file.rpartition("/")[2] != self.path.rpartition("/")[2]
 
 
-def site_of(file: str, line: int, function: str = "") -> Site | None:
+def site_of(file: str, line: int, function: str = "") -> SourceSite | None:
     """Return the site at a line of a file, or None if the source code is not on this machine.
 
     If `function` is given, a file that has another function there does not count.
@@ -83,7 +86,7 @@ def site_of(file: str, line: int, function: str = "") -> Site | None:
     return None
 
 
-def _read(path: str, line: int) -> Site | None:
+def _read(path: str, line: int) -> SourceSite | None:
     text, language = files.text_of(path), statements.language_of(path)
     found = statements.at_line(text, language, line)
     if not found:
@@ -92,10 +95,10 @@ def _read(path: str, line: int) -> Site | None:
     inside = [it for it in found if it not in set(function.header.ancestors())]
     inside = [it for it in inside if function.header in it.ancestors()]
     written = text.split("\n", line)[line - 1].strip()[:MAX_STATEMENT]
-    return Site(path, written, inside or found[-1:], function)
+    return SourceSite(path, written, inside or found[-1:], function)
 
 
-def _is_in(site: Site, function: str, *, unless_unknown: bool) -> bool:
+def _is_in(site: SourceSite, function: str, *, unless_unknown: bool) -> bool:
     """Return whether a site may be in a function. A macro may have added a prefix to its name."""
     name = re.split(r"::|\.|->", function)[-1].lstrip("~")
     if any(name in it.tokens for it in site.statements[-1].ancestors()):
@@ -103,11 +106,11 @@ def _is_in(site: Site, function: str, *, unless_unknown: bool) -> bool:
     return unless_unknown and (site.function.name in function or not NAME.fullmatch(name))
 
 
-def _words(statement: Statement) -> str:
+def _words(statement: NativeStatement) -> str:
     return _joined(statement.tokens)
 
 
-def _shape(statement: Statement) -> str:
+def _shape(statement: NativeStatement) -> str:
     """Return a statement with `_` for each variable. Fields, calls and constants stay."""
     tokens = [it for it in statement.tokens if it not in _DECLARING]
     shaped = [

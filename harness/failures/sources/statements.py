@@ -43,16 +43,16 @@ _ENDS_LINE: Final = re.compile(r"""[$\w"'`)\]]$|\+\+|--""")
 
 
 @dataclasses.dataclass(slots=True, eq=False)
-class Statement:
+class NativeStatement:
     """A statement, or the header of a block, such as `if (n > 1)` or a function's signature."""
 
     tokens: list[str]
     first_line: int
     last_line: int
-    parent: Statement | None
-    body: list[Statement] | None = None
+    parent: NativeStatement | None
+    body: list[NativeStatement] | None = None
 
-    def walk(self) -> Iterator[Statement]:
+    def walk(self) -> Iterator[NativeStatement]:
         """Yield the statements inside this one, at any depth, in the order of the source."""
         waiting = (self.body or [])[::-1]
         while waiting:
@@ -60,9 +60,9 @@ class Statement:
             yield statement
             waiting += (statement.body or [])[::-1]
 
-    def ancestors(self) -> Iterator[Statement]:
+    def ancestors(self) -> Iterator[NativeStatement]:
         """Yield this statement and the headers around it, the innermost first."""
-        statement: Statement | None = self
+        statement: NativeStatement | None = self
         while statement is not None:
             yield statement
             statement = statement.parent
@@ -73,7 +73,7 @@ def language_of(file: str) -> str:
     return _LANGUAGES.get(file.rpartition(".")[2], "")
 
 
-def at_line(text: str, language: str, line: int) -> list[Statement]:
+def at_line(text: str, language: str, line: int) -> list[NativeStatement]:
     """Return the statements and headers that have a part in a line, which counts from 1."""
     lines = text.split("\n")
     if not 0 < line <= len(lines):
@@ -90,10 +90,10 @@ def at_line(text: str, language: str, line: int) -> list[Statement]:
 
 
 @functools.lru_cache(maxsize=64)
-def _split(text: str, language: str, first_line: int) -> Statement:
+def _split(text: str, language: str, first_line: int) -> NativeStatement:
     """Return a block with all statements of the text."""
-    whole = block = Statement([], first_line, first_line, None, [])
-    current: Statement | None = None
+    whole = block = NativeStatement([], first_line, first_line, None, [])
+    current: NativeStatement | None = None
     depth, outer_depths = 0, list[int]()
     for token, line in _tokens(text, language, first_line):
         if token == "}":
@@ -103,7 +103,7 @@ def _split(text: str, language: str, first_line: int) -> Statement:
             current = None
         elif token not in ("\n", ";") or (token == ";" and depth):
             if current is None:
-                current = Statement([], line, line, block)
+                current = NativeStatement([], line, line, block)
                 block.body = block.body or []
                 block.body.append(current)
             if token == "{":
@@ -117,7 +117,7 @@ def _split(text: str, language: str, first_line: int) -> Statement:
     return whole
 
 
-def _ends(statement: Statement, token: str, language: str) -> bool:
+def _ends(statement: NativeStatement, token: str, language: str) -> bool:
     if token == "\n":
         return language in (GO, JAVASCRIPT) and bool(_ENDS_LINE.search(statement.tokens[-1]))
     return token == ";" or (token == "," and language == RUST and "=>" in statement.tokens)

@@ -8,7 +8,7 @@ import pytest
 
 from fuzzfarm.harness.failures.failure import Failure, Frame, from_death, with_project
 from fuzzfarm.harness.failures.fingerprint import blamed, fingerprint, former, title
-from fuzzfarm.harness.failures.ownership import Project
+from fuzzfarm.harness.failures.ownership import SuiteProject
 from fuzzfarm.targets.toolkit import event_loop
 
 INSTALLED = "/srv/venv/lib/python3.11/site-packages"
@@ -67,7 +67,7 @@ def test_a_library_that_the_tests_call_directly_is_the_code_under_test() -> None
 
 def test_the_project_may_be_installed_or_lie_in_a_directory_named_test() -> None:
     """Its tests are not part of it in either case."""
-    project = Project("/srv/test", ("shop",))
+    project = SuiteProject("/srv/test", ("shop",))
     assert project.owns("shop.rows", f"{INSTALLED}/shop/rows.py")
     assert project.owns("rows", "/srv/test/rows.py")
     assert not project.owns("table", "/srv/test/.venv/lib/python3.11/site-packages/table.py")

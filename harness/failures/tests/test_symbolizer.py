@@ -9,7 +9,7 @@ import sys
 import pytest
 
 from fuzzfarm.harness.failures.native import symbolizer
-from fuzzfarm.harness.failures.native.frame_lines import Location, Symbol, unsymbolized
+from fuzzfarm.harness.failures.native.frame_lines import CodeAddress, Symbol, unsymbolized
 
 ANSWERS = """
 for text in sys.stdin:
@@ -47,7 +47,9 @@ def test_inlined_calls_become_frames(install):
     module = install("addr2line", ANSWERS)
     report = f"READ\n    #0 0x7f10  ({module}+0x10) (BuildId: ab)\n    #1 0x7f20  ({module}+0x20)\n"
     with contextlib.closing(symbolizer.Symbolizer()) as running:
-        assert running.symbols_at(Location(module, 16))[1] == Symbol("outer", "/a.c:2", "/a.c", 2)
+        assert running.symbols_at(CodeAddress(module, 16))[1] == Symbol(
+            "outer", "/a.c:2", "/a.c", 2
+        )
         assert symbolizer.symbolized(report, running.symbols_at).splitlines() == [
             "READ",
             "    #0 0x10 in inner /a.c:1:67",
@@ -63,9 +65,9 @@ def test_a_program_that_hangs_or_exits_gives_no_symbols(install, monkeypatch, co
     module = install("addr2line", code)
     monkeypatch.setattr(symbolizer, "LOOKUP_LIMIT_S", 0.2)
     with contextlib.closing(symbolizer.Symbolizer()) as running:
-        assert running.symbols_at(Location(module, 1)) == []
+        assert running.symbols_at(CodeAddress(module, 1)) == []
         monkeypatch.setattr(symbolizer, "LOOKUP_LIMIT_S", 3600)
-        assert running.symbols_at(Location(module, 2)) == []
+        assert running.symbols_at(CodeAddress(module, 2)) == []
 
 
 def test_only_frames_without_a_function_have_a_location():

@@ -75,7 +75,7 @@ def test_a_worker_finds_what_it_imports(envs: pathlib.Path) -> None:
     """The worker sees the pinned version, fuzzfarm's packages and the engine, but nothing else."""
     python = environments.prepare(envs, subject(), PINNED).python
     assert output_of(python, "import sqlparse; print(sqlparse.__version__)") == PINNED
-    rooms = "import fuzzfarm.harness.protocol.spec, fuzzfarm.corpus"
+    rooms = "import fuzzfarm.harness.workers.protocol.spec, fuzzfarm.corpus"
     assert output_of(python, f"{rooms}; print('fine')") == "fine"
     discovered = (
         "from fuzzfarm.targets.discovery import registry; print(len(registry.discover().broken))"
@@ -281,7 +281,8 @@ def test_linked_packages_are_compiled_once_for_all_environments(envs: pathlib.Pa
     """The bytecode file of a linked package is named by the link's target, not the environment."""
     code = (
         "import sys; sys.dont_write_bytecode = True; "
-        "from fuzzfarm.harness.instrumentation import code_cache as bytecode; bytecode.keep(); "
+        "from fuzzfarm.harness.workers.instrumentation import code_cache as bytecode; "
+        "bytecode.keep(); "
         "import sortedcontainers as brought; print(brought.__file__, brought.__cached__)"
     )
     source, kept = output_of(environments.prepare(envs, subject(), PINNED).python, code).split()

@@ -15,13 +15,13 @@ from collections.abc import Iterator
 
 import pytest
 
-from fuzzfarm.harness.home import open_home
-from fuzzfarm.harness.instrumentation import elf
 from fuzzfarm.harness.jobs import extension_compiler, instrumented_packages
+from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.harness.tests.extension import SOURCE, require_clang, write_package
 from fuzzfarm.harness.tests.farm import PATIENCE_S, Farm, download_settings, git
 from fuzzfarm.harness.tests.lean import FEW_PLUGINS
 from fuzzfarm.harness.tests.test_packaging import pinned
+from fuzzfarm.harness.workers.instrumentation import elf
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.toolkit.binaries.constants import library_words
 

@@ -14,12 +14,12 @@ import pytest
 
 from fuzzfarm.harness.engines.atheris.engine import WORKER
 from fuzzfarm.harness.engines.python_program import PythonProgram
-from fuzzfarm.harness.jobs.fork_servers import Fork, Prepared
+from fuzzfarm.harness.jobs.fork_servers import Fork, ForkServerProcess
 from fuzzfarm.harness.jobs.tests.test_worker import gone, receive
 from fuzzfarm.harness.jobs.worker import Worker
-from fuzzfarm.harness.protocol.messages import Apart, Begun, Died, Ended, Ready
-from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.tests.farm import PATIENCE_S, Example, write_project
+from fuzzfarm.harness.workers.protocol.messages import Apart, Begun, Died, Ended, Ready
+from fuzzfarm.harness.workers.protocol.spec import Spec
 
 COUNTS = """
     import os, pathlib
@@ -50,14 +50,14 @@ LATE = """
 
 
 @pytest.fixture
-def prepared() -> Iterator[Prepared]:
+def prepared() -> Iterator[ForkServerProcess]:
     """Yield a fork server that has not loaded a subject yet."""
-    made = Prepared(sys.executable)
+    made = ForkServerProcess(sys.executable)
     yield made
     made.close()
 
 
-def begin(prepared: Prepared, project: pathlib.Path, name: str, job: str) -> Worker:
+def begin(prepared: ForkServerProcess, project: pathlib.Path, name: str, job: str) -> Worker:
     """Start a worker on the example, with its own corpus."""
     folder = project / job
     (folder / "corpus").mkdir(parents=True)
@@ -79,7 +79,9 @@ def begin(prepared: Prepared, project: pathlib.Path, name: str, job: str) -> Wor
 
 
 @contextlib.contextmanager
-def working(prepared: Prepared, project: pathlib.Path, *jobs: str) -> Iterator[tuple[Worker, ...]]:
+def working(
+    prepared: ForkServerProcess, project: pathlib.Path, *jobs: str
+) -> Iterator[tuple[Worker, ...]]:
     """Yield one worker for each job on the project's only example, and stop them afterwards."""
     (name,) = (path.name for path in (project / "examples").iterdir() if path.is_dir())
     with contextlib.ExitStack() as stack:
@@ -103,7 +105,7 @@ def imports(project: pathlib.Path, name: str) -> list[str]:
 
 
 def test_a_subject_is_imported_once_for_all_jobs(
-    prepared: Prepared, tmp_path: pathlib.Path
+    prepared: ForkServerProcess, tmp_path: pathlib.Path
 ) -> None:
     """Each worker has its own process and process group."""
     project = write_project(tmp_path, {"counts": Example(COUNTS)})
@@ -120,7 +122,9 @@ def test_a_subject_is_imported_once_for_all_jobs(
         assert two.ended() is None
 
 
-def test_a_new_fork_continues_after_a_crash(prepared: Prepared, tmp_path: pathlib.Path) -> None:
+def test_a_new_fork_continues_after_a_crash(
+    prepared: ForkServerProcess, tmp_path: pathlib.Path
+) -> None:
     """The new fork starts once it receives the inputs to avoid. Nothing is imported again."""
     example = Example(DIES, seeds=(b"dies",))
     project = write_project(tmp_path, {"counts": example})
@@ -135,7 +139,7 @@ def test_a_new_fork_continues_after_a_crash(prepared: Prepared, tmp_path: pathli
 
 
 def test_a_subject_with_threads_has_a_process_for_each_job(
-    prepared: Prepared, tmp_path: pathlib.Path
+    prepared: ForkServerProcess, tmp_path: pathlib.Path
 ) -> None:
     """A fork would lose the threads. Jobs that were requested too late go to another process."""
     project = write_project(tmp_path, {"threads": Example(THREADS)})
@@ -150,7 +154,7 @@ def test_a_subject_with_threads_has_a_process_for_each_job(
 
 
 def test_a_job_that_starts_threads_later_is_sent_elsewhere(
-    prepared: Prepared, tmp_path: pathlib.Path
+    prepared: ForkServerProcess, tmp_path: pathlib.Path
 ) -> None:
     """Running workers continue. After a crash, they too restart in a new process."""
     project = write_project(tmp_path, {"late": Example(LATE)})
@@ -168,7 +172,7 @@ def test_a_job_that_starts_threads_later_is_sent_elsewhere(
 
 
 def test_workers_end_with_their_prepared_process(
-    prepared: Prepared, tmp_path: pathlib.Path
+    prepared: ForkServerProcess, tmp_path: pathlib.Path
 ) -> None:
     """No process is left, however the fork server ends."""
     project = write_project(tmp_path, {"counts": Example(COUNTS)})
@@ -189,7 +193,7 @@ def test_the_reason_for_a_failed_start_is_in_the_log(tmp_path: pathlib.Path) -> 
     python.chmod(0o755)
     project = write_project(tmp_path, {"counts": Example(COUNTS)})
     with (
-        contextlib.closing(Prepared(str(python))) as prepared,
+        contextlib.closing(ForkServerProcess(str(python))) as prepared,
         working(prepared, project, "one") as (worker,),
     ):
         while worker.ended() is None:

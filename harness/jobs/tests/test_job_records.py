@@ -10,10 +10,10 @@ import sys
 
 import pytest
 
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import records
 from fuzzfarm.harness.jobs.interpreter import Environment
 from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.tests.farm import LIMIT_S, ROOT, bytecode_settings
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.discovery.selection import select
@@ -22,7 +22,7 @@ from fuzzfarm.targets.support.errors import FarmError
 HERE = Environment(pathlib.Path(sys.executable), None)
 STORE = """
 import pathlib, sys
-from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.jobs import plan, records
 from fuzzfarm.targets.discovery.registry import discover
 registry = discover()

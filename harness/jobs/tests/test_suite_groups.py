@@ -8,9 +8,9 @@ import pytest
 
 from fuzzfarm.harness.engines.choices.suites import suite_entry
 from fuzzfarm.harness.engines.choices.suites.suite_schedule import Purpose, Schedule, Slice
-from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.jobs import suite_groups
 from fuzzfarm.harness.jobs.plan import make_jobs
+from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.harness.tests.farm import Farm
 from fuzzfarm.harness.tests.instrumented import write
 from fuzzfarm.targets.discovery.own_code import suite_of

@@ -25,10 +25,16 @@ from fuzzfarm.harness.jobs import pipe as pipes
 from fuzzfarm.harness.jobs import worker as module
 from fuzzfarm.harness.jobs.pipe import MAX_LINE_BYTES, READ_BYTES, READS, Pipe
 from fuzzfarm.harness.jobs.worker import Worker
-from fuzzfarm.harness.protocol.messages import INITIAL, Begun, Coverage, InternalError, Message
-from fuzzfarm.harness.protocol.spec import Spec, read
 from fuzzfarm.harness.tests import starvation
 from fuzzfarm.harness.tests.farm import PATIENCE_S, ROOT, pause
+from fuzzfarm.harness.workers.protocol.messages import (
+    INITIAL,
+    Begun,
+    Coverage,
+    InternalError,
+    Message,
+)
+from fuzzfarm.harness.workers.protocol.spec import Spec, read
 from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.support.processes import running
 

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Sequence
 
-from fuzzfarm.harness.blockers import conditions, public_functions, suite_gaps
-from fuzzfarm.harness.blockers.calls import Calls
-from fuzzfarm.harness.blockers.missed import Reach
-from fuzzfarm.harness.blockers.results import Blocker, SuiteGaps, Uncalled
-from fuzzfarm.harness.blockers.source import FileCoverage, parsed
-from fuzzfarm.harness.blockers.suite_trace import SuiteTrace
-from fuzzfarm.harness.blockers.symbols import Program
+from fuzzfarm.harness.measurement.blockers import conditions, public_functions, suite_gaps
+from fuzzfarm.harness.measurement.blockers.calls import UncalledGraph
+from fuzzfarm.harness.measurement.blockers.missed import InputReach
+from fuzzfarm.harness.measurement.blockers.results import Blocker, SuiteGaps, Uncalled
+from fuzzfarm.harness.measurement.blockers.source import FileCoverage, parsed
+from fuzzfarm.harness.measurement.blockers.suite_trace import SuiteTrace
+from fuzzfarm.harness.measurement.blockers.symbols import SymbolTable
 
 
 def analyze(
@@ -18,15 +18,15 @@ def analyze(
     packages: Sequence[str],
     harnesses: Collection[str] = (),
     suites: Sequence[SuiteTrace] = (),
-    reaches: Sequence[Reach] = (),
+    reaches: Sequence[InputReach] = (),
 ) -> tuple[list[Blocker], list[Uncalled], SuiteGaps | None]:
     """Return the blockers, the public functions that were never called, and the gaps of suites.
 
     `packages` are the subject's prefixes, and `harnesses` are the paths of files that only call it.
     `reaches` are the other inputs with which suites are compared.
     """
-    symbols = Program(filter(None, (parsed(file, packages) for file in files)))
-    calls = Calls(symbols)
+    symbols = SymbolTable(filter(None, (parsed(file, packages) for file in files)))
+    calls = UncalledGraph(symbols)
     public = public_functions.public_names(symbols, packages, harnesses)
     blockers = conditions.blockers(symbols, calls)
     uncalled = public_functions.uncalled(public, calls, with_special=bool(suites))

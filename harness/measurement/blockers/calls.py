@@ -12,8 +12,8 @@ import re
 from collections.abc import Collection, Iterable, Iterator
 from typing import Final
 
-from fuzzfarm.harness.blockers.flow import Step
-from fuzzfarm.harness.blockers.symbols import Measured, Program
+from fuzzfarm.harness.measurement.blockers.flow import FlowStep
+from fuzzfarm.harness.measurement.blockers.symbols import MeasuredScope, SymbolTable
 from fuzzfarm.targets.support.source.graphs import reachable
 from fuzzfarm.targets.support.source.scopes import Function
 
@@ -29,16 +29,16 @@ _PREFIX: Final = re.compile(r"(_*[A-Za-z]\w*_)(\{\w*\}|%s)?")
 """The start of computed method names, as in `"visit_" + kind`."""
 
 
-class Calls:
+class UncalledGraph:
     """The static call graph among the functions that were never called."""
 
-    def __init__(self, symbols: Program) -> None:
+    def __init__(self, symbols: SymbolTable) -> None:
         self._symbols = symbols
-        self._callees: dict[Measured, set[Measured]] = {}
-        self._methods = collections.defaultdict[str, list[Measured]](list)
-        self._heirs = collections.defaultdict[Measured, list[Measured]](list)
+        self._callees: dict[MeasuredScope, set[MeasuredScope]] = {}
+        self._methods = collections.defaultdict[str, list[MeasuredScope]](list)
+        self._heirs = collections.defaultdict[MeasuredScope, list[MeasuredScope]](list)
         """Each class and its subclasses."""
-        self._used_classes: set[Measured] = set()
+        self._used_classes: set[MeasuredScope] = set()
         self._used_names: set[str] = set()
         """The attributes that the functions which ran may use on any object."""
         for scope in symbols.scopes:
@@ -56,24 +56,24 @@ class Calls:
                 for callee in (it for node in nodes for it in _callees(node)):
                     self._used_classes.update(symbols.definitions(callee, scope))
 
-    def named_by(self, steps: Iterable[Step], scope: Measured) -> set[Measured]:
+    def named_by(self, steps: Iterable[FlowStep], scope: MeasuredScope) -> set[MeasuredScope]:
         """Return the functions that were never called and that steps of `scope` refer to."""
         nodes = (node for step in steps if not step.is_excluded for node in step.expressions)
         found = (it for node in nodes for it in self._references(node, scope))
         return {it for it in found if it.is_function and not it.was_called}
 
     def reachable(
-        self, starts: Iterable[Measured], taken: Collection[Measured] = ()
-    ) -> set[Measured]:
+        self, starts: Iterable[MeasuredScope], taken: Collection[MeasuredScope] = ()
+    ) -> set[MeasuredScope]:
         """Return the functions `starts` and all that they reach, except for those in `taken`."""
         return set(reachable(starts, self._called_by, taken))
 
-    def _called_by(self, function: Measured) -> set[Measured]:
+    def _called_by(self, function: MeasuredScope) -> set[MeasuredScope]:
         if function not in self._callees:
             self._callees[function] = self.named_by(function.steps, function)
         return self._callees[function]
 
-    def _references(self, root: ast.AST, scope: Measured) -> Iterator[Measured]:
+    def _references(self, root: ast.AST, scope: MeasuredScope) -> Iterator[MeasuredScope]:
         if isinstance(root, Function | ast.ClassDef):
             if root.decorator_list:  # a decorator may register the function, as for a route
                 yield scope.children[root]
@@ -92,8 +92,8 @@ class Calls:
                     yield from self._dispatched(prefix[1], scope)
 
     def _attribute(
-        self, node: ast.Attribute, scope: Measured, *, is_called: bool
-    ) -> list[Measured]:
+        self, node: ast.Attribute, scope: MeasuredScope, *, is_called: bool
+    ) -> list[MeasuredScope]:
         symbols, owner = self._symbols, scope.owner
         match node.value:
             case ast.Name(id="self" | "cls") if owner is not None:
@@ -113,7 +113,7 @@ class Calls:
         likely = (it for it in methods if len(methods) == 1 or it.parent in self._used_classes)
         return [it for it in likely if is_called != _is_property(it)]
 
-    def _constructed(self, made: Measured) -> Iterator[Measured]:
+    def _constructed(self, made: MeasuredScope) -> Iterator[MeasuredScope]:
         """Yield the methods that may run once an object of a class exists."""
         names = set(_CONSTRUCTORS)
         if made not in self._used_classes:
@@ -123,7 +123,7 @@ class Calls:
         for name in names:
             yield from self._symbols.attributes(made, name)
 
-    def _dispatched(self, prefix: str, scope: Measured) -> Iterator[Measured]:
+    def _dispatched(self, prefix: str, scope: MeasuredScope) -> Iterator[MeasuredScope]:
         """Yield the methods that a function with `getattr` may select by this prefix."""
         names = (it.id for it in ast.walk(scope.node) if isinstance(it, ast.Name))
         if scope.owner is not None and "getattr" in names:
@@ -138,7 +138,7 @@ def _callees(root: ast.AST) -> set[ast.expr]:
     return {it.func for it in ast.walk(root) if isinstance(it, ast.Call)}
 
 
-def _is_property(method: Measured) -> bool:
+def _is_property(method: MeasuredScope) -> bool:
     return any(name.endswith("property") for name in method.decorators)
 
 

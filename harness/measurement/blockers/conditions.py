@@ -7,11 +7,11 @@ import heapq
 from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.harness.blockers.calls import Calls
-from fuzzfarm.harness.blockers.flow import Step, behind
-from fuzzfarm.harness.blockers.results import Blocker
-from fuzzfarm.harness.blockers.source import short_path
-from fuzzfarm.harness.blockers.symbols import Measured, Program
+from fuzzfarm.harness.measurement.blockers.calls import UncalledGraph
+from fuzzfarm.harness.measurement.blockers.flow import FlowStep, behind
+from fuzzfarm.harness.measurement.blockers.results import Blocker
+from fuzzfarm.harness.measurement.blockers.source import short_path
+from fuzzfarm.harness.measurement.blockers.symbols import MeasuredScope, SymbolTable
 from fuzzfarm.targets.support.secrets.publishing import published
 
 MAX_CODE: Final = 400
@@ -23,21 +23,21 @@ NAMED_CALLS: Final = 3
 class _Candidate:
     """An edge that was never taken, and the code that lies behind it."""
 
-    function: Measured
-    step: Step
+    function: MeasuredScope
+    step: FlowStep
     outcome: str
-    steps: set[Step]
-    callees: set[Measured]
+    steps: set[FlowStep]
+    callees: set[MeasuredScope]
 
 
-def blockers(symbols: Program, calls: Calls) -> list[Blocker]:
+def blockers(symbols: SymbolTable, calls: UncalledGraph) -> list[Blocker]:
     """Return the blockers, largest first. A statement counts for the first that guards it."""
     functions = [it for it in symbols.scopes if it.was_called]
     candidates = [it for function in functions for it in _candidates(function, calls)]
-    taken_steps: set[Step] = set()
-    taken_functions: set[Measured] = set()
+    taken_steps: set[FlowStep] = set()
+    taken_functions: set[MeasuredScope] = set()
 
-    def guarded(one: _Candidate) -> tuple[int, set[Measured]]:
+    def guarded(one: _Candidate) -> tuple[int, set[MeasuredScope]]:
         reached = calls.reachable(one.callees, taken_functions)
         own = sum(step.size for step in one.steps - taken_steps)
         return own + sum(it.size for it in reached), reached
@@ -61,7 +61,7 @@ def blockers(symbols: Program, calls: Calls) -> list[Blocker]:
     return found
 
 
-def _candidates(function: Measured, calls: Calls) -> Iterator[_Candidate]:
+def _candidates(function: MeasuredScope, calls: UncalledGraph) -> Iterator[_Candidate]:
     coverage = function.source.coverage
     own_lines = (line for step in function.steps for line in range(step.line, step.last_line + 1))
     if coverage.by_inputs.isdisjoint(own_lines):  # it ran only while the subject was loaded
@@ -82,7 +82,9 @@ def _location(one: _Candidate) -> tuple[str, int]:
     return one.function.source.coverage.path, one.step.line
 
 
-def _described(one: _Candidate, guarded: int, reachable: int, reached: set[Measured]) -> Blocker:
+def _described(
+    one: _Candidate, guarded: int, reachable: int, reached: set[MeasuredScope]
+) -> Blocker:
     path, line = _location(one)
     largest = sorted((it for it in reached if it.size), key=lambda it: (-it.size, it.name))
     return Blocker(

@@ -12,7 +12,7 @@ import re
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.harness.blockers.source import Source, last_line
+from fuzzfarm.harness.measurement.blockers.source import CoveredModule, last_line
 from fuzzfarm.targets.support.source.graphs import reachable
 from fuzzfarm.targets.support.source.scopes import Function
 
@@ -27,7 +27,7 @@ _NO_BRANCH: Final = re.compile(r"#\s*pragma[:\s]?\s*no\s*branch", re.IGNORECASE)
 
 
 @dataclasses.dataclass(slots=True, eq=False)
-class Step:
+class FlowStep:
     """A simple statement, or the header of a compound statement."""
 
     line: int
@@ -41,10 +41,10 @@ class Step:
     is_silent: bool = False
     """Whether the step is excluded, or no input can change its outcome."""
     is_excluded: bool = False
-    edges: list[tuple[str, Step]] = dataclasses.field(default_factory=list)
+    edges: list[tuple[str, FlowStep]] = dataclasses.field(default_factory=list)
     """The next steps, each with the outcome that describes the edge if it was never taken."""
 
-    def link(self, outcome: str, target: Step | None) -> None:
+    def link(self, outcome: str, target: FlowStep | None) -> None:
         """Add an edge, unless it leaves the function."""
         if target is not None:
             self.edges.append((outcome, target))
@@ -54,18 +54,18 @@ class Step:
 class _Loop:
     """The targets of `continue` and `break`."""
 
-    head: Step | None = None
-    end: Step | None = None
+    head: FlowStep | None = None
+    end: FlowStep | None = None
 
 
-def steps_of(function: Function, source: Source) -> list[Step]:
+def steps_of(function: Function, source: CoveredModule) -> list[FlowStep]:
     """Return the steps of a function, without those of the functions and classes in it."""
     builder = _Builder(source, is_called=source.was_called(function), header=function.lineno)
     builder.block(function.body, None, _Loop())
     return builder.steps
 
 
-def behind(starts: Iterable[Step]) -> Iterator[Step]:
+def behind(starts: Iterable[FlowStep]) -> Iterator[FlowStep]:
     """Yield the steps that never ran and that `starts` reach without passing one that ran."""
     found = reachable(starts, lambda step: () if step.ran else [it for _, it in step.edges])
     return (step for step in found if not step.ran)
@@ -74,18 +74,20 @@ def behind(starts: Iterable[Step]) -> Iterator[Step]:
 class _Builder:
     """Builds the graph backwards, so that each step's successor already exists."""
 
-    def __init__(self, source: Source, *, is_called: bool, header: int) -> None:
-        self.steps: list[Step] = []
+    def __init__(self, source: CoveredModule, *, is_called: bool, header: int) -> None:
+        self.steps: list[FlowStep] = []
         self._source, self._coverage = source, source.coverage
         self._is_called, self._header = is_called, header
 
-    def block(self, body: Sequence[ast.stmt], after: Step | None, loop: _Loop) -> Step | None:
+    def block(
+        self, body: Sequence[ast.stmt], after: FlowStep | None, loop: _Loop
+    ) -> FlowStep | None:
         """Add the steps of a block, and return the first step that runs when it is entered."""
         for statement in reversed(body):
             after = self._statement(statement, after, loop)
         return after
 
-    def _statement(self, node: ast.stmt, after: Step | None, loop: _Loop) -> Step | None:
+    def _statement(self, node: ast.stmt, after: FlowStep | None, loop: _Loop) -> FlowStep | None:
         match node:
             case ast.If():
                 return self._if(node, after, loop)
@@ -114,7 +116,7 @@ class _Builder:
             step.link("never true" if kind == "assert" else "never completed", after)
         return step
 
-    def _if(self, node: ast.If, after: Step | None, loop: _Loop) -> Step:
+    def _if(self, node: ast.If, after: FlowStep | None, loop: _Loop) -> FlowStep:
         is_elif = self._source.lines[node.lineno - 1].lstrip().startswith("elif")
         step = self._condition(node.lineno, "elif" if is_elif else "if", node.test)
         body, other = self.block(node.body, after, loop), self.block(node.orelse, after, loop)
@@ -129,8 +131,8 @@ class _Builder:
         return step
 
     def _loop(
-        self, node: ast.While | ast.For | ast.AsyncFor, after: Step | None, loop: _Loop
-    ) -> Step:
+        self, node: ast.While | ast.For | ast.AsyncFor, after: FlowStep | None, loop: _Loop
+    ) -> FlowStep:
         if isinstance(node, ast.While):
             step = self._condition(node.lineno, "while", node.test)
             outcomes = "never true", "never false"
@@ -143,7 +145,7 @@ class _Builder:
             step.link(outcomes[1], other)
         return step
 
-    def _match(self, node: ast.Match, after: Step | None, loop: _Loop) -> Step:
+    def _match(self, node: ast.Match, after: FlowStep | None, loop: _Loop) -> FlowStep:
         following = after
         for case in reversed(node.cases):
             line = case.pattern.lineno
@@ -158,7 +160,7 @@ class _Builder:
         step.link("never completed", following)
         return step
 
-    def _try(self, node: ast.Try | ast.TryStar, after: Step | None, loop: _Loop) -> Step:
+    def _try(self, node: ast.Try | ast.TryStar, after: FlowStep | None, loop: _Loop) -> FlowStep:
         step = self._step(node.lineno, "try", [])
         step.link("", self.block(node.body, self.block(node.orelse, after, loop), loop))
         # `finally` also runs after a return or an exception, so it is no evidence for what follows.
@@ -171,18 +173,18 @@ class _Builder:
             step.link("", clause)
         return step
 
-    def _condition(self, line: int, kind: str, test: ast.expr | None) -> Step:
+    def _condition(self, line: int, kind: str, test: ast.expr | None) -> FlowStep:
         step = self._step(line, kind, [test] if test else [])
         step.is_silent |= test is not None and _is_fixed(test)
         return step
 
-    def _step(self, line: int, kind: str, expressions: Sequence[ast.AST]) -> Step:
+    def _step(self, line: int, kind: str, expressions: Sequence[ast.AST]) -> FlowStep:
         coverage = self._coverage
         ran = self._is_called and line in coverage.executed
         is_counted = line in coverage.missing or (line == self._header and not ran)
         shares_line = bool(self.steps) and self.steps[-1].line == line
         last = max((line, *map(last_line, expressions)))
-        step = Step(line, last, kind, expressions, ran, int(is_counted and not shares_line))
+        step = FlowStep(line, last, kind, expressions, ran, int(is_counted and not shares_line))
         step.is_excluded = line in coverage.excluded
         step.is_silent = step.is_excluded or bool(_NO_BRANCH.search(self._source.lines[line - 1]))
         self.steps.append(step)

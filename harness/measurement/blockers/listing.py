@@ -6,7 +6,7 @@ import textwrap
 from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.harness.blockers.results import Measurement, SuiteGaps
+from fuzzfarm.harness.measurement.blockers.results import Measurement, SuiteGaps
 
 CODE_COLUMNS: Final = 88
 INPUT_COLUMNS: Final = 240

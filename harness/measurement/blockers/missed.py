@@ -8,10 +8,11 @@ import pathlib
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final, NamedTuple
 
-from fuzzfarm.harness.blockers.conditions import MAX_CODE
-from fuzzfarm.harness.blockers.results import Missed, MissedBranch, Origin, Rejection
-from fuzzfarm.harness.blockers.source import is_copy, last_line, short_path
-from fuzzfarm.harness.blockers.symbols import Measured
+from fuzzfarm.harness.measurement.blockers.conditions import MAX_CODE
+from fuzzfarm.harness.measurement.blockers.results import Missed, MissedBranch, Origin, Rejection
+from fuzzfarm.harness.measurement.blockers.source import is_copy, last_line, short_path
+from fuzzfarm.harness.measurement.blockers.symbols import MeasuredScope
+from fuzzfarm.targets.support.libraries import coverage_internals
 from fuzzfarm.targets.support.secrets.publishing import published
 
 _NO_REJECTIONS: Final = frozenset(
@@ -20,7 +21,7 @@ _NO_REJECTIONS: Final = frozenset(
 Arc = tuple[int, int]
 
 
-class Reach(NamedTuple):
+class InputReach(NamedTuple):
     """An input, and the file and lines of each arc that no earlier input of its process took."""
 
     origin: Origin
@@ -28,15 +29,17 @@ class Reach(NamedTuple):
     arcs: Sequence[tuple[str, int, int]]
 
 
-class Comparison:
+class CoverageComparison:
     """The coverage of the properties, compared with that of other inputs."""
 
-    def __init__(self, modules: Sequence[Measured], reaches: Sequence[Reach]) -> None:
+    def __init__(self, modules: Sequence[MeasuredScope], reaches: Sequence[InputReach]) -> None:
         """Keep for each branch the earliest input in `reaches`."""
         self._modules = modules
-        self._inputs: dict[Measured, dict[Arc, Reach]] = {module: {} for module in modules}
-        self._of_tests: dict[Measured, set[Arc]] = {module: set() for module in modules}
-        by_file = collections.defaultdict[str, list[tuple[Arc, Reach]]](list)
+        self._inputs: dict[MeasuredScope, dict[Arc, InputReach]] = {
+            module: {} for module in modules
+        }
+        self._of_tests: dict[MeasuredScope, set[Arc]] = {module: set() for module in modules}
+        by_file = collections.defaultdict[str, list[tuple[Arc, InputReach]]](list)
         for reach in reaches:
             for file, start, end in reach.arcs:
                 by_file[file].append(((start, end), reach))
@@ -44,19 +47,16 @@ class Comparison:
             if module := self._module_at(pathlib.Path(file).resolve()):
                 self._add(module, arcs)
 
-    def _module_at(self, file: pathlib.Path) -> Measured | None:
+    def _module_at(self, file: pathlib.Path) -> MeasuredScope | None:
         """Return the measured module of a file. The properties may use an installed copy."""
         same = [module for module in self._modules if module.file == file]
         copies = same or [module for module in self._modules if is_copy(module.file, file)]
         return copies[0] if copies else None
 
-    def _add(self, module: Measured, arcs: Iterable[tuple[Arc, Reach]]) -> None:
-        from coverage import Coverage
-        from coverage.python import PythonFileReporter
-
-        reporter = PythonFileReporter(str(module.file), Coverage(None, config_file=False))
+    def _add(self, module: MeasuredScope, arcs: Iterable[tuple[Arc, InputReach]]) -> None:
+        translate = coverage_internals.arc_translator(str(module.file))
         for observed, reach in arcs:
-            for arc in reporter.translate_arcs([observed]):  # to the first lines of statements
+            for arc in translate([observed]):  # to the first lines of statements
                 self._inputs[module].setdefault(arc, reach)
                 if reach.origin is Origin.TEST:
                     self._of_tests[module].add(arc)
@@ -105,7 +105,7 @@ def _importance(missed: Missed) -> tuple[bool, bool, int, str]:
     return is_generated, not missed.branches[0].is_near, -len(missed.branches), missed.input
 
 
-def function_at(module: Measured, line: int) -> Measured:
+def function_at(module: MeasuredScope, line: int) -> MeasuredScope:
     """Return the innermost function around a line, or else the module."""
     around = [
         scope
@@ -115,12 +115,12 @@ def function_at(module: Measured, line: int) -> Measured:
     return max(around, key=first_line, default=module)
 
 
-def first_line(scope: Measured) -> int:
+def first_line(scope: MeasuredScope) -> int:
     """Return the line of `def` or `class`, or 1 for a module."""
     return int(getattr(scope.node, "lineno", 1))
 
 
-def _branch(module: Measured, line: int, to_line: int) -> MissedBranch:
+def _branch(module: MeasuredScope, line: int, to_line: int) -> MissedBranch:
     function, coverage = function_at(module, line), module.source.coverage
     end = next((step.last_line for step in function.steps if step.line == line), line)
     return MissedBranch(
@@ -134,7 +134,7 @@ def _branch(module: Measured, line: int, to_line: int) -> MissedBranch:
     )
 
 
-def _untriggered(module: Measured) -> Iterator[tuple[Measured, ast.Raise]]:
+def _untriggered(module: MeasuredScope) -> Iterator[tuple[MeasuredScope, ast.Raise]]:
     """Yield the statements that would raise an error on purpose, each with its function."""
     missing = module.source.coverage.missing
     for node in ast.walk(module.source.tree):
@@ -145,7 +145,9 @@ def _untriggered(module: Measured) -> Iterator[tuple[Measured, ast.Raise]]:
                 yield function, node
 
 
-def _rejection(function: Measured, statement: ast.Raise, reach: Reach | None) -> Rejection:
+def _rejection(
+    function: MeasuredScope, statement: ast.Raise, reach: InputReach | None
+) -> Rejection:
     path = function.source.coverage.path
     return Rejection(
         file=short_path(path),

@@ -6,10 +6,10 @@ import ast
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Final
 
-from fuzzfarm.harness.blockers.calls import Calls
-from fuzzfarm.harness.blockers.results import Uncalled
-from fuzzfarm.harness.blockers.source import package_of, short_path
-from fuzzfarm.harness.blockers.symbols import Measured, Program
+from fuzzfarm.harness.measurement.blockers.calls import UncalledGraph
+from fuzzfarm.harness.measurement.blockers.results import Uncalled
+from fuzzfarm.harness.measurement.blockers.source import package_of, short_path
+from fuzzfarm.harness.measurement.blockers.symbols import MeasuredScope, SymbolTable
 from fuzzfarm.targets.support.inventory.package_files import is_test
 from fuzzfarm.targets.support.source.imports import Imported
 from fuzzfarm.targets.support.source.scopes import Function
@@ -19,13 +19,13 @@ _DECLARATIONS: Final = frozenset(("overload", "abstractmethod", "abstractpropert
 
 
 def public_names(
-    symbols: Program, packages: Sequence[str], harnesses: Collection[str]
-) -> dict[Measured, str]:
+    symbols: SymbolTable, packages: Sequence[str], harnesses: Collection[str]
+) -> dict[MeasuredScope, str]:
     """Return the public functions and methods, including special methods, with their best names.
 
     `packages` are the subject's prefixes, and `harnesses` are the paths of files that only call it.
     """
-    names: dict[Measured, tuple[bool, bool, int, bool, str]] = {}
+    names: dict[MeasuredScope, tuple[bool, bool, int, bool, str]] = {}
     for module in symbols.modules:
         if module.source.coverage.path in harnesses or not _is_public(module, packages):
             continue
@@ -39,7 +39,9 @@ def public_names(
     return {function: rank[-1] for function, rank in names.items()}
 
 
-def uncalled(public: Mapping[Measured, str], calls: Calls, *, with_special: bool) -> list[Uncalled]:
+def uncalled(
+    public: Mapping[MeasuredScope, str], calls: UncalledGraph, *, with_special: bool
+) -> list[Uncalled]:
     """Return the public functions that never ran, those that reach the most code first.
 
     `with_special` includes constructors and operators, for which properties can be written.
@@ -56,7 +58,7 @@ def _is_special(name: str) -> bool:
     return name.endswith("__") and not name.endswith(".__call__")
 
 
-def _is_public(module: Measured, packages: Sequence[str]) -> bool:
+def _is_public(module: MeasuredScope, packages: Sequence[str]) -> bool:
     """Return whether a module is public. One that the subject names is, whatever its name."""
     name = module.source.module
     parts = name.removeprefix(package_of(name, packages)).split(".")
@@ -64,7 +66,7 @@ def _is_public(module: Measured, packages: Sequence[str]) -> bool:
     return not is_private and not is_test(name, module.source.coverage.path)
 
 
-def _exports(module: Measured, symbols: Program) -> list[str]:
+def _exports(module: MeasuredScope, symbols: SymbolTable) -> list[str]:
     """Return the public names of a module. Only a package re-exports its plain imports."""
     prefix = module.source.module
     if module.exported is not None:
@@ -81,7 +83,7 @@ def _exports(module: Measured, symbols: Program) -> list[str]:
     return [name for name in names if not name.startswith("_")]
 
 
-def _included(module: Measured, symbols: Program) -> Iterator[str]:
+def _included(module: MeasuredScope, symbols: SymbolTable) -> Iterator[str]:
     """Yield the names that `__all__` takes from other modules, as in `__all__ += core.__all__`."""
     for node in module.export_nodes:
         if isinstance(node, ast.Attribute) and node.attr == "__all__":
@@ -89,14 +91,14 @@ def _included(module: Measured, symbols: Program) -> Iterator[str]:
                 yield from other.exported or ()
 
 
-def _definitions(symbols: Program, scope: Measured, name: str) -> list[Measured]:
+def _definitions(symbols: SymbolTable, scope: MeasuredScope, name: str) -> list[MeasuredScope]:
     """Return the definitions of a name, but not the entries of a table with that name."""
-    return [it for it in symbols.member(scope, name) if isinstance(it, Measured)]
+    return [it for it in symbols.member(scope, name) if isinstance(it, MeasuredScope)]
 
 
 def _functions(
-    symbols: Program, scope: Measured, name: str, outer: tuple[Measured, ...]
-) -> Iterator[tuple[str, Measured, bool]]:
+    symbols: SymbolTable, scope: MeasuredScope, name: str, outer: tuple[MeasuredScope, ...]
+) -> Iterator[tuple[str, MeasuredScope, bool]]:
     """Yield a function, or a class's public methods, with their names and whether inherited."""
     if scope.is_function:
         yield name, scope, bool(outer) and scope.parent is not outer[-1]
@@ -107,7 +109,7 @@ def _functions(
                     yield from _functions(symbols, found, f"{name}.{member}", (*outer, scope))
 
 
-def is_missed(function: Measured) -> bool:
+def is_missed(function: MeasuredScope) -> bool:
     """Return whether a function exists at run time, has code of its own, and never ran."""
     node, coverage = function.node, function.source.coverage
     if not isinstance(node, Function) or function.was_called or not function.size:
@@ -130,7 +132,7 @@ def _is_placeholder(statement: ast.stmt) -> bool:
     return False
 
 
-def _described(function: Measured, name: str, calls: Calls) -> Uncalled:
+def _described(function: MeasuredScope, name: str, calls: UncalledGraph) -> Uncalled:
     path = function.source.coverage.path
     line = getattr(function.node, "lineno", 1)
     reachable = sum(it.size for it in calls.reachable([function]))

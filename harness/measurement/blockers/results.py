@@ -10,7 +10,7 @@ import pathlib
 from dataclasses import MISSING
 from typing import Any, Final
 
-from fuzzfarm.harness.home import Home, write_atomic
+from fuzzfarm.harness.support.home import Home, write_atomic
 
 FORMAT: Final = 1
 """The version of the stored format. Fields may be added without changing it."""
@@ -224,8 +224,16 @@ class Measurement:
 _RECORDS: Final = {
     kind.__name__: kind
     for kind in (
-        *(Blocker, Uncalled, Unimported, Unvaried, Branch, SuiteTest, SuiteGaps),
-        *(Missed, MissedBranch, Rejection),
+        Blocker,
+        Uncalled,
+        Unimported,
+        Unvaried,
+        Branch,
+        SuiteTest,
+        SuiteGaps,
+        Missed,
+        MissedBranch,
+        Rejection,
     )
 }
 _ENUMS: Final = {"Weakness": Weakness, "Origin": Origin}

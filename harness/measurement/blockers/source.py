@@ -30,7 +30,7 @@ class FileCoverage:
 
 
 @dataclasses.dataclass(frozen=True, slots=True, eq=False)
-class Source:
+class CoveredModule:
     """A parsed module and its coverage."""
 
     module: str
@@ -60,7 +60,7 @@ def last_line(node: ast.AST) -> int:
     return int(getattr(node, "end_lineno", 0))
 
 
-def parsed(coverage: FileCoverage, packages: Sequence[str]) -> Source | None:
+def parsed(coverage: FileCoverage, packages: Sequence[str]) -> CoveredModule | None:
     """Return the parsed file, or None if it is not valid Python."""
     try:
         with tokenize.open(coverage.path) as file:
@@ -69,7 +69,7 @@ def parsed(coverage: FileCoverage, packages: Sequence[str]) -> Source | None:
         return None
     if (tree := trees.parsed(text)) is None:
         return None
-    return Source(module_name(coverage.path, packages), tree, text.split("\n"), coverage)
+    return CoveredModule(module_name(coverage.path, packages), tree, text.split("\n"), coverage)
 
 
 def module_name(file: str, packages: Sequence[str]) -> str:

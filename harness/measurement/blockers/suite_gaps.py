@@ -7,8 +7,8 @@ import collections
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Final, TypeVar
 
-from fuzzfarm.harness.blockers.missed import Comparison, Reach
-from fuzzfarm.harness.blockers.results import (
+from fuzzfarm.harness.measurement.blockers.missed import CoverageComparison, InputReach
+from fuzzfarm.harness.measurement.blockers.results import (
     Blocker,
     Branch,
     Rejection,
@@ -17,9 +17,9 @@ from fuzzfarm.harness.blockers.results import (
     Unimported,
     Unvaried,
 )
-from fuzzfarm.harness.blockers.source import short_path
-from fuzzfarm.harness.blockers.suite_trace import Parameter, SuiteTrace
-from fuzzfarm.harness.blockers.symbols import Measured, Program
+from fuzzfarm.harness.measurement.blockers.source import short_path
+from fuzzfarm.harness.measurement.blockers.suite_trace import Parameter, SuiteTrace
+from fuzzfarm.harness.measurement.blockers.symbols import MeasuredScope, SymbolTable
 from fuzzfarm.targets.support.secrets.publishing import published
 from fuzzfarm.targets.support.source.scopes import Function
 
@@ -29,10 +29,10 @@ _Located = TypeVar("_Located", Blocker, Rejection, Uncalled, Unimported, Unvarie
 
 
 def gaps(
-    symbols: Program,
-    public: Mapping[Measured, str],
+    symbols: SymbolTable,
+    public: Mapping[MeasuredScope, str],
     suites: Sequence[SuiteTrace],
-    reaches: Sequence[Reach],
+    reaches: Sequence[InputReach],
 ) -> SuiteGaps:
     """Return what all the suites together leave untested. `public` names the public functions."""
     files = {file: package for suite in suites for file, package in suite.files.items()}
@@ -42,7 +42,7 @@ def gaps(
     unvaried = sorted(_unvaried(public, constant), key=_importance)
     unimported = sorted(_unimported(modules), key=lambda module: (-module.statements, module.name))
     tests = {test.name: test for suite in suites for test in suite.tests}
-    comparison = Comparison(modules, reaches)
+    comparison = CoverageComparison(modules, reaches)
     shared_branches, ordinary_branches = comparison.branches_of_tests()
     return SuiteGaps(
         packages=tuple(sorted(set(files.values()))),
@@ -73,7 +73,7 @@ def _importance(function: Unvaried) -> tuple[bool, int, int, str]:
     return not named, function.name.count("."), -len(named), function.name
 
 
-def _unimported(modules: Sequence[Measured]) -> Iterator[Unimported]:
+def _unimported(modules: Sequence[MeasuredScope]) -> Iterator[Unimported]:
     for module in modules:
         coverage = module.source.coverage
         if coverage.missing and not coverage.executed:
@@ -81,7 +81,7 @@ def _unimported(modules: Sequence[Measured]) -> Iterator[Unimported]:
             yield Unimported(module.source.module, short_path(path), path, len(coverage.missing))
 
 
-def _unreached(modules: Sequence[Measured]) -> Iterator[Branch]:
+def _unreached(modules: Sequence[MeasuredScope]) -> Iterator[Branch]:
     for module in modules:
         coverage = module.source.coverage
         file = short_path(coverage.path)
@@ -90,7 +90,7 @@ def _unreached(modules: Sequence[Measured]) -> Iterator[Branch]:
 
 
 def _unvaried(
-    public: Mapping[Measured, str], constant: Collection[Parameter]
+    public: Mapping[MeasuredScope, str], constant: Collection[Parameter]
 ) -> Iterator[Unvaried]:
     for function, name in public.items():
         node, coverage = function.node, function.source.coverage

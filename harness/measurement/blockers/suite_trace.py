@@ -10,12 +10,12 @@ import tempfile
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
-from fuzzfarm.harness.blockers import suite_library
-from fuzzfarm.harness.blockers.results import SuiteTest, Weakness
 from fuzzfarm.harness.jobs import single_task
 from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.measurement.blockers import suite_library
+from fuzzfarm.harness.measurement.blockers.results import SuiteTest, Weakness
 from fuzzfarm.harness.workers.analysis import line_tracer, suite_log
-from fuzzfarm.harness.workers.analysis.suite_log import Entries, Entry
+from fuzzfarm.harness.workers.analysis.suite_log import Entries, SuiteEvent
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.support.inventory.package_files import Package
 from fuzzfarm.targets.support.secrets.publishing import published
@@ -61,27 +61,27 @@ def trace(
     paths = [*inputs, *hangs]
     entries = _run(job, paths, len(inputs), folder.absolute())
     real = functools.cache(lambda file: str(pathlib.Path(file).resolve()))
-    for kind in (Entry.LOADING_ARC, Entry.ARC, Entry.OPTIONAL, Entry.VARIED):
+    for kind in (SuiteEvent.LOADING_ARC, SuiteEvent.ARC, SuiteEvent.OPTIONAL, SuiteEvent.VARIED):
         entries[kind] = [(real(file), *values) for file, *values in entries[kind]]
-    entries[Entry.REACHED] = [(test, real(file)) for test, file in entries[Entry.REACHED]]
+    entries[SuiteEvent.REACHED] = [(test, real(file)) for test, file in entries[SuiteEvent.REACHED]]
     files, third_party, notes = _library(entries)
     _write_arcs(entries, files, folder / "coverage.suite")
-    finished = dict[str, str](entries[Entry.FINISHED])
-    for (test,), count in collections.Counter(entries[Entry.STARTED]).items():
+    finished = dict[str, str](entries[SuiteEvent.FINISHED])
+    for (test,), count in collections.Counter(entries[SuiteEvent.STARTED]).items():
         if count > 1 or test not in finished:
             notes.append(f"{test} killed its process, so some of its test cases did not run")
-    for (test,) in dict.fromkeys(entries[Entry.HUNG]):
+    for (test,) in dict.fromkeys(entries[SuiteEvent.HUNG]):
         notes.append(f"{test} hung, which ended its sample of generated test cases")
     return SuiteTrace(
         files=files,
         third_party=third_party,
-        reached=frozenset(files[file] for _, file in entries[Entry.REACHED] if file in files),
+        reached=frozenset(files[file] for _, file in entries[SuiteEvent.REACHED] if file in files),
         tests=tuple(_tests(entries, files)),
-        optional=frozenset(entries[Entry.OPTIONAL]),
-        varied=frozenset(entries[Entry.VARIED]),
-        inputs=frozenset(paths[index] for _, index in entries[Entry.INPUT]),
+        optional=frozenset(entries[SuiteEvent.OPTIONAL]),
+        varied=frozenset(entries[SuiteEvent.VARIED]),
+        inputs=frozenset(paths[index] for _, index in entries[SuiteEvent.INPUT]),
         notes=tuple(notes),
-        late=len(set(entries[Entry.LATE])),
+        late=len(set(entries[SuiteEvent.LATE])),
     )
 
 
@@ -95,33 +95,33 @@ def _run(job: Job, paths: Sequence[pathlib.Path], first_hang: int, folder: pathl
         try:
             answer = single_task.run(job, task, paths, scratch, LIMIT_S)
         except RuntimeError:  # a test may also kill its process in a way that looks like our bug
-            if len(suite_log.read(log)[Entry.STARTED]) == started:
+            if len(suite_log.read(log)[SuiteEvent.STARTED]) == started:
                 raise
             answer = None
         entries = suite_log.read(log)
-        if answer is not None or len(entries[Entry.STARTED]) == started:
+        if answer is not None or len(entries[SuiteEvent.STARTED]) == started:
             break
-        started = len(entries[Entry.STARTED])
-    if not entries[Entry.PROJECT]:
+        started = len(entries[SuiteEvent.STARTED])
+    if not entries[SuiteEvent.PROJECT]:
         raise MissingError(f"{job.name}: collecting the tests killed the process; try pytest alone")
     return entries
 
 
 def _library(entries: Entries) -> tuple[dict[str, str], dict[str, int], list[str]]:
     """Return the fields `files`, `third_party` and `notes` of the trace."""
-    root, is_third_party = entries[Entry.PROJECT][0]
+    root, is_third_party = entries[SuiteEvent.PROJECT][0]
     packages = [
         Package(name, pathlib.Path(location).resolve())
-        for name, location in dict.fromkeys(entries[Entry.PACKAGE])
+        for name, location in dict.fromkeys(entries[SuiteEvent.PACKAGE])
     ]
-    arcs = (*entries[Entry.LOADING_ARC], *entries[Entry.ARC])
+    arcs = (*entries[SuiteEvent.LOADING_ARC], *entries[SuiteEvent.ARC])
     ran = set(map(pathlib.Path, {file for file, _, _ in arcs}))
     if not is_third_party:
         own = suite_library.project_files(pathlib.Path(root).resolve(), packages, ran)
         return {str(file): name for file, name in own.items()}, {}, []
     files = {str(file): name for file, name in suite_library.files_of(packages, ran).items()}
     tests: dict[str, set[str]] = {package.name: set() for package in packages}
-    for test, file in entries[Entry.REACHED]:
+    for test, file in entries[SuiteEvent.REACHED]:
         if file in files:
             tests[files[file]].add(test)
     left_out = suite_library.helpers(packages, tests)
@@ -136,7 +136,7 @@ def _write_arcs(entries: Entries, files: Mapping[str, str], path: pathlib.Path) 
     if not files:
         return
     data = CoverageData(str(path))
-    for kind, context in ((Entry.LOADING_ARC, ""), (Entry.ARC, line_tracer.INPUTS)):
+    for kind, context in ((SuiteEvent.LOADING_ARC, ""), (SuiteEvent.ARC, line_tracer.INPUTS)):
         arcs: dict[str, set[tuple[int, int]]] = {file: set() for file in files}
         for file, start, end in entries[kind]:
             if file in arcs:
@@ -148,15 +148,15 @@ def _write_arcs(entries: Entries, files: Mapping[str, str], path: pathlib.Path) 
 
 
 def _tests(entries: Entries, files: Mapping[str, str]) -> Iterator[SuiteTest]:
-    reasons = dict[str, str](entries[Entry.FINISHED])
-    outcomes = collections.Counter(entries[Entry.GENERATED])
-    stored = collections.Counter(test for test, _ in entries[Entry.INPUT])
-    reaching = {test for test, file in entries[Entry.REACHED] if file in files}
-    for (test,) in dict.fromkeys(entries[Entry.COLLECTED]):
+    reasons = dict[str, str](entries[SuiteEvent.FINISHED])
+    outcomes = collections.Counter(entries[SuiteEvent.GENERATED])
+    stored = collections.Counter(test for test, _ in entries[SuiteEvent.INPUT])
+    reaching = {test for test, file in entries[SuiteEvent.REACHED] if file in files}
+    for (test,) in dict.fromkeys(entries[SuiteEvent.COLLECTED]):
         discarded = outcomes[test, True]
         generated = discarded + outcomes[test, False]
         weakness = weakness_of(generated, discarded, reaches_library=test in reaching)
-        if (test,) in entries[Entry.LATE]:  # a part of a sample proves nothing
+        if (test,) in entries[SuiteEvent.LATE]:  # a part of a sample proves nothing
             weakness = Weakness.NONE
         yield SuiteTest(
             name=published(test),

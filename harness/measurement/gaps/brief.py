@@ -10,16 +10,16 @@ import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Final
 
-from fuzzfarm.harness.blockers.missed import Comparison, first_line
-from fuzzfarm.harness.blockers.results import Rejection, SuiteGaps
-from fuzzfarm.harness.blockers.source import FileCoverage, package_of, short_path
-from fuzzfarm.harness.blockers.symbols import Measured
 from fuzzfarm.harness.changes.changed_files import Changes
-from fuzzfarm.harness.gaps import known_calls, measurement
-from fuzzfarm.harness.gaps.brief_records import Brief, Covered, HeldLaw, Need
-from fuzzfarm.harness.gaps.package_code import PackageCode
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.plan import make_jobs
+from fuzzfarm.harness.measurement.blockers.missed import CoverageComparison, first_line
+from fuzzfarm.harness.measurement.blockers.results import Rejection, SuiteGaps
+from fuzzfarm.harness.measurement.blockers.source import FileCoverage, package_of, short_path
+from fuzzfarm.harness.measurement.blockers.symbols import MeasuredScope
+from fuzzfarm.harness.measurement.gaps import known_calls, measurement
+from fuzzfarm.harness.measurement.gaps.brief_records import Brief, Covered, HeldLaw, PropertyNeed
+from fuzzfarm.harness.measurement.gaps.package_code import PackageCode
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.discovery.own_code import suite_of
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.frontends.pyfunction.programs import properties
@@ -41,7 +41,7 @@ DOCUMENTED, UNCALLED = 4, 4
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Request:
+class BriefRequest:
     """The scope of a brief."""
 
     source: Source
@@ -52,7 +52,7 @@ class Request:
 
 
 @progress.phase("reading the source code")
-def build(request: Request, home: Home) -> Brief:
+def build(request: BriefRequest, home: Home) -> Brief:
     """Run a package's tests, and return its brief. Raise FarmError if it has nothing to call."""
     source = request.source
     package = Package(source.module.partition(".")[0], source.top)
@@ -85,7 +85,7 @@ def _existing(
     try:
         jobs, _ = make_jobs(selections, discover(), home, (), 1)
         report, result = measurement.measure(
-            selections, jobs, home, lambda _: None, measurement.Wanted()
+            selections, jobs, home, lambda _: None, measurement.WantedResults()
         )
     except FarmError as error:
         return (), empty, [published(f"the existing properties were not measured: {error}")]
@@ -95,7 +95,7 @@ def _existing(
 class _Scope:
     """The part of a package that a brief is about."""
 
-    def __init__(self, code: PackageCode, request: Request) -> None:
+    def __init__(self, code: PackageCode, request: BriefRequest) -> None:
         self._module = module = request.source.module
         self.public = [
             function
@@ -106,7 +106,7 @@ class _Scope:
             raise FarmError(
                 f"{module} has no public function or method in Python source: name another module"
             )
-        self.changed: set[Measured] | None = None
+        self.changed: set[MeasuredScope] | None = None
         if request.changes is not None:
             near = code.near(request.changes)
             self.changed = {function for function in near if not near[function]}
@@ -114,7 +114,7 @@ class _Scope:
             # Where the call graph loses track, the names in the code still point to the callers.
             self.public = callers or [function for function in self.public if function in near]
 
-    def has(self, scope: Measured) -> bool:
+    def has(self, scope: MeasuredScope) -> bool:
         """Return whether the code of a function is in the scope."""
         if self.changed is not None:
             return scope in self.changed
@@ -129,7 +129,7 @@ class _Facts:
         code: PackageCode,
         scope: _Scope,
         known: known_calls.KnownCalls,
-        tested: Mapping[Measured, Measured],
+        tested: Mapping[MeasuredScope, MeasuredScope],
         gaps: SuiteGaps,
     ) -> None:
         self._code, self._scope, self._known = code, scope, known
@@ -138,24 +138,24 @@ class _Facts:
         by_name = collections.defaultdict[str, list[Call]](list)
         for call in known.recording.calls:
             by_name[call.program.steps[-1].name].append(call)
-        self._calls = collections.defaultdict[Measured, list[Call]](list)
+        self._calls = collections.defaultdict[MeasuredScope, list[Call]](list)
         for name, calls in by_name.items():
             for function in code.definitions(name):
                 self._calls[function] += calls
 
-    def name(self, function: Measured) -> str:
+    def name(self, function: MeasuredScope) -> str:
         """Return the name under which users call a function."""
         return self._code.public[function].removesuffix(".__init__").removesuffix(".__new__")
 
-    def _untested(self, function: Measured) -> int:
+    def _untested(self, function: MeasuredScope) -> int:
         return sum(self._tested[reached].size for reached in self._code.reach[function])
 
-    def ranked(self) -> list[Measured]:
+    def ranked(self) -> list[MeasuredScope]:
         """Return the public functions that need a property, with the greatest need first."""
         public, reach, changed = self._scope.public, self._code.reach, self._scope.changed
         callers = collections.Counter(reached for one in public for reached in reach[one])
 
-        def order(function: Measured) -> tuple[bool, float, str]:
+        def order(function: MeasuredScope) -> tuple[bool, float, str]:
             # Shared code is divided among its callers, so that thin wrappers do not fill the list.
             need = 1 + sum(self._tested[one].size / callers[one] for one in reach[function])
             need *= 0.5 + min(len(self._calls[function]), MAX_USES)
@@ -165,18 +165,18 @@ class _Facts:
                 need *= UNCALLED
             return function not in (changed or ()), -need, self.name(function)
 
-        by_name: dict[str, Measured] = {}
+        by_name: dict[str, MeasuredScope] = {}
         for function in sorted(public, key=order):
             if changed or self._untested(function) or self._code.public[function] in self._unvaried:
                 by_name.setdefault(self.name(function), function)
         return list(by_name.values())
 
-    def need(self, function: Measured) -> Need:
+    def need(self, function: MeasuredScope) -> PropertyNeed:
         """Describe a function for the brief."""
         promise = _docstring(function)
         if self.name(function) != self._code.public[function] and function.parent is not None:
             promise = _docstring(function.parent) or promise
-        return Need(
+        return PropertyNeed(
             name=self.name(function),
             parameters=published(_parameters(function)),
             promise=published(promise)[:MAX_PROMISE],
@@ -202,7 +202,7 @@ class _Facts:
         """Return the untriggered rejections in the scope."""
         modules = [scope for scope in self._tested.values() if scope.parent is None]
         wanted = {(str(scope.file), scope.name) for scope in self._tested if self._scope.has(scope)}
-        found = Comparison(modules, self._known.reaches).rejections()
+        found = CoverageComparison(modules, self._known.reaches).rejections()
         return tuple(one for one in found if (one.path, one.function) in wanted)
 
     def covered(self) -> Covered:
@@ -221,13 +221,13 @@ class _Facts:
         )
 
 
-def _docstring(scope: Measured) -> str:
+def _docstring(scope: MeasuredScope) -> str:
     if not isinstance(scope.node, Function | ast.ClassDef):
         return ""
     return " ".join((ast.get_docstring(scope.node) or "").partition("\n\n")[0].split())
 
 
-def _parameters(function: Measured) -> str:
+def _parameters(function: MeasuredScope) -> str:
     """Return the parameters without annotations, which would double the length of the brief."""
     if not isinstance(function.node, Function):
         return ""

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import dataclasses
 
-from fuzzfarm.harness.blockers.results import Rejection, SuiteTest
+from fuzzfarm.harness.measurement.blockers.results import Rejection, SuiteTest
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Need:
+class PropertyNeed:
     """A public callable that needs a property."""
 
     name: str
@@ -55,7 +55,7 @@ class Brief:
     package: str
     base: str | None
     covered: Covered
-    callables: tuple[Need, ...]
+    callables: tuple[PropertyNeed, ...]
     other_callables: tuple[str, ...]
     """The names of those that need a property less."""
     laws: tuple[HeldLaw, ...]

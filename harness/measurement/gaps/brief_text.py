@@ -7,8 +7,8 @@ import textwrap
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.harness.blockers.listing import INPUT_COLUMNS, cut, one_line, printable
-from fuzzfarm.harness.gaps.brief_records import Brief, Covered, Need
+from fuzzfarm.harness.measurement.blockers.listing import INPUT_COLUMNS, cut, one_line, printable
+from fuzzfarm.harness.measurement.gaps.brief_records import Brief, Covered, PropertyNeed
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.targets.frontends.pyfunction.programs import properties
 
@@ -75,7 +75,7 @@ def _covered(covered: Covered) -> list[str]:
     ]
 
 
-def _need(need: Need) -> Iterator[str]:
+def _need(need: PropertyNeed) -> Iterator[str]:
     yield cut(f"- {need.name}({need.parameters})", INPUT_COLUMNS)
     state = "called by a property" if need.is_called else "no property"
     untested = counted(need.untested, "untested statement")

@@ -8,25 +8,20 @@ import pathlib
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.harness import line_coverage
-from fuzzfarm.harness.blockers.missed import Reach
-from fuzzfarm.harness.blockers.results import Origin
 from fuzzfarm.harness.engines.programs.processes import survey
 from fuzzfarm.harness.engines.programs.recordings import of_ordinary_tests
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import recordings, single_task
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
-from fuzzfarm.harness.protocol.spec import NO_DEADLINE
+from fuzzfarm.harness.measurement import line_coverage
+from fuzzfarm.harness.measurement.blockers.missed import InputReach
+from fuzzfarm.harness.measurement.blockers.results import Origin
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.workers.analysis import suite_log
+from fuzzfarm.harness.workers.protocol.spec import NO_DEADLINE
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.frontends.pyfunction import package_names
 from fuzzfarm.targets.frontends.pyfunction.programs import source
-from fuzzfarm.targets.frontends.pyfunction.programs.program import (
-    Program,
-    Property,
-    dumps,
-    loads,
-)
+from fuzzfarm.targets.frontends.pyfunction.programs.program import Program, Property, dumps, loads
 from fuzzfarm.targets.frontends.pyfunction.programs.recording import stored
 from fuzzfarm.targets.frontends.pyfunction.suggesting.packages import Source
 from fuzzfarm.targets.support import progress
@@ -50,7 +45,7 @@ class KnownCalls:
     """The uses of a package apart from its Hypothesis tests."""
 
     recording: stored.Recording
-    reaches: Sequence[Reach]
+    reaches: Sequence[InputReach]
     """The inputs that reach new code, with the most instructive first."""
     laws: Sequence[Property]
     notes: Sequence[str]
@@ -113,14 +108,14 @@ def _corpus(job: Job, home: Home) -> Iterator[stored.Call]:
 
 def _reaches(
     calls: Sequence[stored.Call], call_log: pathlib.Path, test_log: pathlib.Path
-) -> Iterator[Reach]:
+) -> Iterator[InputReach]:
     for index, arcs in suite_log.arcs_by_test(call_log).items():
         call = calls[int(index)]
         if text := text_of(call.program):
-            yield Reach(_ORIGINS[call.origin], text, arcs)
+            yield InputReach(_ORIGINS[call.origin], text, arcs)
     for test, arcs in suite_log.arcs_by_test(test_log).items():
-        yield Reach(Origin.TEST, published(test), arcs)
+        yield InputReach(Origin.TEST, published(test), arcs)
 
 
-def _rank(reach: Reach) -> tuple[bool, int]:
+def _rank(reach: InputReach) -> tuple[bool, int]:
     return len(reach.input) > MAX_PROGRAM, list(Origin).index(reach.origin)

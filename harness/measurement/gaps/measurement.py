@@ -8,23 +8,23 @@ import pathlib
 import time
 from collections.abc import Callable, Iterator, Sequence
 
-from fuzzfarm.harness import line_coverage
-from fuzzfarm.harness.blockers import suite_trace
-from fuzzfarm.harness.blockers.analysis import analyze
-from fuzzfarm.harness.blockers.missed import Reach
-from fuzzfarm.harness.blockers.results import Measurement
 from fuzzfarm.harness.crashes import regressions
 from fuzzfarm.harness.crashes import store as crash_store
 from fuzzfarm.harness.engines import hit_counts
 from fuzzfarm.harness.engines.hit_counts import FileHits
-from fuzzfarm.harness.gaps import known_calls
-from fuzzfarm.harness.gaps.time_budget import TimeBudget
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.line_coverage import Part, Report
-from fuzzfarm.harness.native_coverage import measuring
-from fuzzfarm.harness.native_coverage import pages as native_pages
+from fuzzfarm.harness.measurement import line_coverage
+from fuzzfarm.harness.measurement.blockers import suite_trace
+from fuzzfarm.harness.measurement.blockers.analysis import analyze
+from fuzzfarm.harness.measurement.blockers.missed import InputReach
+from fuzzfarm.harness.measurement.blockers.results import Measurement
+from fuzzfarm.harness.measurement.gaps import known_calls
+from fuzzfarm.harness.measurement.gaps.time_budget import TimeBudget
+from fuzzfarm.harness.measurement.line_coverage import CoverageCounts, CoverageReport
+from fuzzfarm.harness.measurement.native_coverage import measuring
+from fuzzfarm.harness.measurement.native_coverage import pages as native_pages
 from fuzzfarm.harness.output.wording import counted
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.workers.analysis.time_limit import HANG_S
 from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.frontends.pyfunction.suggesting.packages import sources_of
@@ -38,7 +38,7 @@ MOST_NAMED = 3
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Wanted:
+class WantedResults:
     """The optional results of a measurement."""
 
     pages: pathlib.Path | None = None
@@ -134,9 +134,9 @@ def _collect_all(
 
 def _other_inputs(
     found: _Collected, store: Home, budget: TimeBudget, warn: Callable[[str], None]
-) -> list[Reach]:
+) -> list[InputReach]:
     """Run the ordinary tests and the corpora of the packages that the suites reach."""
-    reaches: list[Reach] = []
+    reaches: list[InputReach] = []
     packages = sorted({package for suite in found.suites for package in suite.reached})
     for package in packages:
         if budget.is_spent:
@@ -167,7 +167,7 @@ def shortfall(unmeasured: Sequence[str]) -> str:
 @progress.phase("writing the reports")
 def _report(
     found: _Collected, scratch: pathlib.Path, pages: pathlib.Path | None, lcov: pathlib.Path | None
-) -> Report:
+) -> CoverageReport:
     """Write the HTML view and the LCOV file. Python code alone gets the pages of coverage.py."""
     if not found.native:
         return line_coverage.report(found.traces, pages, lcov)
@@ -180,13 +180,13 @@ def _report(
     if lcov is not None:
         lcov.write_bytes(os.fsencode(hit_counts.to_lcov(files)))
     parts = tuple(_part(it.path, [it]) for it in files)
-    return Report(parts, _part("total", files), python.details)
+    return CoverageReport(parts, _part("total", files), python.details)
 
 
-def _part(name: str, files: Sequence[FileHits]) -> Part:
+def _part(name: str, files: Sequence[FileHits]) -> CoverageCounts:
     lines = [count > 0 for it in files for count in it.lines.values()]
     branches = [count > 0 for it in files for count in it.branches.values()]
-    return Part(name, sum(lines), len(lines), sum(branches), len(branches))
+    return CoverageCounts(name, sum(lines), len(lines), sum(branches), len(branches))
 
 
 def measure(
@@ -194,8 +194,8 @@ def measure(
     jobs: list[Job],
     store: Home,
     warn: Callable[[str], None],
-    wanted: Wanted,
-) -> tuple[Report, Measurement]:
+    wanted: WantedResults,
+) -> tuple[CoverageReport, Measurement]:
     """Run the inputs of all jobs, and write the wanted reports.
 
     `warn` receives lines on the progress and the limits. Raise FarmError if no code is measured.
@@ -236,7 +236,10 @@ def measure(
 
 
 def _require_code(
-    selections: tuple[str, ...], found: _Collected, report: Report, warn: Callable[[str], None]
+    selections: tuple[str, ...],
+    found: _Collected,
+    report: CoverageReport,
+    warn: Callable[[str], None],
 ) -> None:
     """Raise FarmError if no code was measured, and warn of missing inputs."""
     if found.unmeasured and not report.files:

@@ -6,13 +6,13 @@ import dataclasses
 import pathlib
 from collections.abc import Sequence
 
-from fuzzfarm.harness import line_coverage
-from fuzzfarm.harness.blockers import public_functions, suite_library
-from fuzzfarm.harness.blockers.calls import Calls
-from fuzzfarm.harness.blockers.source import FileCoverage, is_copy, parsed
-from fuzzfarm.harness.blockers.symbols import Measured, Program
 from fuzzfarm.harness.changes import hunks
 from fuzzfarm.harness.changes.changed_files import Changes
+from fuzzfarm.harness.measurement import line_coverage
+from fuzzfarm.harness.measurement.blockers import public_functions, suite_library
+from fuzzfarm.harness.measurement.blockers.calls import UncalledGraph
+from fuzzfarm.harness.measurement.blockers.source import FileCoverage, is_copy, parsed
+from fuzzfarm.harness.measurement.blockers.symbols import MeasuredScope, SymbolTable
 from fuzzfarm.targets.support.inventory.package_files import Package
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 
@@ -32,14 +32,14 @@ class PackageCode:
             if public_functions.is_missed(function)
         }
         """The name of each public function that has code of its own."""
-        calls = Calls(self._symbols)
+        calls = UncalledGraph(self._symbols)
         self.reach = {function: calls.reachable([function]) for function in self.public}
         """The functions that each public function may call, including itself."""
 
-    def _parsed(self, files: Sequence[FileCoverage]) -> Program:
-        return Program(filter(None, (parsed(file, self._prefixes) for file in files)))
+    def _parsed(self, files: Sequence[FileCoverage]) -> SymbolTable:
+        return SymbolTable(filter(None, (parsed(file, self._prefixes) for file in files)))
 
-    def with_coverage(self, measured: Sequence[FileCoverage]) -> dict[Measured, Measured]:
+    def with_coverage(self, measured: Sequence[FileCoverage]) -> dict[MeasuredScope, MeasuredScope]:
         """Return the counterpart of each scope under the coverage of some files or their copies."""
         files = []
         for own in self._files:
@@ -49,7 +49,7 @@ class PackageCode:
             files.append(dataclasses.replace(copies[0], path=own.path) if copies else own)
         return dict(zip(self._symbols.scopes, self._parsed(files).scopes, strict=True))
 
-    def definitions(self, name: str) -> list[Measured]:
+    def definitions(self, name: str) -> list[MeasuredScope]:
         """Return the function `MODULE:NAME`, or a class with its constructors."""
         module, _, path = name.removesuffix("?").partition(":")
         found = [scope for scope in self._symbols.modules if scope.source.module == module]
@@ -60,7 +60,7 @@ class PackageCode:
                 found += self._symbols.attributes(scope, constructor)
         return found
 
-    def near(self, changes: Changes) -> dict[Measured, int]:
+    def near(self, changes: Changes) -> dict[MeasuredScope, int]:
         """Return the changed functions and their callers, with the number of calls between them."""
         location = self._package.location.resolve()
         files = [file for file in changes.files if file.is_relative_to(location)]

@@ -6,7 +6,7 @@ import math
 import time
 from typing import Final
 
-from fuzzfarm.harness.protocol.spec import NO_DEADLINE
+from fuzzfarm.harness.workers.protocol.spec import NO_DEADLINE
 
 RESERVED_SHARE: Final = 0.5
 """The part of an equal share that is kept for each later job. Most need less than their share."""

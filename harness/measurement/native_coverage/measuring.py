@@ -9,12 +9,12 @@ import tempfile
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
-from fuzzfarm.harness.blockers.results import Uncalled
-from fuzzfarm.harness.blockers.source import short_path
 from fuzzfarm.harness.engines.hit_counts import FileHits, Hits
 from fuzzfarm.harness.engines.interface import CoverageTask
 from fuzzfarm.harness.jobs import single_task
 from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.measurement.blockers.results import Uncalled
+from fuzzfarm.harness.measurement.blockers.source import short_path
 from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.discovery.selection import Selected
 from fuzzfarm.targets.support.errors import MissingError

@@ -9,13 +9,13 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
-from fuzzfarm.harness.blockers.source import short_path
 from fuzzfarm.harness.engines.hit_counts import FileHits
+from fuzzfarm.harness.measurement.blockers.source import short_path
 
 _TEMPLATES: Final = pathlib.Path(__file__).with_name("templates")
 
 
-class Part(NamedTuple):
+class CoveredShare(NamedTuple):
     """The number of lines, branches or functions that ran, and the number of all."""
 
     some: int
@@ -28,7 +28,7 @@ class _Line(NamedTuple):
     number: int
     text: str
     hits: int | None
-    branches: Part
+    branches: CoveredShare
 
 
 def write(files: Sequence[FileHits], notes: Sequence[str], folder: pathlib.Path) -> None:
@@ -59,7 +59,7 @@ def _page_name(path: str) -> str:
     return f"{re.sub(r'[^A-Za-z0-9]', '_', pathlib.Path(path).name)[:100]}-{digest}.html"
 
 
-def _parts(files: Sequence[FileHits]) -> dict[str, Part]:
+def _parts(files: Sequence[FileHits]) -> dict[str, CoveredShare]:
     return {
         "lines": _part([count for it in files for count in it.lines.values()]),
         "branches": _part([count for it in files for count in it.branches.values()]),
@@ -67,8 +67,8 @@ def _parts(files: Sequence[FileHits]) -> dict[str, Part]:
     }
 
 
-def _part(counts: Sequence[int]) -> Part:
-    return Part(sum(map(bool, counts)), len(counts))
+def _part(counts: Sequence[int]) -> CoveredShare:
+    return CoveredShare(sum(map(bool, counts)), len(counts))
 
 
 def _lines(file: FileHits) -> Iterator[_Line]:

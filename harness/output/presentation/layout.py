@@ -24,7 +24,7 @@ _VALUE: Final = re.compile(r""".*?: +(?:b?['"]|[\[({<…]|[\w.]+\(|\S*$)""")
 """The beginning of a line that shows a value after a label, rather than a sentence."""
 
 
-class Limits(NamedTuple):
+class LineLimits(NamedTuple):
     """The most lines of a reproducer and of a message, and the most characters of a line."""
 
     steps: int
@@ -33,13 +33,13 @@ class Limits(NamedTuple):
     command: int
 
 
-UNLIMITED: Final = Limits(sys.maxsize, 40, 2000, sys.maxsize)
-FULL: Final = Limits(60, 20, 450, 1900)
-BRIEF: Final = Limits(16, 6, 190, 800)
+UNLIMITED: Final = LineLimits(sys.maxsize, 40, 2000, sys.maxsize)
+FULL: Final = LineLimits(60, 20, 450, 1900)
+BRIEF: Final = LineLimits(16, 6, 190, 800)
 
 
 def report(
-    finding: Finding, limits: Limits = FULL, *, requirement: str = "", with_input: bool = True
+    finding: Finding, limits: LineLimits = FULL, *, requirement: str = "", with_input: bool = True
 ) -> list[str]:
     """Return the explanation that follows a finding's title. Each part has a label.
 
@@ -102,7 +102,7 @@ def where(finding: Finding, most_code: int = FULL.value) -> str:
     return f"{location}: {fitting.cut(location.code, most_code)}"
 
 
-def one_line(finding: Finding, limits: Limits = BRIEF) -> str:
+def one_line(finding: Finding, limits: LineLimits = BRIEF) -> str:
     """Return the reproducer as one line, or the next command if a call would have to be cut."""
     short = finding.reproducer.short
     if short.role.is_runnable:
@@ -128,7 +128,7 @@ def further_lines(findings: Sequence[Finding]) -> list[str]:
     return listed
 
 
-def reproducer_lines(finding: Finding, limits: Limits = FULL) -> list[str]:
+def reproducer_lines(finding: Finding, limits: LineLimits = FULL) -> list[str]:
     """Return the lines of the reproducer, and the inputs that must precede it."""
     lines = _some([_text(line, finding, limits) for line in finding.reproducer.lines], limits.steps)
     if finding.earlier and finding.reproducer.test:
@@ -144,7 +144,7 @@ def script(finding: Finding) -> str:
     return "\n".join(line.text for line in finding.reproducer.lines if line.role.is_runnable)
 
 
-def _text(line: Line, finding: Finding, limits: Limits) -> str:
+def _text(line: Line, finding: Finding, limits: LineLimits) -> str:
     if not line.role.is_runnable:
         room = max(limits.value - len(line.label) - 2, fitting.LEAST_VALUE)
         shortened = dataclasses.replace(line, text=fitting.without_middle(line.text, room))
@@ -160,7 +160,7 @@ def _promise(finding: Finding) -> list[str]:
     return [f"property: {finding.reproducer.promise}"] if finding.reproducer.promise else []
 
 
-def observed(finding: Finding, limits: Limits = FULL) -> list[str]:
+def observed(finding: Finding, limits: LineLimits = FULL) -> list[str]:
     """Return the error with its message."""
     if not finding.observed:
         return []
@@ -169,7 +169,7 @@ def observed(finding: Finding, limits: Limits = FULL) -> list[str]:
     return [f"{label}: {first}", *_some(fitting.indented(rest), limits.message)]
 
 
-def details(finding: Finding, limits: Limits = FULL) -> list[str]:
+def details(finding: Finding, limits: LineLimits = FULL) -> list[str]:
     """Return the part of the message that the title does not show."""
     if finding.causes or finding.kind == "hang" or not finding.observed:
         return []
@@ -194,7 +194,7 @@ def _narrowed(lines: Sequence[str], width: int) -> Iterator[str]:
             yield _limited(line, FULL)
 
 
-def _limited(line: str, limits: Limits) -> str:
+def _limited(line: str, limits: LineLimits) -> str:
     return line if isinstance(line, fitting.Whole) else fitting.without_middle(line, limits.value)
 
 

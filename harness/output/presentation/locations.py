@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import functools
 import pathlib
+from collections.abc import Sequence
 from typing import Final
 
 from fuzzfarm.harness.failures.failure import NATIVE, Failure, Frame
 from fuzzfarm.harness.failures.fingerprint import blamed
 from fuzzfarm.harness.failures.frames import compiled_call
+from fuzzfarm.harness.output.presentation import checkout_paths
 from fuzzfarm.targets.support.moved import current_name
 
 _MACHINERY: Final = (
@@ -18,6 +20,7 @@ _MACHINERY: Final = (
     "fuzzfarm.targets.toolkit.",
 )
 """The modules whose lines are the same for many findings, and explain none of them."""
+_TEST_RUNNERS: Final = ("_pytest", "pluggy", "hypothesis")
 
 
 def failing_frame(failure: Failure, own: tuple[str, ...]) -> Frame | None:
@@ -35,6 +38,18 @@ def checking_frame(failure: Failure) -> Frame | None:
         if not (_is_machinery(frame) or is_library or frame.file.startswith("<")):
             return frame
     return None
+
+
+def without_callers(frames: Sequence[Frame]) -> Sequence[Frame]:
+    """Remove the frames of fuzzfarm and of test runners, up to the innermost other frame."""
+    others = [
+        position
+        for position, frame in enumerate(frames)
+        if not _is_machinery(frame) and frame.module.partition(".")[0] not in _TEST_RUNNERS
+    ]
+    if not others:
+        return frames
+    return [*(frames[position] for position in others), *frames[others[-1] + 1 :]]
 
 
 def is_built_in(frame: Frame) -> bool:
@@ -60,9 +75,11 @@ def path_of(frame: Frame, root: pathlib.Path) -> str:
         if part in ("site-packages", "dist-packages") or part.startswith("python3.")
     ]
     if installed and len(parts) > installed[-1] + 1:
-        return "/".join(parts[installed[-1] + 1 :])
-    if path.is_absolute() and path.is_relative_to(root):
-        return str(path.relative_to(root))
+        below = "/".join(parts[installed[-1] + 1 :])
+        is_standard = parts[installed[-1]].startswith("python3.")
+        return below if is_standard else checkout_paths.of_installed(below, root)
+    if local := checkout_paths.relative(frame.file, root, frame.module):
+        return local
     if path.suffix and not path.is_absolute() and not frame.file.startswith("<"):
         return str(path)
     is_imported = frame.module != "__main__" and frame.module.replace(".", "").isidentifier()

@@ -28,6 +28,7 @@ from fuzzfarm.targets.toolkit import input_sequences
 
 MOST_CAUSES: Final = 8
 MOST_EARLIER: Final = 12
+_PLACEHOLDERS: Final = (("pytest", "suite"), ("libfuzzer", "native"))
 _PYTEST_ADVICE: Final = re.compile(r"Use -v to get .*|, use '?-vv?'? to show")
 """The mentions of pytest's options, which mean something else for our commands."""
 
@@ -38,7 +39,7 @@ def of_crash(crash: Crash, options: str = "", root: pathlib.Path | None = None) 
     `options` is appended to commands. Paths are relative to `root`, or to the working directory.
     """
     example = crash.example
-    finding = of_failure(failing_of(crash))
+    finding = of_failure(failing_of(crash), root)
     level, verdict = certainty.verdict(crash)
     remarks = [*finding.remarks, *unnamed.notice(example.failure)]
     if count := sum(sample.failure is None for sample in crash.other_samples):
@@ -59,12 +60,14 @@ def of_crash(crash: Crash, options: str = "", root: pathlib.Path | None = None) 
     )
 
 
-def further_examples(crash: Crash, options: str = "") -> Iterator[tuple[Sample, Finding]]:
+def further_examples(
+    crash: Crash, options: str = "", root: pathlib.Path | None = None
+) -> Iterator[tuple[Sample, Finding]]:
     """Yield the examples of a crash's other tests and causes, each with its finding."""
     for sample in crash.other_cases:
         alone = dataclasses.replace(with_sample(crash, sample.data), samples=())
         command = f"triage show {crash.id}{options}"  # a replay runs only the first example
-        yield sample, dataclasses.replace(of_crash(alone), command=command)
+        yield sample, dataclasses.replace(of_crash(alone, root=root), command=command)
 
 
 def all_examples(crash: Crash, options: str = "") -> list[Finding]:
@@ -77,7 +80,7 @@ def failing_of(crash: Crash) -> Failing:
     return Failing(crash.target, crash.example.shown, crash.example.failure)
 
 
-def of_failure(failing: Failing) -> Finding:
+def of_failure(failing: Failing, root: pathlib.Path | None = None) -> Finding:
     """Return the part of a finding that follows from one failure, which need not be stored."""
     failure, reproducer = failing.failure, _masked(reproducer_of(failing))
     *before, _ = input_sequences.split(failing.data)
@@ -97,7 +100,7 @@ def of_failure(failing: Failing) -> Finding:
         kind=shown(failure.kind),
         title="",
         observed=all_shown(_observed(failure)),
-        suspects=all_shown(suspects(failure)),
+        suspects=all_shown(suspects(failure, root)),
         reproducer=reproducer,
         earlier=all_shown(earlier),
         history=all_shown(history),
@@ -165,6 +168,11 @@ def _location(failure: Failure, own: tuple[str, ...], root: pathlib.Path) -> Loc
         is_check=failing is None,
         is_built_in=failing is None and locations.is_built_in(frame),
     )
+
+
+def package_name(crash: Crash) -> str:
+    """Return the package of a crash, or "" if its ID has only a placeholder for one."""
+    return "" if (crash.target, crash.package) in _PLACEHOLDERS else crash.package
 
 
 def _package(crash: Crash) -> str:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pathlib
 import re
 from typing import Final
 
@@ -9,7 +10,7 @@ from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.engines.reproducers import Failing
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.printed_cases import divided
-from fuzzfarm.harness.output.presentation import layout, presenting
+from fuzzfarm.harness.output.presentation import checkout_paths, layout, presenting
 from fuzzfarm.targets.toolkit import front_ends, notes
 
 _CALLERS: Final = (
@@ -27,14 +28,14 @@ def from_tested_code(text: str) -> str:
     return _LEADING.sub(r"\1", text)
 
 
-def of_crash(crash: Crash) -> str:
+def of_crash(crash: Crash, root: pathlib.Path | None = None) -> str:
     """Return the printed traceback without the reproducer, or else a list of the known frames."""
     failing = presenting.failing_of(crash)
     test = front_ends.named(crash.target).owning_test(failing.last_input)
-    if text := _without_reproducer(failing.failure, test or ""):
-        return text
     frames = [f"{frame.file}:{frame.line} in {frame.function}" for frame in failing.failure.frames]
-    return "\n".join(frames) or "(none: the process ended without printing a stack)"
+    text = _without_reproducer(failing.failure, test or "") or "\n".join(frames)
+    text = checkout_paths.translated(text, failing.failure, root or pathlib.Path.cwd())
+    return text or "(none: the process ended without printing a stack)"
 
 
 def of_replay(failing: Failing, *, is_verbose: bool) -> str:

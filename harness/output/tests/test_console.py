@@ -36,7 +36,7 @@ from fuzzfarm.harness.events.events import (
 from fuzzfarm.harness.events.finding import Location
 from fuzzfarm.harness.output import packages
 from fuzzfarm.harness.output.console import DEATHS_SHOWN, Console
-from fuzzfarm.harness.output.findings import Layout
+from fuzzfarm.harness.output.findings import SummaryLayout
 from fuzzfarm.harness.output.tests.descriptions import description_of
 from fuzzfarm.harness.tests.farm import PATIENCE_S, ROOT
 
@@ -219,7 +219,7 @@ def test_a_package_without_a_total_of_branches_shows_their_count() -> None:
 
 def test_the_verbose_summary_of_jobs(capsys: pytest.CaptureFixture[str]) -> None:
     """It shows rates, shares, restarts and the chance of more finds, or a job's rejection."""
-    console = Console(Layout(is_verbose=True))
+    console = Console(SummaryLayout(is_verbose=True))
     unknown = JobFinished(0, 0, 0, 0, 0, 0.0, 0.0, 0.0, None, 0, 0)
     for job, event in (
         (JOB, WorkerDied(5, "SIGSEGV", None)),
@@ -328,7 +328,7 @@ def test_a_live_table_on_a_terminal(rows: int, columns: int) -> None:
     assert "branches" in plain
     assert max(map(len, plain.splitlines())) <= columns
     assert plain.count("KeyError in a very long place") == plain.count("crash-1 "), "once a view"
-    assert re.search(r"kv:key\W+12,345\W+679\W+41\W+17\W+2\W+60 ms", plain)
+    assert re.search(r"kv:key\W+12,345\W+4,115\W+41\W+17\W+2\W+60 ms", plain)
     assert "2 restarts" in plain
     assert "kv:key: look here" in plain
     assert re.search(r"\d+ s left", plain)

@@ -4,7 +4,7 @@ import pytest
 
 from fuzzfarm.harness.events import events
 from fuzzfarm.harness.output.console import Console
-from fuzzfarm.harness.output.findings import Layout
+from fuzzfarm.harness.output.findings import SummaryLayout
 from fuzzfarm.harness.output.tests.test_console import END, PROGRESS, STARTED, crash, finished
 from fuzzfarm.harness.planning.obligations import left_out
 from fuzzfarm.harness.revisions.gate.console import GateConsole
@@ -72,7 +72,7 @@ def test_a_job_without_executions_is_named(show):
 def test_progress_is_by_target_unless_verbose(show):
     progress = show(JOBS, ran(JOBS)).err.splitlines()[1:]
     assert {line.partition(": ")[0] for line in progress} == {"one", "two"}
-    verbose = show(JOBS, ran(JOBS), Console(Layout(is_verbose=True)))
+    verbose = show(JOBS, ran(JOBS), Console(SummaryLayout(is_verbose=True)))
     for text in (*verbose, show(JOBS, ran(JOBS), GateConsole(is_verbose=True)).out):
         assert all(f"{job}: 12,345 executions" in text for job in JOBS)
 

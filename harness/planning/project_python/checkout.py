@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import contextlib
-import os
 import pathlib
 import shutil
 from collections.abc import Iterator, Sequence
 from typing import Final
+
+from fuzzfarm.targets.support.foreign_folders import NO_CODE, walk
 
 LOCK_FILES: Final = ("uv.lock", "poetry.lock")
 INSTALLATION: Final = (*LOCK_FILES, ".eggs", "*.egg-info", "__pycache__")
@@ -32,8 +33,6 @@ def removing_new(root: pathlib.Path, patterns: Sequence[str]) -> Iterator[None]:
 
 def _matches(root: pathlib.Path, patterns: Sequence[str]) -> Iterator[pathlib.Path]:
     """Yield the files and folders with such names, outside hidden folders and environments."""
-    for name, folders, files in os.walk(root) if patterns else ():
-        paths = [pathlib.Path(name, one) for one in (*folders, *files)]
-        yield from (path for path in paths if any(map(path.match, patterns)))
-        is_foreign = "pyvenv.cfg" in files or name.endswith("/node_modules")
-        folders[:] = [one for one in folders if not (is_foreign or one.startswith("."))]
+    for folder, _, _ in walk(root, NO_CODE) if patterns else ():
+        # The walk does not list the foreign folders themselves, which may have such a name.
+        yield from (path for path in folder.iterdir() if any(map(path.match, patterns)))

@@ -11,13 +11,21 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Final, NamedTuple
 
-from fuzzfarm.harness.project_python.interpreter import Interpreter
+from fuzzfarm.harness.planning.project_python.interpreter import Interpreter
 
 FARM: Final = "fuzzfarm"
 WORKER_LIBRARIES: Final = frozenset(
     (
-        *("coverage", "detangle", "hypothesis-jsonschema", "jsonschema", "packaging"),
-        *("prometheus-client", "psutil", "pyjwt", "requests", "schemathesis"),
+        "coverage",
+        "detangle",
+        "hypothesis-jsonschema",
+        "jsonschema",
+        "packaging",
+        "prometheus-client",
+        "psutil",
+        "pyjwt",
+        "requests",
+        "schemathesis",
     )
 )
 """The libraries that the farm imports next to the code under test. None is a built-in subject."""

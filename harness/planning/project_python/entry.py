@@ -8,7 +8,7 @@ from __future__ import annotations
 import os
 import sys
 
-from fuzzfarm.harness.project_python import finding
+from fuzzfarm.harness.planning.project_python import finding
 from fuzzfarm.targets.support import farm_packages
 
 _NEED_NO_PROJECT = frozenset(("-h", "--help", "--version"))
@@ -24,7 +24,7 @@ def enter(program: str, package: str) -> int | None:
     if code is None and os.path.isdir(f"{finding.state_directory()}/instrumented"):
         import pathlib
 
-        from fuzzfarm.harness.home import Home
+        from fuzzfarm.harness.support.home import Home
 
         Home(pathlib.Path(finding.state_directory())).expose_instrumented()
     return code
@@ -44,7 +44,7 @@ def _switch(program: str, package: str) -> int | None:
     found = named if named is not None else finding.environment()
     if found is None:
         return None
-    from fuzzfarm.harness.project_python import switch
+    from fuzzfarm.harness.planning.project_python import switch
 
     return switch.continue_in(found, program, package, is_named=named is not None)
 

@@ -23,7 +23,7 @@ def remember(python: str | None) -> None:
             return
         from pathlib import Path
 
-        from fuzzfarm.harness.home import open_home
+        from fuzzfarm.harness.support.home import open_home
 
         open_home(Path(_remembered_file()).parent)
         Path(_remembered_file()).write_text(python, encoding="utf-8")

@@ -12,8 +12,8 @@ import sys
 from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
-from fuzzfarm.harness.project_python.checkout import INSTALLATION, LOCK_FILES, removing_new
-from fuzzfarm.harness.project_python.layout import Layout
+from fuzzfarm.harness.planning.project_python.checkout import INSTALLATION, LOCK_FILES, removing_new
+from fuzzfarm.harness.planning.project_python.layout import ProjectLayout
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.processes.running import run
 from fuzzfarm.targets.support.uv_program import find_uv
@@ -30,7 +30,7 @@ _UNSET: Final = ("GITHUB_TOKEN", "UV_SYSTEM_PYTHON", "UV_FROZEN", "UV_LOCKED", "
 class Installer:
     """The commands that fill one environment."""
 
-    layout: Layout
+    layout: ProjectLayout
     prefix: pathlib.Path
     """The root folder of the environment."""
     python: str

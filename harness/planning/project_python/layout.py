@@ -17,15 +17,18 @@ from packaging.utils import canonicalize_name
 from fuzzfarm.targets.support.errors import FarmError, one_line
 
 REQUIREMENT_FILES: Final = (
-    *("requirements.txt", "requirements-dev.txt", "requirements-test.txt"),
-    *("dev-requirements.txt", "test-requirements.txt"),
+    "requirements.txt",
+    "requirements-dev.txt",
+    "requirements-test.txt",
+    "dev-requirements.txt",
+    "test-requirements.txt",
 )
 _PYTHON_REQUIRES: Final = re.compile(r"""python_requires\s*=\s*["']?([<>=!~][<>=!~\d.,* ]+)""")
 _POETRY_RANGE: Final = re.compile(r"([\^~]?)(\d+\.\d+)[\d.*]*")
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Layout:
+class ProjectLayout:
     """A checkout and the content of its `pyproject.toml`, which is empty if there is none."""
 
     root: pathlib.Path
@@ -121,10 +124,10 @@ class Layout:
             return SpecifierSet()
 
 
-def read(root: pathlib.Path) -> Layout:
+def read(root: pathlib.Path) -> ProjectLayout:
     """Return the layout of a checkout. Raise FarmError if its `pyproject.toml` is invalid."""
     try:
-        return Layout(root, tomllib.loads(Layout(root, {}).text("pyproject.toml")))
+        return ProjectLayout(root, tomllib.loads(ProjectLayout(root, {}).text("pyproject.toml")))
     except ValueError as error:
         raise FarmError(f"pyproject.toml cannot be read: {one_line(error)}: fix the file") from None
 

@@ -20,7 +20,7 @@ from packaging.requirements import Requirement
 from packaging.specifiers import SpecifierSet
 from packaging.utils import canonicalize_name
 
-from fuzzfarm.harness.project_python.interpreter import Interpreter
+from fuzzfarm.harness.planning.project_python.interpreter import Interpreter
 from fuzzfarm.targets.support import status_line
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.support.temporary_folders import temporary_folder

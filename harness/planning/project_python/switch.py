@@ -15,11 +15,12 @@ import pathlib
 import signal
 import sys
 import urllib.parse
+from collections.abc import Mapping
 
-from fuzzfarm.harness import early_start, signals
-from fuzzfarm.harness.instrumentation import code_cache
-from fuzzfarm.harness.project_python import conflicts, finding
-from fuzzfarm.harness.project_python.interpreter import Interpreter, probe
+from fuzzfarm.harness.planning.project_python import conflicts, finding
+from fuzzfarm.harness.planning.project_python.interpreter import Interpreter, probe
+from fuzzfarm.harness.support import early_start, signals
+from fuzzfarm.harness.workers.instrumentation import code_cache
 from fuzzfarm.targets.support import farm_packages, status_line
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.escaping import for_terminal
@@ -66,7 +67,7 @@ def variables_for(python: Interpreter) -> dict[str, str]:
     own = farm_packages.folders() or _site_packages()
     folders = own
     if python.abi != importlib.machinery.EXTENSION_SUFFIXES[0]:
-        from fuzzfarm.harness.project_python import packages
+        from fuzzfarm.harness.planning.project_python import packages
 
         folders = [str(packages.provide(python, own, cache / code_cache.PACKAGES))]
     variables = {name: value for name, value in os.environ.items() if name != "VIRTUAL_ENV"}
@@ -78,6 +79,15 @@ def variables_for(python: Interpreter) -> dict[str, str]:
     path = os.environ.get("PATH", os.defpath)
     variables["PATH"] = _joined(scripts[0] if is_virtual else None, path, scripts[1])
     return variables | ({"VIRTUAL_ENV": python.prefix} if is_virtual else {})
+
+
+def without_farm(variables: Mapping[str, str]) -> dict[str, str]:
+    """Return the variables for another installation, which must not import this one instead."""
+    kept = {name: value for name, value in variables.items() if name != farm_packages.VARIABLE}
+    folders = kept.pop("PYTHONPATH", "").split(os.pathsep)
+    if path := _joined(*(one for one in folders if not pathlib.Path(one, "fuzzfarm").exists())):
+        kept["PYTHONPATH"] = path
+    return kept
 
 
 def _joined(*paths: object) -> str:

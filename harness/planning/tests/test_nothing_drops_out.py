@@ -285,9 +285,15 @@ def test_a_bare_run_finds_or_names_everything_in_the_project(farm):
     assert farm.fuzz("run", "--executions", "1", "--jobs", "1").code == 0
     assert len(farm.said("JobFinished")) == 3
     assert {name for it in farm.said("LeftOut") for name in it["names"]} == {
-        *(".clusterfuzzlite/png_fuzzer.c", "tools/fuzz_unlisted.py", "wire@live", "cluster@mine"),
-        *("fuzz/fuzz_pair_seed_corpus", "fuzz/corpus/fuzz_gone", "fuzz/fuzz_others.dict"),
-        *("pairs", "other"),
+        ".clusterfuzzlite/png_fuzzer.c",
+        "tools/fuzz_unlisted.py",
+        "wire@live",
+        "cluster@mine",
+        "fuzz/fuzz_pair_seed_corpus",
+        "fuzz/corpus/fuzz_gone",
+        "fuzz/fuzz_others.dict",
+        "pairs",
+        "other",
     }
 
 

@@ -9,7 +9,7 @@ import pathlib
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
-from fuzzfarm.harness.engines.programs.differences.comparisons import Finding, Side
+from fuzzfarm.harness.engines.programs.differences.comparisons import DifferingProgram, Side
 from fuzzfarm.harness.revisions.versions import start
 from fuzzfarm.targets.frontends.pyfunction.oracles import values
 from fuzzfarm.targets.frontends.pyfunction.oracles.other_version import Ended, OtherVersion
@@ -18,7 +18,7 @@ from fuzzfarm.targets.frontends.pyfunction.programs.outcomes import (
     HANG,
     SLOWER,
     Difference,
-    Outcome,
+    ProgramOutcome,
 )
 
 HASH_SEEDS: Final = "001"
@@ -35,8 +35,8 @@ class Confirmed(NamedTuple):
     """A difference that both versions have repeated."""
 
     difference: Difference
-    before: Outcome
-    after: Outcome
+    before: ProgramOutcome
+    after: ProgramOutcome
 
     @property
     def wholes(self) -> list[Any]:
@@ -54,17 +54,17 @@ class Confirmed(NamedTuple):
 
 
 def confirmed(
-    groups: Sequence[tuple[Sequence[Finding], int]],
+    groups: Sequence[tuple[Sequence[DifferingProgram], int]],
     sides: tuple[Side, Side],
     aliases: Mapping[str, str],
     log: pathlib.Path,
-) -> list[list[tuple[Finding, Confirmed]]]:
+) -> list[list[tuple[DifferingProgram, Confirmed]]]:
     """Return the findings that repeat, given some of each group and the number that is wanted.
 
     The versions take turns, so a result that depends on the time cannot repeat on both. Raise
     FarmError if a version cannot run.
     """
-    kept: list[list[tuple[Finding, Confirmed]]] = [[] for _ in groups]
+    kept: list[list[tuple[DifferingProgram, Confirmed]]] = [[] for _ in groups]
     if not groups:
         return kept
     for number, seed in enumerate(HASH_SEEDS + MORE_SEEDS):
@@ -96,10 +96,10 @@ def _is_due(found: Confirmed, number: int) -> bool:
 
 
 def _repeating(
-    some: Sequence[tuple[Finding, Confirmed]],
+    some: Sequence[tuple[DifferingProgram, Confirmed]],
     number: int,
-    compare: Callable[[Finding], Confirmed | None],
-) -> list[tuple[Finding, Confirmed]]:
+    compare: Callable[[DifferingProgram], Confirmed | None],
+) -> list[tuple[DifferingProgram, Confirmed]]:
     kept, has_sets = [], False
     for finding, first in some:
         again = compare(finding) if _is_due(first, number) else first
@@ -117,7 +117,7 @@ def _slow_as_one(direction: str) -> str:
 
 
 def _compared(
-    finding: Finding, versions: Sequence[OtherVersion], aliases: Mapping[str, str]
+    finding: DifferingProgram, versions: Sequence[OtherVersion], aliases: Mapping[str, str]
 ) -> Confirmed | None:
     """Return the difference of a program, if it has the direction that the worker has seen."""
     request = [(finding.program.encode(errors="surrogatepass"), HANG_S)], dict(aliases), True
@@ -126,18 +126,18 @@ def _compared(
     answers = [version.answer() for version in versions]
     if isinstance(answers[0], Ended):
         return None
-    before = Outcome(*answers[0][0])
+    before = ProgramOutcome(*answers[0][0])
     if isinstance(answers[1], Ended):
         after = _of_end(answers[1], before)
     else:
-        after = Outcome(*answers[1][0])
+        after = ProgramOutcome(*answers[1][0])
     difference = outcomes.compared(before, after)
     if difference is None or _slow_as_one(difference.direction) != _slow_as_one(finding.direction):
         return None
     return Confirmed(difference, before, after)
 
 
-def _of_end(end: Ended, before: Outcome) -> Outcome:
+def _of_end(end: Ended, before: ProgramOutcome) -> ProgramOutcome:
     if end.is_late:
-        return Outcome(outcomes.STOPPED, before.step, cpu_s=HANG_S)
-    return Outcome(outcomes.FAILED, before.step, [ENDED], end.cause)
+        return ProgramOutcome(outcomes.STOPPED, before.step, cpu_s=HANG_S)
+    return ProgramOutcome(outcomes.FAILED, before.step, [ENDED], end.cause)

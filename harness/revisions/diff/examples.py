@@ -8,12 +8,12 @@ from collections.abc import Sequence
 from typing import Any, Final
 
 from fuzzfarm.harness.events.events import DifferenceFound
-from fuzzfarm.harness.events.records import Example
+from fuzzfarm.harness.events.records import DiffExample
 from fuzzfarm.harness.revisions.diff.confirmation import ENDED, HANG_S, Confirmed
 from fuzzfarm.targets.frontends.pyfunction.oracles import values
 from fuzzfarm.targets.frontends.pyfunction.oracles.values import HOLE
 from fuzzfarm.targets.frontends.pyfunction.programs import outcomes, source
-from fuzzfarm.targets.frontends.pyfunction.programs.outcomes import Outcome
+from fuzzfarm.targets.frontends.pyfunction.programs.outcomes import ProgramOutcome
 from fuzzfarm.targets.frontends.pyfunction.programs.program import Program
 from fuzzfarm.targets.frontends.pyfunction.source_code import Writer
 
@@ -24,7 +24,7 @@ SHORT: Final = 80
 _IMPORTS: Final = ("import ", "from ")
 
 
-def example_of(program: Program, found: Confirmed) -> Example:
+def example_of(program: Program, found: Confirmed) -> DiffExample:
     """Return the example for a program. Its last line is the expression or call that differs."""
     (direction, message, slot, mismatch), before, after = found
     writer = Writer()
@@ -55,7 +55,7 @@ def example_of(program: Program, found: Confirmed) -> Example:
         shown = [_described(before), _described(after)]
         tests = [_expecting(last, before), _expecting(last, after)]
     code = (*writer.imports, *writer.setup, *earlier, last)
-    return Example(
+    return DiffExample(
         code=code, before=shown[0], after=shown[1], test_before=tests[0], test_after=tests[1]
     )
 
@@ -123,13 +123,13 @@ def _excerpt(text: str, start: int) -> str:
     return part
 
 
-def _duration(outcome: Outcome) -> str:
+def _duration(outcome: ProgramOutcome) -> str:
     if outcome.status == outcomes.STOPPED:
         return f"does not end within {HANG_S:g} s"
     return f"takes {outcome.cpu_s * 1000:,.1f} ms"
 
 
-def _described(outcome: Outcome) -> str:
+def _described(outcome: ProgramOutcome) -> str:
     if outcome.errors[:1] == [ENDED]:
         return f"{ENDED} with {outcome.message}"
     if outcome.result is ... and not outcome.errors:
@@ -138,7 +138,7 @@ def _described(outcome: Outcome) -> str:
     return _excerpt(text, 0)
 
 
-def _expecting(call: str, outcome: Outcome, *, checks: bool = True) -> tuple[str, ...]:
+def _expecting(call: str, outcome: ProgramOutcome, *, checks: bool = True) -> tuple[str, ...]:
     if not outcome.errors or outcome.errors[0] == ENDED:
         is_known = checks and outcome.result is not None and values.is_literal(outcome.result)
         return (_assertion(call, outcome.result, None) if is_known else call,)

@@ -9,7 +9,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
 from fuzzfarm.harness.changes.hunks import Change, Hunk
-from fuzzfarm.harness.engines.programs.differences.comparisons import Finding
+from fuzzfarm.harness.engines.programs.differences.comparisons import DifferingProgram
 from fuzzfarm.targets.frontends.pyfunction.programs.outcomes import DIRECTIONS, RESULT, STATE
 from fuzzfarm.targets.frontends.pyfunction.programs.program import Program, loads
 
@@ -21,13 +21,13 @@ _WORD: Final = re.compile(r"\w+")
 _SPECIAL: Final = re.compile(r"[^\w\s]")
 
 
-class Group(NamedTuple):
+class DiffGroup(NamedTuple):
     """Programs that differ for what seems to be one reason."""
 
     direction: str
     message: str
     cause: Hunk | None
-    members: Sequence[Finding]
+    members: Sequence[DifferingProgram]
     """The programs, with the ordinary and the small ones first."""
     shared: Sequence[Hunk]
     """The hunks that all of them execute."""
@@ -52,14 +52,14 @@ class Group(NamedTuple):
         return self.is_intended, not first.crash, *is_minor, self.repeats, rank, steps
 
 
-def program_of(finding: Finding) -> Program:
+def program_of(finding: DifferingProgram) -> Program:
     """Return the program of a finding."""
     return loads(finding.program.encode(errors="surrogatepass")) or Program([])
 
 
 def groups_of(
-    findings: Sequence[Finding], agreeing: Mapping[int, int], change: Change
-) -> list[Group]:
+    findings: Sequence[DifferingProgram], agreeing: Mapping[int, int], change: Change
+) -> list[DiffGroup]:
     """Return the groups in their order. `agreeing` counts the equal outcomes for each point."""
     hunks_at = collections.defaultdict(list)
     indexes = {point: index for index, point in enumerate(change.focus.points)}
@@ -75,9 +75,9 @@ def groups_of(
         if finding.expected_by or (finding.program, finding.direction) not in expected:
             points = [at for at in finding.points if at in of_code] or finding.points
             kinds[finding.direction, _message_of(finding)].append(finding._replace(points=points))
-    groups: list[Group] = []
+    groups: list[DiffGroup] = []
     for kind, alike in kinds.items():
-        causes: dict[object, list[Finding]] = collections.defaultdict(list)
+        causes: dict[object, list[DifferingProgram]] = collections.defaultdict(list)
         for index, members in _by_point(alike, agreeing, own):
             point = change.focus.points[index]
             nearest = max(hunks_at[index], key=lambda hunk: (point in hunk.own, hunk.is_code))
@@ -89,11 +89,11 @@ def groups_of(
             executed = ({hunk for at in one.points for hunk in hunks_at[at]} for one in members)
             shared = sorted(set.intersection(*executed), key=lambda hunk: hunk.digest)
             blamed = cause if isinstance(cause, Hunk) else None
-            groups += by_intent(Group(*kind, blamed, sorted(members, key=alike.index), shared))
+            groups += by_intent(DiffGroup(*kind, blamed, sorted(members, key=alike.index), shared))
     return _ranked(groups)
 
 
-def by_intent(group: Group) -> list[Group]:
+def by_intent(group: DiffGroup) -> list[DiffGroup]:
     """Split a group into the programs that edited tests expect and the rest, if it has both.
 
     The rest begins with the programs that are least like the tested change.
@@ -105,7 +105,7 @@ def by_intent(group: Group) -> list[Group]:
     edits = {edit for member in intended for edit in member.shape.split(" ")}
     points = {point for member in intended for point in member.points}
 
-    def likeness(member: Finding) -> tuple[bool, bool]:
+    def likeness(member: DifferingProgram) -> tuple[bool, bool]:
         return edits.issuperset(member.shape.split(" ")), points.issuperset(member.points)
 
     others.sort(key=lambda member: (not member.crash, likeness(member)))
@@ -117,13 +117,13 @@ def by_intent(group: Group) -> list[Group]:
     return [group._replace(members=intended), rest]
 
 
-def _simplicity(finding: Finding) -> tuple[bool, bool, int, str]:
+def _simplicity(finding: DifferingProgram) -> tuple[bool, bool, int, str]:
     """Return a key that sorts stored crashes first, and then ordinary and small programs."""
     size = len(finding.program.encode(errors="surrogatepass"))
     return not finding.crash, bool(finding.doubt), size, finding.program
 
 
-def _ranked(groups: Sequence[Group]) -> list[Group]:
+def _ranked(groups: Sequence[DiffGroup]) -> list[DiffGroup]:
     """Sort groups. Many of one callable must not push those of the others down."""
     counts: collections.Counter[object] = collections.Counter()
     ranked = []
@@ -134,7 +134,7 @@ def _ranked(groups: Sequence[Group]) -> list[Group]:
     return sorted(ranked, key=lambda group: group.order)
 
 
-def _message_of(finding: Finding) -> str:
+def _message_of(finding: DifferingProgram) -> str:
     """Return the message, without the part of a value, because one change alters many."""
     if finding.direction not in (RESULT, STATE):
         return finding.message
@@ -142,8 +142,8 @@ def _message_of(finding: Finding) -> str:
 
 
 def _by_point(
-    findings: Sequence[Finding], agreeing: Mapping[int, int], own: set[int]
-) -> Iterator[tuple[int, list[Finding]]]:
+    findings: Sequence[DifferingProgram], agreeing: Mapping[int, int], own: set[int]
+) -> Iterator[tuple[int, list[DifferingProgram]]]:
     """Yield the line that best explains the remaining programs, by Ochiai's measure, with those.
 
     A changed line, which `own` has, explains more than one that only mentions a changed name.
@@ -160,13 +160,13 @@ def _by_point(
         left = [finding for finding in left if best not in finding.points]
 
 
-def unlike(members: Sequence[Finding], count: int) -> list[Finding]:
+def unlike(members: Sequence[DifferingProgram], count: int) -> list[DifferingProgram]:
     """Return some small members that differ most from each other, beginning with the first."""
     features = {member.program: _features(member) for member in members}
     chosen, seen = [members[0]], set(features[members[0].program])
     left = [member for member in members if member.program != members[0].program]
 
-    def merit(finding: Finding) -> float:
+    def merit(finding: DifferingProgram) -> float:
         new = {kind for kind, _ in features[finding.program] - seen}
         penalty = 2 if finding.doubt else 1
         return sum(new) / penalty / (100 + len(finding.program))
@@ -178,7 +178,7 @@ def unlike(members: Sequence[Finding], count: int) -> list[Finding]:
     return chosen
 
 
-def _features(finding: Finding) -> set[tuple[float, object]]:
+def _features(finding: DifferingProgram) -> set[tuple[float, object]]:
     """Return what sets a finding apart, each with the weight of its kind."""
     program = program_of(finding)
     texts = "".join(value for _, value in program.values() if type(value) is str)

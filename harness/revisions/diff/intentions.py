@@ -16,12 +16,12 @@ from fuzzfarm.harness.changes.hunks import change_of
 from fuzzfarm.harness.engines.programs.differences.comparisons import Side
 from fuzzfarm.harness.engines.programs.processes import tests_on_base
 from fuzzfarm.harness.events.events import DifferenceFound
-from fuzzfarm.harness.home import write_atomic
 from fuzzfarm.harness.jobs import confinement
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.recordings import GRACE_S
-from fuzzfarm.harness.protocol.spec import read
 from fuzzfarm.harness.revisions.versions import Pair, start
+from fuzzfarm.harness.support.home import write_atomic
+from fuzzfarm.harness.workers.protocol.spec import read
 from fuzzfarm.targets.frontends.pyfunction.oracles.other_version import Ended
 from fuzzfarm.targets.frontends.pyfunction.programs.recording import sources
 from fuzzfarm.targets.frontends.pyfunction.seeds import files

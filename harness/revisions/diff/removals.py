@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any, Final
 
 from fuzzfarm.harness.events.events import DifferenceFound
-from fuzzfarm.harness.events.records import Example
+from fuzzfarm.harness.events.records import DiffExample
 from fuzzfarm.harness.revisions.diff import intentions
 
 REMOVED: Final = "removed"
@@ -27,20 +27,20 @@ def difference_of(name: str, keyword: str, accepted: list[dict[str, Any]]) -> Di
     )
 
 
-def _example(name: str, keyword: str) -> Example:
+def _example(name: str, keyword: str) -> DiffExample:
     # A plain import of a name that is gone would keep the other exported tests from loading.
     lookup = f"pkgutil.resolve_name({name!r})"
     if keyword:
         parameters = f"inspect.signature({lookup}).parameters"
         call = f"inspect.signature({lookup}).bind_partial({keyword}=None)"
-        return Example(
+        return DiffExample(
             code=("import inspect", "import pkgutil", parameters),
             before=f"takes {keyword}",
             after=f"does not take {keyword} by name",
             test_before=(call,),
             test_after=("with pytest.raises(TypeError):", f"    {call}"),
         )
-    return Example(
+    return DiffExample(
         code=("import pkgutil", lookup),
         before="exists",
         after="is gone",

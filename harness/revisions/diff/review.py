@@ -11,7 +11,11 @@ from typing import Any, Final, NamedTuple
 from fuzzfarm.harness.changes.hunks import Change
 from fuzzfarm.harness.crashes import store
 from fuzzfarm.harness.engines.programs.differences import comparisons
-from fuzzfarm.harness.engines.programs.differences.comparisons import Finding, Side, Tally
+from fuzzfarm.harness.engines.programs.differences.comparisons import (
+    DifferingProgram,
+    DiffTotals,
+    Side,
+)
 from fuzzfarm.harness.events.events import (
     CrashFound,
     DifferenceFound,
@@ -25,17 +29,17 @@ from fuzzfarm.harness.events.events import (
 )
 from fuzzfarm.harness.failures.fingerprint import crash_id
 from fuzzfarm.harness.failures.security import security_reason
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.protocol.evidence import Owed
 from fuzzfarm.harness.revisions.changed_code import location_of, statements
 from fuzzfarm.harness.revisions.diff import confirmation, groups, intentions
 from fuzzfarm.harness.revisions.diff.confirmation import Confirmed
 from fuzzfarm.harness.revisions.diff.examples import example_of
-from fuzzfarm.harness.revisions.diff.groups import Group, program_of
+from fuzzfarm.harness.revisions.diff.groups import DiffGroup, program_of
 from fuzzfarm.harness.revisions.diff.removals import difference_of
 from fuzzfarm.harness.revisions.versions import Base
 from fuzzfarm.harness.runs.run_status import FAILED
+from fuzzfarm.harness.support.home import Home
+from fuzzfarm.harness.workers.protocol.evidence import Owed
 from fuzzfarm.targets.frontends.pyfunction.programs import outcomes
 from fuzzfarm.targets.frontends.pyfunction.programs.operators import COPIERS
 from fuzzfarm.targets.frontends.pyfunction.programs.program import COPY, Step
@@ -62,7 +66,7 @@ _TITLES: Final = {
 }
 
 
-class Compared(NamedTuple):
+class ComparedJob(NamedTuple):
     """A job, with the means to run its two versions."""
 
     job: Job
@@ -72,13 +76,13 @@ class Compared(NamedTuple):
 
 
 @dataclasses.dataclass(frozen=True)
-class Review:
+class DiffReview:
     """The last stage of one `fuzz diff`."""
 
     home: Home
     base: Base
     change: Change
-    jobs: Sequence[Compared]
+    jobs: Sequence[ComparedJob]
     lost: Sequence[tuple[str, str]]
     """The public names that are gone, each with a lost keyword or ""."""
     accepted: list[dict[str, Any]]
@@ -110,7 +114,7 @@ class Review:
     def _ending(
         self, end: RunFinished, deaths: dict[str, list[str]]
     ) -> Iterator[tuple[str | None, Event]]:
-        found, total = list[tuple[Any, DifferenceFound]](), Tally()
+        found, total = list[tuple[Any, DifferenceFound]](), DiffTotals()
         for compared in self.jobs:
             job = compared.job.name
             findings, tally = comparisons.read(pathlib.Path(compared.job.comparison))
@@ -143,17 +147,19 @@ class Review:
             end = end._replace(exit_code=FAILED)
         yield None, end
 
-    def _of_deaths(self, crashes: Sequence[str]) -> Iterator[Finding]:
+    def _of_deaths(self, crashes: Sequence[str]) -> Iterator[DifferingProgram]:
         """Yield the programs that have ended a worker, which could not compare them."""
         for crash in (store.load(self.home, name) for name in dict.fromkeys(crashes)):
             direction = outcomes.HANG if crash.kind == "hang" else outcomes.CRASH
             text = crash.data.decode(errors="surrogatepass")
-            finding = Finding(text, direction, crash.example.failure.type, (), crash=crash.id)
+            finding = DifferingProgram(
+                text, direction, crash.example.failure.type, (), crash=crash.id
+            )
             if program_of(finding).steps:
                 yield finding
 
     def _confirmed(
-        self, compared: Compared, findings: Sequence[Finding], tally: Tally
+        self, compared: ComparedJob, findings: Sequence[DifferingProgram], tally: DiffTotals
     ) -> Iterator[tuple[Any, DifferenceFound]]:
         """Yield each group that has an example which repeats, after a key for its position."""
         found = groups.groups_of(_with_evidence(findings, compared), tally.agreeing, self.change)
@@ -176,7 +182,7 @@ class Review:
                 yield (event.status != "new", not event.is_crash, group.order), event
 
     def _event(
-        self, job: Job, group: Group, shown: Sequence[tuple[Finding, Confirmed]]
+        self, job: Job, group: DiffGroup, shown: Sequence[tuple[DifferingProgram, Confirmed]]
     ) -> DifferenceFound:
         first, confirmed = shown[0]
         direction, name = confirmed.difference.direction, program_of(first).steps[-1].name
@@ -217,7 +223,7 @@ class Review:
         example = store.load(self.home, name).example
         return name, bool(example.has_secret or security_reason(example.failure, target))
 
-    def _extent(self, total: Tally) -> DiffFinished:
+    def _extent(self, total: DiffTotals) -> DiffFinished:
         hunks, counts = self.change.hunks, total.counts
         reached = {self.change.focus.points[index] for index in total.reached}
         own = {point for hunk in hunks for point in hunk.own}
@@ -234,7 +240,9 @@ class Review:
         )
 
 
-def _with_evidence(findings: Sequence[Finding], compared: Compared) -> Sequence[Finding]:
+def _with_evidence(
+    findings: Sequence[DifferingProgram], compared: ComparedJob
+) -> Sequence[DifferingProgram]:
     """Return the findings, each with only those of its tests that do not pass on the base."""
     if not any(finding.expected_by for finding in findings):
         return findings

@@ -15,7 +15,7 @@ from fuzzfarm.harness.engines.programs.differences import comparisons
 from fuzzfarm.harness.engines.programs.differences.comparisons import Side
 from fuzzfarm.harness.events.events import RunFinished
 from fuzzfarm.harness.events.records import Item
-from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.events.stop_reason import StopReason
 from fuzzfarm.harness.jobs import recordings
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
 from fuzzfarm.harness.output.listeners import Sink
@@ -23,15 +23,16 @@ from fuzzfarm.harness.planning.obligations import Results, not_tested
 from fuzzfarm.harness.planning.options import Options, new_name
 from fuzzfarm.harness.planning.planning import Plan, planned, selected
 from fuzzfarm.harness.planning.request import RunRequest
-from fuzzfarm.harness.protocol.evidence import Owed
 from fuzzfarm.harness.revisions.affected import Choice, choose
 from fuzzfarm.harness.revisions.changed_code import ChangedCode
 from fuzzfarm.harness.revisions.diff import intentions
-from fuzzfarm.harness.revisions.diff.review import NOTHING, Compared, Review
-from fuzzfarm.harness.revisions.interfaces import Imports, has_callables, lost_names
+from fuzzfarm.harness.revisions.diff.review import NOTHING, ComparedJob, DiffReview
+from fuzzfarm.harness.revisions.interfaces import ImportResults, has_callables, lost_names
 from fuzzfarm.harness.revisions.versions import Base, Pair, start
 from fuzzfarm.harness.runs.execution import execute, execute_elsewhere, interrupted_events
 from fuzzfarm.harness.runs.run_status import FAILED, NOT_TESTED
+from fuzzfarm.harness.support.home import Home
+from fuzzfarm.harness.workers.protocol.evidence import Owed
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.frontends.pyfunction import package_names
 from fuzzfarm.targets.support import progress
@@ -61,7 +62,7 @@ class Diff:
         changes = self.base.changes or Changes(project_root(), self.base.name)
         choices = choose([pair.job.selected for pair in pairs], (), changes)
         elsewhere = {file: old for pair in pairs for file, old in pair.elsewhere().items()}
-        code, imports = ChangedCode(changes, choices, elsewhere), Imports()
+        code, imports = ChangedCode(changes, choices, elsewhere), ImportResults()
         without_callables: list[str] = []
         has_alternatives = len(pairs) > 1 and not self.request.selections
 
@@ -88,14 +89,14 @@ class Diff:
                         without_callables.append(pair.packages[0].name)
                     else:
                         jobs.append(self._prepared(pair, base, folder))
-            review = Review(
+            review = DiffReview(
                 self.home, self.base, code.change, jobs, lost, accepted, self.fail_on, self.began_s
             )
             return self._compare(review, conclude, sinks)
 
     def _compare(
         self,
-        review: Review,
+        review: DiffReview,
         conclude: Callable[[Results], Iterator[Item]],
         sinks: Sequence[Callable[[], Sink]],
     ) -> int:
@@ -103,7 +104,9 @@ class Diff:
         if not jobs:
             options = Options(new_name(), (), 0.0, 0, 0, self.command)
             started = interrupted_events((), self.command, 0.0)[0]._replace(run=options.run)
-            end = started._replace(event=RunFinished("nothing-left", NOT_TESTED, (), (), (), 0.0))
+            end = started._replace(
+                event=RunFinished(StopReason.NOTHING_LEFT.stored(), NOT_TESTED, (), (), (), 0.0)
+            )
             plan = Plan(self.home, [], options, review=review, conclude=conclude)
             return execute_elsewhere(plan, lambda _: [started, end], sinks)
         request = dataclasses.replace(self.request, selections=[job.name for job in jobs])
@@ -113,7 +116,11 @@ class Diff:
             return [dataclasses.replace(job, lane=lane) for job in jobs for lane in lanes], []
 
         with planned(request, self.command, self.warn, make) as plan:
-            reviewed = plan._replace(review=review, conclude=conclude, owes_kept_inputs=False)
+            # A return that the base has too does not fail a comparison.
+            options = dataclasses.replace(plan.options, records_returns=False)
+            reviewed = plan._replace(
+                options=options, review=review, conclude=conclude, owes_kept_inputs=False
+            )
             return execute(reviewed, sinks)
 
     def _lost_packages(self) -> list[tuple[str, str]]:
@@ -166,14 +173,14 @@ class Diff:
             )
         return found
 
-    def _prepared(self, pair: Pair, base: Side, folder: pathlib.Path) -> Compared:
+    def _prepared(self, pair: Pair, base: Side, folder: pathlib.Path) -> ComparedJob:
         """Return the job with its recording and its base."""
         (folder / comparisons.BASE).write_text(json.dumps(base), encoding="utf-8")
         edited = intentions.edited_tests(pair)
         (job,) = recordings.applied([pair.job], self.warn, edited)
         focus = folder.with_name("focus.json")
         job = dataclasses.replace(job, focus=str(focus), comparison=str(folder))
-        return Compared(job, base, pair.new_side(folder), edited)
+        return ComparedJob(job, base, pair.new_side(folder), edited)
 
     def _runnable(self, pair: Pair, folder: pathlib.Path) -> Side:
         """Return the base's side. It gets its own dependencies if it does not run with ours."""

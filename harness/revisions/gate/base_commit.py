@@ -40,7 +40,7 @@ _LIST: Final = f"import sys; from {__name__} import print_parts; print_parts(sys
 _RUN: Final = "import sys; from fuzzfarm.harness.cli import main; sys.exit(main())"
 
 
-class Part(NamedTuple):
+class ProjectCheck(NamedTuple):
     """One check of one target, harness, function, test file or server, without its options."""
 
     target: str
@@ -50,7 +50,7 @@ class Part(NamedTuple):
     """The value of `Described.identity`, or the path of a suite."""
 
 
-def _parts(given: Sequence[str]) -> dict[Part, Selected]:
+def _parts(given: Sequence[str]) -> dict[ProjectCheck, Selected]:
     """Return what the gate would run in the working directory, without all that is unusable."""
     registry, texts, found = discover(), list[str](), list[Selected]()
     for chosen in [*zip(given)] if given else [tuple(given)]:
@@ -62,12 +62,14 @@ def _parts(given: Sequence[str]) -> dict[Part, Selected]:
     return {_part_of(item): item for item in found}
 
 
-def _part_of(item: Selected) -> Part:
+def _part_of(item: Selected) -> ProjectCheck:
     described, name = item.subject.described, name_of(item)
     if item.command or (described is None and name == item.found.name):
-        return Part(item.found.name, item.check_name, short_form(item.name), "")
+        return ProjectCheck(item.found.name, item.check_name, short_form(item.name), "")
     name = name if described else portable(pathlib.Path(name))
-    return Part(item.found.name, item.check_name, name, described.identity if described else name)
+    return ProjectCheck(
+        item.found.name, item.check_name, name, described.identity if described else name
+    )
 
 
 def print_parts(given: Sequence[str]) -> None:
@@ -84,7 +86,7 @@ def dropped(change: Changes, given: Sequence[str], *, has_unusable: bool) -> lis
         return []
     printed = run_python(change, _LIST, *given)
     try:
-        before = [Part(*it) for it in json.loads(printed.rstrip().rpartition("\n")[2])]
+        before = [ProjectCheck(*it) for it in json.loads(printed.rstrip().rpartition("\n")[2])]
     except ValueError:  # nothing can have run there
         return []
     now = _parts(given)
@@ -96,13 +98,13 @@ def dropped(change: Changes, given: Sequence[str], *, has_unusable: bool) -> lis
     return list(dict.fromkeys(it.name for it in gone if not _lives_on(it, added, renamed)))
 
 
-def _earlier_identities(part: Part, item: Selected) -> set[str]:
+def _earlier_identities(part: ProjectCheck, item: Selected) -> set[str]:
     if item.subject.described is not None:
         return former_names.identities(item.subject.described)
     return {it.file for it in renames.earlier(project_root(), renames.Location(part.identity))}
 
 
-def _lives_on(old: Part, added: dict[Part, Selected], renamed: set[str]) -> bool:
+def _lives_on(old: ProjectCheck, added: dict[ProjectCheck, Selected], renamed: set[str]) -> bool:
     """Return whether one of the added parts is the old one under another name."""
     if old.identity:
         # A moved file keeps its last part, and so does a function that another module offers now.

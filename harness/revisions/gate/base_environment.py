@@ -7,10 +7,10 @@ import os
 import pathlib
 import sys
 
-from fuzzfarm.harness import early_start
 from fuzzfarm.harness.changes.checkout import Checkout
 from fuzzfarm.harness.failures.ownership import INSTALLED_FILE
 from fuzzfarm.harness.jobs import strays
+from fuzzfarm.harness.support import early_start
 from fuzzfarm.targets.discovery.registry import FARM
 
 

@@ -15,15 +15,15 @@ from fuzzfarm.harness.crashes import regressions, store
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.failures.meaning import attached, meaning_of
 from fuzzfarm.harness.failures.unnamed import is_unnamed
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.planning.comparison import Failing, Repeats
+from fuzzfarm.harness.planning.comparison import FailingCrash, FailureRepeats
 from fuzzfarm.harness.revisions import project_revisions
 from fuzzfarm.harness.revisions.changed_code import ChangedCode
 from fuzzfarm.harness.revisions.gate import moved_calls
-from fuzzfarm.harness.revisions.gate.base_replay import Question, Way
+from fuzzfarm.harness.revisions.gate.base_replay import Question, TargetForm
 from fuzzfarm.harness.revisions.gate.working_tree import WorkingTree, distribution_in, frames_of
 from fuzzfarm.harness.revisions.project_revisions import Builder, NotBuildableError
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.discovery import former_names
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.discovery.selection import select
@@ -45,7 +45,7 @@ def working_tree(change: Changes) -> WorkingTree:
     return WorkingTree(change.root, project_root(), frozenset(files))
 
 
-def question(home: Home, code: ChangedCode, tree: WorkingTree, failing: Failing) -> Question:
+def question(home: Home, code: ChangedCode, tree: WorkingTree, failing: FailingCrash) -> Question:
     """Return the ways to replay a crash on the base.
 
     Raise FarmError with the reason if the base cannot excuse the crash.
@@ -58,17 +58,19 @@ def question(home: Home, code: ChangedCode, tree: WorkingTree, failing: Failing)
     inputs = tuple(sorted({crash.data, *others}, key=lambda it: (len(it), it)))
     if front_ends.is_of_package(job.name) and not is_several:
         inputs += tuple(moved_calls.variants(crash.data, code))
-    ways = _ways(home, code, tree, Repeats(crash, job, inputs))
+    ways = _ways(home, code, tree, FailureRepeats(crash, job, inputs))
     return Question(crash, job.environment, ways, uses_values=failing.uses_values)
 
 
-def of_repeats(home: Home, code: ChangedCode, tree: WorkingTree, repeats: Repeats) -> Question:
+def of_repeats(
+    home: Home, code: ChangedCode, tree: WorkingTree, repeats: FailureRepeats
+) -> Question:
     """Return the ways to run the repeats of a crash on the base, or raise like `question`."""
     ways = _ways(home, code, tree, repeats)
     return Question(repeats.crash, repeats.job.environment, ways, is_of_repeats=True)
 
 
-def _require_unkept(change: Changes, crash: Crash, failing: Failing) -> None:
+def _require_unkept(change: Changes, crash: Crash, failing: FailingCrash) -> None:
     folders = {folder.resolve() for folder in regressions.folders_of(failing.job.selected)}
     for file in (it for it in change.files if it.parent in folders and it.is_file()):
         if file.name in (crash.id, *crash.aliases) or file.read_bytes() in failing.inputs:
@@ -76,7 +78,9 @@ def _require_unkept(change: Changes, crash: Crash, failing: Failing) -> None:
             raise PartOfChangeError(f"its regression input {name} is part of the change")
 
 
-def _ways(home: Home, code: ChangedCode, tree: WorkingTree, repeats: Repeats) -> tuple[Way, ...]:
+def _ways(
+    home: Home, code: ChangedCode, tree: WorkingTree, repeats: FailureRepeats
+) -> tuple[TargetForm, ...]:
     crash, job, inputs, change = repeats.crash, repeats.job, tuple(repeats.inputs), code.changes
     if reason := next(_obstacles(change, tree, job, crash), ""):
         raise FarmError(reason)
@@ -92,12 +96,12 @@ def _ways(home: Home, code: ChangedCode, tree: WorkingTree, repeats: Repeats) ->
     harness = today.harness + (() if job.selected.found.built_in else (job.selected.found.folder,))
     missing = tuple(it for it in harness if _is_added(change, it))
     # The base may have a Go function in another file of its package.
-    ways = [Way(own, inputs)] if today.is_native or not missing else []
+    ways = [TargetForm(own, inputs)] if today.is_native or not missing else []
     if today.command:  # the change may be the one that adds the command to the settings
-        ways.append(Way(dataclasses.replace(own, command=today.command), inputs))
+        ways.append(TargetForm(dataclasses.replace(own, command=today.command), inputs))
     ways += _under_earlier_names(job, own, inputs, code)
     if missing and not _lies_in(tree.failing_file(crash.example.failure), harness):
-        ways.append(Way(dataclasses.replace(own, harness=missing), inputs))
+        ways.append(TargetForm(dataclasses.replace(own, harness=missing), inputs))
     if not ways:
         raise PartOfChangeError(f"it fails in {os.path.relpath(missing[0])}, which the base lacks")
     return tuple(ways)
@@ -164,7 +168,7 @@ def _lies_in(file: pathlib.Path | None, harness: Sequence[pathlib.Path]) -> bool
 
 def _under_earlier_names(
     job: Job, builder: Builder, inputs: tuple[bytes, ...], code: ChangedCode
-) -> Iterator[Way]:
+) -> Iterator[TargetForm]:
     """Yield the ways to run a harness, function or test that may have been renamed."""
     described, name = job.selected.subject.described, builder.name
     if test_of := job.usual_engine.inputs.test_name:
@@ -177,7 +181,9 @@ def _under_earlier_names(
             renamed = tuple(
                 attached(data.replace(new_id, old_id, 1), meaning_of(data)) for data in inputs
             )
-            yield Way(dataclasses.replace(builder, name=name.replace(file, old.file)), renamed)
+            yield TargetForm(
+                dataclasses.replace(builder, name=name.replace(file, old.file)), renamed
+            )
     elif described is not None and described.identity:
         identities = sorted(former_names.identities(described))
         if front_ends.of(name).generates_calls and not front_ends.is_of_package(name):
@@ -188,4 +194,6 @@ def _under_earlier_names(
             if new not in name:  # Go and cargo-fuzz have its last part in an option
                 new, earlier = (f"={re.split('[/.:]', it)[-1]}" for it in (new, earlier))
             if new in name and new != earlier:
-                yield Way(dataclasses.replace(builder, name=name.replace(new, earlier, 1)), inputs)
+                yield TargetForm(
+                    dataclasses.replace(builder, name=name.replace(new, earlier, 1)), inputs
+                )

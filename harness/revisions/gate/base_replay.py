@@ -20,16 +20,16 @@ import time
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
-from fuzzfarm.harness import signals
 from fuzzfarm.harness.changes.checkout import origin_of
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.failures.failure import Frame
 from fuzzfarm.harness.failures.unnamed import is_unnamed
 from fuzzfarm.harness.jobs.interpreter import Environment
-from fuzzfarm.harness.revisions.attempts import Attempt, Verdict, attempts, job_for
+from fuzzfarm.harness.revisions.attempts import VersionAttempt, VersionVerdict, attempts, job_for
 from fuzzfarm.harness.revisions.gate import same_errors, widening
 from fuzzfarm.harness.revisions.gate.working_tree import WorkingTree
 from fuzzfarm.harness.revisions.project_revisions import Builder
+from fuzzfarm.harness.support import signals
 from fuzzfarm.targets.discovery.selection import Selected
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.platform import host
@@ -55,7 +55,7 @@ class OnBase(enum.StrEnum):
     UNKNOWN = "unknown"
 
 
-class Answer(NamedTuple):
+class BaseAnswer(NamedTuple):
     """The behaviour of the base, and the reason if that does not come from a replay."""
 
     outcome: OnBase
@@ -64,7 +64,7 @@ class Answer(NamedTuple):
     """For a question about repeats, the numbers of some inputs that pass on the base."""
 
 
-class Way(NamedTuple):
+class TargetForm(NamedTuple):
     """One form in which the base may have a target, such as under an earlier name."""
 
     builder: Builder
@@ -76,13 +76,13 @@ class Question(NamedTuple):
 
     crash: Crash
     environment: Environment
-    ways: tuple[Way, ...]
+    ways: tuple[TargetForm, ...]
     is_of_repeats: bool = False
     """Whether it asks which inputs pass, instead of whether the base has the crash."""
     uses_values: bool = False
 
 
-class Request(NamedTuple):
+class BaseRequest(NamedTuple):
     """The work of the process. Its working directory is the project's root in `copy`."""
 
     tree: WorkingTree
@@ -91,8 +91,8 @@ class Request(NamedTuple):
 
 
 def ask(
-    request: Request, variables: Mapping[str, str], deadline_s: float
-) -> Iterator[tuple[int, Answer]]:
+    request: BaseRequest, variables: Mapping[str, str], deadline_s: float
+) -> Iterator[tuple[int, BaseAnswer]]:
     """Yield the number and the answer of each question that is settled before the deadline."""
     file = request.copy.parent.with_name("request")
     file.write_bytes(pickle.dumps(request))
@@ -119,7 +119,10 @@ def ask(
         # The name of the temporary folder would make the output differ each time.
         note = note.partition("; the working directory was ")[0]
         note = note.replace(f"{request.copy}/", "").replace(str(request.copy), "the base")
-        yield number, Answer(OnBase(outcome), note and f"the base cannot be run: {note}", passing)
+        yield (
+            number,
+            BaseAnswer(OnBase(outcome), note and f"the base cannot be run: {note}", passing),
+        )
 
 
 def _end(process: subprocess.Popen[bytes]) -> None:
@@ -135,7 +138,7 @@ def main(file: str) -> int:
     path = pathlib.Path(file)
 
     def answer() -> int:
-        request: Request = pickle.loads(path.read_bytes())
+        request: BaseRequest = pickle.loads(path.read_bytes())
         base = _Base(request, path.with_name("scratch"))
         for number, found in base.answers(request.questions):
             with path.with_name("answers").open("a", encoding="utf-8") as answers:
@@ -148,12 +151,12 @@ def main(file: str) -> int:
 class _Base:
     """The copy of the base, in which each target is built once."""
 
-    def __init__(self, request: Request, scratch: pathlib.Path) -> None:
+    def __init__(self, request: BaseRequest, scratch: pathlib.Path) -> None:
         self._tree, self._scratch = request.tree, scratch
         self._project = pathlib.Path.cwd()
         self._built: dict[Builder, Selected | FarmError] = {}
 
-    def answers(self, questions: Sequence[Question]) -> Iterator[tuple[int, Answer]]:
+    def answers(self, questions: Sequence[Question]) -> Iterator[tuple[int, BaseAnswer]]:
         """Yield the number and the answer of each question."""
         # Today's harness must not break the build of the base's own, so it is copied last.
         ordered = sorted(enumerate(questions), key=lambda it: bool(it[1].ways[-1].builder.harness))
@@ -169,11 +172,11 @@ class _Base:
             {number: each for number, each in repeats.items() if each.crash.id not in brought}
         )
         for number in repeats:
-            yield number, Answer(OnBase.SAME, passing=passing.get(number, ()))
+            yield number, BaseAnswer(OnBase.SAME, passing=passing.get(number, ()))
 
     def _passing(self, questions: Mapping[int, Question]) -> dict[int, list[int]]:
         """Return the passing inputs of each question. Those of one target run together."""
-        of_builder: dict[Builder, list[tuple[int, Way]]] = collections.defaultdict(list)
+        of_builder: dict[Builder, list[tuple[int, TargetForm]]] = collections.defaultdict(list)
         for number, question in questions.items():
             for way in question.ways:
                 of_builder[way.builder].append((number, way))
@@ -194,7 +197,7 @@ class _Base:
                     answered.add(number)
         return passing
 
-    def _verdict(self, question: Question) -> Answer:
+    def _verdict(self, question: Question) -> BaseAnswer:
         """Return whether the base has a crash."""
         reasons, lacking = [], None
         for builder, inputs in question.ways:
@@ -203,7 +206,7 @@ class _Base:
                 if isinstance(built, FarmError):
                     reasons.append(builder.reason(built, self._project, _LOG))
                     if isinstance(built, BuildError):
-                        return Answer(OnBase.UNKNOWN, reasons[-1])
+                        return BaseAnswer(OnBase.UNKNOWN, reasons[-1])
                     continue
                 found = self._replay(question, builder, built, inputs)
             if found.outcome is OnBase.LACKS and question.crash.example.failure.case:
@@ -211,7 +214,7 @@ class _Base:
             elif found.outcome is not OnBase.UNKNOWN:
                 return found
             reasons.append(found.reason)
-        return lacking or Answer(OnBase.UNKNOWN, reasons[0])
+        return lacking or BaseAnswer(OnBase.UNKNOWN, reasons[0])
 
     def _build(self, builder: Builder) -> Selected | FarmError:
         if builder not in self._built:
@@ -223,7 +226,7 @@ class _Base:
 
     def _replay(
         self, question: Question, builder: Builder, selected: Selected, inputs: Sequence[bytes]
-    ) -> Answer:
+    ) -> BaseAnswer:
         crash = question.crash
         if file := self._imported_from_change(selected):
             return self._leaked(file)
@@ -242,17 +245,21 @@ class _Base:
         with contextlib.closing(found):
             for seen in found:
                 lacks_callable = seen.is_unfit and front_ends.is_of_package(selected.name)
-                if seen.failure is None and seen.verdict is Verdict.SKIP and not lacks_callable:
-                    return Answer(OnBase.UNKNOWN, seen.note)
+                if (
+                    seen.failure is None
+                    and seen.verdict is VersionVerdict.SKIP
+                    and not lacks_callable
+                ):
+                    return BaseAnswer(OnBase.UNKNOWN, seen.note)
                 if seen.failure and (file := self._tree.runs_in(seen.failure)):
                     return self._leaked(file)
                 if seen.is_accepted:
                     without = OnBase.PASSES
                 if self._shows(crash, seen) != needs_all:
-                    return Answer(without if needs_all else OnBase.SAME)
-        return Answer(OnBase.SAME if needs_all else without)
+                    return BaseAnswer(without if needs_all else OnBase.SAME)
+        return BaseAnswer(OnBase.SAME if needs_all else without)
 
-    def _shows(self, crash: Crash, seen: Attempt) -> bool:
+    def _shows(self, crash: Crash, seen: VersionAttempt) -> bool:
         """Return whether the base failed with the crash, and not only with the same class."""
         now, own = crash.example.failure, crash.example.own
         if seen.failure is None or seen.is_exact:
@@ -268,6 +275,6 @@ class _Base:
         frames = (Frame("", "", 0, file) for file in files if file.startswith("/"))
         return next(filter(None, map(self._tree.file_of, frames)), None)
 
-    def _leaked(self, file: pathlib.Path) -> Answer:
+    def _leaked(self, file: pathlib.Path) -> BaseAnswer:
         name = file.relative_to(self._tree.top)
-        return Answer(OnBase.UNKNOWN, f"it would use {name} of the working tree")
+        return BaseAnswer(OnBase.UNKNOWN, f"it would use {name} of the working tree")

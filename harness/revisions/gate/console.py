@@ -16,10 +16,10 @@ from fuzzfarm.harness.events.events import (
     WorkerDied,
 )
 from fuzzfarm.harness.events.records import Item
-from fuzzfarm.harness.exit_status import INTERRUPTED
+from fuzzfarm.harness.events.stop_reason import StopReason
 from fuzzfarm.harness.output import account_lines, fitting, job_lines, job_rows, open_crashes
 from fuzzfarm.harness.output.findings import (
-    Layout,
+    SummaryLayout,
     blocked_attempts,
     crash_line,
     crashes,
@@ -27,12 +27,15 @@ from fuzzfarm.harness.output.findings import (
 )
 from fuzzfarm.harness.output.run_record import RunRecord
 from fuzzfarm.harness.output.wording import counted
+from fuzzfarm.harness.support.exit_status import INTERRUPTED
 from fuzzfarm.targets.discovery.own_code import with_short_names
 
 _ENDS: Final = {
-    "interrupted": "no verdict: the gate was interrupted",
-    "late": "no verdict: the time limit was reached; look for a hang, or raise --minutes",
-    "full": "no verdict: the disk is full",
+    StopReason.INTERRUPTED: "no verdict: the gate was interrupted",
+    StopReason.TIME_LIMIT: (
+        "no verdict: the time limit was reached; look for a hang, or raise --minutes"
+    ),
+    StopReason.DISK_FULL: "no verdict: the disk is full",
 }
 
 
@@ -70,7 +73,7 @@ class GateConsole:
             reason = "flaky, so it does not fail the gate" if is_flaky else "not replayed in time"
             _print_stderr(f"{reason}: {crash_line(found)}")
         width = fitting.columns()
-        layout = Layout(is_verbose=self._is_verbose, terminal=width)
+        layout = SummaryLayout(is_verbose=self._is_verbose, terminal=width)
         lines = [*crashes(record, run._replace(flaky_crashes=()), layout)]
         if first := next(filter(None, map(record.found.get, run.possible_crashes)), None):
             listing = f"triage list{triage_options(first)}"
@@ -127,9 +130,10 @@ def _verdict(run: RunFinished, items: Sequence[Item]) -> str:
     if run.exit_code == 0:
         return f"passed: {counts}"
     if run.exit_code == INTERRUPTED:
-        return _ENDS["interrupted"]
+        return _ENDS[StopReason.INTERRUPTED]
     return _ENDS.get(
-        run.reason, "no verdict: something was left out, could not run or did not test its subject"
+        run.stop_reason,
+        "no verdict: something was left out, could not run or did not test its subject",
     )
 
 

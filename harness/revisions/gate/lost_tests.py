@@ -14,7 +14,7 @@ from typing import Final
 from fuzzfarm.harness.changes.changed_files import Changes
 from fuzzfarm.harness.events.records import Item
 from fuzzfarm.harness.planning.obligations import not_tested
-from fuzzfarm.harness.protocol.evidence import Owed
+from fuzzfarm.harness.workers.protocol.evidence import Owed
 from fuzzfarm.targets.support import git
 
 REASON: Final = "the change removes or renames this Hypothesis test"

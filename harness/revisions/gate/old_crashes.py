@@ -8,21 +8,21 @@ import time
 from collections.abc import Collection, Mapping, Sequence
 from typing import Final
 
-from fuzzfarm.harness import signals
 from fuzzfarm.harness.changes.checkout import checkout_of
 from fuzzfarm.harness.crashes import pending, store, stored_meanings
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.engines.programs.rules import MISTAKES, Rule
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.jobs.witness_replays import Failed
+from fuzzfarm.harness.jobs.witness_replays import FailedInput
 from fuzzfarm.harness.output.crash_description import describe
-from fuzzfarm.harness.planning.comparison import Comparison, Failing, Repeats
+from fuzzfarm.harness.planning.comparison import Comparison, FailingCrash, FailureRepeats
 from fuzzfarm.harness.revisions.changed_code import ChangedCode
 from fuzzfarm.harness.revisions.gate import base_environment, base_questions, base_replay, widening
-from fuzzfarm.harness.revisions.gate.base_replay import Answer, OnBase
+from fuzzfarm.harness.revisions.gate.base_replay import BaseAnswer, OnBase
 from fuzzfarm.harness.revisions.gate.old_gaps import OldGaps
 from fuzzfarm.harness.revisions.gate.working_tree import frames_of
+from fuzzfarm.harness.support import signals
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.support import git, progress
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.inventory.package_files import is_test
@@ -38,7 +38,7 @@ _OF_USE: Final = {
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Base:
+class GateBase:
     """The base of a change, which may be examined until the monotonic time `deadline_s`."""
 
     home: Home
@@ -53,7 +53,9 @@ class Base:
     """Whether every likely bug fails the gate, whatever the base does."""
 
     @progress.phase("trying the failing inputs on the base")
-    def compare(self, crashes: Sequence[Failing], repeats: Sequence[Repeats]) -> Comparison:
+    def compare(
+        self, crashes: Sequence[FailingCrash], repeats: Sequence[FailureRepeats]
+    ) -> Comparison:
         """Return the old crashes, and the known or possible ones that the change has brought."""
         changes = self.code.changes
         if not (changes.files or changes.unknown):
@@ -75,7 +77,7 @@ class Base:
                 reasons[crash.crash] = answer.reason
             elif crash.is_possible and not _is_type_error(store.load(self.home, crash.crash)):
                 doubts.append((crash.job, self._doubt(crash, answer)))
-        widened: dict[str, Failed] = {}
+        widened: dict[str, FailedInput] = {}
         for each, answer in zip(repeats, answers[len(crashes) :], strict=True):
             name = each.crash.id
             if name in old and answer.outcome is OnBase.UNKNOWN:
@@ -86,7 +88,7 @@ class Base:
                 widened[name] = failed
         return Comparison(old, new, [*_notices(crashes, reasons), *doubts], widened)
 
-    def _redrawn(self, crashes: Sequence[Failing], answers: Sequence[Answer]) -> set[str]:
+    def _redrawn(self, crashes: Sequence[FailingCrash], answers: Sequence[BaseAnswer]) -> set[str]:
         """Return the crashes that only look new because an edited test draws in another order.
 
         Their values fail on the base, and so do the base's own tests.
@@ -107,7 +109,7 @@ class Base:
             and self.own_runs.finds(crash.job.name, stored[crash.crash].title)
         }
 
-    def _may_widen(self, repeats: Repeats, decided: Collection[str]) -> bool:
+    def _may_widen(self, repeats: FailureRepeats, decided: Collection[str]) -> bool:
         """Return whether an input that passes on the base could change what the gate reports."""
         if repeats.crash.id in decided or not repeats.inputs:
             return False
@@ -115,7 +117,7 @@ class Base:
             return False
         return not repeats.is_possible or self._is_near(repeats.crash)
 
-    def _regression(self, repeats: Repeats, answer: Answer) -> Failed | None:
+    def _regression(self, repeats: FailureRepeats, answer: BaseAnswer) -> FailedInput | None:
         """Return the smallest input that passes on the base and fails now, or None."""
         inputs = [repeats.inputs[number] for number in answer.passing]
         failing = widening.confirmed(self.home, repeats.job, inputs) if inputs else []
@@ -125,14 +127,14 @@ class Base:
             failing = [failing[number] for number in sorted(again.passing)]
         return next(iter(failing), None)
 
-    def _doubt(self, failing: Failing, answer: Answer) -> str:
+    def _doubt(self, failing: FailingCrash, answer: BaseAnswer) -> str:
         """Return the notice for a possible bug near the change, which the base does not share."""
         crash = store.load(self.home, failing.crash)
         place = describe(crash, failing.job, "").place
         reason = answer.reason or "the base does not accept its input either"
         return f"{crash.id} at {place} may be new ({crash.title}), but {reason}"
 
-    def _is_in_question(self, crash: Failing) -> bool:
+    def _is_in_question(self, crash: FailingCrash) -> bool:
         """Return whether the base's answer can change the verdict on a crash."""
         if not crash.is_possible:
             if self.fails_on_known:
@@ -153,7 +155,7 @@ class Base:
             for frame in frames_of(failure)
         )
 
-    def _is_brought(self, crash: Failing, outcome: OnBase) -> bool:
+    def _is_brought(self, crash: FailingCrash, outcome: OnBase) -> bool:
         if crash.is_possible:  # only the base can show that its unusual input is valid
             return outcome is OnBase.PASSES
         return not (crash.is_known and outcome is OnBase.UNKNOWN and self._is_older(crash.crash))
@@ -173,8 +175,8 @@ class Base:
         origins = [trial.provenance for trial in crash.trials.values() if trial.failed]
         return any(not (origin.is_modified or origin.commit in own) for origin in origins)
 
-    def _answers(self, asked: Sequence[Failing | Repeats]) -> list[Answer]:
-        answers: dict[int, Answer] = {}
+    def _answers(self, asked: Sequence[FailingCrash | FailureRepeats]) -> list[BaseAnswer]:
+        answers: dict[int, BaseAnswer] = {}
         reason = self.code.changes.unknown
         if asked and not reason:
             try:
@@ -182,28 +184,30 @@ class Base:
                 reason = self._why_stopped() or "the replay on the base ended unexpectedly"
             except (OSError, FarmError, git.GitError) as error:
                 reason = f"the base cannot be run: {error}"
-        return [answers.get(at, Answer(OnBase.UNKNOWN, reason)) for at in range(len(asked))]
+        return [answers.get(at, BaseAnswer(OnBase.UNKNOWN, reason)) for at in range(len(asked))]
 
-    def _ask(self, asked: Sequence[Failing | Repeats], answers: dict[int, Answer]) -> None:
+    def _ask(
+        self, asked: Sequence[FailingCrash | FailureRepeats], answers: dict[int, BaseAnswer]
+    ) -> None:
         home, code = self.home, self.code
         tree = base_questions.working_tree(code.changes)
         questions = {}
         for at, item in enumerate(asked):
             try:
-                if isinstance(item, Repeats):
+                if isinstance(item, FailureRepeats):
                     questions[at] = base_questions.of_repeats(home, code, tree, item)
                 else:
                     failing = item._replace(is_known=item.is_known or self._was_open(item.crash))
                     questions[at] = base_questions.question(home, code, tree, failing)
             except base_questions.PartOfChangeError as error:
-                answers[at] = Answer(OnBase.LACKS, str(error))
+                answers[at] = BaseAnswer(OnBase.LACKS, str(error))
             except FarmError as error:
-                answers[at] = Answer(OnBase.UNKNOWN, str(error))
+                answers[at] = BaseAnswer(OnBase.UNKNOWN, str(error))
         if questions and not self._why_stopped():
             checkout, positions = checkout_of(code.changes), [*questions]
             if not checkout.project.is_dir():
                 raise FarmError("it lacks the project's folder")
-            request = base_replay.Request(tree, checkout.folder, [*questions.values()])
+            request = base_replay.BaseRequest(tree, checkout.folder, [*questions.values()])
             variables = base_environment.variables(checkout)
             for number, answer in base_replay.ask(request, variables, self.deadline_s):
                 answers[positions[number]] = answer
@@ -225,9 +229,9 @@ def _is_type_error(crash: Crash) -> bool:
     return crash.example.failure.type in (error.__name__ for error in MISTAKES)
 
 
-def _notices(crashes: Sequence[Failing], reasons: Mapping[str, str]) -> list[tuple[Job, str]]:
+def _notices(crashes: Sequence[FailingCrash], reasons: Mapping[str, str]) -> list[tuple[Job, str]]:
     """Return one line for the crashes of a job that count as new for the same reason."""
-    alike: dict[tuple[str, str], list[Failing]] = {}
+    alike: dict[tuple[str, str], list[FailingCrash]] = {}
     for crash in crashes:
         if reason := reasons.get(crash.crash):
             alike.setdefault((crash.job.name, " ".join(reason.split())), []).append(crash)

@@ -9,19 +9,19 @@ from fuzzfarm.harness.changes.changed_files import Changes
 from fuzzfarm.harness.engines.python_program import outside_python
 from fuzzfarm.harness.events.events import Compared, Event, LeftOut, Noticed, TargetChosen
 from fuzzfarm.harness.events.records import Item
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
 from fuzzfarm.harness.planning import obligations, planning
 from fuzzfarm.harness.planning.options import Options, Sharing
 from fuzzfarm.harness.planning.planning import Plan
-from fuzzfarm.harness.protocol.evidence import Owed
 from fuzzfarm.harness.revisions.affected import Choice, choose
 from fuzzfarm.harness.revisions.changed_code import ChangedCode
 from fuzzfarm.harness.revisions.gate import base_commit, lost_tests, old_gaps
-from fuzzfarm.harness.revisions.import_graph import Project
-from fuzzfarm.harness.revisions.interfaces import Imports
+from fuzzfarm.harness.revisions.import_graph import ImportGraph
+from fuzzfarm.harness.revisions.interfaces import ImportResults
 from fuzzfarm.harness.revisions.versions import Base, Pair
 from fuzzfarm.harness.runs.run_status import NOT_TESTED
+from fuzzfarm.harness.support.home import Home
+from fuzzfarm.harness.workers.protocol.evidence import Owed
 from fuzzfarm.targets.discovery import harness_arguments, ignored
 from fuzzfarm.targets.discovery.project_code import Part
 from fuzzfarm.targets.discovery.project_targets import broken_targets
@@ -152,8 +152,8 @@ class Gate:
 
     def _imports(
         self, packages: Sequence[Job], choices: Sequence[Choice], code: ChangedCode
-    ) -> Imports:
-        imports = Imports()
+    ) -> ImportResults:
+        imports = ImportResults()
         running = {name for choice in choices if choice.runs for name in choice.jobs}
         for job in packages:
             if self._changes.commit and (job.name in running or self._has_changed(job)):
@@ -196,7 +196,7 @@ class Gate:
     def _with_omissions(self, plan: Plan, code: ChangedCode) -> Plan:
         """Return the plan with the items for all that should have been among its jobs."""
         items = [*map(obligations.left_out, self._unusable), *self._broken_targets()]
-        project = Project(self._changes.root, locating.search_folders())
+        project = ImportGraph(self._changes.root, locating.search_folders())
         for part, error in self._failed.items():
             if code.touches(project.reach([part.name.partition(":")[0]]).files):
                 reason = f"{error}; or add the name to {ignored.SETTING}"

@@ -9,9 +9,9 @@ import shutil
 from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.harness import locks
 from fuzzfarm.harness.crashes import store
-from fuzzfarm.harness.home import Home, open_home, unwritable
+from fuzzfarm.harness.support import locks
+from fuzzfarm.harness.support.home import Home, open_home, unwritable
 from fuzzfarm.targets.support.errors import FarmError
 
 FOLDER: Final = "gate"

@@ -3,16 +3,17 @@
 from __future__ import annotations
 
 import contextlib
+import math
 from collections.abc import Iterator, Sequence
 from typing import Final, TypeVar
 
-from fuzzfarm.harness.confirmation.reproduction import SURE, SURE_HANG
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import replay_cases, replay_evidence, single_task
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.jobs.replay import Outcome, Replayer
-from fuzzfarm.harness.jobs.witness_replays import Failed
+from fuzzfarm.harness.jobs.replay import Replayer, ReplayOutcome
+from fuzzfarm.harness.jobs.witness_replays import FailedInput
+from fuzzfarm.harness.runs.confirmation.reproduction import SURE, SURE_HANG
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.workers.analysis import screening
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
@@ -53,7 +54,7 @@ def passing_on_base(
             yield passing
 
 
-def confirmed(home: Home, job: Job, inputs: Sequence[bytes]) -> list[Failed]:
+def confirmed(home: Home, job: Job, inputs: Sequence[bytes]) -> list[FailedInput]:
     """Return those of the inputs that fail each time in the working tree, smallest first."""
     found = []
     with replay_cases.replaying(home, job, deterministic=True) as replayer:
@@ -65,21 +66,21 @@ def confirmed(home: Home, job: Job, inputs: Sequence[bytes]) -> list[Failed]:
     return found
 
 
-def has_values(failed: Failed) -> bool:
+def has_values(failed: FailedInput) -> bool:
     """Return whether the base may have decoded an input to other values than those that failed."""
     return bool(failed.failure.case or failed.failure.call)
 
 
-def _failing_each_time(replayer: Replayer, job: Job, data: bytes) -> Failed | None:
+def _failing_each_time(replayer: Replayer, job: Job, data: bytes) -> FailedInput | None:
     failure = replayer.attempt(data).failure
     if failure is None:
         return None
     repeats = (SURE_HANG if failure.kind == "hang" else SURE) - 1
     is_sure = all(replayer.attempt(data).failure for _ in range(repeats))
-    return Failed(job, data, failure) if is_sure else None
+    return FailedInput(job, data, failure) if is_sure else None
 
 
-def _passes(outcome: Outcome, job: Job, data: bytes) -> bool:
+def _passes(outcome: ReplayOutcome, job: Job, data: bytes) -> bool:
     """Return whether the base handles an input. An unusual one is valid only if it is accepted."""
     if doubts.of(data) and any(caveat.kind is Kind.REJECTED for caveat in outcome.caveats):
         return False
@@ -101,7 +102,7 @@ def _most_replays(crash: Crash) -> int:
 def _some(items: Sequence[_Item], most: int) -> list[_Item]:
     """Return the first items, and as many that are spread evenly over the rest."""
     first, rest = items[: most // 2], items[most // 2 :]
-    step = -(-len(rest) // (most // 2)) or 1
+    step = math.ceil(len(rest) / (most // 2)) or 1
     return [*first, *rest[::step]]
 
 

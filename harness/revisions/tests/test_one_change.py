@@ -9,14 +9,14 @@ import pytest
 from fuzzfarm.harness.changes.changed_files import changes
 from fuzzfarm.harness.changes.checkout import checkout_of
 from fuzzfarm.harness.engines.programs.tests.shop import write
-from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.jobs.plan import make_jobs
 from fuzzfarm.harness.planning.obligations import Results
 from fuzzfarm.harness.revisions.affected import choose
 from fuzzfarm.harness.revisions.changed_code import ChangedCode
 from fuzzfarm.harness.revisions.diff.tests.projects import BRIEFLY, edit, events, repository
-from fuzzfarm.harness.revisions.interfaces import Imports, lost_names
+from fuzzfarm.harness.revisions.interfaces import ImportResults, lost_names
 from fuzzfarm.harness.revisions.versions import Base, Pair
+from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.harness.tests.farm import ROOT, git, named
 from fuzzfarm.targets.discovery.own_code import selections_of
 from fuzzfarm.targets.discovery.registry import discover
@@ -119,7 +119,7 @@ def test_the_modules_that_a_change_breaks(changed, tmp_path):
         "lab/worse.py": "import not_installed(\n",
         "lab/new_typo.py": "def f(:\n",
     }
-    imports = Imports()
+    imports = ImportResults()
     imports.check(*changed(before, after), tmp_path / "scratch")
     assert sorted(imports.broken) == [
         f"lab.{it}" for it in ("_lazy", "cli", "dying", "new_typo", "user", "worse")

@@ -23,13 +23,13 @@ Steps = Generator[Names, bool, None]
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Candidates:
+class CodeTree:
     """The instrumented code as a tree. `parts` maps a name to its functions, and "" to modules."""
 
     parts: dict[str, list[str]]
 
     @classmethod
-    def read(cls, listing: str, evidence: str) -> Candidates:
+    def read(cls, listing: str, evidence: str) -> CodeTree:
         """Parse a probe's listing of the instrumented code, and rank the names by suspicion.
 
         Names that appear later in `evidence`, the text of the failure, come first.
@@ -56,10 +56,10 @@ class Candidates:
         return cls(dict(parts))
 
 
-class Search:
+class CulpritSearch:
     """A search for minimal exclusions. `names` is always a set known to remove the failure."""
 
-    def __init__(self, candidates: Candidates, excluded: Iterable[str] = ()) -> None:
+    def __init__(self, candidates: CodeTree, excluded: Iterable[str] = ()) -> None:
         """Start a search. `excluded` are the names that the job already excludes without effect."""
         self._parts = candidates.parts
         self._excluded = frozenset(excluded)

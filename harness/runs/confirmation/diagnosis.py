@@ -8,11 +8,11 @@ import shutil
 from collections.abc import Generator
 from typing import Final
 
-from fuzzfarm.harness.confirmation.culprit_search import Candidates, Names, Search
 from fuzzfarm.harness.failures.failure import Failure
-from fuzzfarm.harness.instrumentation.exclusions import EVERYTHING, LISTING
 from fuzzfarm.harness.jobs.fork_replay import ForkReplayer
 from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.runs.confirmation.culprit_search import CodeTree, CulpritSearch, Names
+from fuzzfarm.harness.workers.instrumentation.exclusions import EVERYTHING, LISTING
 
 REPEATS: Final = 5
 """The number of executions that must all fail with instrumentation, and all pass without it."""
@@ -68,7 +68,7 @@ class Diagnosis:
         self._data = symptom.data
         self._folder = folder
         self._deterministic = deterministic
-        self._search: Search | None = None
+        self._search: CulpritSearch | None = None
         self._replayer: ForkReplayer | None = None
         self._steps = self._experiments()
         self._experiment = next(self._steps)
@@ -121,7 +121,7 @@ class Diagnosis:
             return
         listing = self._folder / LISTING
         text = listing.read_text(encoding="utf-8", errors="replace") if listing.exists() else ""
-        search = Search(Candidates.read(text, failure.text or failure.message), current)
+        search = CulpritSearch(CodeTree.read(text, failure.text or failure.message), current)
         if not search.names or not (is_tried or (yield fails)):
             return
         self._search, self.is_cause = search, True

@@ -2,21 +2,25 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection, Iterator, Sequence
 
-from fuzzfarm.harness.confirmation import rechecks
-from fuzzfarm.harness.confirmation.reproduction import UNSEEN, Suspect, Trials, Verdict
-from fuzzfarm.harness.confirmation.stored_crashes import StoredCrashes
 from fuzzfarm.harness.crashes import pending, regressions, rulings
-from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.harness.crashes.rulings import Accepted
+from fuzzfarm.harness.crashes.crash import Crash, Occurrence
+from fuzzfarm.harness.crashes.rulings import Accepted, Rulings
 from fuzzfarm.harness.events.events import Evidence, Noticed
-from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.failures.fingerprint import title
 from fuzzfarm.harness.jobs import replay_evidence
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.planning.options import Options
-from fuzzfarm.harness.protocol.evidence import Owed
+from fuzzfarm.harness.runs.confirmation import rechecks
+from fuzzfarm.harness.runs.confirmation.reproduction import UNSEEN, Suspect, Trials, Verdict
+from fuzzfarm.harness.runs.confirmation.stored_crashes import StoredCrashes
+from fuzzfarm.harness.support.home import Home
+from fuzzfarm.harness.workers.protocol.evidence import REPLAY_PASSED, Owed
 from fuzzfarm.targets.toolkit.caveats import Kind
+
+_LOCATION = re.compile(r" in \S+?(?=: |$)")
 
 
 class EarlierInputs:
@@ -114,12 +118,27 @@ class EarlierInputs:
             reason = f"{gap.reason}; if that is intended, delete the input"
             yield Evidence(Owed.KEPT_INPUT, (name,), False, reason)
             return
-        yield Evidence(Owed.KEPT_INPUT, (name,), True, "it was replayed and passed")
+        yield Evidence(Owed.KEPT_INPUT, (name,), True, REPLAY_PASSED)
         # A package can have several subjects, of which only one has the bug.
         others = self._not_passed[regressions.crash_of(name), job.package]
         others.discard((job.name, name))
         if not others:
             self._passed[regressions.crash_of(name), job.package] = job
+
+
+def is_accepted_elsewhere(suspect: Suspect, occurrence: Occurrence, decided: Rulings) -> bool:
+    """Return whether the input of an accepted crash gives the same error in renamed code."""
+    job = suspect.job
+    is_own = job.selected.is_users or job.engine.capabilities.tests_project
+    if not is_own or not suspect.regression or suspect.regression == occurrence.crash:
+        return False
+    error = _LOCATION.sub("", title(occurrence.failure, occurrence.own), 1)
+    return any(
+        it.crash == suspect.regression and _LOCATION.sub("", it.title, 1) == error
+        # A function's package is its module. A target's other subjects have their own bugs.
+        for it in decided.accepted
+        if it.package == job.package or job.selected.found.runs_named_code
+    )
 
 
 def _no_more(job: Job, accepted: Accepted) -> str:

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final
 
-from fuzzfarm.harness.confirmation.preceding_inputs import SURE, Search, fails_again
 from fuzzfarm.harness.engines.interface import Shrink
 from fuzzfarm.harness.failures.compiled_calls import is_fatal
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.runs.confirmation.preceding_inputs import SURE, Search, fails_again
 
 MOST_TRIES: Final = {"death": 120, "memory": 25}
 """The number of candidates that a run replays for each kind of failure. Filling memory is slow."""

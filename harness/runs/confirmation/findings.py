@@ -8,33 +8,24 @@ import dataclasses
 import functools
 import os
 import pathlib
-import re
 import time
 from collections.abc import Collection, Iterator, Mapping, Sequence
 
-from fuzzfarm.harness.confirmation import preceding_inputs, rechecks
-from fuzzfarm.harness.confirmation.earlier_inputs import EarlierInputs
-from fuzzfarm.harness.confirmation.known_failures import Known
-from fuzzfarm.harness.confirmation.reproduction import UNSEEN, Suspect, Trials, Verdict
-from fuzzfarm.harness.confirmation.stored_crashes import RETURNING
-from fuzzfarm.harness.confirmation.witness_collection import WITNESS, WitnessCollection
 from fuzzfarm.harness.corpora import corpus_secrets
 from fuzzfarm.harness.crashes import dismissal, rulings, withheld
 from fuzzfarm.harness.crashes import store as crashes
+from fuzzfarm.harness.crashes.cause_groups.acceptance import acceptance_of
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.rulings import Rulings
 from fuzzfarm.harness.crashes.store import Occurrence
 from fuzzfarm.harness.crashes.succession import shared_ids
 from fuzzfarm.harness.events.events import CrashFound, CrashTold, Evidence, Noticed
-from fuzzfarm.harness.failures.case_report import CaseReport
 from fuzzfarm.harness.failures.exit_cause import EXTERNAL
 from fuzzfarm.harness.failures.failure import Failure
-from fuzzfarm.harness.failures.fingerprint import title
 from fuzzfarm.harness.failures.unnamed import Variety
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.jobs.witness_replays import Failed
+from fuzzfarm.harness.jobs.witness_replays import FailedInput
 from fuzzfarm.harness.output.crash_description import (
     describe,
     early_title,
@@ -42,15 +33,27 @@ from fuzzfarm.harness.output.crash_description import (
     replay_command,
 )
 from fuzzfarm.harness.planning.options import Options
+from fuzzfarm.harness.runs.confirmation import novelty, preceding_inputs, rechecks
+from fuzzfarm.harness.runs.confirmation.earlier_inputs import EarlierInputs, is_accepted_elsewhere
+from fuzzfarm.harness.runs.confirmation.known_failures import (
+    Known,
+    advice_to_minimize,
+    failure_with_cause,
+)
+from fuzzfarm.harness.runs.confirmation.reproduction import (
+    UNSEEN,
+    ReplayPurpose,
+    Suspect,
+    Trials,
+    Verdict,
+)
+from fuzzfarm.harness.runs.confirmation.witness_collection import WitnessCollection
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import doubts
 
 EXAMPLES = 8
 """The number of inputs of one fingerprint that are remembered without having been replayed."""
-
-_LOCATION = re.compile(r" in \S+?(?=: |$)")
-TRIED_OUT = "-"
-"""The placeholder crash ID of a replayed input that belongs to no crash."""
 
 
 class Findings:
@@ -69,8 +72,9 @@ class Findings:
         self._jobs: dict[str, Job] = {}
         self.earlier = EarlierInputs(home, trials)
         self.witnesses = WitnessCollection(home, trials, self._known)
-        self.smallest: dict[str, Failed] = {}
+        self.smallest: dict[str, FailedInput] = {}
         """The smallest input of each crash that has failed in a replay of this run."""
+        self._is_gate = False
         self._variety = Variety()
         self._rulings: dict[str, Rulings] = {}
         self.found: dict[str, CrashFound] = {}
@@ -108,7 +112,8 @@ class Findings:
         if self.trusts_store and key not in self._known:
             self._trust(job, fingerprint, failure)
         size = doubts.size(data)
-        known, is_sample = self._known.get(key), self._variety.admits(key, failure, data)
+        known = self._known.get(key)
+        is_sample = self._variety.admits(key, failure, data)
         if known is not None and len(known.inputs) < EXAMPLES:
             known.inputs.add(data)
         is_example = self._known.setdefault(key, Known(size)).admits_example(job, failure, data)
@@ -148,13 +153,16 @@ class Findings:
         known = self._known.setdefault(key, Known(doubts.size(suspect.data)))
         self._provisional.pop(key, None)
         is_repeated = key in self._unrepeated and verdict.tries > 0
-        (self._unrepeated.discard if is_final or verdict.tries else self._unrepeated.add)(key)
+        if is_final or verdict.tries:
+            self._unrepeated.discard(key)
+        else:
+            self._unrepeated.add(key)
         if not (is_first or is_final or is_repeated):
             self._provisional[key] = verdict
         elif event := self._store(verdict, known, replaces=verdict.tries > 0):
             yield event
 
-    def confirm(self, failed: Failed, owner: Job, tries: int = 1) -> Iterator[CrashFound]:
+    def confirm(self, failed: FailedInput, owner: Job, tries: int = 1) -> Iterator[CrashFound]:
         """Store an input that has failed `tries` replays elsewhere, for a job of the run."""
         suspect = Suspect(failed.job, failed.fingerprint, failed.failure, failed.data)
         verdict = Verdict(suspect, failed.failure, failed.fingerprint, tries, tries)
@@ -165,14 +173,15 @@ class Findings:
     def settle(self) -> Iterator[tuple[Job, CrashFound]]:
         """Store the failures that their workers had not finished shrinking."""
         for verdict in list(self._provisional.values()):
-            yield from ((verdict.suspect.job, it) for it in self.take(verdict, is_final=True))
+            for event in self.take(verdict, is_final=True):
+                yield verdict.suspect.job, event
 
     def try_out(self, job: Job, data: bytes) -> None:
         """Queue an input that has not failed yet for replay. It is a crash only if it fails then.
 
         The input is dropped if a leak of the job is confirmed while it waits.
         """
-        suspect = Suspect(job, "", UNSEEN, data, TRIED_OUT, can_wait=True)
+        suspect = Suspect(job, "", UNSEEN, data, ReplayPurpose.TRIED_OUT, can_wait=True)
         self._trials.add(dataclasses.replace(suspect, is_needed=lambda: not self.has(job, "leak")))
 
     def resume(self, job: Job, data: bytes, failure: Failure | None) -> None:
@@ -180,7 +189,9 @@ class Findings:
 
         If there is no time to replay it, `failure` is stored as unconfirmed.
         """
-        self._trials.add(Suspect(job, "", failure or UNSEEN, data, TRIED_OUT, is_unjudged=True))
+        self._trials.add(
+            Suspect(job, "", failure or UNSEEN, data, ReplayPurpose.TRIED_OUT, is_unjudged=True)
+        )
 
     def has(self, job: Job, kind: str) -> bool:
         """Return whether the job has a crash of this kind, such as `leak`."""
@@ -217,14 +228,15 @@ class Findings:
         if known is not None and known.crash is not None:  # the input had a genuine failure, too
             self._known.setdefault((name, known.crash), dataclasses.replace(known, unrecorded=0))
 
-    def look_again(self, jobs: Sequence[Job], options: Options) -> list[Noticed]:
+    def replay_earlier_crashes(self, jobs: Sequence[Job], options: Options) -> list[Noticed]:
         """Queue the inputs of earlier crashes for replay.
 
         These are the regression inputs and the stored crashes, but for resting jobs only the
         former. Return notices about dismissed crashes, and about folders that cannot be read.
         """
         stored = rechecks.stored_for(self.home, jobs)
-        known = [one for one in stored if isinstance(one, Crash)]
+        known = [entry for entry in stored if isinstance(entry, Crash)]
+        self._is_gate = options.mode.is_deterministic
         decided = {job.selected.found.name: self._decided(job) for job in jobs}
         dismissed = dismissal.apply(self.home, known, decided)
         known = [crash for crash in known if crash.id not in dismissed]
@@ -236,9 +248,12 @@ class Findings:
                 self._unreported += (
                     (job, owed) for owed in self.earlier.queue(job, known, options)
                 )
-        damaged = [one for one in stored if not isinstance(one, Crash)]
-        more = f"; `triage list{self.suffix}` shows {len(damaged) - 1} more" if damaged[1:] else ""
-        notices += [Noticed(f"{first}; it was left unchanged{more}") for first in damaged[:1]]
+        damaged = [entry for entry in stored if not isinstance(entry, Crash)]
+        if damaged:
+            text = f"{damaged[0]}; it was left unchanged"
+            if len(damaged) > 1:
+                text += f"; `triage list{self.suffix}` shows {len(damaged) - 1} more"
+            notices.append(Noticed(text))
         return notices
 
     def count(self, job: Job, counts: dict[str, int]) -> None:
@@ -254,12 +269,16 @@ class Findings:
 
     def _crashes_of(self, job: Job) -> set[str]:
         name = job.selected.name
-        return {known.crash for (of, _), known in self._known.items() if of == name and known.crash}
+        return {
+            known.crash
+            for (owner, _), known in self._known.items()
+            if owner == name and known.crash
+        }
 
     def inputs_of(self, crash: str) -> set[bytes]:
         """Return the inputs that have shown a crash in the job that has found it first."""
         name = self._jobs[crash].selected.name
-        own = (known for (of, _), known in self._known.items() if of == name)
+        own = (known for (owner, _), known in self._known.items() if owner == name)
         return {data for known in own if known.crash == crash for data in known.inputs}
 
     def failure_of(self, crash: str) -> Failure:
@@ -268,8 +287,8 @@ class Findings:
 
     def only_of(self, jobs: Collection[str]) -> set[str]:
         """Return the crashes that only the jobs with these names found."""
-        mine = {known.crash for (of, _), known in self._known.items() if of in jobs}
-        others = {known.crash for (of, _), known in self._known.items() if of not in jobs}
+        mine = {known.crash for (owner, _), known in self._known.items() if owner in jobs}
+        others = {known.crash for (owner, _), known in self._known.items() if owner not in jobs}
         return {crash for crash in mine - others if crash}
 
     def judge(
@@ -284,10 +303,10 @@ class Findings:
             yield self._unreported.pop(0)
         for verdict in verdicts:
             suspect = verdict.suspect
-            if suspect.regression == WITNESS:
+            if suspect.regression == ReplayPurpose.WITNESS:
                 self.witnesses.judge(verdict)
                 continue
-            if suspect.regression == RETURNING and not verdict.same:
+            if suspect.regression == ReplayPurpose.RETURNING and not verdict.same:
                 continue
             for report in self.earlier.judge(verdict):
                 yield suspect.job, report
@@ -300,7 +319,7 @@ class Findings:
             if event is not None:
                 yield suspect.job, event
             if verdict.is_cut_short and known.crash:
-                self._notice(_advice_to_minimize(known, self.suffix))
+                self._notice(advice_to_minimize(known, self.suffix))
             for text in [text for text, is_reported in self._notices.items() if not is_reported]:
                 self._notices[text] = True
                 yield suspect.job, Noticed(text)
@@ -347,12 +366,13 @@ class Findings:
     def _store(
         self, verdict: Verdict, known: Known, *, replaces: bool = False
     ) -> CrashFound | None:
+        """Store the crash of a verdict, and return an event if there is news about it."""
         suspect = verdict.suspect
         if not verdict.failed and suspect.failure.type in EXTERNAL:
-            return None
+            return None  # the worker was killed from outside, whatever its input was
         if known.settled and not verdict.failed:
             return None  # a smaller input of a known crash, which did not reproduce
-        job, failure = suspect.job, _with_cause(verdict)
+        job, failure = suspect.job, failure_with_cause(verdict)
         occurrence = dataclasses.replace(
             replay_cases.occurrence(job, failure, suspect.data, self._run, time.time()),
             failed=verdict.failed,
@@ -361,8 +381,9 @@ class Findings:
             taken_ids=self.earlier.kept.get(job.selected.name, ()),
         )
         decided = self._decided(job)
+        # A kept input may now fail under another ID, which then inherits the decisions about it.
         is_older_id = suspect.regression and suspect.regression in shared_ids(occurrence)
-        if is_older_id or _is_accepted_elsewhere(suspect, occurrence, decided):
+        if is_older_id or is_accepted_elsewhere(suspect, occurrence, decided):
             occurrence = dataclasses.replace(occurrence, former_ids=(suspect.regression,))
         crash, new = self._record(occurrence, decided)
         new = (new or self._continues_new_crash(crash)) and not withheld.has(self.home, crash)
@@ -370,28 +391,39 @@ class Findings:
             self._notice(warning)
         if not {crash.id, suspect.regression}.isdisjoint(occurrence.taken_ids):
             self.kept.add(crash.id)
-        accepted = decided.acceptance(crash)
+        accepted = acceptance_of(crash, decided)
         known.note(verdict, crash, occurrence.count)
         self._note(crash.id, job, occurrence)
         before = self.found.get(crash.id)
-        replaces |= before is not None and crash.grounds.weakness < before.weakness
-        if before is not None and not replaces and not (verdict.failed and not before.failed_again):
-            return None
+        if before is not None:  # a crash is reported again only if it has become more certain
+            has_fewer_doubts = crash.grounds.weakness < before.weakness
+            is_now_confirmed = verdict.failed and not before.failed_again
+            if not (replaces or has_fewer_doubts or is_now_confirmed):
+                return None
         if not verdict.tries and crash.example.failed and crash.state != "fixed":
             # An earlier run has judged this crash, so its stored rate applies.
-            verdict = _with_stored_rate(verdict, crash)
+            example = crash.example
+            verdict = dataclasses.replace(verdict, failed=example.failed, tries=example.tries)
+        if before is not None:
+            # A better example may show that an accepted group does not cover the crash after all.
+            new = crash.runs.keys() == {self._run} if before.accepted else before.new
+        return self._announce(crash, verdict, accepted, is_new=new)
+
+    def _announce(
+        self, crash: Crash, verdict: Verdict, accepted: rulings.Accepted | None, *, is_new: bool
+    ) -> CrashFound:
         event = CrashFound(
             crash=crash.id,
-            new=accepted is None and (new if before is None else before.new),
+            new=accepted is None and is_new,
             state=verdict.state,
             reproduced=f"{verdict.failed}/{verdict.tries}" if verdict.tries else "",
             kind=crash.kind,
             title=early_title(crash),
             has_choices=has_choices(crash),
             size_bytes=len(crash.data),
-            replay=replay_command(crash, job) + self.suffix,
+            replay=replay_command(crash, verdict.suspect.job) + self.suffix,
             accepted=accepted.reason if accepted else "",
-            regressed=accepted is None and crash.state == "regressed",
+            regressed=accepted is None and self._has_returned(crash),
             doubt=crash.doubt,
             evidence=crash.grounds.evidence,
             weakness=crash.grounds.weakness,
@@ -402,12 +434,15 @@ class Findings:
         self.found[crash.id] = event
         return event
 
+    def _has_returned(self, crash: Crash) -> bool:
+        return novelty.has_returned(crash, counts_reported=self._is_gate or crash.id in self.kept)
+
     def _note(self, crash: str, job: Job, occurrence: Occurrence) -> None:
         self._occurrences[crash] = occurrence
         self._jobs.setdefault(crash, job)
         best, data = self.smallest.get(crash), occurrence.data
         if occurrence.failed and (best is None or doubts.size(data) <= doubts.size(best.data)):
-            self.smallest[crash] = Failed(job, data, occurrence.failure)
+            self.smallest[crash] = FailedInput(job, data, occurrence.failure)
 
     def _withdraw_aliases(self, crash: Crash) -> tuple[str, ...]:
         """Stop counting a crash under the IDs that it had earlier in this run, and return those."""
@@ -430,43 +465,3 @@ class Findings:
         if found.name not in self._rulings:
             self._rulings[found.name] = rulings.read(rulings.place(found))
         return self._rulings[found.name]
-
-
-def _advice_to_minimize(known: Known, suffix: str) -> str:
-    command = f"`triage minimize {known.crash}{suffix}`"
-    if not known.is_sequence:
-        return f"the run ended while it was shrinking {known.crash}; {command} continues that"
-    problem = "may need fewer of the inputs that ran before it"
-    return f"{known.crash} {problem}; {command} removes the others"
-
-
-def _with_cause(verdict: Verdict) -> Failure:
-    """Return the failure of a replay, with the cause that the worker has found for it."""
-    failure, analysed = verdict.failure, verdict.suspect.failure.case
-    if analysed is None or failure.case is None:
-        return failure
-    if failure.case == CaseReport(cause=analysed.cause):  # no replay has described the test case
-        return dataclasses.replace(failure, case=None)
-    if not verdict.same:
-        return failure
-    case = dataclasses.replace(failure.case, cause=analysed.cause)
-    return dataclasses.replace(failure, case=case)
-
-
-def _with_stored_rate(verdict: Verdict, crash: Crash) -> Verdict:
-    return dataclasses.replace(verdict, failed=crash.example.failed, tries=crash.example.tries)
-
-
-def _is_accepted_elsewhere(suspect: Suspect, occurrence: Occurrence, decided: Rulings) -> bool:
-    """Return whether the input of an accepted crash gives the same error in renamed code."""
-    job = suspect.job
-    is_own = job.selected.is_users or job.engine.capabilities.tests_project
-    if not is_own or not suspect.regression or suspect.regression == occurrence.crash:
-        return False
-    error = _LOCATION.sub("", title(occurrence.failure, occurrence.own), 1)
-    return any(
-        it.crash == suspect.regression and _LOCATION.sub("", it.title, 1) == error
-        # A function's package is its module. A target's other subjects have their own bugs.
-        for it in decided.accepted
-        if it.package == job.package or job.selected.found.runs_named_code
-    )

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import dataclasses
 
-from fuzzfarm.harness.confirmation.reproduction import Verdict
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.samples import MAX_EXAMPLES
+from fuzzfarm.harness.failures.case_report import CaseReport
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.runs.confirmation.reproduction import Verdict
 from fuzzfarm.harness.workers.failure_recorder import is_worth_it
 from fuzzfarm.targets.toolkit import input_sequences
 
@@ -76,3 +77,25 @@ class Known:
             return False
         self.examples.add(key)
         return True
+
+
+def advice_to_minimize(known: Known, suffix: str) -> str:
+    """Return the notice for a crash whose input the run had no time to reduce."""
+    command = f"`triage minimize {known.crash}{suffix}`"
+    if not known.is_sequence:
+        return f"the run ended while it was shrinking {known.crash}; {command} continues that"
+    problem = "may need fewer of the inputs that ran before it"
+    return f"{known.crash} {problem}; {command} removes the others"
+
+
+def failure_with_cause(verdict: Verdict) -> Failure:
+    """Return the failure of a replay, with the cause that the worker has found for it."""
+    failure, analysed = verdict.failure, verdict.suspect.failure.case
+    if analysed is None or failure.case is None:
+        return failure
+    if failure.case == CaseReport(cause=analysed.cause):  # no replay has described the test case
+        return dataclasses.replace(failure, case=None)
+    if not verdict.same:
+        return failure
+    case = dataclasses.replace(failure.case, cause=analysed.cause)
+    return dataclasses.replace(failure, case=case)

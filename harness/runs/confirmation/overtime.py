@@ -6,10 +6,10 @@ import time
 from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.harness.confirmation.findings import Findings
 from fuzzfarm.harness.events.events import Noticed
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.output.wording import counted
+from fuzzfarm.harness.runs.confirmation.findings import Findings
 
 RESERVE_S: Final = 1.0
 """The time for waiting replays at the end of the budget, and after an interruption."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import itertools
+import math
 import pathlib
 from collections.abc import Generator, Sequence
 from typing import Final
@@ -98,7 +99,7 @@ def shortened(sequence: bytes, *, of_server: bool = False) -> Search:
     """Search for the shortest part of a failing sequence that still fails every time."""
     *earlier, data = input_sequences.split(sequence)
     kept = list(reversed(earlier))  # the oldest inputs are removed first
-    size, tries = -(-len(kept) // 2), MOST_TRIES
+    size, tries = math.ceil(len(kept) / 2), MOST_TRIES
     while size:
         for fewer in itertools.islice(without_chunks(kept, starts_of(kept, size)), tries):
             tries -= 1

@@ -10,11 +10,11 @@ from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import Crash, Trial
 from fuzzfarm.harness.crashes.examples import selection_for
 from fuzzfarm.harness.crashes.succession import is_outdated
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.witness_replays import selects
 from fuzzfarm.harness.planning.options import Options
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.discovery.own_code import named_in
 
 MOST_SETTLED: Final = 50
@@ -33,7 +33,7 @@ def names_of(job: Job) -> list[str]:
     return [f"{selected.found.name}:{selected.check_name}@{subject}" for subject in subjects]
 
 
-def stored_for(home: Home, jobs: Sequence[Job]) -> list[Crash | crashes.Problem]:
+def stored_for(home: Home, jobs: Sequence[Job]) -> list[Crash | crashes.DamagedCrash]:
     """Return the stored crashes among which those of the jobs are."""
     names = {name for job in jobs for name in names_of(job)}
     # A crash that was found before its exception was allowed has another selection.
@@ -64,7 +64,7 @@ def postponed(crashes: Sequence[Crash], job: Job, options: Options) -> set[str]:
         return {crash.id for crash in crashes if not _needs_replay(crash, job)}
     hangs = [crash for crash in crashes if crash.kind == "hang" and crash.trials and crash.is_open]
     hangs.sort(key=lambda crash: max(trial.time_s for trial in crash.trials.values()))
-    time_s = 0 if options.deterministic else HANG_SHARE * options.budget_s
+    time_s = 0 if options.mode.is_deterministic else HANG_SHARE * options.budget_s
     return {crash.id for crash in hangs[int(time_s / job.selected.check.timeout_s) :]}
 
 

@@ -14,13 +14,13 @@ import pathlib
 import time
 from collections.abc import Callable, Hashable, Iterator, Sequence
 
-from fuzzfarm.harness.confirmation import fatal_inputs, preceding_inputs
 from fuzzfarm.harness.engines.interface import PASSES_FOR_A_FIX
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.jobs.fork_servers import subject_of
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.jobs.replay import Outcome, Replayer
+from fuzzfarm.harness.jobs.replay import Replayer, ReplayOutcome
 from fuzzfarm.harness.jobs.replayers import replayer_for
+from fuzzfarm.harness.runs.confirmation import fatal_inputs, preceding_inputs
 from fuzzfarm.targets.toolkit import doubts
 
 UNSEEN = Failure("regression", "")
@@ -41,6 +41,17 @@ MOST_SLOW = 2
 """The number of such replays that may run in addition to the usual number."""
 
 
+class ReplayPurpose(enum.StrEnum):
+    """The placeholder for a crash ID, in a replay whose passing is no evidence of a fix."""
+
+    TRIED_OUT = "-"
+    """The input has not failed yet, and belongs to no crash."""
+    WITNESS = "witness"
+    """The input is a witness of a known crash, and is replayed only to learn its values."""
+    RETURNING = "returning"
+    """The input is a fixed crash's witness, which counts only if it shows that crash."""
+
+
 @dataclasses.dataclass(frozen=True, slots=True)
 class Suspect:
     """An unconfirmed crash: an input that has not been replayed in a clean process yet."""
@@ -50,7 +61,7 @@ class Suspect:
     failure: Failure
     data: bytes
     regression: str = ""
-    """The crash ID, if this is the input of an earlier crash that has not failed in this run."""
+    """The ID of an earlier crash that has not failed in this run, a `ReplayPurpose`, or ""."""
     stored: bool = False
     """Whether the crash is in the state directory, where a passing replay is recorded too."""
     earlier: Callable[[], Sequence[bytes]] = tuple
@@ -99,7 +110,7 @@ class Verdict:
     fingerprint: str
     failed: int
     tries: int
-    outcome: Outcome | None = None
+    outcome: ReplayOutcome | None = None
     """The outcome of the last replay if none failed, or None if the replays did not finish."""
     is_shortened: bool = False
     """Whether this follows a verdict on the same occurrence, and only has a smaller input."""
@@ -254,7 +265,7 @@ class Trials:
             if trial.suspect.most_tries:
                 self._start(trial)
             else:
-                verdicts.append(_as_it_is(trial.suspect))
+                verdicts.append(_without_replay(trial.suspect))
         return [*map(self._ranked, verdicts)]
 
     def _ranked(self, verdict: Verdict) -> Verdict:
@@ -295,7 +306,7 @@ class Trials:
         trial.stage = max(trial.stage, _Stage.FURTHER)
         self._waiting.append(trial)
 
-    def _handle_outcome(self, trial: _Trial, outcome: Outcome) -> Iterator[Verdict]:
+    def _handle_outcome(self, trial: _Trial, outcome: ReplayOutcome) -> Iterator[Verdict]:
         """Handle the outcome of one replay: yield the verdict, or queue the next attempt."""
         trial.tries += 1
         suspect = trial.suspect
@@ -312,13 +323,14 @@ class Trials:
             else:
                 yield trial.last
                 yield from self._begin_shrinking(trial, trial.last)
-        elif trial.last is not None:
+        elif trial.last is not None:  # it has both failed and passed, and so is flaky
             yield dataclasses.replace(trial.last, tries=trial.tries)
         elif outcome.is_blocked and not suspect.regression:
             self._dismiss(suspect)
         elif may_go_on and trial.tries < suspect.most_tries:
             self._queue_again(trial, suspect.data)
         elif may_go_on and suspect.may_be_left_behind:
+            # It passes by itself, so try it after the inputs that preceded it in its worker.
             trial.search = preceding_inputs.sufficient(
                 suspect.earlier(),
                 suspect.data,
@@ -328,10 +340,11 @@ class Trials:
             )
             yield from self._continue_search(trial, None)
         else:
+            # A replay that could not start is no evidence that the input passes.
             tries = trial.tries if outcome.refused is None else trial.tries - 1
             if suspect.stored and outcome.refused is not None:
                 tries = 0  # too few replays have passed to count as a fix
-            yield dataclasses.replace(_not_again(suspect, tries), outcome=outcome)
+            yield dataclasses.replace(_not_reproduced(suspect, tries), outcome=outcome)
 
     def _begin_shrinking(self, trial: _Trial, verdict: Verdict) -> Iterator[Verdict]:
         """Queue the first smaller form of a new, confirmed input that ends its process."""
@@ -356,7 +369,7 @@ class Trials:
             return False
         return self._deterministic and last.failed == last.tries < enough
 
-    def _continue_search(self, trial: _Trial, outcome: Outcome | None) -> Iterator[Verdict]:
+    def _continue_search(self, trial: _Trial, outcome: ReplayOutcome | None) -> Iterator[Verdict]:
         """Continue the search for earlier inputs, and yield any verdict when it ends."""
         search = trial.search
         assert search is not None, "the search for earlier inputs must have started"
@@ -376,7 +389,7 @@ class Trials:
                 yield dataclasses.replace(found, is_shortened=True)
             return
         if found is None:
-            yield _not_again(trial.suspect, trial.tries)
+            yield _not_reproduced(trial.suspect, trial.tries)
             return
         yield found
         trial.stage = _Stage.SHORTENING
@@ -392,7 +405,7 @@ class Trials:
             if trial.stage is _Stage.SHORTENING and trial.last is not None:
                 verdict = dataclasses.replace(trial.last, is_shortened=True, is_cut_short=True)
             else:
-                verdict = _not_again(trial.suspect, trial.tries if trial.search else 0)
+                verdict = _not_reproduced(trial.suspect, trial.tries if trial.search else 0)
             verdicts.append(self._ranked(verdict))
         for replayer in self._replayers.values():
             replayer.close()
@@ -422,7 +435,7 @@ class Trials:
         raise AssertionError("more trials at once than replayers")  # `_has_room` bounds both
 
 
-def _is_same(suspect: Suspect, outcome: Outcome) -> bool:
+def _is_same(suspect: Suspect, outcome: ReplayOutcome) -> bool:
     """Return whether a replay shows the suspect's failure.
 
     The last line of a server that dies late may be about a later input, so it may differ.
@@ -433,10 +446,10 @@ def _is_same(suspect: Suspect, outcome: Outcome) -> bool:
     return outcome.fingerprint == suspect.fingerprint
 
 
-def _as_it_is(suspect: Suspect) -> Verdict:
+def _without_replay(suspect: Suspect) -> Verdict:
     """Return the verdict for a crash that is not replayed: the original failure confirms it."""
     return Verdict(suspect, suspect.failure, suspect.fingerprint, 1, 1)
 
 
-def _not_again(suspect: Suspect, tries: int) -> Verdict:
+def _not_reproduced(suspect: Suspect, tries: int) -> Verdict:
     return Verdict(suspect, suspect.failure, suspect.fingerprint, 0, tries)

@@ -7,10 +7,10 @@ import pathlib
 from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.harness.confirmation.findings import Findings
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.protocol.messages import Growing
+from fuzzfarm.harness.runs.confirmation.findings import Findings
 from fuzzfarm.harness.workers.leak_detection import resource_usage
+from fuzzfarm.harness.workers.protocol.messages import Growing
 from fuzzfarm.targets.toolkit import input_sequences
 
 PROBES: Final = {False: 1, True: 3}

@@ -6,23 +6,27 @@ import dataclasses
 from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.harness.confirmation import rechecks
-from fuzzfarm.harness.confirmation.reproduction import UNSEEN, Suspect, Trials, Verdict
 from fuzzfarm.harness.crashes import pending
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import Crash, exact_fingerprint, tried
 from fuzzfarm.harness.crashes.examples import without_examples
 from fuzzfarm.harness.events.events import Evidence
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import replay_evidence
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.jobs.replay import Outcome
+from fuzzfarm.harness.jobs.replay import ReplayOutcome
 from fuzzfarm.harness.jobs.replay_evidence import Unshown
-from fuzzfarm.harness.jobs.witness_replays import Failed, further_inputs
-from fuzzfarm.harness.protocol.evidence import Owed
+from fuzzfarm.harness.jobs.witness_replays import FailedInput, further_inputs
+from fuzzfarm.harness.runs.confirmation import rechecks
+from fuzzfarm.harness.runs.confirmation.reproduction import (
+    UNSEEN,
+    ReplayPurpose,
+    Suspect,
+    Trials,
+    Verdict,
+)
+from fuzzfarm.harness.support.home import Home
+from fuzzfarm.harness.workers.protocol.evidence import Owed
 
-RETURNING: Final = "returning"
-"""The placeholder crash ID of a fixed crash's witness, which counts only if it shows that crash."""
 MOST_OF_FIXED: Final = 8
 
 
@@ -51,7 +55,9 @@ class StoredCrashes:
         if crash.state == "fixed":  # only a part of the bug may have returned
             line = exact_fingerprint(crash)
             for data in further_inputs(crash, job)[:MOST_OF_FIXED]:
-                self._trials.add(Suspect(job, line, UNSEEN, data, RETURNING, can_wait=True))
+                self._trials.add(
+                    Suspect(job, line, UNSEEN, data, ReplayPurpose.RETURNING, can_wait=True)
+                )
 
     def judge(self, verdict: Verdict) -> Iterator[Evidence]:
         """Note a verdict, and yield the evidence once all inputs of its crash have one."""
@@ -76,9 +82,9 @@ class StoredCrashes:
         if crash.other_cases and passing:
             crashes.add(self._home, crash.id, lambda known: without_examples(known, passing))
         for verdict in (each for each in verdicts if each.failed):
-            if Failed(job, verdict.suspect.data, verdict.failure).shows(self._home, crash):
+            if FailedInput(job, verdict.suspect.data, verdict.failure).shows(self._home, crash):
                 return "it was replayed and failed"
-            outcomes[verdict.suspect.data] = Outcome(verdict.failure)
+            outcomes[verdict.suspect.data] = ReplayOutcome(verdict.failure)
         if len(outcomes) < len(verdicts):
             return ""
         if not (rechecks.is_own(crash, job) and examples <= outcomes.keys()):

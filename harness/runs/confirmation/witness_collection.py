@@ -9,17 +9,17 @@ import time
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
-from fuzzfarm.harness.confirmation.known_failures import Known
-from fuzzfarm.harness.confirmation.reproduction import Suspect, Trials, Verdict
 from fuzzfarm.harness.crashes import pending, stored_meanings, witnesses
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.examples import with_witnesses
 from fuzzfarm.harness.crashes.witnesses import Witness
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.protocol.messages import FurtherInput
+from fuzzfarm.harness.runs.confirmation.known_failures import Known
+from fuzzfarm.harness.runs.confirmation.reproduction import ReplayPurpose, Suspect, Trials, Verdict
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.workers.further_inputs import MOST
+from fuzzfarm.harness.workers.protocol.messages import FurtherInput
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import doubts
 
@@ -28,8 +28,6 @@ OF_RUN: Final = 4
 MOST_OFFERS: Final = 10_000
 STORE_S: Final = 1.0
 """The interval at which witnesses are stored."""
-WITNESS: Final = "witness"
-"""The placeholder crash ID of an input that is replayed only to learn its values."""
 
 Key = tuple[str, str]
 """A job's selection and a fingerprint."""
@@ -94,7 +92,9 @@ class WitnessCollection:
             self._add(crash.id, chosen)
             return
         for witness in chosen:
-            suspect = Suspect(job, fingerprint, failure, witness.data, WITNESS, can_wait=True)
+            suspect = Suspect(
+                job, fingerprint, failure, witness.data, ReplayPurpose.WITNESS, can_wait=True
+            )
             self._trials.add(dataclasses.replace(suspect, is_spare=lambda: True))
 
     def judge(self, verdict: Verdict) -> None:

@@ -14,13 +14,14 @@ from fuzzfarm.harness.events.events import (
     JobRefused,
     RunFinished,
 )
-from fuzzfarm.harness.home import open_home
+from fuzzfarm.harness.events.stop_reason import StopReason
 from fuzzfarm.harness.jobs.plan import make_jobs
 from fuzzfarm.harness.output import account_lines
 from fuzzfarm.harness.planning.obligations import not_tested
 from fuzzfarm.harness.planning.options import Options
 from fuzzfarm.harness.planning.planning import Plan
 from fuzzfarm.harness.runs.account import exit_code, settled
+from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.targets.discovery.registry import discover
 
 ONE, TWO = "pyfunction:call@name://json:loads", "pyfunction:call@name://shlex:split"
@@ -49,7 +50,7 @@ SKIPPED = REPLAYED._replace(is_tested=False, detail="its function is gone")
 )
 def test_the_exit_code(reason, codes, has_findings, expected):
     items = [not_tested("job", "name", "reason", code) for code in codes]
-    assert exit_code(reason, items, has_findings=has_findings) == expected
+    assert exit_code(StopReason.parse(reason), items, has_findings=has_findings) == expected
 
 
 def settle(tmp_path, events, options):
@@ -139,6 +140,17 @@ def test_a_kept_input_must_run_on_the_package_that_crashed(
     (job,), _ = make_jobs([ONE], discover(names=["pyfunction"]), open_home(tmp_path), (), 1)
     folder = regressions.folder_to_keep_in(job.selected)
     folder.mkdir(parents=True)
-    input_records.write(folder / "crash-1", input_records.Record(job.package, (Need("a log"),)))
+    input_records.write(
+        folder / "crash-1", input_records.InputRecord(job.package, (Need("a log"),))
+    )
     options = {"inherited": {name: {"crash-1": b""} for name in (ONE, TWO)}}
     assert settle(tmp_path, [*BOTH, (replayed_by, REPLAYED)], options)[1] == expected
+
+
+def test_each_reason_to_stop_keeps_the_spelling_of_released_event_logs():
+    released = [
+        "budget", "executions", "replayed", "plateau", "nothing-left", "interrupted", "late",
+        "cluster-lost", "full", "surroundings", "broke: KeyError",
+    ]  # fmt: skip
+    assert [reason.stored(KeyError()) for reason in StopReason] == released
+    assert [StopReason.parse(text) for text in released] == list(StopReason)

@@ -11,14 +11,14 @@ import types
 
 import pytest
 
-from fuzzfarm.harness.confirmation import overtime
-from fuzzfarm.harness.confirmation.findings import Findings
-from fuzzfarm.harness.confirmation.reproduction import Trials
 from fuzzfarm.harness.events.events import CrashFound
-from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.jobs.plan import make_jobs
 from fuzzfarm.harness.planning.options import Options
+from fuzzfarm.harness.runs.confirmation import overtime
+from fuzzfarm.harness.runs.confirmation.findings import Findings
+from fuzzfarm.harness.runs.confirmation.reproduction import Trials
 from fuzzfarm.harness.runs.run_status import sorted_crashes
+from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.harness.tests import farm as farms
 from fuzzfarm.harness.tests.farm import PATIENCE_S, Farm
 from fuzzfarm.targets.discovery.registry import discover
@@ -27,7 +27,7 @@ from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import require
 
 ENDING = """
 import glob, sys
-from fuzzfarm.harness.confirmation import overtime
+from fuzzfarm.harness.runs.confirmation import overtime
 from fuzzfarm.harness.runs import slots
 
 def left_s(self, reserve_s=0.0):

@@ -9,7 +9,7 @@ from fuzzfarm.harness.corpora.history import Discovery, History
 from fuzzfarm.harness.distributed.results.job_totals import JobTotals, Lane
 from fuzzfarm.harness.events.events import JobFinished, Progress, RunFinished
 from fuzzfarm.harness.output import outlook
-from fuzzfarm.harness.output.findings import Layout
+from fuzzfarm.harness.output.findings import SummaryLayout
 from fuzzfarm.harness.output.run_record import RunRecord
 from fuzzfarm.harness.output.summary import summary
 from fuzzfarm.harness.runs import estimate
@@ -68,25 +68,28 @@ def test_the_lanes_of_a_check_get_one_line():
     for job in ("a:b", "a:c", "a:b#2"):
         record.note(job, end if "b" in job else END._replace(edges=0, no_estimate="of this"))
     lines = list(
-        summary(record, RunFinished("budget", 0, (), (), (), 1.0), Layout(is_verbose=True))
+        summary(record, RunFinished("budget", 0, (), (), (), 1.0), SummaryLayout(is_verbose=True))
     )
     assert [line.split(": ")[0] for line in lines[:5:2]] == ["a:b", "a:b#2", "  last new branch"]
     assert lines[4].startswith("  last new branch: 16 s ago; chance of a new branch: about ")
     assert lines[4].endswith(" in another 60 s (20 s so far, with 2 workers and any earlier runs)")
 
 
-def test_a_run_continues_the_earlier_ones_unless_it_lost_their_coverage():
+def test_a_run_continues_the_earlier_ones():
     earlier = history(1000, 100)
     found = [Discovery(5, 0.1, 48), Discovery(700, 0.5, 51)]
     together = History(3000, 3.0, 51, found).after(earlier)
     assert together == History(4000, 4.0, 51, [*earlier.discoveries, Discovery(1700, 1.5, 51)])
-    assert history(3000, 7, edges=20).after(earlier) == history(3000, 7, edges=20)
 
 
 @pytest.mark.parametrize(
     "text",
     [
-        *("", "[]", "{", "[" * 100_000, '{"code": "c"}'),
+        "",
+        "[]",
+        "{",
+        "[" * 100_000,
+        '{"code": "c"}',
         '{"code": "c", "executions": NaN, "active_s": 1, "edges": 1, "discoveries": []}',
         '{"code": "c", "executions": 1, "active_s": 1, "edges": 1, "discoveries": [["a", 1, 1]]}',
     ],
@@ -94,13 +97,7 @@ def test_a_run_continues_the_earlier_ones_unless_it_lost_their_coverage():
 )
 def test_a_damaged_history_is_ignored(tmp_path, text):
     (tmp_path / "file").write_text(text)
-    assert history_files.read(tmp_path / "file", "c") == History()
-
-
-def test_a_history_holds_only_for_its_code(tmp_path):
-    history_files.write(tmp_path / "file", "old", history(1000, 5))
-    assert history_files.read(tmp_path / "file", "old") == history(1000, 5)
-    assert history_files.read(tmp_path / "file", "new") == History()
+    assert history_files.read(tmp_path / "file") == History()
 
 
 def test_a_branch_that_another_node_has_is_no_discovery():

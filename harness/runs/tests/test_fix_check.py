@@ -7,7 +7,6 @@ import zlib
 import pytest
 
 from fuzzfarm.harness.crashes import store
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.revisions.gate.tests.test_old_crashes import (
     HARNESS,
     TEST,
@@ -16,6 +15,7 @@ from fuzzfarm.harness.revisions.gate.tests.test_old_crashes import (
     committed,
     gate,
 )
+from fuzzfarm.harness.support.home import Home
 
 pytestmark = pytest.mark.integration
 LIBRARY = 'def parse(text: str):\n    if {}:\n        return None\n    return text.split(",")[1]\n'

@@ -6,7 +6,6 @@ import subprocess
 import pytest
 
 from fuzzfarm.harness.crashes import store
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.revisions.gate.tests import test_old_crashes_in_builds as builds
 from fuzzfarm.harness.revisions.gate.tests.test_old_crashes import (
     SERVED,
@@ -15,6 +14,7 @@ from fuzzfarm.harness.revisions.gate.tests.test_old_crashes import (
     gate,
 )
 from fuzzfarm.harness.runs.tests.test_fix_check import LIBRARY, forget_witnesses
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import commit, edit, require
 
 C = """\

@@ -7,7 +7,7 @@ import xml.etree.ElementTree as ET
 import pytest
 
 from fuzzfarm.harness.events.events import LeftOut, RunFinished, SuiteTestFinished
-from fuzzfarm.harness.output.findings import Layout
+from fuzzfarm.harness.output.findings import SummaryLayout
 from fuzzfarm.harness.output.run_record import RunRecord
 from fuzzfarm.harness.output.summary import summary
 from fuzzfarm.harness.runs import health
@@ -40,8 +40,11 @@ UNHEALTHY = {
     "server gone": (FUZZ, GONE, "mine.code", "ended", "the server is gone: start it again"),
     "no verdict": (FUZZ, UNDECIDED, "mine.code", "undecided", "the server does not answer"),
     "all rejected": (
-        *(PROPERTY, VALUES + "def check(data, subject): assume(False)", "mine.code"),
-        *("undecided", "reject every test case"),
+        PROPERTY,
+        VALUES + "def check(data, subject): assume(False)",
+        "mine.code",
+        "undecided",
+        "reject every test case",
     ),
 }
 
@@ -108,7 +111,7 @@ def test_a_job_that_reaches_its_subject_is_healthy(tmp_path, code, instrument, e
     ],
 )
 def test_most_means_more_than_half(facts, reason):
-    problem = health.check(health.Facts(**facts))
+    problem = health.check(health.HealthFacts(**facts))
     assert (problem and problem.reason) == reason
 
 
@@ -119,7 +122,7 @@ def test_omissions_are_named_once_for_each_reason():
     for job in ("job", "job#2"):
         record.note(job, LeftOut("package", ("fast",), "it is compiled"))
     lines = list(
-        summary(record, RunFinished("budget", 3, (), (), (), 1.0), Layout(is_verbose=True))
+        summary(record, RunFinished("budget", 3, (), (), (), 1.0), SummaryLayout(is_verbose=True))
     )
     assert [line for line in lines if "GPU" in line or "compiled" in line] == [
         "10 tests were left out (t0, t1, t2, t3, t4, t5, t6, t7 and 2 more): skipped: no GPU",

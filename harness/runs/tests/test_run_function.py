@@ -19,7 +19,7 @@ from typing import Any, TypeVar
 import pytest
 
 from fuzzfarm import RunRequest, run
-from fuzzfarm.harness.exit_status import InternalError
+from fuzzfarm.harness.support.exit_status import InternalError
 from fuzzfarm.harness.tests.farm import (
     LIMIT_S,
     PATIENCE_S,

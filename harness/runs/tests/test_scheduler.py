@@ -17,7 +17,7 @@ from fuzzfarm.harness.workers.scheduler import (
     FIRST_S,
     FLOOR,
     SLICE_S,
-    Account,
+    TimeAccount,
     charge,
     pick,
     pulls,
@@ -43,10 +43,10 @@ JOBS = st.lists(
 )
 
 
-def simulate(jobs: Sequence[Job], slices: int, seed: int = 0) -> list[Account]:
+def simulate(jobs: Sequence[Job], slices: int, seed: int = 0) -> list[TimeAccount]:
     """Run one job at a time, in slices of slightly varying length. Return the final accounts."""
     rng = random.Random(seed)
-    accounts = [Account(job.weight) for job in jobs]
+    accounts = [TimeAccount(job.weight) for job in jobs]
     for _ in range(slices):
         index = pick(accounts, range(len(jobs)))
         assert index is not None
@@ -57,7 +57,7 @@ def simulate(jobs: Sequence[Job], slices: int, seed: int = 0) -> list[Account]:
     return accounts
 
 
-def shares(accounts: Sequence[Account]) -> list[float]:
+def shares(accounts: Sequence[TimeAccount]) -> list[float]:
     total_s = sum(account.ran_s for account in accounts)
     return [account.ran_s / total_s for account in accounts]
 
@@ -104,10 +104,10 @@ def test_a_job_with_discoveries_gets_more_time() -> None:
 
 def test_a_discovery_is_forgotten() -> None:
     """One discovery does not favor a job forever."""
-    account = charge(Account(), SLICE_S, 100, 1.0)
+    account = charge(TimeAccount(), SLICE_S, 100, 1.0)
     for _ in range(60):
         account = charge(account, SLICE_S, 0, 1.0)
-    assert pulls([account, charge(Account(), SLICE_S, 1, 1.0)])[0] < 1.01
+    assert pulls([account, charge(TimeAccount(), SLICE_S, 1, 1.0)])[0] < 1.01
 
 
 def test_pulls_go_from_one_to_bonus() -> None:
@@ -115,15 +115,15 @@ def test_pulls_go_from_one_to_bonus() -> None:
 
     Weights multiply it.
     """
-    accounts = [Account(1.0, rate=4.0), Account(1.0, rate=2.0), Account(2.0, rate=0.0)]
+    accounts = [TimeAccount(1.0, rate=4.0), TimeAccount(1.0, rate=2.0), TimeAccount(2.0, rate=0.0)]
     assert pulls(accounts) == [BONUS, 2.0, 2.0]
-    assert pulls([Account(2.0)]) == [2.0]
+    assert pulls([TimeAccount(2.0)]) == [2.0]
     assert pulls([]) == []
 
 
 def test_ties_go_to_the_first() -> None:
     """The same accounts always give the same answer."""
-    accounts = [Account(), Account(), Account()]
+    accounts = [TimeAccount(), TimeAccount(), TimeAccount()]
     assert pick(accounts, [2, 1]) == 1
     assert pick(accounts, [0, 1, 2]) == 0
     assert pick(accounts, []) is None
@@ -138,15 +138,15 @@ def test_simulations_repeat() -> None:
 
 def test_a_job_below_the_floor_goes_first() -> None:
     """The floor overrides virtual time, so a late job with a bonus cannot starve another."""
-    poor = Account(ran_s=1.0, virtual_s=50.0)
-    rich = Account(ran_s=99.0, virtual_s=1.0)
+    poor = TimeAccount(ran_s=1.0, virtual_s=50.0)
+    rich = TimeAccount(ran_s=99.0, virtual_s=1.0)
     assert pick([rich, poor], [0, 1]) == 1
     assert pick([rich, poor], [0]) == 0
 
 
 def test_an_empty_time_slice_is_not_charged() -> None:
     """An empty time slice does not affect a job's discovery rate."""
-    account = Account(ran_s=3.0, rate=1.0)
+    account = TimeAccount(ran_s=3.0, rate=1.0)
     assert charge(account, 0.0, 5, 1.0) == account
 
 

@@ -73,7 +73,7 @@ def test_a_finished_process_has_no_waiting_time() -> None:
     ],
 )
 def test_few_executions_fail_the_health_check_only_for_lack_of_a_cpu(facts, reason):
-    problem = health.check(health.Facts(**{"waited_s": 10.0, **facts}))
+    problem = health.check(health.HealthFacts(**{"waited_s": 10.0, **facts}))
     assert (problem and problem.reason) == reason
 
 

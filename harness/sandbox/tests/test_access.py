@@ -8,7 +8,7 @@ import uuid
 import pytest
 
 from fuzzfarm.harness.events.events import AttemptBlocked
-from fuzzfarm.harness.jobs.access import Settings, access_of
+from fuzzfarm.harness.jobs.access import SandboxSettings, access_of
 from fuzzfarm.harness.output import blocked
 from fuzzfarm.harness.sandbox import advice, denials, drivers
 from fuzzfarm.harness.sandbox.denials import Denial, Peer
@@ -50,7 +50,7 @@ def test_the_reach_of_a_job(
     (tmp_path / "pyproject.toml").write_text(entry)
     monkeypatch.chdir(tmp_path)
     selected = select(own_code.selections_of(selection), discover())[0]
-    access = access_of(selected, Settings(**settings), has_consent=has_consent)
+    access = access_of(selected, SandboxSettings(**settings), has_consent=has_consent)
     assert sandbox_page.reach(access) == reach
 
 

@@ -265,10 +265,10 @@ def test_hypothesis_tests_are_confined_only_on_request(tmp_path, opted_in):
     ],
 )
 def test_doctor_shows_the_active_protection(monkeypatch, mode, expected):
-    from fuzzfarm.harness.doctor import machine
+    from fuzzfarm.harness.jobs import sandbox_probe
 
     monkeypatch.setenv("FUZZ_SANDBOX", mode)
-    assert expected in machine.of_sandbox()[0].detail
+    assert expected in sandbox_probe.protections()[0].detail
 
 
 def test_without_mounts_a_folder_with_a_protected_one_is_split(tmp_path):

@@ -8,11 +8,11 @@ from pathlib import Path
 import click
 import pytest
 
-from fuzzfarm.harness import exit_status
+from fuzzfarm.harness.support import exit_status
 from fuzzfarm.harness.tests.farm import PATIENCE_S
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 
-ROOT = Path(__file__).parents[2]
+ROOT = Path(__file__).parents[3]
 
 
 @click.group(name="tool")
@@ -45,8 +45,14 @@ def end(how: str) -> int | None:
 @pytest.mark.parametrize(
     ("how", "code"),
     [
-        *[("well", 0), ("crashes", 1), ("mistake", 2), ("missing", 3), ("exit", 4)],
-        *[("bug", 70), ("eof", 70), ("interrupt", 130)],
+        ("well", 0),
+        ("crashes", 1),
+        ("mistake", 2),
+        ("missing", 3),
+        ("exit", 4),
+        ("bug", 70),
+        ("eof", 70),
+        ("interrupt", 130),
     ],
 )
 def test_every_end_has_its_exit_code(how: str, code: int) -> None:
@@ -78,7 +84,7 @@ def test_wrong_use_exits_with_2(args: list[str], capsys: pytest.CaptureFixture[s
 def test_a_reader_that_leaves_early_is_no_bug() -> None:
     """`… | head -1` ends quietly, and not with the code that means new crashes."""
     program = (
-        "import sys, click; from fuzzfarm.harness import exit_status as outcome\n"
+        "import sys, click; from fuzzfarm.harness.support import exit_status as outcome\n"
         "@click.command(name='tool')\n"
         "def tool(): [click.echo('x' * 1000) for _ in range(1000)]\n"
         "sys.exit(outcome.run(tool, []))"
@@ -101,7 +107,7 @@ def test_a_reader_that_leaves_early_is_no_bug() -> None:
 
 def test_output_to_a_full_disk_is_one_line_and_a_mistake() -> None:
     program = (
-        "import sys, click; from fuzzfarm.harness import exit_status\n"
+        "import sys, click; from fuzzfarm.harness.support import exit_status\n"
         "sys.exit(exit_status.run(click.Command('tool', callback=lambda: click.echo('x')), []))"
     )
     command = ["sh", "-c", '"$@" >/dev/full', "sh", sys.executable, "-E", "-c", program]
@@ -121,7 +127,7 @@ def test_a_missing_file_is_blamed_on_the_working_directory_only_if_that_is_gone(
 
 def test_no_file_gets_the_number_of_a_closed_stream():
     program = (
-        "import os, sys, click; from fuzzfarm.harness import exit_status\n"
+        "import os, sys, click; from fuzzfarm.harness.support import exit_status\n"
         "command = click.Command('tool', callback=lambda: os.open('.', os.O_RDONLY))\n"
         "sys.exit(exit_status.run(command, []))"
     )

@@ -9,7 +9,7 @@ import pytest
 
 from fuzzfarm.harness.crashes.store import record
 from fuzzfarm.harness.crashes.tests.test_crashes import seen
-from fuzzfarm.harness.home import open_home
+from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.harness.tests.farm import ROOT
 from fuzzfarm.targets.support import install_advice
 

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from fuzzfarm.harness.home import Home, default_root, find_home, open_home, write_atomic
+from fuzzfarm.harness.support.home import Home, default_root, find_home, open_home, write_atomic
 from fuzzfarm.targets.support.errors import FarmError
 
 
@@ -52,6 +52,8 @@ def test_finding_makes_nothing(tmp_path: Path) -> None:
         find_home(tmp_path / "home")
     assert not (tmp_path / "home").exists()
     assert open_home(tmp_path / "home") == find_home(tmp_path / "home")
+    with pytest.raises(FarmError, match="nothing has been fuzzed yet"):
+        find_home(tmp_path / ".fuzz")
 
 
 def test_default_root(monkeypatch: pytest.MonkeyPatch) -> None:

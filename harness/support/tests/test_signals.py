@@ -132,7 +132,7 @@ def test_a_run_under_nohup_continues(farm, before_main):
 
 def test_a_signal_ends_a_run_whose_output_nobody_takes(farm, before_main):
     before_main(
-        "import fcntl, os; from fuzzfarm.harness import signals; signals.BLOCKED_S = 0.1\n"
+        "import fcntl, os; from fuzzfarm.harness.support import signals; signals.BLOCKED_S = 0.1\n"
         "os.write(1, bytes(fcntl.fcntl(1, fcntl.F_GETPIPE_SZ)))"
     )
     process = farm.start("run", "clean", "--minutes", "9", "--jobs", "1", "--json")
@@ -166,7 +166,7 @@ def test_a_nightly_run_passes_a_signal_on_and_prints_its_table(tmp_path: pathlib
 
 SWALLOWED = """
 import os, sys, threading
-from fuzzfarm.harness import signals
+from fuzzfarm.harness.support import signals
 class Finalized:
     def __del__(self):
         os.kill(os.getpid(), 15)

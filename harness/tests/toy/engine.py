@@ -11,7 +11,7 @@ from fuzzfarm.harness.engines.external_program import ExternalProgram
 from fuzzfarm.harness.engines.interface import Capabilities, Engine
 from fuzzfarm.harness.failures.exit_cause import cause_of
 from fuzzfarm.harness.failures.failure import Failure, Frame
-from fuzzfarm.harness.protocol.messages import SEARCH, Coverage, Ready
+from fuzzfarm.harness.workers.protocol.messages import SEARCH, Coverage, Ready
 from fuzzfarm.targets.toolkit.kinds import Check
 
 

@@ -79,6 +79,14 @@ class Session(abc.ABC):
     def _kept_files(self, name: str) -> list[pathlib.Path]:
         return list(self.farm.project.glob(f".fuzzfarm/*/regressions/*/{name}*"))
 
+    def _regressed_among(self, names: set[str]) -> set[str]:
+        """Return the current IDs of those of these crashes that are regressed."""
+        return {
+            name
+            for name, record in self.farm.crashes.items()
+            if record["state"] == "regressed" and not names.isdisjoint((name, *record["aliases"]))
+        }
+
     def _check_exit_code(self, done: Done, codes: set[int]) -> None:
         self.counts[self.history[-1].split()[0]] += 1
         self.counts["with a choice of exit codes"] += len(codes) > 1

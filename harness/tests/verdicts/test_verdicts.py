@@ -16,10 +16,22 @@ from fuzzfarm.harness.tests.verdicts.session import Session
 
 COMMANDS = {"run", "diff", "gate", "keep", "accept", "undo", "verify"}
 LIFE_OF_A_BUG = (
-    *("add a bug to measure3", "gate", "diff --fail-on crashes", "commit", "run"),
-    *("keep {crash}", "accept {crash}", "rename measure3 to weigh3", "gate"),
-    *("commit", "undo the acceptance of {crash}", "fix weigh3", "verify"),
-    *("commit", "add a bug to weigh3", "run"),
+    "add a bug to measure3",
+    "gate",
+    "diff --fail-on crashes",
+    "commit",
+    "run",
+    "keep {crash}",
+    "accept {crash}",
+    "rename measure3 to weigh3",
+    "gate",
+    "commit",
+    "undo the acceptance of {crash}",
+    "fix weigh3",
+    "verify",
+    "commit",
+    "add a bug to weigh3",
+    "run",
 )
 """Steps in which every command has something to decide. `{crash}` is the first stored crash."""
 CHANGING_INPUTS = {

@@ -13,13 +13,13 @@ from typing import Any
 
 import pytest
 
-from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.commands import fuzz
-from fuzzfarm.harness.home import Home, open_home
-from fuzzfarm.harness.instrumentation import code_cache
 from fuzzfarm.harness.jobs import environments
+from fuzzfarm.harness.support import exit_status
+from fuzzfarm.harness.support.home import Home, open_home
 from fuzzfarm.harness.tests import farm as farms
 from fuzzfarm.harness.tests.farm import finish, pause
+from fuzzfarm.harness.workers.instrumentation import code_cache
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 
 KILLED = """

@@ -10,8 +10,7 @@ import types
 import pytest
 from click.testing import CliRunner
 
-from fuzzfarm.harness.commands.doctor import command
-from fuzzfarm.harness.doctor import examination, machine, toolchains
+from fuzzfarm.harness.commands.doctor import command, examination, machine, toolchains
 from fuzzfarm.targets.discovery.registry import Broken, Found, Registry
 from fuzzfarm.targets.support import install_advice
 from fuzzfarm.targets.support.errors import FarmError
@@ -43,6 +42,8 @@ def test_this_machine_is_examined(tmp_path: pathlib.Path, monkeypatch: pytest.Mo
     whats = [item["what"] for item in findings]
     assert whats[:7] == ["python", "atheris", "uv", "cores", "memory", "home", "disk"]
     assert "canary@reference" in whats
+    for library in ("hypothesis", "pytest", "coverage"):
+        assert "passes its self-test" in findings[whats.index(library)]["detail"]
     lacking = [item for item in findings if item["required"] and item["state"] != "ok"]
     assert result.exit_code == (3 if lacking else 0)
     assert not (tmp_path / "home").exists()

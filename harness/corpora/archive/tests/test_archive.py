@@ -16,15 +16,15 @@ import zlib
 
 import pytest
 
-from fuzzfarm.harness import exit_status
-from fuzzfarm.harness.archive import imported_packs, local_corpus, pack, pull
-from fuzzfarm.harness.archive.push import MOST_SMALL, Push, Pushed
-from fuzzfarm.harness.archive.remote import Folder
-from fuzzfarm.harness.archive.remote_contents import PACK, TALLY
 from fuzzfarm.harness.commands import fuzz
-from fuzzfarm.harness.home import Home, open_home
-from fuzzfarm.harness.protocol.corpus_index import CLAIMED, IDLE, NEEDED, SPENT
+from fuzzfarm.harness.corpora.archive import imported_packs, local_corpus, pack, pull
+from fuzzfarm.harness.corpora.archive.push import MOST_SMALL, Push, Pushed
+from fuzzfarm.harness.corpora.archive.remote import Folder
+from fuzzfarm.harness.corpora.archive.remote_contents import PACK, TALLY
+from fuzzfarm.harness.support import exit_status
+from fuzzfarm.harness.support.home import Home, open_home
 from fuzzfarm.harness.tests.stocked import PARSE, TOTAL, everything, race, sha256, some, stock
+from fuzzfarm.harness.workers.protocol.corpus_index import CLAIMED, IDLE, NEEDED, SPENT
 
 ROUNDS = 100
 

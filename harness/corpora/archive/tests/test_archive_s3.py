@@ -15,9 +15,9 @@ from collections.abc import Iterator
 
 import pytest
 
-from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.commands import fuzz
-from fuzzfarm.harness.home import open_home
+from fuzzfarm.harness.support import exit_status
+from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.harness.tests.farm import PATIENCE_S, pause
 from fuzzfarm.harness.tests.stocked import PARSE, TOTAL, everything, race, some, stock
 

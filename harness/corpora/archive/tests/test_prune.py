@@ -8,16 +8,16 @@ from typing import Any
 
 import pytest
 
-from fuzzfarm.harness import exit_status
-from fuzzfarm.harness.archive import local_corpus
-from fuzzfarm.harness.archive.pack import Key
-from fuzzfarm.harness.archive.prune import prune
 from fuzzfarm.harness.commands import fuzz
-from fuzzfarm.harness.home import Home, open_home
-from fuzzfarm.harness.protocol.corpus_index import IDLE, NEEDED, SPENT
+from fuzzfarm.harness.corpora.archive import local_corpus
+from fuzzfarm.harness.corpora.archive.pack import Key
+from fuzzfarm.harness.corpora.archive.prune import prune
+from fuzzfarm.harness.support import exit_status
+from fuzzfarm.harness.support.home import Home, open_home
 from fuzzfarm.harness.tests import projects
 from fuzzfarm.harness.tests.farm import Example, Farm, write_project
 from fuzzfarm.harness.tests.stocked import PARSE, TOTAL, everything, sha256, some, stock
+from fuzzfarm.harness.workers.protocol.corpus_index import IDLE, NEEDED, SPENT
 
 BRANCHES = 12
 SUBJECT = "\n".join(

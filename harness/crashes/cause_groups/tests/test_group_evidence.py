@@ -6,11 +6,11 @@ import types
 import pytest
 
 from fuzzfarm.harness.crashes import store
-from fuzzfarm.harness.grouping import traces
-from fuzzfarm.harness.home import open_home
+from fuzzfarm.harness.crashes.cause_groups import traces
 from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.harness.jobs.plan import make_jobs
 from fuzzfarm.harness.runs.group_evidence import Collector
+from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.harness.tests.farm import pause
 from fuzzfarm.targets.discovery.registry import discover
 

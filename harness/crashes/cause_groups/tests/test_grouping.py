@@ -4,17 +4,19 @@ import dataclasses
 import json
 import linecache
 import random
+import types
 
 import pytest
 
 from fuzzfarm.harness.crashes import rulings, store
+from fuzzfarm.harness.crashes.cause_groups import traces
+from fuzzfarm.harness.crashes.cause_groups.clues import Basis
+from fuzzfarm.harness.crashes.cause_groups.groups import SEVERITIES, SuspiciousLine, groups_of
 from fuzzfarm.harness.crashes.crash import Bisection, Occurrence, Trial, of, tried
 from fuzzfarm.harness.crashes.rulings import Accepted, Rulings, Split, Ungrouped
 from fuzzfarm.harness.failures.failure import Failure, Frame, from_exception, from_record, to_record
-from fuzzfarm.harness.grouping import traces
-from fuzzfarm.harness.grouping.groups import SEVERITIES, SuspiciousLine, groups_of
-from fuzzfarm.harness.home import open_home
-from fuzzfarm.harness.protocol.spectra import Jump, Spectrum
+from fuzzfarm.harness.support.home import open_home
+from fuzzfarm.harness.workers.protocol.spectra import Jump, Spectrum
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 
@@ -53,7 +55,9 @@ def sizes(home, crashes):
 def traced(home, one, *jumps, words=(), source=""):
     store.absorb(home, one)
     lines = [Jump("shop", line - 1, line, n, "/src/shop.py", "x = 1") for line, n in jumps]
-    traces.save(home, one, traces.Trace(Spectrum(100, lines, words), "1.0", source, time_s=5.0))
+    traces.save(
+        home, one, traces.StoredSpectrum(Spectrum(100, lines, words), "1.0", source, time_s=5.0)
+    )
     return one
 
 
@@ -63,6 +67,28 @@ def test_one_error_in_many_commands_is_one_group(home):
     assert group.members == (same[1], same[2], same[0])
     assert group.evidence[0] == 'All 3 crashes wrongly give the error "no … today".'
     assert (group.simplest, group.title, other.evidence) == (same[1], same[1].title, ())
+
+
+def test_two_checks_that_read_the_same_damage_share_a_group(home):
+    found = [
+        violation("agree: SET: wrong key", expected={"PTTL": -1}, actual={"PTTL": 499}),
+        violation("machine: PTTL after SET: wrong integer", expected=-1, actual=100),
+        violation("machine: PTTL after SET: no lifetime", expected=100, actual=-1),
+        violation("machine: PTTL after COPY: wrong integer", expected=-1, actual=100),
+    ]
+    group, _, _ = groups_of(home, found)
+    assert {it.id for it in group.members} == {it.id for it in found[:2]}
+    assert "after SET in which PTTL gives a number instead of -1" in group.evidence[0]
+
+
+@pytest.mark.parametrize(("reason", "expected"), [("bad size", [1, 2]), ("bad value", [1, 1, 1])])
+def test_a_specific_wrong_reason_for_a_rejection_forms_a_group(home, reason, expected):
+    found = [
+        violation(f"parse: the parser rejects valid input: {reason}"),
+        violation("parse: wrong error text: bad flag", expected="bad flag", actual=reason),
+        violation("parse: wrong error text: bad size", expected="bad size", actual="bad flag"),
+    ]
+    assert sizes(home, found) == expected
 
 
 def test_a_field_must_differ_in_the_same_way(home):
@@ -91,14 +117,32 @@ def test_vague_or_located_differences_stay_apart(home, keys):
     assert sizes(home, [violation(key, expected=0, actual=1) for key in keys]) == [1, 1]
 
 
-def test_a_command_joins_its_options_but_not_the_commands_that_it_observes(home):
-    keys = [
-        "a: ZADD: too few",
-        "a: ZADD CH: too many",
-        "b: TTL after ZADD: x",
-        "b: TTL after SET: y",
-    ]
-    assert sizes(home, [*map(violation, keys)]) == [1, 3]
+def test_a_command_joins_only_the_same_difference(home):
+    keys = ["a: ZADD: few", "a: ZADD CH: few", "b: TTL after ZADD: x", "b: TTL after SET: x"]
+    found = [*map(violation, keys)]
+    assert sizes(home, found) == [1, 1, 2]
+    related = {group.simplest.id: group.related for group in groups_of(home, found)}
+    assert related[found[0].id] == (found[2].id, Basis.COMMAND)
+    assert related[found[3].id] is None
+
+
+@pytest.mark.parametrize(
+    ("expected", "actual", "groups"),
+    [
+        (None, [], 2),
+        (1, ValueError("ERR syntax error"), 2),
+        (ValueError("ERR syntax error"), 1, 2),
+        (1, ValueError("ERR wrong number of arguments"), 2),
+        (ValueError("ERR no such key"), ValueError("ERR no such key"), 2),
+        (ValueError("ERR wrong number of arguments"), 1, 1),
+        (ValueError("ERR timeout is negative"), ValueError("ERR syntax error"), 1),
+        (types.SimpleNamespace(error="invalid integer: 1_0"), types.SimpleNamespace(error=None), 1),
+    ],
+)
+def test_only_specific_differences_join_commands(home, expected, actual, groups):
+    keys = [f"agree: {name}: the reply is not that of the model" for name in ("XREAD", "SORT")]
+    found = [violation(key, expected=expected, actual=actual) for key in keys]
+    assert len(groups_of(home, found)) == groups
 
 
 def test_a_message_and_a_statement_with_other_circumstances(home):
@@ -120,7 +164,7 @@ def test_equal_and_minimized_inputs(home):
 
 def test_a_crash_that_resembles_two_groups_does_not_link_them(home):
     errors = [refusal(command) for command in ("GET", "SET", "DEL")]
-    others = [violation("agree: GET: too long"), violation("agree: GET: too short")]
+    others = [violation("too long", b"GET"), violation("too short", b"GET")]
     found = [*errors, *others]
     assert sizes(home, found) == [2, 3]
     shuffled = random.Random(1).sample(found, len(found))
@@ -129,8 +173,9 @@ def test_a_crash_that_resembles_two_groups_does_not_link_them(home):
 
 def test_errors_of_one_place(home):
     found = [raised("TypeError", 3), raised("AttributeError", 5), raised("TypeError", 4, "other")]
-    group, _ = groups_of(home, found)
-    assert "lines 3 to 5 of shop.parse" in group.evidence[0]
+    assert sizes(home, found) == [1, 1, 1]
+    (group,) = (group for group in groups_of(home, found) if group.simplest is found[0])
+    assert group.related == (found[1].id, Basis.NEARBY)
     assert SuspiciousLine("shop.py", 3, "use3(a)") in group.suspicious
     assert sizes(home, [raised(name, 9, kind="death") for name in ("SIGSEGV", "SIGBUS")]) == [2]
 

@@ -8,11 +8,11 @@ import textwrap
 
 import pytest
 
-from fuzzfarm.harness import line_coverage
-from fuzzfarm.harness.blockers import listing, results
-from fuzzfarm.harness.blockers.analysis import analyze
-from fuzzfarm.harness.blockers.source import module_name
-from fuzzfarm.harness.home import open_home
+from fuzzfarm.harness.measurement import line_coverage
+from fuzzfarm.harness.measurement.blockers import listing, results
+from fuzzfarm.harness.measurement.blockers.analysis import analyze
+from fuzzfarm.harness.measurement.blockers.source import module_name
+from fuzzfarm.harness.support.home import open_home
 
 DRIVER = """
 import coverage

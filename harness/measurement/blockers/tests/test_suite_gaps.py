@@ -5,11 +5,11 @@ import pathlib
 
 import pytest
 
-from fuzzfarm.harness.blockers import listing, results, suite_library
-from fuzzfarm.harness.blockers.suite_trace import weakness_of
 from fuzzfarm.harness.crashes import store
 from fuzzfarm.harness.failures.failure import Failure
-from fuzzfarm.harness.home import open_home
+from fuzzfarm.harness.measurement.blockers import listing, results, suite_library
+from fuzzfarm.harness.measurement.blockers.suite_trace import weakness_of
+from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.harness.tests.farm import Farm
 from fuzzfarm.targets.frontends.pytest.stored import stored
 from fuzzfarm.targets.support.inventory.package_files import Package

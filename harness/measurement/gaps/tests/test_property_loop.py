@@ -9,12 +9,12 @@ import sys
 import pytest
 import yaml
 
-from fuzzfarm.harness.blockers import results
-from fuzzfarm.harness.blockers.results import Rejection, SuiteTest, Weakness
 from fuzzfarm.harness.commands.suggest import BRIEF_LIMIT
-from fuzzfarm.harness.gaps import brief_text
-from fuzzfarm.harness.gaps.brief_records import Brief, Covered, HeldLaw, Need
-from fuzzfarm.harness.home import open_home
+from fuzzfarm.harness.measurement.blockers import results
+from fuzzfarm.harness.measurement.blockers.results import Rejection, SuiteTest, Weakness
+from fuzzfarm.harness.measurement.gaps import brief_text
+from fuzzfarm.harness.measurement.gaps.brief_records import Brief, Covered, HeldLaw, PropertyNeed
+from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.harness.tests.farm import LIMIT_S, Farm
 from fuzzfarm.reports.workflows import skill
 from fuzzfarm.targets.support.errors import FarmError
@@ -180,7 +180,7 @@ def test_every_command_of_the_skill_works(agent):
     agent.run_next(crash=crashes["test_sign"])
     agent.run_next(crash=crashes["test_sign"])
     plain = f"PYTEST_DISABLE_PLUGIN_AUTOLOAD=1 {shlex.quote(sys.executable)} -m pytest"
-    agent.shell(f"{plain} reproducer.py", code=1)
+    agent.shell(f"{plain} reproduce-{crashes['test_sign']}.py", code=1)
     agent.shell(f"{plain} tests")
 
     agent.edit("shop/prices.py", "cents % 5", "cents % 4")
@@ -211,10 +211,14 @@ def test_a_brief_can_be_narrowed_to_a_module(agent):
 
 def test_the_brief_of_a_huge_package_has_fewer_than_200_lines():
     names = tuple(f"module{number}.name\n" for number in range(900))
-    need = Need("f", "a\n", "promise\n", "f.py", 1, True, 1, names, ("i\nx\ny", "i\nz"))
+    need = PropertyNeed("f", "a\n", "promise\n", "f.py", 1, True, 1, names, ("i\nx\ny", "i\nz"))
     tests = tuple(SuiteTest(f"t::{name}", 0, 0, 0, True, Weakness.NONE, "") for name in names)
     brief = Brief(
-        *("huge", None, Covered(tests, names, 900, 1, 2), (need,) * BRIEF_LIMIT, names),
+        "huge",
+        None,
+        Covered(tests, names, 900, 1, 2),
+        (need,) * BRIEF_LIMIT,
+        names,
         laws=(HeldLaw("inverse", "f", "g undoes f", "held"),) * 900,
         rejections=(Rejection("f.py", "f.py", 1, "f", "raise\n", None, ""),) * 900,
         notes=names,

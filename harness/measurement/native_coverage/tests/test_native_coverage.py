@@ -8,11 +8,11 @@ import subprocess
 
 import pytest
 
-from fuzzfarm.harness.blockers import results
 from fuzzfarm.harness.engines import hit_counts
-from fuzzfarm.harness.engines.hit_counts import FileHits, Function
+from fuzzfarm.harness.engines.hit_counts import FileHits, FunctionHits
 from fuzzfarm.harness.engines.libfuzzer import llvm_tools
-from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.measurement.blockers import results
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.tests.farm import Farm
 from fuzzfarm.targets.frontends.gofuzz import values
 from fuzzfarm.targets.frontends.libfuzzer import cargo_toolchain
@@ -320,9 +320,9 @@ def test_rust_is_exact_with_its_llvm_tools_and_derived_without_them(tmp_path):
 
 
 def test_records_are_summed_and_survive_lcov():
-    first = FileHits("/a.cc", {1: 2, 2: 0}, {(1, 0): 0}, (Function(1, "f<int, int>", 2),))
-    second = FileHits("/a.cc", {2: 0, 3: 1}, {(1, 0): 4}, (Function(1, "f<char, int>", 1),))
-    total = FileHits("/a.cc", {1: 2, 2: 0, 3: 1}, {(1, 0): 4}, (Function(1, "f<int, int>", 3),))
+    first = FileHits("/a.cc", {1: 2, 2: 0}, {(1, 0): 0}, (FunctionHits(1, "f<int, int>", 2),))
+    second = FileHits("/a.cc", {2: 0, 3: 1}, {(1, 0): 4}, (FunctionHits(1, "f<char, int>", 1),))
+    total = FileHits("/a.cc", {1: 2, 2: 0, 3: 1}, {(1, 0): 4}, (FunctionHits(1, "f<int, int>", 3),))
     assert hit_counts.merged([first, second]) == (total,)
     assert [*hit_counts.from_lcov(hit_counts.to_lcov([total]))] == [total]
 

@@ -6,8 +6,8 @@ import sys
 
 import pytest
 
-from fuzzfarm.harness.project_python import conflicts
-from fuzzfarm.harness.project_python.interpreter import probe
+from fuzzfarm.harness.planning.project_python import conflicts
+from fuzzfarm.harness.planning.project_python.interpreter import probe
 from fuzzfarm.harness.tests.farm import LIMIT_S, ROOT
 from fuzzfarm.targets.support import farm_packages
 
@@ -86,8 +86,8 @@ def test_an_unusable_atheris_gives_way(tmp_path, lent, installed, expected):
     if lent:
         install(own, "atheris", lent)
     program = (
-        "from fuzzfarm.harness.instrumentation.sys_monitoring import has_atheris\n"
-        "import atheris.part; print(atheris.part.VERSION, has_atheris())"
+        "from fuzzfarm.harness.workers.instrumentation.sys_monitoring import finds_atheris\n"
+        "import atheris.part; print(atheris.part.VERSION, finds_atheris())"
     )
     assert run_in(project, own, program) == expected
 

@@ -6,8 +6,8 @@ import zipfile
 
 import pytest
 
-from fuzzfarm.harness.project_python import packages
-from fuzzfarm.harness.project_python.interpreter import probe
+from fuzzfarm.harness.planning.project_python import packages
+from fuzzfarm.harness.planning.project_python.interpreter import probe
 from fuzzfarm.targets.support.errors import MissingError
 
 OTHER_PYTHON = "cp38-cp38-manylinux2014_x86_64"

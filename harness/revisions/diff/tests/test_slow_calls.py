@@ -3,7 +3,11 @@
 import pytest
 
 from fuzzfarm.targets.frontends.pyfunction.programs import outcomes
-from fuzzfarm.targets.frontends.pyfunction.programs.outcomes import RETURNED, STOPPED, Outcome
+from fuzzfarm.targets.frontends.pyfunction.programs.outcomes import (
+    RETURNED,
+    STOPPED,
+    ProgramOutcome,
+)
 
 CASES = {
     "ten times and 20 ms": ((RETURNED, 0.002), (RETURNED, 0.021), "slower"),
@@ -17,5 +21,7 @@ CASES = {
 
 @pytest.mark.parametrize(("before", "after", "direction"), CASES.values(), ids=list(CASES))
 def test_only_a_much_longer_time_is_a_difference(before, after, direction):
-    found = outcomes.compared(*(Outcome(status, cpu_s=cpu_s) for status, cpu_s in (before, after)))
+    found = outcomes.compared(
+        *(ProgramOutcome(status, cpu_s=cpu_s) for status, cpu_s in (before, after))
+    )
     assert (found and found.direction) == direction

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from fuzzfarm.harness.instrumentation import patch_cache
+from fuzzfarm.harness.workers.instrumentation import patch_cache
 from fuzzfarm.targets.toolkit import cpu_time, growth, resource
 
 MANY = "def f(x):\n" + "".join(f"    if x == {n} or x > {n}: x += {n}\n" for n in range(100))

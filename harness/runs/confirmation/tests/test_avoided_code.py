@@ -5,7 +5,12 @@ import shutil
 
 import pytest
 
-from fuzzfarm.harness.confirmation.tests.test_fix_evidence import BRIEFLY, find, project, verify
+from fuzzfarm.harness.runs.confirmation.tests.test_fix_evidence import (
+    BRIEFLY,
+    find,
+    project,
+    verify,
+)
 
 pytestmark = pytest.mark.integration
 

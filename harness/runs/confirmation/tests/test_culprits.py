@@ -6,7 +6,11 @@ import json
 
 import pytest
 
-from fuzzfarm.harness.confirmation.culprit_search import MAX_EXPERIMENTS, Candidates, Search
+from fuzzfarm.harness.runs.confirmation.culprit_search import (
+    MAX_EXPERIMENTS,
+    CodeTree,
+    CulpritSearch,
+)
 
 
 def listing(modules: int, functions: int) -> str:
@@ -27,7 +31,7 @@ def search(needed: set[str], evidence: str = "") -> tuple[set[str], int]:
         wholes = tuple(f"{name}{separator}" for name in names for separator in ":.")
         return all(one in names or one.startswith(wholes) for one in needed)
 
-    found = Search(Candidates.read(listing(40, 30), evidence))
+    found = CulpritSearch(CodeTree.read(listing(40, 30), evidence))
     steps, count = found.steps(), 0
     with pytest.raises(StopIteration):  # noqa: PT012 - the loop ends in no other way
         names = next(steps)

@@ -10,13 +10,13 @@ import time
 
 import pytest
 
-from fuzzfarm.harness.confirmation.findings import Findings
-from fuzzfarm.harness.confirmation.reproduction import Trials
 from fuzzfarm.harness.crashes import regressions
 from fuzzfarm.harness.events.events import Evidence
-from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.harness.planning.options import Options
+from fuzzfarm.harness.runs.confirmation.findings import Findings
+from fuzzfarm.harness.runs.confirmation.reproduction import Trials
+from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.harness.tests.farm import LIMIT_S, ROOT, Farm
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.frontends.pyfunction.programs.program import (
@@ -201,7 +201,9 @@ def test_an_applications_input_is_kept_where_its_job_reads(
     assert farm.triage("keep", crash).stderr == ""
     (kept,) = farm.project.rglob(crash)
     monkeypatch.chdir(farm.project)
-    job = replay_cases.job_of(replay_cases.Case(b"", "api@jars"), discover(), open_home(farm.home))
+    job = replay_cases.job_of(
+        replay_cases.ReplayCase(b"", "api@jars"), discover(), open_home(farm.home)
+    )
     assert kept.parent == regressions.folder_to_keep_in(job.selected)
     kept.parent.rename(kept.parent.with_name("requests"))  # the folder of earlier versions
     assert [name for name, _ in regressions.of(job.selected)] == [crash]
@@ -227,7 +229,10 @@ def test_each_kept_input_gets_evidence(
     code = f"{SHOP}\ndef wipe():\n    assert False\n"
     farm = project(tmp_path, '[tool.fuzzfarm.package]\nskip = ["wipe"]\n', shop=code)
     monkeypatch.chdir(farm.project)
-    home, case = open_home(farm.home), replay_cases.Case(b"", "pyfunction:package@name://shop")
+    home, case = (
+        open_home(farm.home),
+        replay_cases.ReplayCase(b"", "pyfunction:package@name://shop"),
+    )
     job = replay_cases.job_of(case, discover(), home)
     # Each input is named by the words that its evidence must contain.
     programs = {
@@ -242,7 +247,7 @@ def test_each_kept_input_gets_evidence(
         regressions.keep(job.selected.found, job.corpus, name, dumps(Program(steps)))
     trials = Trials(tmp_path / "replays", 1)
     findings = Findings(home, "run", trials)
-    findings.look_again([job], Options("run", (), 60.0, 1, 1, "fuzz run"))
+    findings.replay_earlier_crashes([job], Options("run", (), 60.0, 1, 1, "fuzz run"))
     verdicts, deadline_s = [], time.monotonic() + LIMIT_S
     while trials.pending and time.monotonic() < deadline_s:
         select.select(trials.fds, [], [], 0.02)

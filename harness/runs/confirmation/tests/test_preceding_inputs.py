@@ -7,7 +7,12 @@ import sys
 
 import pytest
 
-from fuzzfarm.harness.confirmation.preceding_inputs import MOST_TRIES, inputs, shortened, sufficient
+from fuzzfarm.harness.runs.confirmation.preceding_inputs import (
+    MOST_TRIES,
+    inputs,
+    shortened,
+    sufficient,
+)
 from fuzzfarm.harness.tests.farm import Example, Farm, write_project
 from fuzzfarm.targets.toolkit import input_sequences
 

@@ -4,15 +4,15 @@ import dataclasses
 
 import pytest
 
-from fuzzfarm.harness.confirmation import reproduction
-from fuzzfarm.harness.confirmation.findings import Findings
-from fuzzfarm.harness.confirmation.reproduction import Suspect, Trials, Verdict
-from fuzzfarm.harness.confirmation.tests.test_reproduction import verdicts_of
 from fuzzfarm.harness.crashes import store
 from fuzzfarm.harness.failures.failure import Failure, Frame
-from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.jobs.plan import make_jobs
 from fuzzfarm.harness.jobs.replay_cases import replaying
+from fuzzfarm.harness.runs.confirmation import reproduction
+from fuzzfarm.harness.runs.confirmation.findings import Findings
+from fuzzfarm.harness.runs.confirmation.reproduction import Suspect, Trials, Verdict
+from fuzzfarm.harness.runs.confirmation.tests.test_reproduction import verdicts_of
+from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.harness.tests.farm import pause
 from fuzzfarm.targets.discovery.own_code import selection_of
 from fuzzfarm.targets.discovery.registry import discover

@@ -60,7 +60,16 @@ def test_a_run_reports_fixed_and_regressed_crashes(rows: Farm) -> None:
     assert done.code == 1
     assert " regressed, confirmed " in done.stdout
     assert "0 new crashes, 1 known, 1 of them regressed; " in done.stdout
+    assert run(rows) == 0  # the return has been reported
     assert state(rows) == "regressed"
+
+    write(rows, MENDED)
+    assert run(rows) == 0
+    write(rows, BUG)
+    assert rows.triage("verify", "--all", "--times", "1").code == 1
+    assert [run(rows), run(rows)] == [1, 0]  # only a run's own report counts
+    assert rows.triage("keep", *rows.crashes).code == 0
+    assert run(rows) == 1  # a regression input fails until it is fixed
 
 
 @pytest.mark.integration

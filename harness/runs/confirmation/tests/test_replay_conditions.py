@@ -11,10 +11,10 @@ import pytest
 from fuzzfarm.harness.crashes import crash as records
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.failures.failure import Failure, Frame
-from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.jobs import replay_cases, replay_evidence
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.jobs.replay import Outcome
+from fuzzfarm.harness.jobs.replay import ReplayOutcome
+from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.targets.discovery.own_code import selection_of
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.frontends.api.replayed_requests import UNKNOWN_PATH, why_turned_away
@@ -41,7 +41,7 @@ def job_in(folder: pathlib.Path, patch: pytest.MonkeyPatch, selection: str, text
     (folder / "pyproject.toml").write_text(SERVER + text if is_server else "")
     (folder / "lib.py").write_text("def load(text): ...\ndef dump(value): ...\n")
     (folder / "fuzz_lib.py").write_text("import atheris\natheris.Setup([], len)\natheris.Fuzz()\n")
-    case = replay_cases.Case(b"", selection if is_server else selection + text)
+    case = replay_cases.ReplayCase(b"", selection if is_server else selection + text)
     return replay_cases.job_of(case, discover(), open_home(folder / ".fuzz"))
 
 
@@ -78,9 +78,9 @@ def test_a_pass_needs_the_detector_that_saw_the_crash(
     with pytest.MonkeyPatch.context() as patch:
         before = job_in(tmp_path / "then", patch, selection, then)
         crash = crash_of(before, failure)
-        assert replay_evidence.gap_in(Outcome(), before, crash) is None
+        assert replay_evidence.gap_in(ReplayOutcome(), before, crash) is None
         after = job_in(tmp_path / "now", patch, selection, now)
-        gap = replay_evidence.gap_in(Outcome(), after, crash)
+        gap = replay_evidence.gap_in(ReplayOutcome(), after, crash)
     assert (gap is not None) == bool(reason), gap
     assert gap is None or reason in gap.reason
 
@@ -98,9 +98,9 @@ def test_the_needs_of_an_older_crash_follow_from_its_failure(
     with pytest.MonkeyPatch.context() as patch:
         before = job_in(tmp_path / "then", patch, selection, then)
         crash = crash_of(before, failure, is_old=True)
-        assert replay_evidence.gap_in(Outcome(), before, crash) is None
+        assert replay_evidence.gap_in(ReplayOutcome(), before, crash) is None
         after = job_in(tmp_path / "now", patch, selection, now)
-        assert replay_evidence.gap_in(Outcome(), after, crash) is not None
+        assert replay_evidence.gap_in(ReplayOutcome(), after, crash) is not None
 
 
 @pytest.mark.integration
@@ -116,11 +116,13 @@ def test_a_binary_needs_the_sanitizer_that_saw_the_crash(
     source = b"int LLVMFuzzerTestOneInput(char *data, long size) { return size && *data << size; }"
     command = ["clang", f"-fsanitize=fuzzer,{sanitizer}", "-xc", "-", "-o", "parse"]
     subprocess.run(command, input=source, check=True)
-    case = replay_cases.Case(b"", selection_of("./parse"))
+    case = replay_cases.ReplayCase(b"", selection_of("./parse"))
     job = replay_cases.job_of(case, discover(), open_home(tmp_path / ".fuzz"))
     for tool in ("AddressSanitizer", "UndefinedBehaviorSanitizer", "MemorySanitizer"):
         crash = crash_of(job, Failure("death", f"{tool} error", tool=tool), is_old=True)
-        assert (replay_evidence.gap_in(Outcome(), job, crash) is None) == (tool == active), tool
+        assert (replay_evidence.gap_in(ReplayOutcome(), job, crash) is None) == (tool == active), (
+            tool
+        )
 
 
 PAGE, OWN = Reply(404, [], b"not found"), Reply(404, [], b"no such jar")

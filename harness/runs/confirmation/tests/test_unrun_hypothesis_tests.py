@@ -7,8 +7,8 @@ import pathlib
 import pytest
 from hypothesis.database import choices_to_bytes
 
-from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.jobs import replay_cases, replay_evidence
+from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.harness.tests.farm import Farm
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.frontends.pytest.stored import stored
@@ -73,7 +73,7 @@ def test_only_a_test_case_that_ran_is_evidence(
     (tmp_path / "test_lab.py").write_text(TESTS)
     monkeypatch.chdir(tmp_path)
     home = open_home(tmp_path / ".fuzz")
-    case = replay_cases.Case(b"", "pytest:tests@suite://test_lab.py")
+    case = replay_cases.ReplayCase(b"", "pytest:tests@suite://test_lab.py")
     job = replay_cases.job_of(case, discover(), home)
     with replay_cases.replaying(home, job) as replays:
         for name, reason in REASONS.items():

@@ -29,6 +29,8 @@ class Model:
     kept: dict[str, Crash] = dataclasses.field(default_factory=dict)
     accepted: dict[str, Crash] = dataclasses.field(default_factory=dict)
     marked: dict[str, Crash] = dataclasses.field(default_factory=dict)
+    reported: set[str] = dataclasses.field(default_factory=set)
+    """The regressed crashes for whose return a run has failed."""
 
     @property
     def open(self) -> dict[str, Crash]:
@@ -51,13 +53,20 @@ class Model:
         """Predict `fuzz run`."""
         if not self.version.failing:
             return {0}
-        # A regressed crash fails each run until it is fixed again or accepted.
-        known = [crash for crash in self.stored.values() if crash.state is State.OPEN]
+        # A return fails one run, or every run if its input is kept.
+        quiet = (self.reported & self.stored.keys()) - self.kept.keys()
+        known = [
+            crash
+            for name, crash in self.stored.items()
+            if crash.state is State.OPEN or name in quiet
+        ]
         excuses = [*self.accepted.values(), *([] if fails_on_known else known)]
         codes = self._fails_unless_among([*excuses, *self.marked.values()])
         if self.stored or self.kept:
             # A mark hides what the search finds, but need not hide a replay.
             codes |= self._fails_unless_among(excuses)
+        if quiet and self.kept.keys() - self.stored.keys():
+            codes.add(1)  # its input may be kept under an earlier ID
         return codes
 
     def gate(self, changed_files: str) -> set[int]:

@@ -11,7 +11,7 @@ from dataclasses import replace
 from functools import partial
 
 from fuzzfarm.harness.crashes import store
-from fuzzfarm.harness.home import open_home
+from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.harness.tests.farm import Done, git
 from fuzzfarm.harness.tests.verdicts.inputs import project
 from fuzzfarm.harness.tests.verdicts.inputs.model import Crash, Model
@@ -101,6 +101,8 @@ class InputSession(Session):
         was_open = set(model.open)
         done = self.farm.fuzz("run", selection, "--seed", "1", "--fail-on", fail_on, *BUDGET)
         self._check(done, model.run(fails_on_known="known" in fail_on), model.states_after_run)
+        if done.code == 1:
+            model.reported |= self._regressed_among(model.stored.keys() - model.accepted.keys())
         counted = re.search(r"\d+ known.*?(\d+) fixed", done.stdout)
         if counted and int(counted[1]) > len(was_open - set(model.open)):
             self._report("the summary counts an open crash as fixed")
@@ -162,6 +164,7 @@ class InputSession(Session):
         model = self.model
         self._check_exit_code(done, codes)
         self._check_states({name: states(crash) for name, crash in model.stored.items()})
+        model.reported = self._regressed_among(model.reported)
         sites = {name: crash.site for name, crash in model.stored.items()}
         model.stored = {
             name: Crash(

@@ -15,8 +15,15 @@ from fuzzfarm.harness.tests.verdicts.layouts.project import (
 )
 
 MODULE_NAMES = (
-    *("lab.core", "lab.words", "lab.parts.text", "lab._impl"),
-    *("lab.script", "lab.t_test", "lab.samples.x", "lab.main", "lab.cli"),
+    "lab.core",
+    "lab.words",
+    "lab.parts.text",
+    "lab._impl",
+    "lab.script",
+    "lab.t_test",
+    "lab.samples.x",
+    "lab.main",
+    "lab.cli",
 )
 MAX_FUNCTIONS = 4
 

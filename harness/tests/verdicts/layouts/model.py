@@ -39,6 +39,8 @@ class Model:
     stored: dict[str, Crash] = dataclasses.field(default_factory=dict)
     kept: dict[str, Crash] = dataclasses.field(default_factory=dict)
     accepted: dict[str, Crash] = dataclasses.field(default_factory=dict)
+    reported: set[str] = dataclasses.field(default_factory=set)
+    """The regressed crashes for whose return a run has failed."""
 
     def replay(self, crash: Crash) -> Replay:
         """Return the outcome of a crash's input in the working tree."""
@@ -59,7 +61,17 @@ class Model:
         """Predict `fuzz run` for the package, with possible bugs counted as failures."""
         if not self.project.is_importable:
             return {2, 3}  # either the name or the code may be at fault
-        fails = [self._is_unknown(bug, self._excuses()) for bug in self.project.bugs]
+        # A return fails one run, or every run if its input is kept.
+        quiet = (self.reported & self.stored.keys()) - self.kept.keys()
+        known = [
+            crash
+            for name, crash in self.stored.items()
+            if crash.state is State.OPEN or name in quiet
+        ]
+        known += self.accepted.values()
+        fails = [self._is_unknown(bug, known) for bug in self.project.bugs]
+        if {self.stored[name].bug for name in quiet} & {crash.bug for crash in self.kept.values()}:
+            fails.append({True, False})  # its input may be kept under an earlier ID
         return _exit_codes(fails, self._has_stranded_input())
 
     def gate(self, changed_files: str) -> set[int]:
@@ -161,7 +173,7 @@ class Model:
         return {True, False} if same_bug else {True}  # a move may change the crash ID
 
     def _excuses(self) -> list[Crash]:
-        """Return the crashes that are neither new nor regressed if they occur now."""
+        """Return the crashes that the gate knows as open or accepted."""
         unfixed = [crash for crash in self.stored.values() if crash.state is not State.FIXED]
         return [*unfixed, *self.accepted.values()]
 

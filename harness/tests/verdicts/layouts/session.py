@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterator
 from functools import partial
 
 from fuzzfarm.harness.crashes import store
-from fuzzfarm.harness.home import open_home
+from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.harness.tests.farm import Done
 from fuzzfarm.harness.tests.verdicts.layouts import writer
 from fuzzfarm.harness.tests.verdicts.layouts.edits import possible_edits
@@ -89,7 +89,10 @@ class LayoutSession(Session):
     def _run(self) -> None:
         model = self.model
         options = ("--seed", "1", "--fail-on", "new,regressed,possible", *BUDGET)
-        self._check(self.farm.fuzz("run", PACKAGE, *options), model.run(), model.states_after_run)
+        done = self.farm.fuzz("run", PACKAGE, *options)
+        self._check(done, model.run(), model.states_after_run)
+        if done.code == 1:
+            model.reported |= self._regressed_among(model.stored.keys() - model.accepted.keys())
         found = {crash.bug for crash in model.stored.values() if crash.state is not State.FIXED}
         if missed := model.project.bugs - found:
             self._report(f"the bugs {sorted(missed)} have no open crash")
@@ -137,6 +140,7 @@ class LayoutSession(Session):
         stored = dict(self._read_crashes())
         self._check_states({name: states(crash) for name, crash in self.model.stored.items()})
         self.model.stored = stored
+        self.model.reported = self._regressed_among(self.model.reported)
 
     def _read_crashes(self) -> Iterator[tuple[str, Crash]]:
         project = self.model.project

@@ -1,1 +1,0 @@
-"""Finds and removes state that is no longer needed, for `fuzz clean`."""

@@ -1,0 +1,1 @@
+"""Measures what fuzzing covers and what it misses, for `fuzz coverage` and `fuzz suggest`."""

@@ -1,0 +1,153 @@
+"""Gives a run the history of a job, compares the run with it, and adds the run to it."""
+
+from __future__ import annotations
+
+import dataclasses
+import functools
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING, Final
+
+from fuzzfarm.harness.corpora import code_changes, history_files
+from fuzzfarm.harness.corpora.code_changes import ChangeNearness
+from fuzzfarm.harness.corpora.corpora import reader_of
+from fuzzfarm.harness.corpora.corpus import Corpus
+from fuzzfarm.harness.corpora.history import MOST_RUNS, History, RunEntry
+from fuzzfarm.harness.corpora.priorities import is_saturated
+from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.workers.corpus.corpus_backlog import FEW
+from fuzzfarm.harness.workers.protocol.corpus_index import IDLE
+
+if TYPE_CHECKING:
+    from fuzzfarm.harness.events.records import Trend
+
+COMPARED_RUNS: Final = 3
+"""The number of earlier runs that a run is compared with. A collapse is reported as often."""
+LOST_COVERAGE: Final = 0.6
+LOST_SPEED: Final = 0.2
+"""The shares of the usual branches and speed below which they have collapsed."""
+FEW_EDGES: Final = 5
+"""The smallest loss of branches that is worth a report."""
+SHORTEST_S: Final = 0.5
+"""The CPU time below which the speed of a run is mostly noise."""
+PROTECTED_RUNS: Final = 7
+"""The number of runs with lost coverage after which the corpus is pruned nevertheless."""
+REGAINED: Final = 0.9
+"""The share of its earlier branches with which a job continues its search."""
+REPLAY_SHARE: Final = 0.05
+"""The share of a run's executions for replays, which take longer than its other executions."""
+CAPACITY_RUNS: Final = 30
+LOAD_SHARE: Final = 0.5
+SATURATED_RUNS: Final = 2
+"""The number of quiet runs from which reports call a job saturated."""
+
+
+class JobHistory:
+    """The stored history of a job, as one run sees it."""
+
+    def __init__(self, job: Job, corpus: Corpus) -> None:
+        self._job = job
+        pin = f"=={job.selected.version}" if job.selected.version else ""
+        self._path = history_files.path_of(corpus.claims.path(reader_of(job) + pin))
+        self.earlier = history_files.read(self._path)
+        recent = self.earlier.runs[-PROTECTED_RUNS:]
+        self._recent_edges = max((entry.edges for entry in recent), default=self.earlier.edges)
+        self._redundant: set[str] = set()
+
+    @functools.cached_property
+    def change(self) -> ChangeNearness:
+        """The change of the job's code since its latest run."""
+        if not self.earlier.code or self.earlier.code == code_changes.code_of(self._job):
+            return ChangeNearness.NONE
+        return max(ChangeNearness.PACKAGE, code_changes.change_in(self.earlier.files))
+
+    def capacity(self, equal_s: float) -> int:
+        """Return `Spec.capacity`, by the longest of the recent runs and one of `equal_s`."""
+        runs = self.earlier.runs[-CAPACITY_RUNS:]
+        if len(runs) < 2 or not self.earlier.edges:
+            return 0
+        executions = max(max(entry.executions, entry.speed * equal_s) for entry in runs)
+        return max(round(REPLAY_SHARE * executions), FEW)
+
+    def load_s(self, equal_s: float, budget_s: float) -> float:
+        """Return how long a worker may replay its corpus without a pause."""
+        usual_s = self.earlier.runs[-1].active_s if self.earlier.runs else 0.0
+        return LOAD_SHARE * min(max(equal_s, usual_s), budget_s)
+
+    def admit(self, verdicts: Mapping[str, str], edges: int) -> Mapping[str, str]:
+        """Return the verdicts on stored inputs that count now that the job has so many branches.
+
+        On a broken commit, nearly every input looks redundant. Such verdicts therefore wait until
+        the job has regained its coverage.
+        """
+        if edges >= REGAINED * self._recent_edges:
+            held, self._redundant = self._redundant, set()
+            return {**dict.fromkeys(held, IDLE), **verdicts}
+        self._redundant.difference_update(verdicts)
+        self._redundant.update(name for name, verdict in verdicts.items() if verdict == IDLE)
+        return {name: verdict for name, verdict in verdicts.items() if verdict != IDLE}
+
+    def add(self, search: History, entry: RunEntry) -> tuple[History, Trend]:
+        """Store the search and the totals of a run, and return the whole history and the trend."""
+        earlier, is_changed = self.earlier, self.change is not ChangeNearness.NONE
+        # The recovery from a collapse is no growth.
+        known = max(earlier.edges, self._recent_edges)
+        entry = entry._replace(new_edges=max(entry.edges - known, 0))
+        whole = dataclasses.replace(
+            search.after(earlier),
+            runs=[*earlier.runs, entry][-MOST_RUNS:],
+            job=self._job.selected.name,
+            code=code_changes.code_of(self._job),
+            files=code_changes.files_of(self._job),
+        )
+        # Otherwise a job whose code or corpus has shrunk could never find a new branch again.
+        has_shrunk = is_changed or entry.edges < REGAINED * earlier.edges
+        if has_shrunk and entry.loaded_edges is not None:
+            whole.edges = entry.edges
+        history_files.update(self._path, whole)
+        return whole, trend_of(whole, is_changed=is_changed)
+
+
+def trend_of(history: History, *, is_changed: bool) -> Trend:
+    """Compare the latest run of a history with the runs before it."""
+    *earlier, latest = history.runs
+    compared = earlier[-COMPARED_RUNS:]
+    usual_edges = _usual_edges(compared, latest, is_changed=is_changed)
+    usual_speed = _usual_speed(compared, latest)
+    lost_coverage = latest.edges <= min(LOST_COVERAGE * usual_edges, usual_edges - FEW_EDGES)
+    is_quiet = history.quiet_runs >= SATURATED_RUNS and not lost_coverage
+    return {
+        "earlier_runs": len(earlier),
+        "new_edges": latest.new_edges,
+        "usual_edges": usual_edges,
+        "speed": round(latest.speed, 2),
+        "usual_speed": round(usual_speed, 2),
+        "lost_coverage": lost_coverage,
+        "lost_speed": latest.speed < LOST_SPEED * usual_speed,
+        "saturated": is_quiet and is_saturated(history),
+        "quiet_runs": history.quiet_runs,
+        "quiet_s": round(max(history.quiet_s, 0.0), 3),
+    }
+
+
+def _had_the_effort(latest: RunEntry, other: RunEntry) -> bool:
+    return 2 * latest.cpu_s >= other.cpu_s or 2 * latest.executions >= other.executions
+
+
+def _usual_edges(compared: Sequence[RunEntry], latest: RunEntry, *, is_changed: bool) -> int:
+    """Return the branches that the latest run should have reached in the time that it had."""
+    if latest.loaded_edges is None:  # it ended in the middle of its corpus
+        return 0
+    usual = 0
+    for other in compared:
+        # A long search also reaches branches whose inputs are not stored, such as failing ones.
+        is_alike = is_changed or _had_the_effort(latest, other)
+        usual = max(usual, other.edges if is_alike else other.loaded_edges or 0)
+    return usual
+
+
+def _usual_speed(compared: Sequence[RunEntry], latest: RunEntry) -> float:
+    """Return the speed of the runs that were not much longer, as the start of a run is slow."""
+    speeds = sorted(other.speed for other in compared if _had_the_effort(latest, other))
+    if not speeds or latest.cpu_s < SHORTEST_S:
+        return 0.0
+    return speeds[(len(speeds) - 1) // 2]

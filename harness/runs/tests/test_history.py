@@ -1,0 +1,84 @@
+"""A job's history: its file, the comparison of a run with it, and the shares that follow."""
+
+import dataclasses
+import json
+
+import pytest
+
+from fuzzfarm.harness.corpora import history_files
+from fuzzfarm.harness.corpora.code_changes import ChangeNearness
+from fuzzfarm.harness.corpora.history import MOST_DISCOVERIES, MOST_RUNS, Discovery, merged
+from fuzzfarm.harness.corpora.priorities import Standing, Yield, factors, yield_of
+from fuzzfarm.harness.corpora.tests.histories import entry, history_of, saturated
+from fuzzfarm.harness.runs.job_history import trend_of
+
+SHORT = {"cpu_s": 2.0, "active_s": 2.0, "executions": 100}
+
+
+def test_the_file_of_an_older_version_is_continued(tmp_path):
+    old = {"code": "c", "executions": 90, "active_s": 9, "edges": 5, "discoveries": [[20, 2, 5]]}
+    (tmp_path / "file").write_text(json.dumps(old))
+    history = history_files.read(tmp_path / "file")
+    assert (history.active_s, history.quiet_s, history.runs) == (9, 7, [])
+
+
+def test_a_year_of_runs_stays_small(tmp_path):
+    found = [Discovery(10**9, 1e5, 10**4)] * MOST_DISCOVERIES
+    history_files.update(tmp_path / "file", history_of(*map(entry, range(365)), discoveries=found))
+    assert history_files.read(tmp_path / "file").runs == [*map(entry, range(365 - MOST_RUNS, 365))]
+    assert (tmp_path / "file").stat().st_size < 20_000
+
+
+def test_merging_counts_each_run_once():
+    left, right = history_of(entry(0), entry(1)), history_of(entry(0), entry(2))
+    both = merged(left, right)
+    assert both == merged(right, left) == merged(both, left) == merged(right, both) == saturated()
+    year = history_of(*map(entry, range(365)))
+    assert merged(left, dataclasses.replace(year, runs=year.runs[-MOST_RUNS:])).active_s == 365 * 60
+
+
+@pytest.mark.parametrize(
+    ("later", "is_changed", "expected"),
+    [
+        ([entry(1, 10)], False, {"lost_coverage"}),
+        ([entry(1, 0)], False, {"lost_coverage"}),
+        ([entry(1, 10, **SHORT)], True, {"lost_coverage"}),
+        ([entry(1), entry(2, 10, **SHORT)], False, {"lost_coverage"}),
+        ([entry(1, 10), entry(2, 10)], False, {"lost_coverage"}),
+        ([entry(1, 80)], True, set()),
+        ([entry(1, 10, **SHORT)], False, set()),
+        ([entry(1, 10, loaded_edges=None, **SHORT)], True, set()),
+        ([entry(1, executions=600)], True, {"lost_speed"}),
+        ([entry(1, executions=6000, cpu_s=6.0)], False, set()),
+        ([entry(1), entry(2)], True, {"saturated"}),
+        ([entry(1), entry(2, new_crashes=1)], False, set()),
+    ],
+)
+def test_a_run_is_compared_only_with_what_it_had_time_for(later, is_changed, expected):
+    trend = trend_of(history_of(entry(0), *later), is_changed=is_changed)
+    assert {name for name, value in trend.items() if value is True} == expected
+
+
+@pytest.mark.parametrize(
+    ("history", "change", "expected"),
+    [
+        (history_of(), ChangeNearness.NONE, Yield.UNKNOWN),
+        (history_of(entry(0, 0), entry(1, 0)), ChangeNearness.NONE, Yield.UNKNOWN),
+        (history_of(entry(0)), ChangeNearness.NONE, Yield.FINDING),
+        (history_of(entry(0), entry(1, executions=9)), ChangeNearness.NONE, Yield.QUIET),
+        (saturated(), ChangeNearness.PACKAGE, Yield.SATURATED),
+        (saturated(), ChangeNearness.OWN_FILE, Yield.QUIET),
+    ],
+)
+def test_only_visible_and_ample_effort_saturates_a_job(history, change, expected):
+    assert yield_of(history, change) is expected
+
+
+@pytest.mark.parametrize("count", [1, 7, 100])
+def test_saturated_jobs_share_a_tenth_while_another_yields(count):
+    first, *others = factors([Standing(Yield.FINDING), *[Standing(Yield.SATURATED)] * count])
+    assert sum(others) / (first + sum(others)) == pytest.approx(0.1)
+
+
+def test_changed_code_gets_more_even_if_all_jobs_are_saturated():
+    assert factors([Standing(Yield.SATURATED, change) for change in ChangeNearness]) == [1, 2, 4]
