@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import click
 
-from fuzzfarm.harness.subcommands import Verbs
+from fuzzfarm.harness.support.subcommands import Verbs
 
 VERBS = (
-    *("list", "show", "fingerprint", "explain", "verify", "minimize", "group", "bisect"),
-    *("keep", "accept", "dismiss", "merge", "split", "export", "import", "file"),
-)
+    "list", "show", "fingerprint", "explain", "verify", "minimize", "group", "bisect",
+    "keep", "accept", "dismiss", "merge", "split", "export", "import", "file",
+)  # fmt: skip
 SECTIONS = {
     "Inspect": {
         "list": "List the stored crashes in groups by probable cause, the most severe first.",

@@ -5,6 +5,7 @@ from __future__ import annotations
 import dataclasses
 from collections.abc import Iterable
 
+from fuzzfarm.harness.crashes.cause_groups.acceptance import acceptance_of
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.rulings import NONE, Accepted, Rulings, place, read
 from fuzzfarm.harness.events.finding import Finding
@@ -14,7 +15,7 @@ from fuzzfarm.targets.discovery.registry import Registry
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Entry:
+class CrashEntry:
     """One crash of an export."""
 
     crash: Crash
@@ -36,17 +37,17 @@ class Entry:
         return [*lines, *layout.further_lines(further)]
 
 
-def entries(crashes: Iterable[Crash], registry: Registry) -> list[Entry]:
+def entries(crashes: Iterable[Crash], registry: Registry) -> list[CrashEntry]:
     """Return an entry for each crash; raise FarmError if a decisions file is invalid."""
     rulings: dict[str, Rulings] = {}
-    made: list[Entry] = []
+    made: list[CrashEntry] = []
     for crash in crashes:
         found = registry.found.get(crash.target)
         if crash.target not in rulings:
             rulings[crash.target] = NONE if found is None else read(place(found))
         name = parse(crash.example.selection).check or next(iter(crash.checks), "")
         check = found.target.checks.get(name) if found is not None else None
-        accepted = rulings[crash.target].acceptance(crash)
+        accepted = acceptance_of(crash, rulings[crash.target])
         promise = presenting.shown(check.summary) if check is not None else ""
-        made.append(Entry(crash, accepted, name, promise))
+        made.append(CrashEntry(crash, accepted, name, promise))
     return made

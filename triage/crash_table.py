@@ -24,22 +24,28 @@ class Table:
     """
 
     width: int | None = None
+    fuzzed_width: int = 0
+    title_width: int = 0
+
+    def aligned(self, findings: Sequence[Finding]) -> Table:
+        """Return a table whose columns in a pipe are wide enough for these findings."""
+        fuzzed = ["FUZZED", *(finding.fuzzed for finding in findings)]
+        titles = ["FAILURE", *map(_title, findings)]
+        return Table(self.width, max(map(len, fuzzed)), max(map(len, titles)))
 
     def header(self) -> str:
         """Return the names of the columns."""
         columns = self._columns(("CRASH", "STATE", "KIND", "SEEN", "INPUT", "LAST SEEN", "FUZZED"))
-        return columns if self.width else f"{columns}  FAILURE  COMMAND"
+        return columns if self.width else f"{columns}  {'FAILURE':<{self.title_width}}  COMMAND"
 
     def row(self, crash: Crash, finding: Finding, state: str) -> Iterator[str]:
         """Yield the lines for the columns and the title of a crash."""
         size = "-" if finding.reproducer.is_encoded else f"{crash.example.size_bytes} B"
         seen, last = f"{crash.count}×", moment(crash.last_s)
         columns = self._columns((crash.id, state, finding.kind, seen, size, last, finding.fuzzed))
-        title = finding.title
-        if finding.certainty == Certainty.POSSIBLE:
-            title = f"possible: {title}"
+        title = _title(finding)
         if self.width is None:
-            yield f"{columns}  {title}  {finding.command}"
+            yield f"{columns}  {title:<{self.title_width}}  {finding.command}"
         else:
             yield columns
             yield f"  {title}"
@@ -56,7 +62,13 @@ class Table:
         crash, state, kind, seen, size, last, fuzzed = cells
         first = f"{crash:<18}  {state:<9}  {kind:<9}  {seen:>7}"
         if self.width is None:
-            return f"{first}  {size:>8}  {last:<17}  {fuzzed}"
+            return f"{first}  {size:>8}  {last:<17}  {fuzzed:<{self.fuzzed_width}}"
         if self.width >= DATE_COLUMNS:
             first += f"  {last:<17}"
         return fitting.cut(f"{first}  {fuzzed}", self.width)
+
+
+def _title(finding: Finding) -> str:
+    if finding.certainty == Certainty.POSSIBLE:
+        return f"possible: {finding.title}"
+    return finding.title

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import click
 
-from fuzzfarm.harness.crashes.store import Crash, Problem, crashes
-from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.crashes.store import Crash, DamagedCrash, crashes
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage.text import safe
 
@@ -17,16 +17,16 @@ def readable(home: Home) -> list[Crash]:
     return known
 
 
-def divided(home: Home) -> tuple[list[Crash], list[Problem]]:
+def divided(home: Home) -> tuple[list[Crash], list[DamagedCrash]]:
     """Return the readable crashes of a state directory, and its unreadable crash folders."""
     found = list(crashes(home))
     return (
         [item for item in found if isinstance(item, Crash)],
-        [item for item in found if isinstance(item, Problem)],
+        [item for item in found if isinstance(item, DamagedCrash)],
     )
 
 
-def report(problems: list[Problem]) -> None:
+def report(problems: list[DamagedCrash]) -> None:
     """Report damaged crash folders on stderr."""
     for problem in problems:
         click.echo(f"triage: {safe(str(problem))}", err=True)

@@ -9,12 +9,13 @@ from collections.abc import Callable, Iterable
 
 from fuzzfarm.harness.crashes import input_records, regressions, rulings
 from fuzzfarm.harness.crashes import store as crashes
+from fuzzfarm.harness.crashes.cause_groups.acceptance import acceptance_of
 from fuzzfarm.harness.crashes.crash import AS, Crash
 from fuzzfarm.harness.crashes.folder import read
 from fuzzfarm.harness.crashes.rulings import Accepted, Rulings
 from fuzzfarm.harness.failures.meaning import meaning_of
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.replay_conditions import needs_of_stored
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.discovery.registry import Found, discover
 from fuzzfarm.targets.support.errors import FarmError
 
@@ -32,7 +33,7 @@ def accepted_of(several: Iterable[Crash]) -> dict[str, Accepted]:
             continue
         if crash.target not in decided:
             decided[crash.target] = rulings.read(rulings.place(known[crash.target]))
-        if accepted := decided[crash.target].acceptance(crash):
+        if accepted := acceptance_of(crash, decided[crash.target]):
             tolerated[crash.id] = accepted
     return tolerated
 
@@ -72,7 +73,7 @@ def keep_input(found: Found, folder: str, crash: Crash, *, is_accepted: bool) ->
             further.insert(0, data)  # it may guard a test or a cause that has been fixed since
     inputs = {regressions.name_of_example(crash.id, data): data for data in further}
     is_from_accept = is_accepted and not was_kept
-    record = input_records.Record(crash.package, needs_of_stored(crash), is_from_accept)
+    record = input_records.InputRecord(crash.package, needs_of_stored(crash), is_from_accept)
     for name, data in (inputs | {crash.id: crash.data}).items():
         path = regressions.keep(found, folder, name, data)
         input_records.write(path, dataclasses.replace(record, meaning=meaning_of(data)))

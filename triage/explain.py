@@ -8,7 +8,7 @@ from typing import Any
 
 from fuzzfarm.harness.failures.failure import Failure, Frame
 from fuzzfarm.harness.failures.fingerprint import parts
-from fuzzfarm.harness.failures.frames import Sieve, Step, compiled_call, qualified_place
+from fuzzfarm.harness.failures.frames import Sieve, StackStep, compiled_call, qualified_place
 from fuzzfarm.harness.failures.masked import exact_line, line_of
 from fuzzfarm.harness.failures.origin import links, origin, resolved
 from fuzzfarm.triage.text import safe
@@ -18,7 +18,7 @@ MAX_STEPS = 12
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Side:
+class ComparedFailure:
     """One of the two compared failures. `own` lists the module prefixes of its subject."""
 
     name: str
@@ -45,8 +45,8 @@ class Side:
 class Explanation:
     """Two compared failures, and the names of the parts in which they differ."""
 
-    a: Side
-    b: Side
+    a: ComparedFailure
+    b: ComparedFailure
     differ: tuple[str, ...]
 
     @property
@@ -55,7 +55,7 @@ class Explanation:
         return not self.differ
 
 
-def explain(a: Side, b: Side) -> Explanation:
+def explain(a: ComparedFailure, b: ComparedFailure) -> Explanation:
     """Compare two failures. Equal IDs always mean the same crash, because they may be merged."""
     if a.id and a.id == b.id:
         return Explanation(a, b, ())
@@ -84,7 +84,7 @@ def to_json(explanation: Explanation) -> dict[str, Any]:
     }
 
 
-def _side_record(side: Side) -> dict[str, Any]:
+def _side_record(side: ComparedFailure) -> dict[str, Any]:
     return {
         "name": side.name,
         "fingerprint": line_of(side.failure, side.own),
@@ -128,7 +128,7 @@ def lines(explanation: Explanation) -> Iterator[str]:
             yield f"  {'-' if step.dropped else '+'} {_shown(step)}"
 
 
-def _shown(step: Step) -> str:
+def _shown(step: StackStep) -> str:
     frame = step.frame
     where = f"{frame.file.rpartition('/')[2] or frame.module}:{frame.line}"
     details = f" ({step.dropped})" if step.dropped else f": {frame.statement}"
@@ -145,7 +145,7 @@ def _call(frame: Frame) -> dict[str, Any]:
     }
 
 
-def _errors(side: Side) -> Iterator[tuple[Failure, str]]:
+def _errors(side: ComparedFailure) -> Iterator[tuple[Failure, str]]:
     """Yield each exception of the failure, with its role in the fingerprint."""
     failure = resolved(side.failure)
     chosen = origin(failure, Sieve(failure, side.own))
@@ -160,17 +160,17 @@ def _errors(side: Side) -> Iterator[tuple[Failure, str]]:
             yield link, "was only being handled, or is another member of a group"
 
 
-def _steps(side: Side) -> list[Step]:
+def _steps(side: ComparedFailure) -> list[StackStep]:
     failure = resolved(side.failure)
     if called := compiled_call(failure, side.own):
-        return [*(Step(frame, "the farm") for frame in failure.frames), Step(called)]
+        return [*(StackStep(frame, "the farm") for frame in failure.frames), StackStep(called)]
     if failure.tool and (culprit := failure.culprit):
         lines = [(frame.module, frame.line) for frame in failure.frames]
         end = max(
             (at for at, it in enumerate(lines) if it == (culprit.module, culprit.line)),
             default=len(lines) - 1,
         )
-        helpers = (Step(frame, "a helper or a library") for frame in failure.frames[end + 1 :])
-        return [*map(Step, failure.frames[:end]), Step(culprit), *helpers]
+        helpers = (StackStep(frame, "a helper or a library") for frame in failure.frames[end + 1 :])
+        return [*map(StackStep, failure.frames[:end]), StackStep(culprit), *helpers]
     sieve = Sieve(failure, side.own)
     return sieve.steps(origin(failure, sieve).frames)

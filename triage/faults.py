@@ -18,16 +18,15 @@ from fuzzfarm.harness.crashes.store import load
 from fuzzfarm.harness.engines.registry import engine_of
 from fuzzfarm.harness.events.events import CrashFound, JobFinished, JobRefused
 from fuzzfarm.harness.failures.fingerprint import title
-from fuzzfarm.harness.home import Home, open_home
 from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
 from fuzzfarm.harness.planning.options import Options, Stop
 from fuzzfarm.harness.runs.slots import Slots
 from fuzzfarm.harness.runs.supervisor import Supervisor
+from fuzzfarm.harness.support.home import Home, open_home
 from fuzzfarm.targets.discovery.registry import Found, Registry
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.triage.minimize.jobs import Options as Reduction
-from fuzzfarm.triage.minimize.jobs import Result, minimize_job
+from fuzzfarm.triage.minimize.jobs import MinimizeOptions, MinimizeResult, minimize_job
 
 MINIMIZE_S = 20.0
 """The wall-clock limit for one round of minimization, in seconds."""
@@ -101,7 +100,7 @@ def hunt(found: Found, fault: str, registry: Registry, folder: pathlib.Path, ter
     example = known.example
     if terms.minimizes:
         limit_s = MINIMIZE_DRAWN_S if is_drawn else MINIMIZE_S
-        reduction = Reduction(seconds=limit_s, parallel=terms.parallel, by_kind=is_drawn)
+        reduction = MinimizeOptions(seconds=limit_s, parallel=terms.parallel, by_kind=is_drawn)
         example = _small(home, registry, known, reduction)
     return Hunt(
         target=found.name,
@@ -116,7 +115,7 @@ def hunt(found: Found, fault: str, registry: Registry, folder: pathlib.Path, ter
     )
 
 
-def _small(home: Home, registry: Registry, crash: Crash, reduction: Reduction) -> Example:
+def _small(home: Home, registry: Registry, crash: Crash, reduction: MinimizeOptions) -> Example:
     """Return the crash's example with its input minimized."""
     job = replay_cases.job_of(replay_cases.of_crash(crash, registry), registry, home)
     folders = (home.run(f"small-{number}") for number in range(ROUNDS))
@@ -131,7 +130,7 @@ def _small(home: Home, registry: Registry, crash: Crash, reduction: Reduction) -
     )
 
 
-def in_rounds(minimize: Callable[[bytes], Result], data: bytes) -> Result | None:
+def in_rounds(minimize: Callable[[bytes], MinimizeResult], data: bytes) -> MinimizeResult | None:
     """Minimize in up to `ROUNDS` rounds, and return the last reproducible result, or None.
 
     A round is repeated if it gained nothing, because a race may not recur at once, or if a slow
@@ -181,6 +180,6 @@ def _first_crash(
 def _fails_without(home: Home, registry: Registry, selection: str, data: bytes) -> bool:
     """Return whether the input fails on the reference without the injected bug."""
     plain = selection.partition("+")[0]
-    job = replay_cases.job_of(replay_cases.Case(data, plain), registry, home)
+    job = replay_cases.job_of(replay_cases.ReplayCase(data, plain), registry, home)
     with replay_cases.replaying(home, job) as replays:
         return replays.run(data).failure is not None

@@ -5,8 +5,8 @@ from __future__ import annotations
 import dataclasses
 from collections.abc import Iterable, Iterator
 
+from fuzzfarm.harness.crashes.cause_groups.locations import NEAR, is_in_framework, site_of
 from fuzzfarm.harness.crashes.crash import SPLIT, Crash
-from fuzzfarm.harness.grouping.locations import NEAR, is_in_framework, site_of
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

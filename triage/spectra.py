@@ -9,11 +9,11 @@ from collections.abc import Sequence
 from typing import Final
 
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.harness.grouping import collection
-from fuzzfarm.harness.grouping.collection import Case, Collection
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.runs import spectrum_collection
+from fuzzfarm.harness.runs.spectrum_collection import CrashToMeasure, SpectrumProcess
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
@@ -37,21 +37,25 @@ def complete(home: Home, registry: Registry, crashes: Sequence[Crash], seconds: 
     cases, problems = _cases(home, registry, crashes)
     until_s = time.monotonic() + seconds
     with temporary_folder("spectra-", home.runs) as folder:
-        for number, batch in enumerate(collection.batches(home, cases)):
+        for number, batch in enumerate(spectrum_collection.batches(home, cases)):
             if problem := _measure(home, batch, folder / str(number), until_s):
                 problems.append(f"{batch[0].job.name} cannot be traced: {problem}")
     left = _left(home, cases)
-    is_late = left > 0 and until_s - time.monotonic() <= collection.ANSWER_S
+    is_late = left > 0 and until_s - time.monotonic() <= spectrum_collection.ANSWER_S
     return Completed(len(cases) - left, left, tuple(problems), is_late)
 
 
-def _measure(home: Home, batch: Sequence[Case], folder: pathlib.Path, until_s: float) -> str:
+def _measure(
+    home: Home, batch: Sequence[CrashToMeasure], folder: pathlib.Path, until_s: float
+) -> str:
     """Measure a batch, and return the reason if that is impossible.
 
     If a variant of an input kills the child, the next child goes on without that crash.
     """
-    while _left(home, batch) and (left_s := until_s - time.monotonic()) > collection.ANSWER_S:
-        child = Collection(home, batch, folder / str(len(batch)), left_s)
+    while (
+        _left(home, batch) and (left_s := until_s - time.monotonic()) > spectrum_collection.ANSWER_S
+    ):
+        child = SpectrumProcess(home, batch, folder / str(len(batch)), left_s)
         try:
             while not child.is_over():
                 time.sleep(POLL_S)
@@ -64,18 +68,18 @@ def _measure(home: Home, batch: Sequence[Case], folder: pathlib.Path, until_s: f
     return ""
 
 
-def _left(home: Home, cases: Sequence[Case]) -> int:
-    return sum(not collection.is_done(home, case) for case in cases)
+def _left(home: Home, cases: Sequence[CrashToMeasure]) -> int:
+    return sum(not spectrum_collection.is_done(home, case) for case in cases)
 
 
 def _cases(
     home: Home, registry: Registry, crashes: Sequence[Crash]
-) -> tuple[list[Case], list[str]]:
+) -> tuple[list[CrashToMeasure], list[str]]:
     """Return the crashes that can be traced with their jobs, and why other jobs cannot run."""
     jobs: dict[tuple[str, tuple[str, ...]], Job | None] = {}
     cases, problems = [], []
     for crash in crashes:
-        if crash.is_report or not collection.is_traceable(crash):
+        if crash.is_report or not spectrum_collection.is_traceable(crash):
             continue
         key = crash.example.selection, crash.example.requirements
         if key not in jobs:
@@ -86,6 +90,6 @@ def _cases(
             except FarmError as error:
                 jobs[key] = None
                 problems.append(str(error))
-        if (job := jobs[key]) is not None and collection.has_lines(job):
-            cases.append(Case(crash, job))
+        if (job := jobs[key]) is not None and spectrum_collection.has_lines(job):
+            cases.append(CrashToMeasure(crash, job))
     return cases, problems

@@ -7,7 +7,7 @@ import pathlib
 from collections.abc import Iterator
 
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.harness.home import home_option
+from fuzzfarm.harness.support.home import home_option
 from fuzzfarm.targets.toolkit import front_ends
 
 HEX_BYTES = 1024

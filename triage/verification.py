@@ -12,14 +12,14 @@ from fuzzfarm.harness.crashes.crash import Crash, Trial, tried
 from fuzzfarm.harness.crashes.examples import without_examples
 from fuzzfarm.harness.crashes.facts import Gap
 from fuzzfarm.harness.engines.interface import PASSES_FOR_A_FIX
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.jobs.replay import Outcome
-from fuzzfarm.harness.jobs.replay_cases import Case
+from fuzzfarm.harness.jobs.replay import ReplayOutcome
+from fuzzfarm.harness.jobs.replay_cases import ReplayCase
 from fuzzfarm.harness.jobs.replay_evidence import Unshown
 from fuzzfarm.harness.runs import fix_check
 from fuzzfarm.harness.runs.fix_check import USUAL_EFFORT, Effort, FixCheck
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.discovery.registry import Registry
 
 PROCESSES = 3
@@ -48,7 +48,7 @@ def verify(
     home: Home,
     registry: Registry,
     crash: Crash,
-    case: Case,
+    case: ReplayCase,
     times: int,
     effort: Effort = USUAL_EFFORT,
 ) -> Verified:
@@ -58,7 +58,7 @@ def verify(
     """
     case = dataclasses.replace(case, selection=replay_cases.as_configured(case.selection))
     job = replay_cases.job_of(case, registry, home)
-    outcomes: list[Outcome] = []
+    outcomes: list[ReplayOutcome] = []
     done = _of_examples(home, job, crash, times, outcomes)
     if done.trial.failed:
         return done
@@ -76,7 +76,7 @@ def verify(
 
 
 def _of_examples(
-    home: Home, job: Job, crash: Crash, times: int, outcomes: list[Outcome]
+    home: Home, job: Job, crash: Crash, times: int, outcomes: list[ReplayOutcome]
 ) -> Verified:
     """Replay each example of a crash, append to `outcomes`, and store the result if one fails."""
     by_process: list[list[bool]] = []
@@ -110,7 +110,7 @@ def _of_examples(
 
 
 def _replayed(
-    home: Home, job: Job, crash: Crash, data: bytes, times: int, outcomes: list[Outcome]
+    home: Home, job: Job, crash: Crash, data: bytes, times: int, outcomes: list[ReplayOutcome]
 ) -> tuple[Crash, list[list[bool]], list[str]]:
     """Replay an input of a crash, append to `outcomes`, and store the other crashes it shows.
 

@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, cast
 
 from packaging.version import Version
 
-from fuzzfarm.harness.extras import needed
 from fuzzfarm.harness.jobs import indexes
+from fuzzfarm.harness.support.extras import needed
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.support.uv_program import uv
 

@@ -12,7 +12,7 @@ import itertools
 from collections.abc import Sequence
 from typing import Literal
 
-from fuzzfarm.harness.revisions.attempts import Verdict
+from fuzzfarm.harness.revisions.attempts import VersionVerdict
 
 PATIENCE = 8
 """The number of skipped versions beyond a bad one after which the search gives up on that side."""
@@ -20,7 +20,7 @@ Side = Literal[-1, 1]
 OLDER: Side = -1
 NEWER: Side = 1
 
-Try = tuple[int, Verdict]
+Try = tuple[int, VersionVerdict]
 """A version's position and its verdict."""
 
 
@@ -38,7 +38,7 @@ class Edge:
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Search:
+class VersionSearch:
     """A search over `count` versions, of which the one at position `start` is bad."""
 
     count: int
@@ -70,12 +70,12 @@ class Search:
         length = self.start if side == OLDER else self.count - 1 - self.start
         mine = [(side * (at - self.start), verdict) for at, verdict in tries]
         seen = {distance: verdict for distance, verdict in mine if 0 < distance <= length}
-        goods = [distance for distance, verdict in seen.items() if verdict is Verdict.GOOD]
+        goods = [distance for distance, verdict in seen.items() if verdict is VersionVerdict.GOOD]
         good = min(goods, default=None)
         bads = [
             distance
             for distance, verdict in seen.items()
-            if verdict is Verdict.BAD and (good is None or distance < good)
+            if verdict is VersionVerdict.BAD and (good is None or distance < good)
         ]
         return _Lane(length, seen, max(bads, default=0), good, self.patience, side == NEWER)
 
@@ -88,7 +88,7 @@ class _Lane:
     """
 
     length: int
-    seen: dict[int, Verdict]
+    seen: dict[int, VersionVerdict]
     bad: int
     good: int | None
     patience: int
@@ -110,11 +110,16 @@ class _Lane:
 
     def _outwards(self, rest: list[int]) -> int | None:
         """Return the next distance to try while no good version is known on this side."""
-        beyond = [at for at, verdict in self.seen.items() if verdict is Verdict.SKIP]
+        beyond = [at for at, verdict in self.seen.items() if verdict is VersionVerdict.SKIP]
         beyond = [at for at in beyond if at > self.bad]
         if self.ends_first:
             last = next(
-                (at for at in range(self.length, 0, -1) if self.seen.get(at) is not Verdict.SKIP), 0
+                (
+                    at
+                    for at in range(self.length, 0, -1)
+                    if self.seen.get(at) is not VersionVerdict.SKIP
+                ),
+                0,
             )
             if last == self.bad:
                 return None
@@ -137,7 +142,7 @@ class _Lane:
         """Return how many of the latest tries between the bad and the good version were skips."""
         count = 0
         for at, verdict in reversed(self.seen.items()):
-            if verdict is not Verdict.SKIP:
+            if verdict is not VersionVerdict.SKIP:
                 break
             count += at > self.bad and (self.good is None or at < self.good)
         return count

@@ -7,9 +7,9 @@ from collections.abc import Callable, Iterator
 from typing import Any
 
 from fuzzfarm.harness.crashes.crash import Bisection
-from fuzzfarm.harness.revisions.attempts import Verdict
+from fuzzfarm.harness.revisions.attempts import VersionVerdict
 from fuzzfarm.triage.bisect.search import Edge
-from fuzzfarm.triage.bisect.search_steps import Course
+from fuzzfarm.triage.bisect.search_steps import BisectionState
 
 LISTED = 6
 """The most versions that are listed one by one; a longer range is shown by its first and last."""
@@ -20,10 +20,10 @@ MAX_NOTE = 240
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Answer:
+class BisectionAnswer:
     """The result of a search that found a bad version. `written` formats a version's name."""
 
-    course: Course
+    course: BisectionState
     noun: str
     """A description of the searched versions, such as `versions of hiredis`."""
     written: Callable[[str], str] = str
@@ -35,12 +35,12 @@ class Answer:
     def lines(self) -> Iterator[str]:
         """Yield lines that list the tried versions and the notes about them."""
         seen = self.course.seen
-        skipped = self.course.named(Verdict.SKIP)
+        skipped = self.course.named(VersionVerdict.SKIP)
         yield (
             f"{len(seen)} of {len(self.course.names)} {self.noun} tried"
             + (f", {len(skipped)} of them skipped" if skipped else "")
         )
-        for verdict in (Verdict.BAD, Verdict.GOOD):
+        for verdict in (VersionVerdict.BAD, VersionVerdict.GOOD):
             names = [self.written(name).partition(" ")[0] for name in self.course.named(verdict)]
             if names:
                 yield f"{verdict}: {', '.join(names)}"
@@ -51,7 +51,7 @@ class Answer:
             groups.setdefault(f"{seen[at].verdict} {alike}", []).append(at)
         for positions in list(groups.values())[-REASONS:]:
             last = seen[positions[-1]]
-            skip = "skipped " if last.verdict is Verdict.SKIP else ""
+            skip = "skipped " if last.verdict is VersionVerdict.SKIP else ""
             yield f"{skip}{self._range(positions)}: {shortened(last.note)}"
 
     def fact(self, time_s: float) -> Bisection:
@@ -68,7 +68,7 @@ class Answer:
             first_bad=name[older.bad] if first_known else None,
             last_bad=name[newer.bad],
             first_fixed=None if newer.good is None else name[newer.good],
-            skipped=tuple(self.course.named(Verdict.SKIP)),
+            skipped=tuple(self.course.named(VersionVerdict.SKIP)),
         )
 
     def record(self, time_s: float) -> dict[str, Any]:

@@ -14,12 +14,12 @@ from collections.abc import Callable, Iterator
 from packaging.version import InvalidVersion, Version
 
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import checkouts, environments
 from fuzzfarm.harness.jobs.environments import INSTALL_TIMEOUT_S
 from fuzzfarm.harness.jobs.interpreter import Environment
 from fuzzfarm.harness.revisions import project_revisions
-from fuzzfarm.harness.revisions.attempts import Attempt, OutOfTime, Verdict, attempt
+from fuzzfarm.harness.revisions.attempts import OutOfTime, VersionAttempt, VersionVerdict, attempt
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.discovery import requirements, server_subjects
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.discovery.selection import Selected, select
@@ -30,7 +30,7 @@ from fuzzfarm.targets.toolkit.binaries.builds import MissingToolError
 from fuzzfarm.triage.bisect.releases import released
 from fuzzfarm.triage.bisect.revisions import Export, Revisions
 from fuzzfarm.triage.bisect.search_result import shortened
-from fuzzfarm.triage.bisect.search_steps import Course, follow
+from fuzzfarm.triage.bisect.search_steps import BisectionState, follow
 from fuzzfarm.triage.bisect.version_cache import VersionCache, open_cache
 
 SHORT = 12
@@ -43,7 +43,7 @@ MissingError."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Source:
+class VersionSource:
     """The values of `--git` and `--build`."""
 
     git: pathlib.Path | None
@@ -62,17 +62,17 @@ class Ground:
     names: tuple[str, ...]
     good: str | None
     bad: str | None
-    look: Callable[[str, float], Attempt]
+    look: Callable[[str, float], VersionAttempt]
     """A function that tests a version. It raises `OutOfTime` at the given monotonic deadline."""
     cache: VersionCache
     written: Callable[[str], str] = str
     opened: Callable[[], contextlib.AbstractContextManager[None]] = contextlib.nullcontext
 
-    def search(self, deadline_s: float, report: Callable[[str], None]) -> Course:
+    def search(self, deadline_s: float, report: Callable[[str], None]) -> BisectionState:
         """Search until the monotonic time `deadline_s`, and report each version's verdict."""
         known = self.cache.read()
 
-        def look(name: str) -> Attempt:
+        def look(name: str) -> VersionAttempt:
             if name in known:
                 _report_verdict(report, self.written(name), known[name], "known")
                 return known[name]
@@ -88,11 +88,15 @@ class Ground:
             return follow(self.names, self.bad, self.good, look)
 
 
-def _report_verdict(report: Callable[[str], None], name: str, seen: Attempt, how: str) -> None:
+def _report_verdict(
+    report: Callable[[str], None], name: str, seen: VersionAttempt, how: str
+) -> None:
     report(f"{name}: {seen.verdict} ({how}){': ' if seen.note else ''}{shortened(seen.note)}")
 
 
-def of_crash(home: Home, crash: Crash, registry: Registry, given: Given, source: Source) -> Ground:
+def of_crash(
+    home: Home, crash: Crash, registry: Registry, given: Given, source: VersionSource
+) -> Ground:
     """Return the versions to search. Code without releases needs no `--git`."""
     selected, _ = _selected(crash, registry)
     if project_revisions.runs_in_project(selected):
@@ -204,14 +208,14 @@ def _of_project(
 ) -> Ground:
     history = _History(_project_around(git), given)
 
-    def look(commit: str, deadline_s: float) -> Attempt:
+    def look(commit: str, deadline_s: float) -> VersionAttempt:
         try:
             with history.revision(commit) as source:
                 return builder.look(crash, source, commit, history.scratch, deadline_s)
         except MissingToolError:
             raise
         except MissingError as error:  # the revision is older than the project's folder
-            return Attempt(Verdict.SKIP, str(error))
+            return VersionAttempt(VersionVerdict.SKIP, str(error))
 
     cache = open_cache(builder.home, crash, history.over)
     cache.key["build"] = builder.command
@@ -244,7 +248,7 @@ class _History:
         self._subject = functools.cache(self.checkout.subject)
         self._exports: list[Export] = []
 
-    def ground(self, look: Callable[[str, float], Attempt], cache: VersionCache) -> Ground:
+    def ground(self, look: Callable[[str, float], VersionAttempt], cache: VersionCache) -> Ground:
         """Return the search space, in which `look` tests a revision."""
         return Ground(
             over=self.over,
@@ -309,17 +313,19 @@ def _selected(crash: Crash, registry: Registry) -> tuple[Selected, str | None]:
 
 def _looking(
     home: Home, crash: Crash, selected: Selected, make: Make
-) -> Callable[[str, float], Attempt]:
+) -> Callable[[str, float], VersionAttempt]:
     """Return a function that builds a version's environment and runs the crash's input in it."""
 
-    def look(name: str, deadline_s: float) -> Attempt:
+    def look(name: str, deadline_s: float) -> VersionAttempt:
         left_s = max(1.0, deadline_s - time.monotonic())
         try:
             environment = make(name, min(INSTALL_TIMEOUT_S, left_s))
         except MissingError as error:
             if time.monotonic() >= deadline_s:
                 raise OutOfTime from error
-            return Attempt(Verdict.SKIP, str(error).partition(": select a released version")[0])
+            return VersionAttempt(
+                VersionVerdict.SKIP, str(error).partition(": select a released version")[0]
+            )
         return attempt(home, crash, selected, environment)
 
     return look

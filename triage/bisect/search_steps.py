@@ -5,12 +5,12 @@ from __future__ import annotations
 import dataclasses
 from collections.abc import Callable, Mapping
 
-from fuzzfarm.harness.revisions.attempts import Attempt, OutOfTime, Verdict
-from fuzzfarm.triage.bisect.search import NEWER, OLDER, Edge, Search, Try, hunt
+from fuzzfarm.harness.revisions.attempts import OutOfTime, VersionAttempt, VersionVerdict
+from fuzzfarm.triage.bisect.search import NEWER, OLDER, Edge, Try, VersionSearch, hunt
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Course:
+class BisectionState:
     """The state of one bisection: all version names, oldest first, and the verdicts so far.
 
     `start` is the position of the bad version where the search began, or None if none was found.
@@ -18,7 +18,7 @@ class Course:
 
     names: tuple[str, ...]
     start: int | None
-    seen: Mapping[int, Attempt]
+    seen: Mapping[int, VersionAttempt]
     finished: bool
 
     @property
@@ -36,12 +36,12 @@ class Course:
         """The boundary at which the bug was fixed. Raises ValueError if no version is bad."""
         return self._search().edge(self.tries, NEWER)
 
-    def _search(self) -> Search:
+    def _search(self) -> VersionSearch:
         if self.start is None:
             raise ValueError("no version is known to be bad")
-        return Search(len(self.names), self.start)
+        return VersionSearch(len(self.names), self.start)
 
-    def named(self, verdict: Verdict) -> list[str]:
+    def named(self, verdict: VersionVerdict) -> list[str]:
         """Return the versions with this verdict, oldest first."""
         return [self.names[at] for at in sorted(self.seen) if self.seen[at].verdict is verdict]
 
@@ -50,16 +50,16 @@ def follow(
     names: tuple[str, ...],
     bad: str | None,
     good: str | None,
-    look: Callable[[str], Attempt],
-) -> Course:
+    look: Callable[[str], VersionAttempt],
+) -> BisectionState:
     """Bisect `names` until the search is complete or `look` raises `OutOfTime`.
 
     The search starts at the version `bad`. If `bad` is None, it goes back from the newest version
     until one is bad. The version `good`, if given, is tried next.
     """
-    seen: dict[int, Attempt] = {}
+    seen: dict[int, VersionAttempt] = {}
 
-    def verdict(at: int) -> Verdict:
+    def verdict(at: int) -> VersionVerdict:
         if at not in seen:
             seen[at] = look(names[at])
         return seen[at].verdict
@@ -71,16 +71,16 @@ def follow(
     try:
         at: int | None = len(names) - 1 if bad is None else names.index(bad)
         newest = at or 0
-        while at is not None and verdict(at) is not Verdict.BAD:
+        while at is not None and verdict(at) is not VersionVerdict.BAD:
             at = hunt(len(names), newest, tries()) if bad is None else None
         start = at
         if start is None:
-            return Course(names, None, seen, finished=True)
+            return BisectionState(names, None, seen, finished=True)
         if good is not None:
             verdict(names.index(good))
-        search = Search(len(names), start)
+        search = VersionSearch(len(names), start)
         while (following := search.following(tries())) is not None:
             verdict(following)
     except OutOfTime:
-        return Course(names, start, seen, finished=False)
-    return Course(names, start, seen, finished=True)
+        return BisectionState(names, start, seen, finished=False)
+    return BisectionState(names, start, seen, finished=True)

@@ -11,8 +11,8 @@ from typing import Any
 
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.store import place
-from fuzzfarm.harness.home import Home, write_atomic
-from fuzzfarm.harness.revisions.attempts import Attempt, Verdict
+from fuzzfarm.harness.revisions.attempts import VersionAttempt, VersionVerdict
+from fuzzfarm.harness.support.home import Home, write_atomic
 
 FORMAT = 1
 SKIP_HOLDS_S = 3600.0
@@ -28,21 +28,21 @@ class VersionCache:
     over: str
     """The search space: `package NAME` or `git NAME`."""
 
-    def read(self) -> dict[str, Attempt]:
+    def read(self) -> dict[str, VersionAttempt]:
         """Return the verdicts by version. A damaged file, or one for another input, is ignored."""
         now_s = time.time()
         known = {}
         for version, record in self._records().get(self.over, {}).items():
             try:
-                found = Attempt(Verdict(record["verdict"]), str(record["note"]))
+                found = VersionAttempt(VersionVerdict(record["verdict"]), str(record["note"]))
                 age_s = now_s - float(record["time_s"])
             except (KeyError, TypeError, ValueError):
                 continue
-            if found.verdict is not Verdict.SKIP or age_s < SKIP_HOLDS_S:
+            if found.verdict is not VersionVerdict.SKIP or age_s < SKIP_HOLDS_S:
                 known[version] = found
         return known
 
-    def write(self, version: str, seen: Attempt) -> None:
+    def write(self, version: str, seen: VersionAttempt) -> None:
         """Store the verdict on one version."""
         records = self._records()
         record = {"verdict": seen.verdict.value, "note": seen.note, "time_s": time.time()}

@@ -4,21 +4,37 @@ from __future__ import annotations
 
 import dataclasses
 import pathlib
+from collections.abc import Sequence
+from typing import Any
 
 import click
 
-from fuzzfarm.harness import completion
-from fuzzfarm.harness.crashes import input_records, regressions
+from fuzzfarm.harness.commands.options import completion
+from fuzzfarm.harness.crashes import regressions, rulings
 from fuzzfarm.harness.crashes import store as crashes
+from fuzzfarm.harness.crashes.cause_groups.acceptance import acceptance_of
+from fuzzfarm.harness.crashes.cause_groups.causes import causes_of, evidence_of
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.harness.crashes.rulings import Accepted, Rulings
-from fuzzfarm.harness.home import default_root, open_home
+from fuzzfarm.harness.crashes.rulings import Accepted, AcceptedCause
 from fuzzfarm.harness.jobs.replay_cases import target_of
+from fuzzfarm.harness.output.wording import counted
+from fuzzfarm.harness.support.home import Home, default_root, open_home
 from fuzzfarm.targets.discovery.registry import Found, Registry, discover
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.triage.decisions import decide, keep_input, without
+from fuzzfarm.triage import acceptances
+from fuzzfarm.triage.decisions import decide, keep_input
 from fuzzfarm.triage.github import sensitive
 from fuzzfarm.triage.text import safe
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class _Terms:
+    """The options that describe an acceptance."""
+
+    reason: str | None
+    upstream: str
+    private: bool
+    group: bool
 
 
 @click.command("accept")
@@ -34,53 +50,92 @@ from fuzzfarm.triage.text import safe
     is_flag=True,
     help="Store only the crash ID and the reason, without the crash's title and input.",
 )
+@click.option(
+    "--group",
+    is_flag=True,
+    help="Accept the crash's whole group, and later crashes with strong evidence of its cause.",
+)
 @click.option("--undo", is_flag=True, help="Withdraw the acceptance.")
 @click.option(
     "--home",
     type=pathlib.Path,
     help="Use this state directory (default: $FUZZ_HOME, or else .fuzz).",
 )
-def command(
-    crash_id: str,
-    reason: str | None,
-    upstream: str,
-    private: bool,
-    undo: bool,
-    home: pathlib.Path | None,
-) -> None:
+def command(crash_id: str, undo: bool, home: pathlib.Path | None, **options: Any) -> None:
     """Mark a crash as known and tolerated.
 
     \b
     Examples:
       triage accept crash-123 --reason "fixed upstream"  # stop failing runs for it
+      triage accept crash-123 --group --reason "later"   # nor for others with its cause
       triage accept crash-123 --undo                     # fail for it again
 
     The decision and the crash's input are stored in the repository.
 
     An accepted crash is still counted, but it does not make a run exit with code 1 and is not
     filed. Runs replay its input first, and report when it stops failing.
+
+    An accepted group never covers a later crash that is more severe or may be a security bug.
+    `triage split` takes a crash out of the group.
     """
     store = open_home(home or default_root())
     crash = crashes.load(store, crash_id)
     registry = discover()
     found = target_of(crash, registry)
+    terms = _Terms(**options)
     if undo:
-        path, _ = decide(store, found, lambda decided: without(decided, crash, "accepted"))
-        click.echo(f"{crash.id}  no longer accepted; updated {safe(str(path))}")
-        _withdraw_input(found, crash, registry)
-        return
-    if not (reason or "").strip():
-        raise FarmError(f"a reason is required: triage accept {crash.id} --reason 'TEXT'")
-    title = "private crash" if private else crash.title
-    accepted = Accepted(crash.id, crash.package, title, str(reason).strip(), upstream)
+        _undo(store, found, crash, registry, whole_group=terms.group)
+    else:
+        _accept(store, found, crash, registry, terms)
 
-    def accept(decided: Rulings) -> Rulings:
-        names = {crash.id, *crash.aliases}
-        others = tuple(item for item in decided.accepted if item.crash not in names)
-        return dataclasses.replace(decided, accepted=(*others, accepted))
 
-    check = regressions.folder_for(crash, registry)
-    path, _ = decide(store, found, accept)
+def _accept(home: Home, found: Found, crash: Crash, registry: Registry, terms: _Terms) -> None:
+    reason = (terms.reason or "").strip()
+    if not reason:
+        option = " --group" if terms.group else ""
+        raise FarmError(f"a reason is required: triage accept {crash.id}{option} --reason 'TEXT'")
+    decided = before = rulings.read(rulings.place(found))
+    others = acceptances.neighbours(home, crash)
+    group = acceptances.group_members(home, crash, others, before)
+    members, causes = [crash], {}
+    if terms.group:
+        members = group
+        causes = {cause.crash: cause for cause in causes_of(group, crash.id, found)}
+    folders = {member.id: regressions.folder_for(member, registry) for member in members}
+    for member in members:
+        title = "private crash" if terms.private else member.title
+        accepted = Accepted(member.id, member.package, title, reason, terms.upstream)
+        decided = acceptances.added(decided, member, accepted, causes.get(member.id))
+    path, _ = decide(home, found, lambda _: decided)
+    for member in members:
+        _store_input(found, folders[member.id], member, registry, private=terms.private)
+    click.echo(f"{crash.id}  accepted; updated {safe(str(path))}")
+    if terms.group:
+        for other in others:
+            if acceptance_of(other, decided) and not acceptance_of(other, before):
+                click.echo(f"{other.id}  accepted with it: {safe(other.title)}")
+        click.echo(_reach(members, [*causes.values()]))
+    elif left := sum(not acceptance_of(member, decided) for member in group):
+        more = counted(left, "more crash", "es")
+        click.echo(f"{crash.id}  its group has {more}; add --group to accept all", err=True)
+
+
+def _reach(members: Sequence[Crash], causes: Sequence[AcceptedCause]) -> str:
+    """Describe the later crashes that the acceptance of a group covers."""
+    clues = {
+        basis.description
+        for member, cause in zip(members, causes, strict=True)
+        for digest, basis in evidence_of(member).items()
+        if digest in cause.evidence
+    }
+    if not clues:
+        return "no later crash is covered: the group lacks strong evidence, or may be sensitive"
+    return f"later crashes are covered if they have {' or '.join(sorted(clues))}"
+
+
+def _store_input(
+    found: Found, check: str, crash: Crash, registry: Registry, *, private: bool
+) -> None:
     if crash.example.has_secret:
         click.echo(
             f"{crash.id}  the input contains a secret, so it is not stored in the repository",
@@ -99,23 +154,33 @@ def command(
                 "repository, repeat the command with --private to remove its title and input",
                 err=True,
             )
-    click.echo(f"{crash.id}  accepted; updated {safe(str(path))}")
 
 
-def _withdraw_input(found: Found, crash: Crash, registry: Registry) -> None:
-    """Remove the input that the acceptance stored, and name any that stays."""
-    try:
-        folder = regressions.folder_for(crash, registry)
-    except FarmError:  # the code is gone, but its input must still be found
-        folder = crash.checks[0]
-    copies = regressions.copies_of(found, folder, crash)
-    own = [path for path in copies if input_records.read(path).is_from_accept]
-    for path in copies:
-        if path in own:
-            regressions.remove(path)
-            click.echo(f"{crash.id}  removed {safe(str(path))}")
-        else:
-            click.echo(
-                f"{crash.id}  {safe(str(path))} stays as a regression input; delete it if runs "
-                "should not replay it"
-            )
+def _undo(home: Home, found: Found, crash: Crash, registry: Registry, *, whole_group: bool) -> None:
+    before = rulings.read(rulings.place(found))
+    own = {crash.id, *crash.aliases, rulings.whole(crash).id}
+    # Runs advise withdrawing each fixed crash, which must leave the rest of its group accepted.
+    is_named = crash.is_open and any(cause.group in own for cause in before.accepted_causes)
+    members = acceptances.accepted_with(crash, before) if whole_group or is_named else []
+    decided = acceptances.withdrawn(before, {*own, *members})
+    if not members and acceptance_of(crash, decided):
+        raise FarmError(
+            f"{crash.id} is accepted with its group: add --group to withdraw all of it, or take "
+            f"the crash out with `triage split {crash.id}`"
+        )
+    if decided == before:
+        raise FarmError(f"{crash.id} was not accepted: nothing to undo")
+    path, _ = decide(home, found, lambda _: decided)
+    still = acceptance_of(crash, decided)
+    status = f"still accepted: {safe(still.reason)}" if still else "no longer accepted"
+    click.echo(f"{crash.id}  {status}; updated {safe(str(path))}")
+    for name in sorted(set(members) - own):
+        click.echo(f"{name}  withdrawn with its group")
+    # Go keeps the inputs of each test in a folder of its own, which only a stored crash shows.
+    others = [other for other in acceptances.neighbours(home, crash) if other.id in members]
+    unstored = set(members) - {other.id for other in others}
+    lines = [*acceptances.remove_inputs(found, crash, registry, unstored)]
+    for other in others:
+        lines += acceptances.remove_inputs(found, other, registry)
+    for line in lines:
+        click.echo(line)

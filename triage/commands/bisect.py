@@ -10,18 +10,18 @@ from typing import Any
 
 import click
 
-from fuzzfarm.harness import completion
-from fuzzfarm.harness.commands.sandbox_option import consent, no_sandbox
+from fuzzfarm.harness.commands.options import completion
+from fuzzfarm.harness.commands.options.durations import SECONDS
+from fuzzfarm.harness.commands.options.sandbox_option import consent, no_sandbox
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.harness.durations import SECONDS
-from fuzzfarm.harness.home import default_root, open_home
-from fuzzfarm.harness.revisions.attempts import Verdict
+from fuzzfarm.harness.revisions.attempts import VersionVerdict
+from fuzzfarm.harness.support.home import default_root, open_home
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.triage.bisect.search_result import Answer
-from fuzzfarm.triage.bisect.search_space import Ground, Source, of_crash
-from fuzzfarm.triage.bisect.search_steps import Course
+from fuzzfarm.triage.bisect.search_result import BisectionAnswer
+from fuzzfarm.triage.bisect.search_space import Ground, VersionSource, of_crash
+from fuzzfarm.triage.bisect.search_steps import BisectionState
 from fuzzfarm.triage.text import safe
 
 
@@ -104,7 +104,7 @@ def command(crash_id: str, **options: Any) -> int:
     crash = crashes.load(store, crash_id)
     began_s = time.monotonic()
     given = (asked.good, asked.bad, asked.pre)
-    ground = of_crash(store, crash, discover(), given, Source(asked.git, asked.build))
+    ground = of_crash(store, crash, discover(), given, VersionSource(asked.git, asked.build))
     course = ground.search(began_s + asked.seconds, lambda text: click.echo(safe(text), err=True))
     answer = _answer(crash, ground, course, asked)
     now_s = time.time()
@@ -121,20 +121,22 @@ def command(crash_id: str, **options: Any) -> int:
     return 0 if course.finished else 1
 
 
-def _answer(crash: Crash, ground: Ground, course: Course, asked: _Options) -> Answer:
+def _answer(
+    crash: Crash, ground: Ground, course: BisectionState, asked: _Options
+) -> BisectionAnswer:
     """Return the result; raise FarmError if no version is bad, or if `--good` is bad."""
     if course.start is None:
         raise FarmError(_not_bad(crash, ground, course))
     good = ground.good
-    if good is not None and good in course.named(Verdict.BAD):
+    if good is not None and good in course.named(VersionVerdict.BAD):
         raise FarmError(
             f"--good {asked.good}: {crash.id} fails in that version too: name another version, or "
             "omit --good"
         )
-    return Answer(course, ground.noun, ground.written)
+    return BisectionAnswer(course, ground.noun, ground.written)
 
 
-def _not_bad(crash: Crash, ground: Ground, course: Course) -> str:
+def _not_bad(crash: Crash, ground: Ground, course: BisectionState) -> str:
     if not course.seen:
         return f"the time ran out before any of the {ground.noun} was tried: raise --seconds"
     if not course.finished:
@@ -149,7 +151,7 @@ def _not_bad(crash: Crash, ground: Ground, course: Course) -> str:
             f"{crash.id} fails in none of the {len(course.seen)} {ground.noun} that were tried, "
             f"going back from {name}: name a failing version with --bad"
         )
-    if attempt.verdict is Verdict.SKIP:
+    if attempt.verdict is VersionVerdict.SKIP:
         return f"{name} cannot be tested: {attempt.note}; name another failing version with --bad"
     again = f" ({attempt.note})" if attempt.note else ""
     return (
@@ -159,7 +161,7 @@ def _not_bad(crash: Crash, ground: Ground, course: Course) -> str:
 
 
 def _print_result(
-    crash: Crash, ground: Ground, answer: Answer, asked: _Options, now_s: float
+    crash: Crash, ground: Ground, answer: BisectionAnswer, asked: _Options, now_s: float
 ) -> None:
     if asked.as_json:
         record = {"crash": crash.id, "over": ground.over, **answer.record(now_s)}

@@ -9,11 +9,11 @@ import time
 
 import click
 
-from fuzzfarm.harness import completion
+from fuzzfarm.harness.commands.options import completion
 from fuzzfarm.harness.crashes import dismissal, regressions, rulings
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.harness.home import default_root, find_home, home_option
+from fuzzfarm.harness.support.home import default_root, find_home, home_option
 from fuzzfarm.targets.discovery.registry import Found, discover
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage.text import safe

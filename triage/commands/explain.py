@@ -8,12 +8,12 @@ import pathlib
 
 import click
 
-from fuzzfarm.harness import completion
+from fuzzfarm.harness.commands.options import completion
 from fuzzfarm.harness.crashes.store import load
 from fuzzfarm.harness.failures.masked import Scope, masked
-from fuzzfarm.harness.home import default_root, find_home
+from fuzzfarm.harness.support.home import default_root, find_home
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.triage.explain import Side, explain, lines, to_json
+from fuzzfarm.triage.explain import ComparedFailure, explain, lines, to_json
 from fuzzfarm.triage.tracebacks.files import failure_in
 
 
@@ -48,18 +48,20 @@ def command(a: str, b: str, home: pathlib.Path | None, as_json: bool) -> int:
     return 0 if explanation.same else 1
 
 
-def _side(name: str, home: pathlib.Path | None) -> Side:
+def _side(name: str, home: pathlib.Path | None) -> ComparedFailure:
     file = pathlib.Path(name)
     if not file.is_file():
         if os.path.lexists(file):
             raise FarmError(f"{name}: not a readable file; give a crash ID or a file")
         crash = load(find_home(home or default_root()), name)
         example = crash.example
-        return Side(name, example.failure, example.own, crash.target, crash.package, crash.id)
+        return ComparedFailure(
+            name, example.failure, example.own, crash.target, crash.package, crash.id
+        )
     try:
         failure = failure_in(file)
     except OSError as error:
         raise FarmError(f"{name}: {error.strerror or type(error).__name__}") from error
     if failure is None:
         raise FarmError(f"{name}: no complete traceback or native stack in this file")
-    return Side(name, masked(failure, Scope()))
+    return ComparedFailure(name, masked(failure, Scope()))

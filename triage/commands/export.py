@@ -7,12 +7,12 @@ import stat
 
 import click
 
-from fuzzfarm.harness import completion
+from fuzzfarm.harness.commands.options import completion
+from fuzzfarm.harness.crashes.cause_groups.groups import groups_of
 from fuzzfarm.harness.crashes.crash import STATES, Crash
 from fuzzfarm.harness.crashes.store import load
-from fuzzfarm.harness.grouping.groups import groups_of
-from fuzzfarm.harness.home import Home, default_root, find_home, write_atomic
 from fuzzfarm.harness.output.group_description import described
+from fuzzfarm.harness.support.home import Home, default_root, find_home, write_atomic
 from fuzzfarm.targets.discovery.registry import Registry, discover
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage import damaged_folders
@@ -28,7 +28,7 @@ from fuzzfarm.triage.export import (
     sarif,
 )
 from fuzzfarm.triage.export.cases import case_of
-from fuzzfarm.triage.export.closure import Library
+from fuzzfarm.triage.export.closure import ClosureCache
 from fuzzfarm.triage.export.examples import Replayers
 from fuzzfarm.triage.export.standalone import file_name, source_of
 from fuzzfarm.triage.text import safe
@@ -178,7 +178,7 @@ def _write_tests(
         if output != STDOUT and not output.suffix and output.is_file() and not output.is_symlink():
             _warn(f"pytest does not collect the file {output}: end the name with .py, or with /")
         return [observation.Exported(case, source)], 0
-    tests, code, library = [], 0, Library()
+    tests, code, library = [], 0, ClosureCache()
     try:
         output.mkdir(parents=True, exist_ok=True)
     except OSError as error:

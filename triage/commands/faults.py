@@ -11,9 +11,9 @@ from typing import Any
 
 import click
 
-from fuzzfarm.harness import completion
-from fuzzfarm.harness.commands.sandbox_option import no_sandbox
-from fuzzfarm.harness.durations import SECONDS
+from fuzzfarm.harness.commands.options import completion
+from fuzzfarm.harness.commands.options.durations import SECONDS
+from fuzzfarm.harness.commands.options.sandbox_option import no_sandbox
 from fuzzfarm.targets.discovery.registry import Found, Registry, discover
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.secrets.publishing import published

@@ -5,10 +5,8 @@ Without --yes it is a dry run.
 
 from __future__ import annotations
 
-import collections
+import contextlib
 import dataclasses
-import json
-import os
 import pathlib
 import re
 import time
@@ -17,40 +15,38 @@ from typing import Any
 
 import click
 
-from fuzzfarm.harness import completion
+from fuzzfarm.harness.commands.options import completion
 from fuzzfarm.harness.crashes import rulings
+from fuzzfarm.harness.crashes.cause_groups.acceptance import acceptance_of
+from fuzzfarm.harness.crashes.cause_groups.groups import groups_of
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.store import load
-from fuzzfarm.harness.extras import needed
-from fuzzfarm.harness.grouping.groups import groups_of
-from fuzzfarm.harness.help_pages import GroupedOptions
-from fuzzfarm.harness.home import Home, default_root, find_home, open_home
-from fuzzfarm.harness.output.wording import counted
+from fuzzfarm.harness.support.extras import needed
+from fuzzfarm.harness.support.help_pages import GroupedOptions
+from fuzzfarm.harness.support.home import Home, default_root, find_home, open_home
 from fuzzfarm.targets.discovery.registry import Registry, discover
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.toolkit.kinds import spelled
 from fuzzfarm.triage import damaged_folders
-from fuzzfarm.triage.github import body, sensitive
-from fuzzfarm.triage.github.actions import Action, Candidate, Rules
+from fuzzfarm.triage.github import sensitive, tokens
+from fuzzfarm.triage.github.actions import Action, Candidate, FilingRules
 from fuzzfarm.triage.github.body import TargetContent
 from fuzzfarm.triage.github.decisions import plan
-from fuzzfarm.triage.github.drafts import Draft, Drafter
+from fuzzfarm.triage.github.drafts import Drafter, IssueDraft
 from fuzzfarm.triage.github.lines import Done, describe
 from fuzzfarm.triage.github.lock import alone
-from fuzzfarm.triage.github.threads import View
-from fuzzfarm.triage.text import safe
+from fuzzfarm.triage.github.output import FilingOutput
+from fuzzfarm.triage.github.threads import KnownIssues
 
 REPOSITORY = re.compile(r"[A-Za-z0-9][\w-]{0,99}/(?!\.{1,2}$)[\w.-]{1,100}", re.ASCII)
 """The pattern of `OWNER/NAME`. The names of enterprise-managed users contain an underscore."""
 API = "https://api.github.com"
-TOKENS = ("GITHUB_TOKEN", "GH_TOKEN")
-HIDDEN = "(token)"
 MAX_ISSUES = 10
 """The default of both limits on new issues."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Request:
+class FilingRequest:
     """The arguments and options of the command."""
 
     crash_ids: tuple[str, ...]
@@ -62,6 +58,7 @@ class Request:
     limit: int | None
     cap: int | None
     close_after: int
+    complete_runs: tuple[str, ...]
     private_ok: bool
     api: str
     seconds: float
@@ -75,7 +72,7 @@ class Request:
     "file",
     cls=GroupedOptions,
     groups={
-        "Issues": "all-new separately limit cap close-after",
+        "Issues": "all-new separately limit cap close-after all-jobs-in",
         "GitHub": "repo api timeout pace",
         "Safety": "show yes private-ok",
     },
@@ -121,6 +118,14 @@ class Request:
     type=click.IntRange(1),
     default=3,
     help="Close an issue after this many passing replays of a fixed version (default: 3).",
+)
+@click.option(
+    "--all-jobs-in",
+    "complete_runs",
+    multiple=True,
+    metavar="RUN",
+    help="Assume that this run had all your jobs, and comment on the issues that it did not test. "
+    "Repeat it for each run of a matrix.",
 )
 @click.option(
     "--private-ok",
@@ -174,6 +179,9 @@ def command(**given: Any) -> int:
     new one appears. It is left alone if someone labelled it wontfix or fuzz-ignore, or closed it as
     not planned. If it was marked as a duplicate, the original issue receives the updates.
 
+    With --all-new, the issue of a dismissed crash is closed. An issue that cannot be verified,
+    because its job or its stored crash is gone, gets one comment.
+
     A possible security bug never goes into a public issue. Its report is written to private/ in the
     state directory instead.
 
@@ -181,7 +189,7 @@ def command(**given: Any) -> int:
     severe groups are filed first. You can rerun the command after an interruption: nothing is filed
     twice.
     """
-    request = Request(**given)
+    request = FilingRequest(**given)
     if not REPOSITORY.fullmatch(request.repo):
         raise FarmError(
             f"--repo {request.repo!r} is not a repository name: write OWNER/NAME, as in "
@@ -191,10 +199,13 @@ def command(**given: Any) -> int:
         raise FarmError("give either crash IDs (see `triage list`) or --all-new, but not both")
     if request.show and request.yes:
         raise FarmError("--show is for a dry run: run with --show first, and then with --yes")
-    token = _token()
-    hide = _hider(token)
+    token = tokens.from_environment()
+    hide = tokens.hider(token)
     root = request.home or default_root()
     home = open_home(root) if request.yes else find_home(root)
+    for run in request.complete_runs:
+        if not home.run(run).is_dir():
+            raise FarmError(f"--all-jobs-in {run!r} is not a run: name a folder in {home.runs}")
     registry = discover()
     candidates = list(_candidates(request, home, registry))
     if not token:
@@ -205,73 +216,90 @@ def command(**given: Any) -> int:
         click.echo(
             "no token in GITHUB_TOKEN or GH_TOKEN, so existing issues were not checked", err=True
         )
-    show, at_end = _Output(request, hide), False
+    output = FilingOutput(
+        request.repo, hide, yes=request.yes, show=request.show, as_json=request.as_json
+    )
+    is_complete = False
     try:
-        for done in _results(request, (home, registry, candidates), token, hide):
-            show.add(done)
-        at_end = True
+        for done in _results(request, home, registry, candidates, token, hide):
+            output.add(done)
+        is_complete = True
     except FarmError as mistake:
+        # GitHub's message may repeat the token. The class of the error decides the exit code.
         family = MissingError if isinstance(mistake, MissingError) else FarmError
         raise family(hide(str(mistake))) from None
     finally:
-        show.end(at_end)
-    return 2 if show.failed else damaged_folders.exit_code()
+        output.end(is_complete)
+    return 2 if output.failed else damaged_folders.exit_code()
 
 
 def _results(
-    request: Request,
-    known: tuple[Home, Registry, list[Candidate]],
+    request: FilingRequest,
+    home: Home,
+    registry: Registry,
+    candidates: list[Candidate],
     token: str,
     hide: Callable[[str], str],
 ) -> Iterator[Done]:
     """Yield the result of each action, or in a dry run each planned action."""
-    home, registry, candidates = known
     cap = max(MAX_ISSUES, request.limit or 0) if request.cap is None else request.cap
-    rules = Rules(time.time(), cap, request.close_after, request.limit)
+    rules = FilingRules(time.time(), cap, request.close_after, request.limit)
     details = _details_of(registry, home)
 
     def planned(action: Action) -> Done:
         if not (request.show or request.as_json):
             return describe(action)
         draft = Drafter(details, hide, rules.close_after).draft(action)
-        return dataclasses.replace(describe(action), draft=None if draft == Draft() else draft)
+        return dataclasses.replace(describe(action), draft=None if draft == IssueDraft() else draft)
 
     if not token:
-        unseen = [_noted(one, request.repo) for one in _with_privacy(candidates, registry, False)]
-        yield from map(
-            planned, plan(_with_groups(unseen, request, home), View(request.repo), rules)
-        )
+        unseen = [
+            _skipping_filed(candidate, request.repo)
+            for candidate in _with_privacy(candidates, registry, False)
+        ]
+        grouped = _with_groups(unseen, request, home)
+        yield from map(planned, plan(grouped, KnownIssues(request.repo), rules))
         return
     # Importing the GitHub client takes half a second, which other subcommands must not pay.
     with needed("triage", "triage file"):
         from fuzzfarm.triage.github.filing import Filing
-        from fuzzfarm.triage.github.retries import Patience
+        from fuzzfarm.triage.github.retries import RetryPolicy
         from fuzzfarm.triage.github.tracker import Access, Tracker
+        from fuzzfarm.triage.github.unattended.evidence import LocalEvidence
 
     deadline = time.monotonic() + request.seconds
-    patience = Patience(deadline, request.repo, hide, lambda text: click.echo(text, err=True))
+    retry_policy = RetryPolicy(
+        deadline, request.repo, hide, lambda text: click.echo(text, err=True)
+    )
     timeout_s = min(request.timeout, request.seconds)
     access = Access(request.api, token, timeout_s, request.pace)
-    tracker = Tracker(access, request.repo, patience)
+    tracker = Tracker(access, request.repo, retry_policy)
 
-    def filing() -> tuple[Filing, list[Candidate]]:
+    # Two commands on this machine would both find no issue, and both create one.
+    lock = alone(f"{request.api} {request.repo}".casefold(), retry_policy.left_s)
+    with lock if request.yes else contextlib.nullcontext():
         name, private = tracker.open()
-        marked = _with_privacy(candidates, registry, private and request.private_ok)
-        view = View(name, login=tracker.login())
-        return Filing(tracker, home, rules, details, hide, view), _with_groups(
-            list(marked), request, home
+        marked = list(_with_privacy(candidates, registry, private and request.private_ok))
+        filing = Filing(
+            tracker, home, rules, details, hide, KnownIssues(name, login=tracker.login())
         )
+        actions = filing.planned(_with_groups(marked, request, home))
+        yield from filing.done(actions) if request.yes else map(planned, actions)
+        if not request.all_new:
+            return
+        # Issues whose crash is no longer stored would otherwise stay open without a word.
+        evidence = LocalEvidence(home, registry, marked, request.complete_runs)
+        for notice in filing.notices(evidence):
+            if request.yes:
+                yield filing.post(notice)
+            elif notice.comment and (request.show or request.as_json):
+                draft = IssueDraft(comment=hide(notice.comment))
+                yield dataclasses.replace(notice.described(), draft=draft)
+            else:
+                yield notice.described()
 
-    if not request.yes:
-        work, marked = filing()
-        yield from map(planned, work.planned(marked))
-        return
-    with alone(f"{request.api} {request.repo}".casefold(), patience.left_s):
-        work, marked = filing()
-        yield from work.done(work.planned(marked))
 
-
-def _candidates(request: Request, home: Home, registry: Registry) -> Iterator[Candidate]:
+def _candidates(request: FilingRequest, home: Home, registry: Registry) -> Iterator[Candidate]:
     """Yield the selected crashes, each with the reason not to file it, if there is one."""
     if request.crash_ids:
         chosen = {crash.id: crash for crash in (load(home, name) for name in request.crash_ids)}
@@ -283,12 +311,14 @@ def _candidates(request: Request, home: Home, registry: Registry) -> Iterator[Ca
     }
     for crash in chosen.values():
         ruled = decided.get(crash.target, rulings.NONE)
-        accepted = ruled.acceptance(crash)
+        accepted = acceptance_of(crash, ruled)
         found = registry.found.get(crash.target)
         if accepted:
             yield Candidate(crash, leave=f"accepted: {accepted.reason}")
         elif request.crash_ids:
             yield Candidate(crash, is_leaving=request.separately)
+        elif any(item.covers(crash) for item in ruled.dismissed):
+            yield Candidate(crash, leave=f"{rulings.FILE} dismisses it", is_dismissed=True)
         elif found is not None and found.target.on_purpose:
             yield Candidate(
                 crash, leave=f"{crash.target} fails on purpose; give the crash ID to file it anyway"
@@ -323,19 +353,24 @@ def _with_privacy(
         yield dataclasses.replace(candidate, private=reason)
 
 
-def _with_groups(candidates: list[Candidate], request: Request, home: Home) -> list[Candidate]:
+def _with_groups(
+    candidates: list[Candidate], request: FilingRequest, home: Home
+) -> list[Candidate]:
     """Return the candidates with their groups, unless each crash is to be filed alone.
 
     Private crashes take no part, so that no evidence in an issue comes from them.
     """
     if request.crash_ids or request.separately:
         return candidates
-    groups = groups_of(home, [one.crash for one in candidates if not one.private])
+    groups = groups_of(home, [candidate.crash for candidate in candidates if not candidate.private])
     group_of = {crash.id: group for group in groups for crash in group.members}
-    return [dataclasses.replace(one, group=group_of.get(one.crash.id)) for one in candidates]
+    return [
+        dataclasses.replace(candidate, group=group_of.get(candidate.crash.id))
+        for candidate in candidates
+    ]
 
 
-def _noted(candidate: Candidate, repo: str) -> Candidate:
+def _skipping_filed(candidate: Candidate, repo: str) -> Candidate:
     """Skip a crash whose issue is recorded locally. Without a token, GitHub cannot be asked."""
     for name, issue in candidate.crash.issues.items():
         if name.casefold() == repo.casefold() and not candidate.leave:
@@ -349,9 +384,9 @@ def _details_of(registry: Registry, home: Home) -> Callable[[Crash], TargetConte
     All its calls share one cache of parsed source code.
     """
     from fuzzfarm.triage.export.attached import attached_test
-    from fuzzfarm.triage.export.closure import Library
+    from fuzzfarm.triage.export.closure import ClosureCache
 
-    library = Library()
+    library = ClosureCache()
 
     def details(crash: Crash) -> TargetContent:
         found = registry.found.get(crash.target)
@@ -360,79 +395,3 @@ def _details_of(registry: Registry, home: Home) -> Callable[[Crash], TargetConte
         return TargetContent(invariants, *attached_test(crash, registry, library, home))
 
     return details
-
-
-def _token() -> str:
-    for name in TOKENS:
-        token = os.environ.get(name, "").strip()
-        if token:
-            if not (token.isascii() and token.isprintable()) or " " in token:
-                raise FarmError(
-                    f"{name} is not a valid token: remove spaces and characters other than "
-                    "printable ASCII"
-                )
-            return token
-    return ""
-
-
-def _hider(token: str) -> Callable[[str], str]:
-    """Return a function that removes the token from any text that is shown, sent or written."""
-    return lambda text: text.replace(token, HIDDEN) if token else text
-
-
-class _Output:
-    """The output: a line for each action or one JSON object on stdout, and a summary on stderr."""
-
-    def __init__(self, request: Request, hide: Callable[[str], str]) -> None:
-        self._request = request
-        self._hide = hide
-        self._done: list[Done] = []
-
-    @property
-    def failed(self) -> bool:
-        """Whether an action failed."""
-        return any(done.what == "fail" for done in self._done)
-
-    def add(self, done: Done) -> None:
-        """Record an action, and print its line unless the output is JSON."""
-        self._done.append(done)
-        if not self._request.as_json:
-            number = f"#{done.number}" if done.number else ""
-            more = f"and {counted(len(done.others), 'more crash', 'es')}" if done.others else ""
-            rest = "  ".join(filter(None, (more, number, safe(done.why), safe(done.url))))
-            click.echo(self._hide(f"{done.what:<8}  {done.crash.id}  {rest}"))
-            if done.draft is not None:
-                click.echo(f"{done.draft.as_text()}\n")
-
-    def end(self, at_end: bool) -> None:
-        """Print the JSON and the summary. Omit the summary if an error came before any action."""
-        counts = collections.Counter(done.what for done in self._done)
-        if self._request.as_json:
-            actions = [
-                {
-                    "action": "join" if at and done.what == "create" else done.what,
-                    "crash": crash.id,
-                    "group": done.crash.id,
-                    "title": body.title(crash),
-                    "issue": done.number,
-                    "url": done.url or None,
-                    "why": done.why,
-                    "content": dataclasses.asdict(done.draft) if done.draft and not at else None,
-                }
-                for done in self._done
-                for at, crash in enumerate((done.crash, *done.others))
-            ]
-            record = {"repo": self._request.repo, "done": self._request.yes, "actions": actions}
-            click.echo(self._hide(json.dumps(record, indent=1)))
-        if not at_end and not counts:
-            return
-        summary = ", ".join(f"{count} {what}" for what, count in counts.items()) or "nothing to do"
-        how = "use --yes instead of --show" if self._request.show else "add --yes"
-        dry = "" if self._request.yes else f"dry run, nothing was changed ({how} to apply): "
-        if dry and not self._request.show and counts.keys() - {"skip", "postpone", "private"}:
-            click.echo("add --show to see the text that would be sent", err=True)
-        click.echo(f"{dry}{summary}", err=True)
-        if later := [done for done in self._done if done.postponed_by]:
-            names = ", ".join(done.crash.id for done in later[:8])
-            more = f" and {len(later) - 8:,} more" if len(later) > 8 else ""
-            click.echo(f"postponed because of {later[0].postponed_by}: {names}{more}", err=True)

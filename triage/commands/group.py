@@ -6,12 +6,12 @@ import pathlib
 
 import click
 
-from fuzzfarm.harness.commands.sandbox_option import consent, no_sandbox
+from fuzzfarm.harness.commands.options.durations import SECONDS
+from fuzzfarm.harness.commands.options.sandbox_option import consent, no_sandbox
 from fuzzfarm.harness.crashes import store as crashes
+from fuzzfarm.harness.crashes.cause_groups.groups import groups_of
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.harness.durations import SECONDS
-from fuzzfarm.harness.grouping.groups import groups_of
-from fuzzfarm.harness.home import default_root, home_option, open_home
+from fuzzfarm.harness.support.home import default_root, home_option, open_home
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.triage.spectra import complete

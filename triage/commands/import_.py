@@ -14,18 +14,19 @@ from typing import Any
 
 import click
 
-from fuzzfarm.harness.commands.sandbox_option import consent, no_sandbox
+from fuzzfarm.harness.commands.options.sandbox_option import consent, no_sandbox
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.crash_json import to_json
 from fuzzfarm.harness.crashes.folder import read
-from fuzzfarm.harness.exit_status import BROKEN
-from fuzzfarm.harness.home import Home, default_root, home_option, open_home
 from fuzzfarm.harness.output.presentation import presenting
+from fuzzfarm.harness.output.wording import counted
+from fuzzfarm.harness.support.exit_status import BROKEN
+from fuzzfarm.harness.support.home import Home, default_root, home_option, open_home
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage.crash_table import Table
-from fuzzfarm.triage.importing.entry import Budget, Refused
-from fuzzfarm.triage.importing.importer import Account, Intake
+from fuzzfarm.triage.importing.entry import Budget, SkippedItem
+from fuzzfarm.triage.importing.importer import CrashImporter, ImportAccount
 from fuzzfarm.triage.importing.inputs import job_of
 from fuzzfarm.triage.importing.names import SCRATCH
 from fuzzfarm.triage.importing.sources import check
@@ -99,7 +100,7 @@ def command(
     store, registry = open_home(home or default_root()), discover()
     job = job_of(on, registry, store) if on else None
     with _scratch(store) as folder:
-        intake = Intake(store, registry, folder, Budget(max_mib << 20), is_trusted=trusted)
+        intake = CrashImporter(store, registry, folder, Budget(max_mib << 20), is_trusted=trusted)
         for path in paths:
             intake.take(path, as_input=job is not None)
         if job is not None:
@@ -115,7 +116,7 @@ def command(
     return 2 if intake.account.refused else 0
 
 
-def _need_selection(intake: Intake, paths: tuple[pathlib.Path, ...]) -> Refused:
+def _need_selection(intake: CrashImporter, paths: tuple[pathlib.Path, ...]) -> SkippedItem:
     count = len(intake.waiting)
     reason = (
         f"{count} raw crash files need --on to select a check"
@@ -123,7 +124,7 @@ def _need_selection(intake: Intake, paths: tuple[pathlib.Path, ...]) -> Refused:
         else "this raw crash file needs --on to select a check"
     )
     example = f"triage import {shlex.quote(str(paths[0]))} --on resp:parse"
-    return Refused(intake.waiting[0].label, f"{reason}, e.g. {example}")
+    return SkippedItem(intake.waiting[0].label, f"{reason}, e.g. {example}")
 
 
 @contextlib.contextmanager
@@ -137,7 +138,7 @@ def _scratch(home: Home) -> Iterator[pathlib.Path]:
         yield pathlib.Path(name)
 
 
-def _print_result(account: Account, store: Home, home: pathlib.Path | None) -> None:
+def _print_result(account: ImportAccount, store: Home, home: pathlib.Path | None) -> None:
     for crashes in (account.new, account.updated):
         lines = [(crash.last_s, crash.id, _line(crash, home)) for crash in _read(crashes, store)]
         for *_, text in sorted(lines):
@@ -160,11 +161,12 @@ def _read(crashes: Iterable[str], store: Home) -> Iterator[Crash]:
             yield found
 
 
-def _summary(account: Account) -> str:
+def _summary(account: ImportAccount) -> str:
     counts = f"{len(account.new)} new, {len(account.updated)} changed"
     facts = [f"crashes: {counts}, {len(account.unchanged)} already known"]
-    if account.journals or account.corpus:
-        facts.append(f"also imported {account.journals} runs and {account.corpus} corpus inputs")
+    if account.runs or account.corpus:
+        runs, inputs = counted(len(account.runs), "run"), counted(account.corpus, "corpus input")
+        facts.append(f"also imported {runs} and {inputs}")
     if account.passed:
         count, names = len(account.passed), ", ".join(account.passed[:NAMED])
         more = f" and {count - NAMED} more" if count > NAMED else ""
@@ -174,12 +176,12 @@ def _summary(account: Account) -> str:
     return "; ".join(facts)
 
 
-def _record(account: Account, store: Home) -> dict[str, Any]:
+def _record(account: ImportAccount, store: Home) -> dict[str, Any]:
     return {
         "new": [to_json(crash) for crash in _read(account.new, store)],
         "updated": [to_json(crash) for crash in _read(account.updated, store)],
         "unchanged": sorted(account.unchanged),
-        "journals": account.journals,
+        "journals": len(account.runs),
         "corpus": account.corpus,
         "passed": account.passed,
         "problems": [

@@ -7,12 +7,12 @@ import shlex
 
 import click
 
-from fuzzfarm.harness import completion
+from fuzzfarm.harness.commands.options import completion
 from fuzzfarm.harness.crashes import regressions
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.harness.home import default_root, find_home
 from fuzzfarm.harness.jobs.replay_cases import target_of
+from fuzzfarm.harness.support.home import default_root, find_home
 from fuzzfarm.targets.discovery import harness_arguments, project_functions
 from fuzzfarm.targets.discovery.own_code import named_in
 from fuzzfarm.targets.discovery.project_code import Part, PartKind, own_functions

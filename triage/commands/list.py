@@ -10,15 +10,15 @@ from collections.abc import Iterator, Sequence
 
 import click
 
+from fuzzfarm.harness.crashes.cause_groups.groups import Group, groups_of
 from fuzzfarm.harness.crashes.crash import STATES, Crash
 from fuzzfarm.harness.crashes.crash_json import to_json
-from fuzzfarm.harness.grouping.groups import Group, groups_of
-from fuzzfarm.harness.home import default_root, find_home, home_option
 from fuzzfarm.harness.output import fitting
 from fuzzfarm.harness.output.findings import BRIEF, evidence_lines, more_members
 from fuzzfarm.harness.output.group_description import described
 from fuzzfarm.harness.output.presentation import layout, presenting
 from fuzzfarm.harness.output.wording import counted
+from fuzzfarm.harness.support.home import default_root, find_home, home_option
 from fuzzfarm.targets.discovery.own_code import named_in, selections_of
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage import compact, damaged_folders
@@ -166,9 +166,10 @@ def _lines(
     if groups is not None:
         kept = ([crash for crash in group.members if crash.id in states] for group in groups)
         rows = [(group, members) for group, members in zip(groups, kept, strict=True) if members]
+    examples = [presenting.all_examples(members[0], options) for _, members in rows]
+    table = table.aligned([findings[0] for findings in examples])
     yield table.header()
-    for group, (first, *others) in rows:
-        finding, *further = presenting.all_examples(first, options)
+    for (group, (first, *others)), (finding, *further) in zip(rows, examples, strict=True):
         yield from table.row(first, finding, states[first.id])
         if group or finding.reproducer.test:
             yield from table.details(finding)
@@ -178,6 +179,8 @@ def _lines(
         if group and others:
             yield f"  {more_members([states[crash.id] for crash in others], states[first.id])}"
             yield from (f"    {safe(text)}" for text in evidence_lines(described(group), BRIEF))
+        if group and (related := group.related) and related.crash in states:
+            yield f"  possibly related to {related.crash}: {related.basis.description}"
     if table.width:
         firsts = [members[0] for _, members in rows]
         urgent = min(firsts, key=lambda crash: (not crash.is_open, crash.id in tolerated))

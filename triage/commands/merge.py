@@ -7,12 +7,12 @@ import pathlib
 
 import click
 
-from fuzzfarm.harness import completion
+from fuzzfarm.harness.commands.options import completion
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.rulings import Merged, Rulings
-from fuzzfarm.harness.home import default_root, open_home
 from fuzzfarm.harness.jobs.replay_cases import target_of
+from fuzzfarm.harness.support.home import default_root, open_home
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage.decisions import decide, part, without

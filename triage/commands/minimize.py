@@ -9,17 +9,17 @@ import time
 
 import click
 
-from fuzzfarm.harness import completion
-from fuzzfarm.harness.commands.sandbox_option import consent, no_sandbox
+from fuzzfarm.harness.commands.options import completion
+from fuzzfarm.harness.commands.options.durations import SECONDS
+from fuzzfarm.harness.commands.options.sandbox_option import consent, no_sandbox
 from fuzzfarm.harness.crashes import stored_meanings
 from fuzzfarm.harness.crashes.store import load
-from fuzzfarm.harness.durations import SECONDS
-from fuzzfarm.harness.exit_status import INTERRUPTED
-from fuzzfarm.harness.home import default_root, open_home
+from fuzzfarm.harness.support.exit_status import INTERRUPTED
+from fuzzfarm.harness.support.home import default_root, open_home
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.secrets.publishing import published
-from fuzzfarm.triage.minimize.jobs import Options, Progress
+from fuzzfarm.triage.minimize.jobs import MinimizeOptions, MinimizeProgress
 from fuzzfarm.triage.minimize.stored import Minimized, minimize_crash
 from fuzzfarm.triage.text import replay_command, safe
 
@@ -75,9 +75,9 @@ def command(
         raise FarmError(f"--jobs {parallel}: give a number of at least 1")
     store = open_home(home or default_root())
     crash = load(store, crash_id)
-    options = Options(seconds=seconds)
+    options = MinimizeOptions(seconds=seconds)
     if parallel is not None:
-        options = Options(seconds=seconds, parallel=parallel)
+        options = MinimizeOptions(seconds=seconds, parallel=parallel)
     done = minimize_crash(
         store, discover(), crash, options, _ProgressPrinter(len(crash.data)).progress
     )
@@ -96,7 +96,7 @@ class _ProgressPrinter:
         self._size = size
         self._printed_s = time.monotonic()
 
-    def progress(self, progress: Progress) -> None:
+    def progress(self, progress: MinimizeProgress) -> None:
         now_s = time.monotonic()
         if now_s - self._printed_s < PRINT_EVERY_S:
             return
@@ -110,7 +110,7 @@ class _ProgressPrinter:
 
 def _line(done: Minimized, home: pathlib.Path | None) -> str:
     crash, result = done.crash, done.result
-    how = f"{result.executions:,} executions in {result.seconds:.1f} s"
+    effort = f"{result.executions:,} executions in {result.seconds:.1f} s"
     if not result.reproducible:
         other = f" in the same way, but as {', '.join(done.others)}" if done.others else ""
         return (
@@ -119,15 +119,15 @@ def _line(done: Minimized, home: pathlib.Path | None) -> str:
             f"`triage verify {crash.id}` to try again"
         )
     if result.is_opaque or result.has_slipped:
-        done_before = "Hypothesis has already shrunk this test case"
+        cause = "Hypothesis has already shrunk this test case"
         if result.has_slipped:
-            done_before = "the smaller test case that was found may have another cause"
+            cause = "the smaller test case that was found may have another cause"
         elif result.failure and stored_meanings.is_rebuilt(result.failure):
             changed = "test" if result.failure.case else "function"
-            done_before = f"the {changed} changed, and still fails on the stored values"
+            cause = f"the {changed} changed, and still fails on the stored values"
         elif crash.kind in ("death", "memory"):
-            done_before = "a test case that kills its process cannot be shrunk without guidance"
-        return f"{crash.id}  {done_before}; the input is unchanged  {replay_command(crash, home)}"
+            cause = "a test case that kills its process cannot be shrunk without guidance"
+        return f"{crash.id}  {cause}; the input is unchanged  {replay_command(crash, home)}"
     if result.interrupted:
         end = "; interrupted: run the command again to continue"
     elif not result.complete:
@@ -136,7 +136,7 @@ def _line(done: Minimized, home: pathlib.Path | None) -> str:
         end = ""
     return (
         f"{crash.id}  {done.original_bytes} → {len(result.data)} bytes, "
-        f"{result.failed}/{result.tries} replays failed, {how}{end}  {safe(crash.title)}  "
+        f"{result.failed}/{result.tries} replays failed, {effort}{end}  {safe(crash.title)}  "
         f"{replay_command(crash, home)}"
     )
 

@@ -10,23 +10,23 @@ from collections.abc import Iterator
 
 import click
 
-from fuzzfarm.harness import completion
+from fuzzfarm.harness.commands.options import completion
 from fuzzfarm.harness.crashes import samples
+from fuzzfarm.harness.crashes.cause_groups.groups import Group, groups_of
 from fuzzfarm.harness.crashes.crash import AS, Crash
 from fuzzfarm.harness.crashes.crash_json import to_json
 from fuzzfarm.harness.crashes.store import load
 from fuzzfarm.harness.events.finding import Finding
-from fuzzfarm.harness.grouping.groups import Group, groups_of
-from fuzzfarm.harness.home import Home, default_root, find_home, home_option
 from fuzzfarm.harness.output.findings import evidence_lines
 from fuzzfarm.harness.output.group_description import described
 from fuzzfarm.harness.output.presentation import layout, presenting, stacks
 from fuzzfarm.harness.output.wording import counted
+from fuzzfarm.harness.support.home import Home, default_root, find_home, home_option
 from fuzzfarm.targets.discovery.own_code import replay_form, short_form
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.toolkit import front_ends
 from fuzzfarm.triage import damaged_folders
-from fuzzfarm.triage.crash_entry import Entry, entries
+from fuzzfarm.triage.crash_entry import CrashEntry, entries
 from fuzzfarm.triage.text import direct_command, hex_dump, literal, moment, safe
 
 MAX_MEMBERS = 20
@@ -133,7 +133,7 @@ def _lines(
         "target": "" if is_own else crash.target,
         "checks": "" if is_own else ", ".join(crash.checks),
         "subjects": "" if is_own else ", ".join(crash.subjects),
-        "package": f"{crash.package} {', '.join(crash.versions)}".strip(),
+        "package": f"{presenting.package_name(crash)} {', '.join(crash.versions)}".strip(),
         "failed on": "" if is_own else example.selection,
         "with": ", ".join(example.requirements),
         "seen": f"{counted(crash.count, 'time')} in {counted(len(runs), 'run')}",
@@ -141,7 +141,7 @@ def _lines(
         "last seen": moment(crash.last_s),
         "issues": ", ".join(issue.url for issue in crash.issues.values()),
         "fingerprint": crash.fingerprint,
-        "input": f"{example.size_bytes} bytes{before}, sha256 {example.sha256}",
+        "input": f"{counted(example.size_bytes, 'byte')}{before}, sha256 {example.sha256}",
         "folder": str(folder),
         "replay": finding.command,
         label: direct_command(crash, folder / "input", pathlib.Path.cwd()),
@@ -161,7 +161,7 @@ def _lines(
     yield from _sample_lines(crash, folder)
 
 
-def _explanations(entry: Entry, finding: Finding, folder: pathlib.Path) -> Iterator[str]:
+def _explanations(entry: CrashEntry, finding: Finding, folder: pathlib.Path) -> Iterator[str]:
     crash = entry.crash
     yield from layout.report(finding, layout.UNLIMITED, requirement=entry.promise)
     yield ""

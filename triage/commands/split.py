@@ -8,14 +8,16 @@ import pathlib
 
 import click
 
-from fuzzfarm.harness import completion
+from fuzzfarm.harness.commands.options import completion
+from fuzzfarm.harness.crashes import rulings
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.rulings import Rulings, Split, Ungrouped
-from fuzzfarm.harness.home import default_root, open_home
 from fuzzfarm.harness.jobs.replay_cases import target_of
+from fuzzfarm.harness.support.home import default_root, open_home
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.triage import acceptances
 from fuzzfarm.triage.decisions import decide, without
 from fuzzfarm.triage.text import safe
 
@@ -47,7 +49,7 @@ def command(
       triage split crash-123 --reason "another cause"  # take it out of its group
       triage split crash-123 --undo                    # put it back
 
-    Without --where, the crash belongs to no group from then on.
+    Without --where, the crash belongs to no group from then on, and is no longer accepted with one.
 
     With --where, the occurrences whose message or stack contains TEXT become a separate crash. Of
     the earlier occurrences, only the stored example is known in full, so all earlier counts go to
@@ -57,14 +59,20 @@ def command(
     """
     store = open_home(home or default_root())
     crash = crashes.load(store, crash_id)
-    found = target_of(crash, discover())
+    registry = discover()
+    found = target_of(crash, registry)
     if undo:
         path, _ = decide(store, found, lambda decided: _undone(decided, crash))
         click.echo(f"{crash.id}  no longer split; updated {safe(str(path))}")
         return
     if where is None:
+        was_accepted = acceptances.accepted_with(crash, rulings.read(rulings.place(found)))
         path, _ = decide(store, found, lambda decided: _ungrouped(decided, crash, reason))
         click.echo(f"{crash.id}  is kept out of all groups; updated {safe(str(path))}")
+        if was_accepted:
+            click.echo(f"{crash.id}  no longer accepted with its group")
+            for line in acceptances.remove_inputs(found, crash, registry):
+                click.echo(line)
         return
     if not where or not where.isprintable() or "|" in where:
         raise FarmError(
@@ -82,6 +90,8 @@ def command(
 
 
 def _ungrouped(decided: Rulings, crash: Crash, reason: str) -> Rulings:
+    if acceptances.accepted_with(crash, decided):
+        decided = acceptances.withdrawn(decided, {crash.id, *crash.aliases})
     others = without(decided, crash, "ungrouped") if decided.keeps_apart(crash) else decided
     return dataclasses.replace(decided, ungrouped=(*others.ungrouped, Ungrouped(crash.id, reason)))
 

@@ -9,14 +9,14 @@ from typing import Any
 
 import click
 
-from fuzzfarm.harness import completion
-from fuzzfarm.harness.commands.sandbox_option import consent, no_sandbox
+from fuzzfarm.harness.commands.options import completion
+from fuzzfarm.harness.commands.options.sandbox_option import consent, no_sandbox
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.lifecycle import Trial
-from fuzzfarm.harness.home import Home, default_root, open_home
 from fuzzfarm.harness.jobs import replay_cases, replay_evidence
 from fuzzfarm.harness.runs.fix_check import USUAL_EFFORT, Effort, shown_input
+from fuzzfarm.harness.support.home import Home, default_root, open_home
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.triage import damaged_folders

@@ -5,15 +5,15 @@ from __future__ import annotations
 import traceback
 
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage.export import standalone
-from fuzzfarm.triage.export.closure import Library
+from fuzzfarm.triage.export.closure import ClosureCache
 
 
 def attached_test(
-    crash: Crash, registry: Registry, library: Library, home: Home
+    crash: Crash, registry: Registry, library: ClosureCache, home: Home
 ) -> tuple[str, str]:
     """Return the source of the crash's test, or else "" and the reason why it has none."""
     try:

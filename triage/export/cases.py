@@ -8,8 +8,8 @@ from typing import cast
 
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.engines.registry import engine_of
-from fuzzfarm.harness.home import Home, default_root, open_home
-from fuzzfarm.harness.instrumentation.sys_monitoring import finds_atheris
+from fuzzfarm.harness.support.home import Home, default_root, open_home
+from fuzzfarm.harness.workers.instrumentation.sys_monitoring import finds_atheris
 from fuzzfarm.targets.discovery import harness_arguments, server_subjects
 from fuzzfarm.targets.discovery.own_code import named_in
 from fuzzfarm.targets.discovery.patterns import Pattern, parse
@@ -21,17 +21,17 @@ from fuzzfarm.targets.toolkit import front_ends, injection, input_sequences, lar
 from fuzzfarm.targets.toolkit.kinds import Fuzz, Subject, Wire
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
 from fuzzfarm.triage.export import isolated, servers
-from fuzzfarm.triage.export.examples import Example, Replayers, examples_of, not_exportable
-from fuzzfarm.triage.export.function_calls import Call, call_of
+from fuzzfarm.triage.export.examples import ExportedExample, Replayers, examples_of, not_exportable
+from fuzzfarm.triage.export.function_calls import CallSource, call_of
 from fuzzfarm.triage.text import direct_command
 
-_DETECTING = "fuzzfarm.harness.injection.standalone:detecting"
+_DETECTING = "fuzzfarm.harness.workers.injection.standalone:detecting"
 _IN_SERVER = "fuzzfarm.harness.workers.server_probes:detecting"
 _HARNESS = "fuzzfarm.targets.frontends.pyharness.standalone"
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Case:
+class ExportCase:
     """A crash, with the definitions of the check and the subject that it failed on."""
 
     crash: Crash
@@ -41,11 +41,11 @@ class Case:
     subject: Subject
     harness: str = ""
     """The path of the user's atheris harness, if that is the subject."""
-    call: Call | None = None
+    call: CallSource | None = None
     """The code that replaces the check and the adapter, if the subject is a named function."""
     server: ServerSettings | None = None
     """The entry of the user's server, if that is the subject."""
-    examples: tuple[Example, ...] = ()
+    examples: tuple[ExportedExample, ...] = ()
     """The test cases, if the check is a Hypothesis test."""
 
     @property
@@ -107,7 +107,7 @@ class Case:
 
 def case_of(
     crash: Crash, registry: Registry, home: Home | None, shared: Replayers | None = None
-) -> Case:
+) -> ExportCase:
     """Return what the test of a crash runs. Raise FarmError if it cannot be exported."""
     _require_usable_input(crash)
     pattern = parse(crash.example.selection)
@@ -142,10 +142,10 @@ def case_of(
         (item,) = select([crash.example.selection.partition("==")[0]], registry)
         subject = item.subject
     if engine_of(check).inputs.is_choices and not front_ends.named(found.name).generates_calls:
-        case = Case(crash, pattern, found, cast("Fuzz", check), subject)
+        case = ExportCase(crash, pattern, found, cast("Fuzz", check), subject)
         return _with_examples(case, registry, home or open_home(default_root()), shared)
     if subject.of_target:
-        return Case(crash, pattern, found, cast("Fuzz", check), subject)
+        return ExportCase(crash, pattern, found, cast("Fuzz", check), subject)
     if found.runs_named_code and not is_server and is_repeatable:
         return _named_case(crash, pattern, registry, home)
     if what := engine_of(check).not_exportable:
@@ -156,7 +156,7 @@ def case_of(
     server = server_subjects.entry_named(pattern.argument) if is_server else None
     if found.built_in and pattern.subject == server_subjects.APPLICATION and subject.describe:
         server = application_entry(pattern.argument)
-    return Case(crash, pattern, found, cast("Fuzz | Wire", check), subject, server=server)
+    return ExportCase(crash, pattern, found, cast("Fuzz | Wire", check), subject, server=server)
 
 
 def _require_usable_input(crash: Crash) -> None:
@@ -173,7 +173,9 @@ def _require_usable_input(crash: Crash) -> None:
         )
 
 
-def _with_examples(case: Case, registry: Registry, home: Home, shared: Replayers | None) -> Case:
+def _with_examples(
+    case: ExportCase, registry: Registry, home: Home, shared: Replayers | None
+) -> ExportCase:
     """Return the case of a Hypothesis test with its examples, which takes a replay."""
     crash = case.crash
     is_own = case.is_of_suite or case.subject.of_target
@@ -186,15 +188,17 @@ def _with_examples(case: Case, registry: Registry, home: Home, shared: Replayers
         return dataclasses.replace(case, examples=tuple(examples_of(crash, replayer)))
 
 
-def _named_case(crash: Crash, pattern: Pattern, registry: Registry, home: Home | None) -> Case:
+def _named_case(
+    crash: Crash, pattern: Pattern, registry: Registry, home: Home | None
+) -> ExportCase:
     """Return the case that runs the user's function or harness without fuzzfarm."""
     (item,) = select([crash.example.selection.partition("==")[0]], registry)
     check = cast("Fuzz", item.check)
     if front_ends.named(item.found.name).generates_calls:
         call = call_of(crash, registry, home or open_home(default_root()))
-        return Case(crash, pattern, item.found, check, item.subject, call=call)
+        return ExportCase(crash, pattern, item.found, check, item.subject, call=call)
     name = "time_harness" if large_growth.requested(crash.example.data) else "call_harness"
     check = dataclasses.replace(check, check=f"{_HARNESS}:{name}")
     load = "load_harness" if finds_atheris() else "load_harness_anywhere"
     subject = dataclasses.replace(item.subject, adapter=f"{_HARNESS}:{load}")
-    return Case(crash, pattern, item.found, check, subject, named_in(item.name)[0])
+    return ExportCase(crash, pattern, item.found, check, subject, named_in(item.name)[0])

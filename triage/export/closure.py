@@ -13,25 +13,25 @@ from collections.abc import Iterable
 
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.platform import IS_LINUX
-from fuzzfarm.triage.export.dependencies import Needs, Reach, mentioned
-from fuzzfarm.triage.export.module_cache import Shelf
+from fuzzfarm.triage.export.dependencies import DependencyCache, PieceNeeds, mentioned
+from fuzzfarm.triage.export.module_cache import ModuleCache
 from fuzzfarm.triage.export.statements import Import, Module
 
 _PORTABLE = "fuzzfarm.targets.support.platform.portable"
 
 
-class Library:
+class ClosureCache:
     """A cache of closures and parsed modules, shared by all tests of one export."""
 
     def __init__(self) -> None:
-        self._shelf = Shelf()
-        self._reaches: dict[tuple[str, ...], Reach] = {}
+        self._shelf = ModuleCache()
+        self._reaches: dict[tuple[str, ...], DependencyCache] = {}
         self._closures: dict[object, Closure | FarmError] = {}
 
     def closure(self, roots: tuple[str, ...], wanted: tuple[tuple[str, str], ...]) -> Closure:
         """Return the `Closure` of these names. Equal arguments return the same object."""
         if roots not in self._reaches:
-            self._reaches[roots] = Reach(roots, self._shelf)
+            self._reaches[roots] = DependencyCache(roots, self._shelf)
         if (roots, wanted) not in self._closures:
             try:
                 made: Closure | FarmError = Closure(wanted, self._reaches[roots], self._shelf)
@@ -52,7 +52,9 @@ class Closure:
     has no source, or if it reads files from its own folder.
     """
 
-    def __init__(self, wanted: Iterable[tuple[str, str]], reach: Reach, shelf: Shelf) -> None:
+    def __init__(
+        self, wanted: Iterable[tuple[str, str]], reach: DependencyCache, shelf: ModuleCache
+    ) -> None:
         self._reach = reach
         self._shelf = shelf
         self._waiting: list[tuple[str, int]] = []
@@ -94,7 +96,7 @@ class Closure:
         """Return whether an import from a copied module refers to a module."""
         return self._reach.is_module(imported)
 
-    def _keep(self, needs: Needs) -> None:
+    def _keep(self, needs: PieceNeeds) -> None:
         for module in needs.modules:
             if module not in self._kept:
                 numbers = self._reach.effects(module)

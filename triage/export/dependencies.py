@@ -8,7 +8,7 @@ from collections.abc import Iterator
 
 from fuzzfarm.targets.discovery.registry import FARM
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.triage.export.module_cache import Shelf, aliased_module
+from fuzzfarm.triage.export.module_cache import ModuleCache, aliased_module
 from fuzzfarm.triage.export.statements import Import, Piece
 
 _PATH_NAMES = ("__file__", "__path__")
@@ -16,7 +16,7 @@ _FILES = ("importlib.resources", "importlib_resources", "pkg_resources")
 
 
 @dataclasses.dataclass(slots=True)
-class Needs:
+class PieceNeeds:
     """The modules and pieces that a statement depends on, in the order of discovery."""
 
     modules: dict[str, None] = dataclasses.field(default_factory=dict)
@@ -25,18 +25,18 @@ class Needs:
     """Pairs of a module's name and the index of a piece in it."""
 
 
-class Reach:
+class DependencyCache:
     """A cache of each piece's dependencies.
 
     Modules at or below `roots` are copied, and all other modules are imported.
     """
 
-    def __init__(self, roots: tuple[str, ...], shelf: Shelf) -> None:
+    def __init__(self, roots: tuple[str, ...], shelf: ModuleCache) -> None:
         self._roots = roots
         self._shelf = shelf
         self._embedded: dict[str, bool] = {}
         self._effects: dict[str, list[int]] = {}
-        self._needs: dict[tuple[str, int], Needs] = {}
+        self._needs: dict[tuple[str, int], PieceNeeds] = {}
 
     def embeds(self, module: str) -> bool:
         """Return whether the code of `module` is copied into the test."""
@@ -52,20 +52,20 @@ class Reach:
             self._effects[module] = [at for at, piece in enumerate(pieces) if piece.effect]
         return self._effects[module]
 
-    def of_name(self, module: str, name: str) -> Needs:
+    def of_name(self, module: str, name: str) -> PieceNeeds:
         """Return the dependencies of `from module import name`; none if the module is not
         copied."""
-        needs = Needs()
+        needs = PieceNeeds()
         if self.embeds(module):
             self._need(needs, module, name, f"{module}:{name}")
         return needs
 
-    def of_piece(self, module: str, at: int) -> Needs:
+    def of_piece(self, module: str, at: int) -> PieceNeeds:
         """Return the dependencies of piece `at`; raise FarmError if it reads its package's
         files."""
         needs = self._needs.get((module, at))
         if needs is None:
-            needs = Needs()
+            needs = PieceNeeds()
             self._follow(needs, module, self._shelf.module(module).pieces[at])
             self._needs[module, at] = needs
         return needs
@@ -77,13 +77,13 @@ class Reach:
             and not self._shelf.binding(imported.module, imported.attribute)
         )
 
-    def _enter(self, needs: Needs, name: str) -> None:
+    def _enter(self, needs: PieceNeeds, name: str) -> None:
         """Add the module and its parent packages to `needs`."""
         parts = name.split(".")
         packages = (".".join(parts[:count]) for count in range(1, len(parts) + 1))
         needs.modules.update((module, None) for module in packages if self.embeds(module))
 
-    def _need(self, needs: Needs, module: str, name: str, by: str) -> None:
+    def _need(self, needs: PieceNeeds, module: str, name: str, by: str) -> None:
         """Add the definition of `name` in `module`: its pieces, a submodule, or the whole
         module."""
         self._enter(needs, module)
@@ -98,12 +98,12 @@ class Reach:
         else:
             raise FarmError(f"{by} needs {name!r}, which the source of {module} does not define")
 
-    def _whole(self, needs: Needs, module: str) -> None:
+    def _whole(self, needs: PieceNeeds, module: str) -> None:
         self._enter(needs, module)
         count = len(self._shelf.module(module).pieces)
         needs.pieces.update(((module, at), None) for at in range(count))
 
-    def _follow(self, needs: Needs, module: str, piece: Piece) -> None:
+    def _follow(self, needs: PieceNeeds, module: str, piece: Piece) -> None:
         _require_alone(module, piece)
         if piece.imported is not None:
             self._import(needs, module, piece.imported)
@@ -124,7 +124,9 @@ class Reach:
         if self._shelf.binding(module, "*"):
             self._whole(needs, module)
 
-    def _import(self, needs: Needs, module: str, imported: Import, inside: bool = False) -> None:
+    def _import(
+        self, needs: PieceNeeds, module: str, imported: Import, inside: bool = False
+    ) -> None:
         if not self.embeds(imported.module):
             return
         self._enter(needs, imported.module)

@@ -11,11 +11,11 @@ from typing import NamedTuple
 
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.failures.meaning import Meaning, Step, Value
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import replay_cases, replay_meaning
 from fuzzfarm.harness.jobs.fork_replay import ForkReplayer
-from fuzzfarm.harness.jobs.replay import Outcome
-from fuzzfarm.harness.protocol.case_log import Log, Request, Site
+from fuzzfarm.harness.jobs.replay import ReplayOutcome
+from fuzzfarm.harness.support.home import Home
+from fuzzfarm.harness.workers.protocol.case_log import CaseLog, CaseRequest, GivenSite
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import input_sequences
@@ -23,12 +23,12 @@ from fuzzfarm.targets.toolkit.caveats import Kind
 from fuzzfarm.triage.export.literals import MAX_COLUMNS
 
 
-class Example(NamedTuple):
+class ExportedExample(NamedTuple):
     """A test case. `steps` is None if its values cannot be written as source code."""
 
     data: bytes
-    log: Log
-    site: Site
+    log: CaseLog
+    site: GivenSite
     steps: tuple[Step, ...] | None
     has_failed: bool
     """Whether the replay failed."""
@@ -63,16 +63,16 @@ def not_exportable(crash: Crash, reason: str) -> FarmError:
     )
 
 
-def examples_of(crash: Crash, replayer: ForkReplayer) -> list[Example]:
+def examples_of(crash: Crash, replayer: ForkReplayer) -> list[ExportedExample]:
     """Return all examples of a crash. Raise FarmError if one of them no longer reaches its test."""
     inputs = (crash.data, *(sample.input for sample in crash.other_cases))
     return [_example(crash, replayer, data) for data in inputs]
 
 
-def _example(crash: Crash, replayer: ForkReplayer, data: bytes) -> Example:
+def _example(crash: Crash, replayer: ForkReplayer, data: bytes) -> ExportedExample:
     if input_sequences.split(data)[1:]:
         raise not_exportable(crash, "it needs earlier test cases")
-    outcome = replayer.examine(data, Request(wants_site=True))
+    outcome = replayer.examine(data, CaseRequest(wants_site=True))
     log = outcome.log
     if reason := _why_not_run(outcome):
         raise not_exportable(crash, reason)
@@ -83,15 +83,15 @@ def _example(crash: Crash, replayer: ForkReplayer, data: bytes) -> Example:
     is_slow = outcome.failure is not None and outcome.failure.kind == "hang"
     if is_written and not (is_slow and not any(value.is_guess for value in meaning.values())):
         # The source counts only if the test behaves with it as with the generated values.
-        rebuilt = replayer.examine(bytes(data), Request(meaning, is_strict=True))
+        rebuilt = replayer.examine(bytes(data), CaseRequest(meaning, is_strict=True))
         is_written = rebuilt.fingerprint == outcome.fingerprint and not _why_not_run(rebuilt)
     if not is_written and log.report.is_rebuilt:
         raise not_exportable(crash, "the test changed, and a value has no source code")
     steps = meaning.steps if is_written else None
-    return Example(data, log, log.site, steps, has_failed=outcome.failure is not None)
+    return ExportedExample(data, log, log.site, steps, has_failed=outcome.failure is not None)
 
 
-def _why_not_run(outcome: Outcome) -> str:
+def _why_not_run(outcome: ReplayOutcome) -> str:
     reasons = (text for kind, text in outcome.caveats if kind is Kind.NOT_RUN)
     return replay_meaning.change_in(outcome) or next(reasons, "")
 

@@ -10,8 +10,8 @@ from collections.abc import Iterable
 from typing import Final, NamedTuple
 
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import replay_cases, single_task
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.frontends.pyfunction import django_settings
 from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
@@ -56,7 +56,7 @@ if not django.conf.settings.configured:
 django.setup()"""
 
 
-class Call(NamedTuple):
+class CallSource(NamedTuple):
     """The source code of a call, a round trip or a comparison."""
 
     top: tuple[str, ...]
@@ -75,7 +75,7 @@ class Call(NamedTuple):
         )
 
 
-def call_of(crash: Crash, registry: Registry, home: Home) -> Call:
+def call_of(crash: Crash, registry: Registry, home: Home) -> CallSource:
     """Return the source code for a crash. Raise FarmError if its function cannot be loaded."""
     problem = f"{crash.id} cannot be exported as a test"
     if input_sequences.split(crash.data)[1:]:
@@ -96,7 +96,7 @@ def call_of(crash: Crash, registry: Registry, home: Home) -> Call:
         "\n".join(script["imports"]),
         script["helpers"],
     )
-    return Call(tuple(filter(None, top)), "\n".join(script["body"]))
+    return CallSource(tuple(filter(None, top)), "\n".join(script["body"]))
 
 
 def set_up_code(described: Described | None, settings: FunctionSettings) -> list[str]:

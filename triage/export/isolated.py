@@ -30,7 +30,7 @@ GRACE_S: Final = 60
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Calls:
+class AdapterCalls:
     """The source fragments with which a test calls the adapter (`subject`) and the check."""
 
     imports: tuple[str, ...]
@@ -79,7 +79,7 @@ def modules(kind: str) -> list[str]:
     return [*MODULES, *more.get(kind, ["traceback"] if kind == "death" else [])]
 
 
-def source(crash: Crash, check: Check, calls: Calls) -> list[str]:
+def source(crash: Crash, check: Check, calls: AdapterCalls) -> list[str]:
     """Return the body of the test, followed by the top-level statements that it needs."""
     kind = crash.kind
     other = kind in _CAUGHT
@@ -99,7 +99,7 @@ def source(crash: Crash, check: Check, calls: Calls) -> list[str]:
     ]
 
 
-def _main(kind: str, check: Check, calls: Calls) -> str:
+def _main(kind: str, check: Check, calls: AdapterCalls) -> str:
     call = calls.run("subject")
     if kind in _CAUGHT:
         first, caught = _CAUGHT[kind]

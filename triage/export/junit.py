@@ -8,17 +8,17 @@ import pathlib
 import xml.etree.ElementTree as ET
 from collections.abc import Sequence
 
-from fuzzfarm.harness.home import home_option
 from fuzzfarm.harness.output.job_names import target_name
 from fuzzfarm.harness.output.presentation import presenting, stacks
+from fuzzfarm.harness.support.home import home_option
 from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.support.escaping import for_markup
 from fuzzfarm.targets.support.secrets.publishing import published
-from fuzzfarm.triage.crash_entry import Entry
+from fuzzfarm.triage.crash_entry import CrashEntry
 from fuzzfarm.triage.text import literal, safe
 
 
-def document(entries: Sequence[Entry], home: pathlib.Path | None = None) -> str:
+def document(entries: Sequence[CrashEntry], home: pathlib.Path | None = None) -> str:
     """Return the XML report. `home` is the value of `--home`, for the replay commands.
 
     A violation is a `failure` and any other crash an `error`. An accepted crash is skipped, and a
@@ -44,7 +44,7 @@ def document(entries: Sequence[Entry], home: pathlib.Path | None = None) -> str:
     return f'<?xml version="1.0" encoding="UTF-8"?>\n{text}\n'
 
 
-def _outcome(entry: Entry) -> str:
+def _outcome(entry: CrashEntry) -> str:
     if entry.accepted is not None or entry.crash.state == "allowed":
         return "skipped"
     if entry.crash.state == "fixed":
@@ -52,7 +52,7 @@ def _outcome(entry: Entry) -> str:
     return "failure" if entry.crash.kind == "oracle" else "error"
 
 
-def _totals(entries: Sequence[Entry]) -> dict[str, str]:
+def _totals(entries: Sequence[CrashEntry]) -> dict[str, str]:
     outcomes = [_outcome(entry) for entry in entries]
     return {
         "tests": str(len(entries)),
@@ -63,7 +63,7 @@ def _totals(entries: Sequence[Entry]) -> dict[str, str]:
     }
 
 
-def _case(suite: ET.Element, entry: Entry, home: pathlib.Path | None) -> None:
+def _case(suite: ET.Element, entry: CrashEntry, home: pathlib.Path | None) -> None:
     crash, finding = entry.crash, presenting.of_crash(entry.crash, home_option(home))
     case = ET.SubElement(
         suite,

@@ -8,10 +8,11 @@ from collections.abc import Iterator, Sequence
 
 from fuzzfarm.harness.events.events import CrashesGrouped
 from fuzzfarm.harness.events.finding import Certainty, Finding
-from fuzzfarm.harness.home import home_option
 from fuzzfarm.harness.output.presentation import layout, presenting, stacks
+from fuzzfarm.harness.output.wording import counted
+from fuzzfarm.harness.support.home import home_option
 from fuzzfarm.targets.discovery.own_code import short_form
-from fuzzfarm.triage.crash_entry import Entry
+from fuzzfarm.triage.crash_entry import CrashEntry
 from fuzzfarm.triage.markup import code, fence, group_items, inline
 from fuzzfarm.triage.text import hex_dump, literal, moment, safe
 
@@ -20,7 +21,7 @@ MAX_TRACE_LINES = 60
 
 
 def document(
-    entries: Sequence[Entry],
+    entries: Sequence[CrashEntry],
     home: pathlib.Path | None = None,
     groups: Sequence[CrashesGrouped] = (),
 ) -> str:
@@ -29,7 +30,7 @@ def document(
 
 
 def _lines(
-    entries: Sequence[Entry], home: pathlib.Path | None, groups: Sequence[CrashesGrouped]
+    entries: Sequence[CrashEntry], home: pathlib.Path | None, groups: Sequence[CrashesGrouped]
 ) -> Iterator[str]:
     states = Counter(entry.crash.state for entry in entries)
     yield "# Crashes"
@@ -59,7 +60,7 @@ def _lines(
         yield from _section(entry, finding)
 
 
-def _cells(entry: Entry, finding: Finding) -> list[str]:
+def _cells(entry: CrashEntry, finding: Finding) -> list[str]:
     crash = entry.crash
     accepted = ", accepted" if entry.accepted is not None else ""
     possible = ", possible bug" if finding.certainty == Certainty.POSSIBLE else ""
@@ -75,7 +76,7 @@ def _cells(entry: Entry, finding: Finding) -> list[str]:
     ]
 
 
-def _section(entry: Entry, finding: Finding) -> Iterator[str]:
+def _section(entry: CrashEntry, finding: Finding) -> Iterator[str]:
     crash, example = entry.crash, entry.crash.example
     yield f"## {crash.id}"
     yield ""
@@ -96,12 +97,12 @@ def _section(entry: Entry, finding: Finding) -> Iterator[str]:
     if finding.reproducer.is_encoded:
         return
     yield ""
-    yield f"Input, {example.size_bytes} bytes, sha256 {code(example.sha256)}:"
+    yield f"Input, {counted(example.size_bytes, 'byte')}, sha256 {code(example.sha256)}:"
     yield ""
     yield fence("\n".join([*hex_dump(example.shown), literal(example.shown, crash.target)]))
 
 
-def _facts(entry: Entry) -> Iterator[tuple[str, str]]:
+def _facts(entry: CrashEntry) -> Iterator[tuple[str, str]]:
     crash = entry.crash
     tried = f", failed in {crash.reproduced} replays" if crash.reproduced else ""
     yield "State", f"{crash.state}{inline(tried)}"

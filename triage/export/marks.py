@@ -14,10 +14,10 @@ import textwrap
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
-from fuzzfarm.harness.crashes import regressions
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.renamed_tests import current_name
 from fuzzfarm.harness.failures.meaning import meaning_of
+from fuzzfarm.targets.frontends.pytest import node_ids
 from fuzzfarm.targets.toolkit import front_ends, input_sequences
 from fuzzfarm.triage.export.diffs import difference
 from fuzzfarm.triage.export.examples import call
@@ -55,7 +55,7 @@ def marks_of(crash: Crash) -> list[Mark]:
 
 def obstacle(mark: Mark, root: pathlib.Path) -> str:
     """Return why a test cannot be marked in the project at `root`, or else ""."""
-    file = regressions.file_of_test(mark.test)
+    file = node_ids.file_of_test(mark.test)
     if file is None or not file.resolve().is_relative_to(root):
         return f"the file of {mark.test} is not in this project"
     try:
@@ -71,7 +71,7 @@ def patch(marks: Sequence[Mark], root: pathlib.Path) -> bytes:
     """Return a patch for `git apply` at `root`. It is empty if the tests have all the marks."""
     by_file = collections.defaultdict(list)
     for mark in marks:
-        if file := regressions.file_of_test(mark.test):
+        if file := node_ids.file_of_test(mark.test):
             by_file[file.resolve()].append(mark)
     parts = []
     for file, of_file in sorted(by_file.items()):

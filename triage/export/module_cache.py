@@ -14,7 +14,7 @@ from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage.export.statements import Module, parse
 
 
-class Shelf:
+class ModuleCache:
     """A cache of parsed modules, and of the pieces that bind each name in them."""
 
     def __init__(self) -> None:
@@ -35,7 +35,7 @@ class Shelf:
         """
         if name == FARM:
             return _reexporting(name, _EXPORTS, package=True)
-        if name == BUILT_IN:
+        if name in (BUILT_IN, f"{FARM}.harness"):
             return _reexporting(name, {}, package=True)
         current = aliased_module(name)
         if current is None:

@@ -10,17 +10,22 @@ from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import replay_cases, replay_evidence, single_task
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replayers import replayer_for
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.workers.analysis import exported_tests
-from fuzzfarm.harness.workers.analysis.exported_tests import Ending, Options, Result, Style
+from fuzzfarm.harness.workers.analysis.exported_tests import (
+    Ending,
+    ExportResult,
+    ExportRunOptions,
+    RunStyle,
+)
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 from fuzzfarm.triage.export import isolated, original_files
-from fuzzfarm.triage.export.cases import Case
+from fuzzfarm.triage.export.cases import ExportCase
 from fuzzfarm.triage.export.standalone import file_name
 
 _IMPORTS_MIB: Final = 16_384
@@ -30,7 +35,7 @@ _IMPORTS_MIB: Final = 16_384
 class Exported(NamedTuple):
     """A test file."""
 
-    case: Case
+    case: ExportCase
     source: str
 
 
@@ -45,7 +50,7 @@ def warnings(tests: Sequence[Exported], registry: Registry, home: Home) -> Itera
         try:
             results = _results(batch, _job(batch[0].case, registry, home))
         except FarmError as error:
-            results = [Result(Ending.UNKNOWN, str(error))] * len(batch)
+            results = [ExportResult(Ending.UNKNOWN, str(error))] * len(batch)
         for test, result in zip(batch, results, strict=True):
             if problem := _problem(test.case.crash, result):
                 yield f"the test of {test.case.crash.id} {problem}"
@@ -67,7 +72,7 @@ def unreliability(crash: Crash, *, has_failed: bool) -> str:
     )
 
 
-def _problem(crash: Crash, result: Result) -> str:
+def _problem(crash: Crash, result: ExportResult) -> str:
     match result.ending:
         case Ending.UNKNOWN:
             return f"was not checked, so it may pass: {result.reason}"
@@ -85,19 +90,19 @@ def _problem(crash: Crash, result: Result) -> str:
     return unreliability(crash, has_failed=result.ending is not Ending.PASSED)
 
 
-def _is_another_error(crash: Crash, result: Result) -> bool:
+def _is_another_error(crash: Crash, result: ExportResult) -> bool:
     # Other kinds of crash become assertions in a test.
     is_comparable = crash.kind == "exception" and not isolated.is_wanted(crash)
     return is_comparable and crash.example.failure.type.rpartition(".")[2] not in result.trace
 
 
-def _style(case: Case) -> Style:
+def _style(case: ExportCase) -> RunStyle:
     if case.is_of_suite:
-        return Style.SUITE
-    return Style.PROGRAM if case.is_isolated else Style.FUNCTION
+        return RunStyle.SUITE
+    return RunStyle.PROGRAM if case.is_isolated else RunStyle.FUNCTION
 
 
-def _job(case: Case, registry: Registry, home: Home) -> Job:
+def _job(case: ExportCase, registry: Registry, home: Home) -> Job:
     """Return the job of a crash. Raise FarmError if running it is more than an export may do."""
     if (case.server and case.server.address) or case.subject.argument == "HOST:PORT":
         raise FarmError("it would send the failing input to your running server")
@@ -107,7 +112,7 @@ def _job(case: Case, registry: Registry, home: Home) -> Job:
     return replay_cases.job_of(replay, registry, home)
 
 
-def _results(batch: Sequence[Exported], job: Job) -> list[Result]:
+def _results(batch: Sequence[Exported], job: Job) -> list[ExportResult]:
     """Return the results of tests that have the same job and style."""
     results = dict(_of_passing_calls(batch, job))
     if remaining := [test for test in batch if test.case.crash.id not in results]:
@@ -116,7 +121,7 @@ def _results(batch: Sequence[Exported], job: Job) -> list[Result]:
     return [results[test.case.crash.id] for test in batch]
 
 
-def _of_passing_calls(batch: Sequence[Exported], job: Job) -> Iterator[tuple[str, Result]]:
+def _of_passing_calls(batch: Sequence[Exported], job: Job) -> Iterator[tuple[str, ExportResult]]:
     """Yield the IDs and results of generated calls that do not even fail in a replay.
 
     Their tests must not run: an imported input may name any function, which only a replay rejects.
@@ -133,15 +138,15 @@ def _of_passing_calls(batch: Sequence[Exported], job: Job) -> Iterator[tuple[str
             if outcome.failure is not None:
                 continue
             if gap := replay_evidence.gap_in(outcome, job, None):
-                yield crash.id, Result(Ending.UNKNOWN, gap.reason)
+                yield crash.id, ExportResult(Ending.UNKNOWN, gap.reason)
             else:
-                yield crash.id, Result(Ending.PASSED)
+                yield crash.id, ExportResult(Ending.PASSED)
 
 
-def _run(batch: Sequence[Exported], job: Job) -> list[Result]:
+def _run(batch: Sequence[Exported], job: Job) -> list[ExportResult]:
     case = batch[0].case
     limit_s = math.ceil(5 * case.check.timeout_s) + isolated.GRACE_S
-    options = Options(
+    options = ExportRunOptions(
         _style(case),
         limit_s,
         case.check.memory_mib + _IMPORTS_MIB,
@@ -156,4 +161,4 @@ def _run(batch: Sequence[Exported], job: Job) -> list[Result]:
         answer = single_task.run(job, task, files, scratch, limit_s * (len(batch) + 1))
     if answer is None:
         raise FarmError("the process that ran it was killed")
-    return [Result(Ending(ending), *details) for ending, *details in answer["results"]]
+    return [ExportResult(Ending(ending), *details) for ending, *details in answer["results"]]

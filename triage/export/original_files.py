@@ -14,20 +14,20 @@ import unicodedata
 from collections.abc import Sequence
 
 from fuzzfarm.harness.failures.meaning import Step, Value
-from fuzzfarm.triage.export.examples import Example, call
+from fuzzfarm.triage.export.examples import ExportedExample, call
 
 
-def file_of(example: Example) -> str:
+def file_of(example: ExportedExample) -> str:
     """Return the path of an example's test file, relative to pytest's root."""
     return example.log.report.test.partition("::")[0]
 
 
-def path_of(example: Example) -> pathlib.Path:
+def path_of(example: ExportedExample) -> pathlib.Path:
     """Return the absolute path of an example's test file."""
     return pathlib.Path(example.site.root, file_of(example))
 
 
-def with_variables(examples: Sequence[Example]) -> tuple[list[str], list[Example]]:
+def with_variables(examples: Sequence[ExportedExample]) -> tuple[list[str], list[ExportedExample]]:
     """Return statements that import the test files, and examples that use their variables."""
     variables: dict[str, str] = {}
     statements = []
@@ -39,7 +39,7 @@ def with_variables(examples: Sequence[Example]) -> tuple[list[str], list[Example
     return statements, [_renamed(example, variables[file_of(example)]) for example in examples]
 
 
-def _module_name(example: Example) -> str:
+def _module_name(example: ExportedExample) -> str:
     """Return the full name of a test's module. A site omits the packages of an unusual name."""
     site = example.site
     file = path_of(example)
@@ -49,7 +49,7 @@ def _module_name(example: Example) -> str:
     return ".".join(reversed([file.stem, *(folder.name for folder in packages)]))
 
 
-def _renamed(example: Example, variable: str) -> Example:
+def _renamed(example: ExportedExample, variable: str) -> ExportedExample:
     site = example.site
     renamer = _Renamer(site.module, variable)
     is_in_file = pathlib.Path(site.file) == path_of(example)
@@ -68,7 +68,7 @@ def _renamed(example: Example, variable: str) -> Example:
     return example._replace(site=renamed, steps=steps)
 
 
-def _own_machine(example: Example, variable: str) -> str:
+def _own_machine(example: ExportedExample, variable: str) -> str:
     """Return an expression for a state machine at the top of the test's file, or else ""."""
     if example.site.is_machine:
         tree = ast.parse(path_of(example).read_bytes())

@@ -17,13 +17,8 @@ from fuzzfarm.harness.failures.meaning import Value
 from fuzzfarm.harness.failures.ownership import INSTALLED_FILE
 from fuzzfarm.triage.export import printable
 from fuzzfarm.triage.export.diffs import difference
-from fuzzfarm.triage.export.examples import Example, call
-from fuzzfarm.triage.export.source_edits import (
-    Function,
-    Names,
-    lines_of,
-    with_insertions,
-)
+from fuzzfarm.triage.export.examples import ExportedExample, call
+from fuzzfarm.triage.export.source_edits import Function, Names, lines_of, with_insertions
 
 
 class Addition(NamedTuple):
@@ -34,7 +29,7 @@ class Addition(NamedTuple):
     arguments: tuple[Value, ...]
 
 
-def obstacle(example: Example, root: pathlib.Path) -> str:
+def obstacle(example: ExportedExample, root: pathlib.Path) -> str:
     """Return why an example cannot be a decorator in the project at `root`, or else ""."""
     site = example.site
     if site.is_machine:
@@ -56,7 +51,7 @@ def obstacle(example: Example, root: pathlib.Path) -> str:
     return ""
 
 
-def patch(examples: Sequence[Example], root: pathlib.Path) -> bytes:
+def patch(examples: Sequence[ExportedExample], root: pathlib.Path) -> bytes:
     """Return a patch for `git apply` at `root`. It is empty if the tests have all the examples."""
     by_file = collections.defaultdict(list)
     for example in examples:

@@ -15,13 +15,13 @@ from typing import Final
 
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.failures.meaning import Step
-from fuzzfarm.harness.protocol.case_log import RuleCall, Site
+from fuzzfarm.harness.workers.protocol.case_log import GivenSite, RuleCall
 from fuzzfarm.targets.support.stored_choices import bound_of
 from fuzzfarm.targets.toolkit.kinds import Check
 from fuzzfarm.triage.export import isolated, original_files
-from fuzzfarm.triage.export.cases import Case
+from fuzzfarm.triage.export.cases import ExportCase
 from fuzzfarm.triage.export.closure import Closure
-from fuzzfarm.triage.export.examples import Example, call, keywords, not_exportable
+from fuzzfarm.triage.export.examples import ExportedExample, call, keywords, not_exportable
 from fuzzfarm.triage.export.literals import in_docstring
 
 _STANDARD: Final = (
@@ -48,7 +48,7 @@ ROOT = next((it for it in FOLDERS if (it / {marker!r}).exists()), FOLDERS[-1])
 sys.path[:0] = [str(ROOT / name) for name in {names!r}]"""
 
 
-def suite_parts(crash: Crash, check: Check, examples: Sequence[Example]) -> list[str]:
+def suite_parts(crash: Crash, check: Check, examples: Sequence[ExportedExample]) -> list[str]:
     """Return the top-level statements of a file with one test for each example."""
     originals, examples = original_files.with_variables(examples)
     tests = []
@@ -68,7 +68,9 @@ def suite_parts(crash: Crash, check: Check, examples: Sequence[Example]) -> list
     return [*filter(None, [imports, search, *helpers, "\n".join(originals), own, fixtures, *tests])]
 
 
-def calls_of_check(case: Case, closure: Closure, calls: isolated.Calls) -> isolated.Calls:
+def calls_of_check(
+    case: ExportCase, closure: Closure, calls: isolated.AdapterCalls
+) -> isolated.AdapterCalls:
     """Return the calls for the examples of a target's `Property` or `Machine`."""
     if any(closure.embeds(name) for example in case.examples for name in example.modules):
         raise not_exportable(case.crash, "its values are objects of the target's own classes")
@@ -76,7 +78,9 @@ def calls_of_check(case: Case, closure: Closure, calls: isolated.Calls) -> isola
     return dataclasses.replace(calls, behind=True, statement=text)
 
 
-def _statements(crash: Crash, examples: Sequence[Example], function: str, awaited: str) -> str:
+def _statements(
+    crash: Crash, examples: Sequence[ExportedExample], function: str, awaited: str
+) -> str:
     """Return statements that run a target's `Property` or `Machine` on the variable `subject`.
 
     `awaited` is a format that awaits the result of a call if necessary.
@@ -121,7 +125,7 @@ def _support(code: str) -> tuple[str, list[str]]:
     return "\n".join([*standard, "", *others]).strip(), helpers
 
 
-def _fixtures(site: Site) -> Iterator[str]:
+def _fixtures(site: GivenSite) -> Iterator[str]:
     for conftest, name in site.fixtures:
         if conftest:
             yield f"use_fixtures(ROOT / {os.path.relpath(conftest, site.root)!r}, {name!r})"
@@ -129,7 +133,7 @@ def _fixtures(site: Site) -> Iterator[str]:
             yield f"{name} = {site.module}.{name}"
 
 
-def _test(crash: Crash, check: Check, example: Example, name: str) -> str:
+def _test(crash: Crash, check: Check, example: ExportedExample, name: str) -> str:
     site, report = example.site, example.log.report
     is_direct = bool(site.machine) if site.is_machine else not site.is_inner
     is_method = site.owner != site.module and not (site.machine and site.name == "runTest")
@@ -157,13 +161,13 @@ def _test(crash: Crash, check: Check, example: Example, name: str) -> str:
     return f"@without_inherited_tests\nclass Test_{name}({site.owner}):\n{_indented(function)}"
 
 
-def _supplied(site: Site) -> list[str]:
+def _supplied(site: GivenSite) -> list[str]:
     """Return the arguments that pytest gives to the original test."""
     named = [f"{name}={name}" for name in site.parameters]
     return ["self", *named] if site.takes_self else named
 
 
-def _call(site: Site, step: Step) -> str:
+def _call(site: GivenSite, step: Step) -> str:
     original = f"{site.owner}.{site.name}"
     function = f"await coroutine_of({original})"
     if not site.is_async:
@@ -185,7 +189,7 @@ def _draws(step: Step) -> str:
     return f"Draws(_data, [{', '.join(value.source for value in step.draws)}])"
 
 
-def _machine(example: Example, machine: str, awaited: str = "{}") -> str:
+def _machine(example: ExportedExample, machine: str, awaited: str = "{}") -> str:
     """Return the steps of a state machine as plain calls."""
     calls = example.log.calls
     lines = [_invariants(is_initialized=not (calls and calls[0].initializers))]
@@ -211,7 +215,7 @@ def _assignment(step: Step, facts: RuleCall) -> str:
     return "".join(f"[{', '.join(group)}] = " for group in groups)
 
 
-def _inner_call(crash: Crash, example: Example) -> str:
+def _inner_call(crash: Crash, example: ExportedExample) -> str:
     """Return statements that run a plain test, whose `@given` function gets an example."""
     site = example.site
     if site.is_machine:
@@ -228,7 +232,7 @@ def _inner_call(crash: Crash, example: Example) -> str:
     return f"with {call('with_example', [module, repr(name), *values])}:\n{_indented(original)}"
 
 
-def _with_choices(crash: Crash, example: Example) -> str:
+def _with_choices(crash: Crash, example: ExportedExample) -> str:
     """Return statements that replay the choices, for values that have no source code."""
     site, report, choices = example.site, example.log.report, example.data.partition(b"\0")[2]
     if site.is_async or bound_of(choices) is not None:

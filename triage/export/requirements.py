@@ -11,17 +11,17 @@ from collections.abc import Mapping
 from fuzzfarm.harness.jobs.environments import wanted_requirements
 from fuzzfarm.targets.discovery.requirements import PROGRAM, installed
 from fuzzfarm.targets.toolkit.kinds import for_check
-from fuzzfarm.triage.export.cases import Case
+from fuzzfarm.triage.export.cases import ExportCase
 from fuzzfarm.triage.export.closure import Closure
 from fuzzfarm.triage.export.statements import is_standard
 
 
-def of_check_and_subject(case: Case) -> tuple[str, ...]:
+def of_check_and_subject(case: ExportCase) -> tuple[str, ...]:
     """Return the packages and programs that the check and the subject declare."""
     return for_check(case.subject, case.pattern.subject or "", case.check).requires
 
 
-def needed(case: Case, closure: Closure) -> list[str]:
+def needed(case: ExportCase, closure: Closure) -> list[str]:
     """Return the pip requirements of the environment in which the crash occurred."""
     subject, with_ = case.subject, case.crash.example.requirements
     has_stand_in = case.subject.adapter.endswith("_anywhere")
@@ -36,7 +36,7 @@ def needed(case: Case, closure: Closure) -> list[str]:
     return needed
 
 
-def other_packages(case: Case, closure: Closure) -> dict[str, str]:
+def other_packages(case: ExportCase, closure: Closure) -> dict[str, str]:
     """Return the requirement for each third-party module, other than the subject, that is imported.
 
     The result is empty if the crash occurred in a separate pinned environment, because that

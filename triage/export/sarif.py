@@ -18,16 +18,18 @@ from typing import Any, Final
 
 from fuzzfarm.harness.events.finding import Certainty, Finding
 from fuzzfarm.harness.failures.failure import Failure, Frame
-from fuzzfarm.harness.home import home_option
 from fuzzfarm.harness.output import fitting
 from fuzzfarm.harness.output.presentation import presenting
-from fuzzfarm.harness.output.presentation.locations import path_of
+from fuzzfarm.harness.output.presentation.checkout_paths import repository_root
+from fuzzfarm.harness.output.presentation.locations import path_of, without_callers
+from fuzzfarm.harness.output.wording import counted
+from fuzzfarm.harness.support.home import home_option
 from fuzzfarm.targets.discovery import patterns
 from fuzzfarm.targets.support import user_code
 from fuzzfarm.targets.support.escaping import for_json
 from fuzzfarm.targets.support.secrets.publishing import published
 from fuzzfarm.targets.support.source import locating
-from fuzzfarm.triage.crash_entry import Entry
+from fuzzfarm.triage.crash_entry import CrashEntry
 from fuzzfarm.triage.text import safe
 
 SCHEMA: Final = "https://json.schemastore.org/sarif-2.1.0.json"
@@ -57,16 +59,18 @@ _HELP: Final = {
 
 
 def document(
-    entries: Sequence[Entry],
+    entries: Sequence[CrashEntry],
     root: pathlib.Path,
     home: pathlib.Path | None = None,
     category: str = "",
 ) -> str:
-    """Return the SARIF log, with paths relative to `root` where possible.
+    """Return the SARIF log, with paths relative to `root`, or to the repository around it.
 
     `home` is the value of `--home`, for the replay commands. In code scanning, a log replaces only
     the earlier log of the same `category`.
     """
+    if root.is_relative_to(repository := repository_root()):
+        root = repository
     chunks = [entries[at : at + MAX_RESULTS] for at in range(0, len(entries), MAX_RESULTS)] or [[]]
     runs = [_run(chunk, root, home) for chunk in chunks]
     for number, run in enumerate(runs, 1):
@@ -79,15 +83,15 @@ def document(
 
 
 def alerts(
-    entries: Sequence[Entry], named: bool, states: Sequence[str]
-) -> tuple[list[Entry], dict[str, int]]:
+    entries: Sequence[CrashEntry], named: bool, states: Sequence[str]
+) -> tuple[list[CrashEntry], dict[str, int]]:
     """Return the entries to export, and the number of omitted entries for each reason.
 
     GitHub ignores `kind`, `baselineState` and `suppressions`, and shows every result as an open
     alert. Fixed and accepted crashes are therefore omitted unless the user `named` them. Fixed
     crashes are also kept if `states` includes "fixed".
     """
-    shown: list[Entry] = []
+    shown: list[CrashEntry] = []
     left: dict[str, int] = {}
     for entry in entries:
         why = "accepted" if entry.accepted is not None else ""
@@ -100,7 +104,9 @@ def alerts(
     return shown, left
 
 
-def _run(entries: Sequence[Entry], root: pathlib.Path, home: pathlib.Path | None) -> dict[str, Any]:
+def _run(
+    entries: Sequence[CrashEntry], root: pathlib.Path, home: pathlib.Path | None
+) -> dict[str, Any]:
     rules = {entry.rule: entry for entry in reversed(entries)}
     names = sorted(rules)
     numbers = {name: at for at, name in enumerate(names)}
@@ -125,7 +131,7 @@ def _run(entries: Sequence[Entry], root: pathlib.Path, home: pathlib.Path | None
     }
 
 
-def _rule(entry: Entry) -> dict[str, Any]:
+def _rule(entry: CrashEntry) -> dict[str, Any]:
     promise = _text(entry.promise) or "The property that the check tests."
     kinds = "\n".join(f"{kind}: {text}" for kind, text in _HELP.items())
     again = "Each result includes the command that replays it: fuzz replay CRASH-ID"
@@ -145,7 +151,7 @@ def _rule(entry: Entry) -> dict[str, Any]:
 
 
 def _result(
-    entry: Entry, at: int, rule: int, root: pathlib.Path, home: pathlib.Path | None
+    entry: CrashEntry, at: int, rule: int, root: pathlib.Path, home: pathlib.Path | None
 ) -> dict[str, Any]:
     crash, finding = entry.crash, presenting.of_crash(entry.crash, home_option(home), root)
     is_possible = finding.certainty == Certainty.POSSIBLE
@@ -189,10 +195,10 @@ def _result(
     return result
 
 
-def _message(entry: Entry, finding: Finding) -> str:
+def _message(entry: CrashEntry, finding: Finding) -> str:
     crash = entry.crash
     seen_in = finding.package or finding.fuzzed
-    size = f", with {crash.example.size_bytes} bytes of input"
+    size = f", with {counted(crash.example.size_bytes, 'byte')} of input"
     if finding.reproducer.is_encoded:
         size = ""
     lines = [
@@ -212,7 +218,7 @@ def _line(line: str) -> str:
     return text
 
 
-def _properties(entry: Entry) -> dict[str, Any]:
+def _properties(entry: CrashEntry) -> dict[str, Any]:
     crash = entry.crash
     return {
         "tags": ["fuzzing", crash.kind, crash.state],
@@ -255,11 +261,11 @@ def _flow(failure: Failure, root: pathlib.Path) -> list[dict[str, Any]]:
 
 
 def _shown(frames: Sequence[Frame]) -> list[Frame]:
-    half = MAX_FRAMES // 2
+    frames, half = without_callers(frames), MAX_FRAMES // 2
     return list(frames) if len(frames) <= MAX_FRAMES else [*frames[:half], *frames[-half:]]
 
 
-def _location(entry: Entry, finding: Finding, at: int, root: pathlib.Path) -> dict[str, Any]:
+def _location(entry: CrashEntry, finding: Finding, at: int, root: pathlib.Path) -> dict[str, Any]:
     """Return where a result is shown. Code scanning shows only files of the repository."""
     where = finding.location
     is_outside = where is None or where.is_built_in
@@ -270,19 +276,20 @@ def _location(entry: Entry, finding: Finding, at: int, root: pathlib.Path) -> di
     return _at_line(where.file, where.line, f"{where.module}.{where.function}")
 
 
-def _at_settings(entry: Entry, root: pathlib.Path) -> dict[str, Any] | None:
+def _at_settings(entry: CrashEntry, root: pathlib.Path) -> dict[str, Any] | None:
     """Return the table of the crash's server or cluster in pyproject.toml, if it has one."""
     kind, _, name = entry.crash.package.partition(" ")
-    table, file = f"[tool.fuzzfarm.{kind}s.{name}]", root / "pyproject.toml"
+    table, project = f"[tool.fuzzfarm.{kind}s.{name}]", user_code.project_root()
+    file = (project if project.is_relative_to(root) else root) / "pyproject.toml"
     with contextlib.suppress(OSError, ValueError):
         lines = [line.partition("#")[0].strip() for line in file.read_text("utf-8").split("\n")]
-        artifact = {"uri": file.name, "uriBaseId": "SRCROOT"}
+        artifact = {"uri": _quoted(str(file.relative_to(root))), "uriBaseId": "SRCROOT"}
         region = {"startLine": lines.index(table) + 1}
         return {"physicalLocation": {"artifactLocation": artifact, "region": region}}
     return None
 
 
-def _at_subject(entry: Entry, root: pathlib.Path) -> dict[str, Any] | None:
+def _at_subject(entry: CrashEntry, root: pathlib.Path) -> dict[str, Any] | None:
     """Return the definition of the project's code that gave a built-in check a wrong answer."""
     selection = entry.crash.example.selection
     if not patterns.is_code(selection):
@@ -313,17 +320,17 @@ def _at_line(path: str, line: int, function: str) -> dict[str, Any]:
     }
 
 
-def _at_input(entry: Entry, at: int) -> dict[str, Any]:
+def _at_input(entry: CrashEntry, at: int) -> dict[str, Any]:
     """Return the input file as the location of a crash without a stack; GitHub requires one."""
     region = {"startLine": 1}
     return {"physicalLocation": {"artifactLocation": _input_location(entry, at), "region": region}}
 
 
-def _input_location(entry: Entry, at: int) -> dict[str, Any]:
+def _input_location(entry: CrashEntry, at: int) -> dict[str, Any]:
     return {"uri": f"crashes/{entry.crash.id}/input", "uriBaseId": "HOME", "index": at}
 
 
-def _artifact(entry: Entry) -> dict[str, Any]:
+def _artifact(entry: CrashEntry) -> dict[str, Any]:
     example = entry.crash.example
     artifact: dict[str, Any] = {
         "location": {"uri": f"crashes/{entry.crash.id}/input", "uriBaseId": "HOME"},

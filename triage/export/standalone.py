@@ -23,8 +23,8 @@ from fuzzfarm.harness.crashes.lifecycle import is_local
 from fuzzfarm.harness.engines.source_digest import is_released
 from fuzzfarm.harness.failures.frames import is_event_loop
 from fuzzfarm.harness.failures.origin import links
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.output.presentation import layout as text_layout
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.discovery import descriptions
 from fuzzfarm.targets.discovery.registry import DESCRIPTIONS, FARM, Registry
 from fuzzfarm.targets.discovery.requirements import PROGRAM
@@ -40,8 +40,8 @@ from fuzzfarm.triage.export import (
     requirements,
     servers,
 )
-from fuzzfarm.triage.export.cases import Case, case_of
-from fuzzfarm.triage.export.closure import Closure, Library
+from fuzzfarm.triage.export.cases import ExportCase, case_of
+from fuzzfarm.triage.export.closure import Closure, ClosureCache
 from fuzzfarm.triage.export.dependencies import below
 from fuzzfarm.triage.export.literals import as_docstring, in_docstring, is_packed, of_bytes
 from fuzzfarm.triage.export.statements import Import
@@ -55,7 +55,7 @@ _MACHINERY = ("contextlib", "importlib.abc", "importlib.machinery", "linecache",
 def pytest_file(
     crash: Crash,
     registry: Registry,
-    library: Library | None = None,
+    library: ClosureCache | None = None,
     home: Home | None = None,
 ) -> str:
     """Return the source of a test file for `crash`, whose target is in `registry`.
@@ -69,12 +69,12 @@ def pytest_file(
     return source_of(case_of(crash, registry, home), library)
 
 
-def source_of(case: Case, library: Library | None = None) -> str:
+def source_of(case: ExportCase, library: ClosureCache | None = None) -> str:
     """Return the source of the test file for a case, like `pytest_file`."""
     if case.is_of_suite:
         return _of_suite(case)
     wanted = tuple(map(_start, case.references))
-    closure = (library or Library()).closure(_roots(case), wanted)
+    closure = (library or ClosureCache()).closure(_roots(case), wanted)
     if case.call and not case.is_isolated:
         parts = [_docstring(case, closure), *case.call.top, _function(case, case.call.body)]
         _require_python(case.crash, source := published(_joined(parts)), source)
@@ -82,7 +82,7 @@ def source_of(case: Case, library: Library | None = None) -> str:
     return _with_copied_code(case, closure)
 
 
-def _of_suite(case: Case) -> str:
+def _of_suite(case: ExportCase) -> str:
     """Return a test file that calls the user's own Hypothesis tests."""
     crash = case.crash
     tests = ", ".join(dict.fromkeys(example.log.report.test for example in case.examples))
@@ -97,7 +97,7 @@ def _of_suite(case: Case) -> str:
     return source
 
 
-def _with_copied_code(case: Case, closure: Closure) -> str:
+def _with_copied_code(case: ExportCase, closure: Closure) -> str:
     """Return a test file that includes the code of the closure."""
     crash = case.crash
     *before, last = input_sequences.split(crash.data)
@@ -155,7 +155,7 @@ def _with_copied_code(case: Case, closure: Closure) -> str:
     return printable.python(shown)
 
 
-def _subject_settings(case: Case) -> str:
+def _subject_settings(case: ExportCase) -> str:
     """Return the source of the argument for the adapter of the user's code, without local paths."""
     settings = case.subject.described.settings if case.subject.described else {}
     keys = ("module", "qualname", "own", "allow", "only-allow", "django", "features")
@@ -167,7 +167,7 @@ def file_name(crash: Crash) -> str:
     return f"test_{crash.id.replace('-', '_')}.py"
 
 
-def _roots(case: Case) -> tuple[str, ...]:
+def _roots(case: ExportCase) -> tuple[str, ...]:
     """Return the packages whose code is copied: fuzzfarm, and the target's top-level package.
 
     If the subject's modules are elsewhere in that package, only the target's own module is copied.
@@ -187,7 +187,7 @@ def _start(reference: str) -> tuple[str, str]:
     return module, path.partition(".")[0]
 
 
-def _may_be_asynchronous(case: Case, closure: Closure) -> bool:
+def _may_be_asynchronous(case: ExportCase, closure: Closure) -> bool:
     """Return whether the check or the adapter may return an awaitable. Neither is imported here."""
     if case.found.built_in:
         return False
@@ -201,7 +201,7 @@ def _may_be_asynchronous(case: Case, closure: Closure) -> bool:
     return any(_ASYNC.search(piece.text) for piece in pieces)
 
 
-def _entries(case: Case, closure: Closure) -> Iterator[Import]:
+def _entries(case: ExportCase, closure: Closure) -> Iterator[Import]:
     """Yield the imports of the check and the adapter, if their code is not copied."""
     for reference in case.references:
         module, name = _start(reference)
@@ -209,7 +209,7 @@ def _entries(case: Case, closure: Closure) -> Iterator[Import]:
             yield Import(module, name, name)
 
 
-def _calls(case: Case, *, flat: bool, metered: bool) -> isolated.Calls:
+def _calls(case: ExportCase, *, flat: bool, metered: bool) -> isolated.AdapterCalls:
     """Return the source fragments with which the test calls the adapter and the check."""
     references = case.references
     check, adapter = (it.partition(":")[2] for it in (case.function, case.subject.adapter))
@@ -224,7 +224,7 @@ def _calls(case: Case, *, flat: bool, metered: bool) -> isolated.Calls:
     if case.harness:
         arguments = "".join(f", {word!r}" for word in case.arguments)
         made = f"{adapter}({case.harness!r}, __file__{arguments})"
-    calls = isolated.Calls((), made, check, behind=case.is_row)
+    calls = isolated.AdapterCalls((), made, check, behind=case.is_row)
     if case.starts_server:  # the subject has to outlive the check, for a delayed failure
         run = calls.run("subject")
         calls = dataclasses.replace(calls, behind=True, statement=f"{run}\nsettle(waits=True)")
@@ -234,7 +234,7 @@ def _calls(case: Case, *, flat: bool, metered: bool) -> isolated.Calls:
         calls = dataclasses.replace(calls, behind=True, statement=closing)
     if case.call:
         statement = f"{check}(DATA)" if case.detector else "subject()"
-        calls = isolated.Calls((), "prepare()", check, statement=statement)
+        calls = isolated.AdapterCalls((), "prepare()", check, statement=statement)
     if flat:
         return calls
     wanted = [Import(module, name, name) for module, name in map(_start, references)]
@@ -249,7 +249,7 @@ def _calls(case: Case, *, flat: bool, metered: bool) -> isolated.Calls:
     return dataclasses.replace(calls, imports=tuple(imports))
 
 
-def _test(case: Case, calls: isolated.Calls, others: Iterable[str]) -> list[str]:
+def _test(case: ExportCase, calls: isolated.AdapterCalls, others: Iterable[str]) -> list[str]:
     """Return the test function and its helpers. The test skips if one of `others` is missing."""
     first = [f'pytest.importorskip("{name}")' for name in others]
     if case.is_isolated:
@@ -266,7 +266,7 @@ def _test(case: Case, calls: isolated.Calls, others: Iterable[str]) -> list[str]
     return [*prepare, _function(case, "\n".join([*first, test])), *rest]
 
 
-def _function(case: Case, body: str) -> str:
+def _function(case: ExportCase, body: str) -> str:
     head = f'def {case.test}() -> None:\n    """{_title(case.crash)}"""'
     return f"{head}\n{textwrap.indent(body, '    ')}"
 
@@ -275,7 +275,7 @@ def _title(crash: Crash) -> str:
     return in_docstring(textwrap.shorten(crash.title, 84, placeholder=" …"))
 
 
-def _docstring(case: Case, closure: Closure) -> str:
+def _docstring(case: ExportCase, closure: Closure) -> str:
     crash, subject = case.crash, case.subject
     origin = (
         f"target {case.found.name}, check {case.pattern.check} ({case.check.summary}), subject "
@@ -295,7 +295,7 @@ def _docstring(case: Case, closure: Closure) -> str:
     return as_docstring(paragraphs)
 
 
-def _requirements(case: Case, closure: Closure) -> Iterator[str]:
+def _requirements(case: ExportCase, closure: Closure) -> Iterator[str]:
     """Yield what to install. On an index, a local package's name may be a stranger's."""
     released, local = [], []
     for text in requirements.needed(case, closure):
@@ -313,7 +313,7 @@ def _requirements(case: Case, closure: Closure) -> Iterator[str]:
         yield f"It also needs {', '.join(local)}, installed from source."
 
 
-def _programs(case: Case) -> str:
+def _programs(case: ExportCase) -> str:
     names = [
         text.removeprefix(PROGRAM)
         for text in requirements.of_check_and_subject(case)
@@ -322,7 +322,7 @@ def _programs(case: Case) -> str:
     return f", and on PATH: {', '.join(names)}" if names else ""
 
 
-def _server(case: Case) -> str:
+def _server(case: ExportCase) -> str:
     """Return the sentences about the server that the test talks to, if there is one."""
     if case.server:
         return servers.needs(case.server)
@@ -342,7 +342,7 @@ def _history(crash: Crash) -> Iterator[str]:
         yield f"It failed in {crash.reproduced} replays."
 
 
-def _promise(case: Case, closure: Closure) -> str:
+def _promise(case: ExportCase, closure: Closure) -> str:
     promise = isolated.promise(case.crash)
     prefixes = case.subject.instrument if case.subject.package is None else ()
     if any(below(module.name, own) for own in prefixes for module in closure.modules):

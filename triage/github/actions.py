@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import dataclasses
 
+from fuzzfarm.harness.crashes.cause_groups.groups import Group
 from fuzzfarm.harness.crashes.crash import Crash, Trial
-from fuzzfarm.harness.grouping.groups import Group
-from fuzzfarm.triage.github.occurrences import Tally
+from fuzzfarm.triage.github.occurrences import OccurrenceTotals
 from fuzzfarm.triage.github.threads import Comment, Thread
 
 
@@ -28,10 +28,12 @@ class Candidate:
     """Whether a user has taken the crash out of all groups."""
     is_leaving: bool = False
     """Whether the crash gets its own issue even if the issue of a group lists it."""
+    is_dismissed: bool = False
+    """Whether the repository dismisses the crash, which the next run of its job will remove."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Rules:
+class FilingRules:
     """The current time, the limits on new issues, and the passing replays needed to close."""
 
     now_s: float
@@ -91,7 +93,7 @@ class Update(_ForCrashes):
     """
 
     thread: Thread
-    total: Tally
+    total: OccurrenceTotals
     comment: Comment | None
     extra: tuple[Comment, ...] = ()
 
@@ -117,6 +119,8 @@ class Reopen(_ForCrashes):
     failed: Trial
     is_new: bool = False
     """Whether the crash was not part of the issue when the issue was closed."""
+    fixed_s: float = 0.0
+    """The time of the fix that the crash has returned from, if the issue has stayed open."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -12,23 +12,23 @@ import pathlib
 import re
 from collections.abc import Iterator, Sequence
 
+from fuzzfarm.harness.crashes.cause_groups.groups import Group
 from fuzzfarm.harness.crashes.crash import Crash, Trial
 from fuzzfarm.harness.crashes.examples import with_sample
 from fuzzfarm.harness.crashes.provenance import UNKNOWN, Provenance
 from fuzzfarm.harness.events.finding import Finding
-from fuzzfarm.harness.grouping.groups import Group
 from fuzzfarm.harness.output.crash_description import has_choices
 from fuzzfarm.harness.output.group_description import described
 from fuzzfarm.harness.output.job_names import target_name
 from fuzzfarm.harness.output.presentation import layout, presenting, stacks
+from fuzzfarm.harness.output.presentation.checkout_paths import repository_root
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.targets.discovery.own_code import short_form
-from fuzzfarm.targets.support.user_code import project_root
 from fuzzfarm.triage import replay_commands
-from fuzzfarm.triage.crash_entry import Entry
-from fuzzfarm.triage.github import markers, occurrences, roster
+from fuzzfarm.triage.crash_entry import CrashEntry
+from fuzzfarm.triage.github import filer, markers, occurrences, roster
 from fuzzfarm.triage.github.markdown import code, details, heading
-from fuzzfarm.triage.github.occurrences import Tally
+from fuzzfarm.triage.github.occurrences import OccurrenceTotals
 from fuzzfarm.triage.github.threads import LABEL
 from fuzzfarm.triage.markup import fence, group_items, inline
 from fuzzfarm.triage.text import HEX_BYTES, hex_dump, literal, moment
@@ -84,6 +84,8 @@ def issue(
         markers.owner(crash.id),
         markers.facts(crash.id, occurrences.to_record(occurrences.of(crash))),
     ]
+    if job := filer.current():
+        marked.append(markers.filer(job))
     first, facts, *rest = report(crash, extras)
     if not others or group is None:
         return _fitted(marked, [first, facts, *rest])
@@ -104,7 +106,8 @@ def issue(
 
 def report(crash: Crash, extras: TargetContent) -> list[str]:
     """Return the Markdown sections of a report, the most important first."""
-    selection, finding = short_form(crash.example.selection), presenting.of_crash(crash)
+    selection = short_form(crash.example.selection)
+    finding = presenting.of_crash(crash, root=repository_root())
     return [
         _what_failed(crash, finding, extras),
         _facts(crash),
@@ -120,11 +123,11 @@ def report(crash: Crash, extras: TargetContent) -> list[str]:
     ]
 
 
-def tally(crash: Crash, total: Tally) -> str:
+def tally(crash: Crash, total: OccurrenceTotals) -> str:
     """Return the comment that counts occurrences. It is edited whenever the crash recurs."""
     first_s = min((seen.first_s for seen in total.seen), default=crash.first_s)
     last_s = max((seen.last_s for seen in total.seen), default=crash.last_s)
-    runs = _many(len(total.runs), "run") + (" and older ones" if total.older else "")
+    runs = counted(len(total.runs), "run") + (" and older ones" if total.older else "")
     lines = [
         f"**Seen {_times(total.count)}** in {runs}, "
         f"first {moment(first_s)}, last {moment(last_s)}.",
@@ -133,7 +136,8 @@ def tally(crash: Crash, total: Tally) -> str:
     if total.versions:
         lines.append(f"- failed in {_listed(total.versions)}")
     if total.smallest and not has_choices(crash):
-        lines.append(f"- smallest input: {total.smallest[0]} bytes, {code(total.smallest[1])}")
+        size_bytes, sha256 = total.smallest
+        lines.append(f"- smallest input: {counted(size_bytes, 'byte')}, {code(sha256)}")
     for name, (_, good, bad, last, fixed) in total.bisections.items():
         lines.append(f"- {code(name)}: {_span(good, bad, last, fixed)}")
     facts = markers.facts(crash.id, occurrences.to_record(total))
@@ -163,9 +167,7 @@ def closed(crash: Crash, passed: Trial, count: int = 1) -> str:
     """Return the comment for closing the issue, which has `count` crashes."""
     fixed = {one.first_fixed for one in crash.bisections.values() if one.first_fixed}
     first = f" It was fixed in {_listed(tuple(sorted(fixed)))}." if fixed else ""
-    mark = markers.step("closed", crash.id, _version(passed))
-    if passed.provenance.committed_s:
-        mark += f"\n{markers.commit_date(passed.provenance.committed_s)}"
+    mark = _step_markers("closed", crash, passed)
     if count > 1:
         return (
             f"Fixed: each of the {count:,} crashes has passed its fresh-process replays, the last "
@@ -182,7 +184,7 @@ def closed(crash: Crash, passed: Trial, count: int = 1) -> str:
 
 def reopened(crash: Crash, failed: Trial, *, is_new: bool = False, is_listed: bool = False) -> str:
     """Return the comment for reopening the issue. `is_listed` means that it has several crashes."""
-    mark = markers.step("reopened", crash.id, _version(failed))
+    mark = _step_markers("reopened", crash, failed)
     if is_new:
         return (
             f"The crash {code(crash.id)} has the same probable cause, and is not known to be "
@@ -218,7 +220,7 @@ def _fitted(marked: list[str], sections: list[str], limit: int = MAX_BODY) -> st
 
 def _what_failed(crash: Crash, finding: Finding, extras: TargetContent) -> str:
     """Return the first section: the title, the explanation and the checks that failed."""
-    lines = Entry(crash).report(finding)
+    lines = CrashEntry(crash).report(finding)
     # The user has never typed the name of a check on a function or a harness.
     is_typed = target_name(crash.example.selection) == crash.target
     listed = extras.invariants[:MAX_LISTED] if is_typed else ()
@@ -231,11 +233,11 @@ def _what_failed(crash: Crash, finding: Finding, extras: TargetContent) -> str:
 
 
 def _without_home(text: str) -> str:
-    """Make the project's paths relative, and replace the home directory with `~`.
+    """Make the repository's paths relative, and replace the home directory with `~`.
 
     An issue then reads the same from every machine, and does not reveal the user's name.
     """
-    root = project_root()
+    root = repository_root()
     if root.name and root != pathlib.Path.home():
         text = re.sub(rf"(?<![\w./-]){re.escape(str(root))}/", "", text)
     return text.replace(f"{pathlib.Path.home()}/", "~/")
@@ -244,7 +246,7 @@ def _without_home(text: str) -> str:
 def _facts(crash: Crash) -> str:
     example = crash.example
     facts = [
-        ("package", code(crash.package) if crash.package else ""),
+        ("package", code(crash.package) if presenting.package_name(crash) else ""),
         ("failed in", _listed(crash.versions)),
         ("commit", _commit(_provenance(crash))),
         ("run", _provenance(crash).run_url),
@@ -253,7 +255,7 @@ def _facts(crash: Crash) -> str:
         ("also installed", _listed(example.requirements)),
         ("reliability", _reliability(crash)),
         ("reproducer", "" if example.original_bytes is None else "minimized"),
-        ("seen", f"{_times(crash.count)} in {_many(len(crash.runs), 'run')}"),
+        ("seen", f"{_times(crash.count)} in {counted(len(crash.runs), 'run')}"),
         ("first seen", moment(crash.first_s)),
         ("last seen", moment(crash.last_s)),
     ]
@@ -306,7 +308,7 @@ def _replay(crash: Crash) -> str:
 
 
 def _further_examples(crash: Crash) -> Iterator[str]:
-    for sample, finding in presenting.further_examples(crash):
+    for sample, finding in presenting.further_examples(crash, root=repository_root()):
         lines = layout.report(finding)
         parts = [fence(_without_home("\n".join(lines)))]
         if commands := replay_commands.with_input(with_sample(crash, sample.data)):
@@ -321,7 +323,7 @@ def _input(crash: Crash, finding: Finding) -> list[str]:
     before = f", {example.original_bytes} before it was minimized" if example.original_bytes else ""
     if example.original_bytes == example.size_bytes:
         before = ", minimized"
-    facts = f"{example.size_bytes} bytes{before}, sha256 {code(example.sha256)}"
+    facts = f"{counted(example.size_bytes, 'byte')}{before}, sha256 {code(example.sha256)}"
     if example.has_secret:
         shown = fence(literal(example.shown, crash.target))
         return [f"### Input\n\n{facts}; secrets are masked\n\n{shown}"]
@@ -342,7 +344,7 @@ def _input(crash: Crash, finding: Finding) -> list[str]:
 
 
 def _stack(crash: Crash) -> str:
-    text = _without_home(stacks.of_crash(crash))
+    text = _without_home(stacks.of_crash(crash, repository_root()))
     if len(text) <= MAX_STACK:
         return text
     half = MAX_STACK // 2
@@ -352,7 +354,7 @@ def _stack(crash: Crash) -> str:
 def _test(crash: Crash, extras: TargetContent) -> list[str]:
     if extras.test and len(extras.test) <= MAX_TEST:
         return [details("stand-alone test", fence(extras.test, "python"))]
-    too_long = f"it is too long for an issue; run `triage export {crash.id} --format pytest`"
+    too_long = f"the test is too long for an issue; run `triage export {crash.id} --format pytest`"
     why = too_long if extras.test else extras.no_test
     return [f"No stand-alone test: {code(why)}" if why else ""]
 
@@ -369,7 +371,9 @@ def _listed(texts: tuple[str, ...]) -> str:
 
 def _named(crash: Crash, trial: Trial) -> str:
     package = code(_cut(crash.package))
-    text = f"the current code of {package}"
+    text = (
+        f"the current code of {package}" if presenting.package_name(crash) else "the current code"
+    )
     if trial.version:
         text = f"{package} {code(_cut(trial.version))}"
     if trial.provenance.commit:
@@ -379,16 +383,17 @@ def _named(crash: Crash, trial: Trial) -> str:
     return text
 
 
-def _version(trial: Trial) -> str:
-    return _cut(trial.version or "")
+def _step_markers(what: str, crash: Crash, trial: Trial) -> str:
+    marks = [markers.step(what, crash.id, _cut(trial.version or "")), markers.source(trial.source)]
+    if trial.failed:
+        marks.append(markers.replay_time(trial.time_s))
+    if trial.provenance.committed_s:
+        marks.append(markers.commit_date(trial.provenance.committed_s))
+    return "\n".join(filter(None, marks))
 
 
 def _times(count: int) -> str:
     return "once" if count == 1 else f"{count:,} times"
-
-
-def _many(number: int, noun: str) -> str:
-    return f"{number:,} {noun}{'' if number == 1 else 's'}"
 
 
 def _cut(text: str) -> str:

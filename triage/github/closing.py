@@ -4,14 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from fuzzfarm.harness.crashes.crash import Crash, Trial
+from fuzzfarm.harness.crashes.crash import Crash, Trial, passes_since
+from fuzzfarm.harness.crashes.facts import Return
 from fuzzfarm.harness.crashes.lifecycle import is_local, version_key
 from fuzzfarm.triage.github import markers, roster
-from fuzzfarm.triage.github.actions import Action, Close, Reopen, Rules
-from fuzzfarm.triage.github.threads import Comment, Thread, View, ids
+from fuzzfarm.triage.github.actions import Action, Close, FilingRules, Reopen
+from fuzzfarm.triage.github.threads import Comment, KnownIssues, Thread, ids
 
 
-def close_or_reopen(crash: Crash, thread: Thread, view: View, rules: Rules) -> tuple[Action, ...]:
+def close_or_reopen(
+    crash: Crash, thread: Thread, view: KnownIssues, rules: FilingRules
+) -> tuple[Action, ...]:
     """Return the action that closes a fixed crash's issue or reopens a regressed one, if any."""
     passed = roster.passed(crash, rules.close_after)
     last = last_step(crash, thread, view.trusted(thread))
@@ -24,11 +27,31 @@ def close_or_reopen(crash: Crash, thread: Thread, view: View, rules: Rules) -> t
     came_back = last is not None and last.what == "closed"
     if failed and (came_back or not thread.is_open or thread.reason == "reopened"):
         is_done = thread.is_open and _is_posted(crash, thread, "reopened")
-        return () if is_done else (Reopen(crash, thread, failed),)
-    return ()
+        if not is_done:
+            return (Reopen(crash, thread, failed),)
+    return unannounced_return(crash, thread)
 
 
-def is_due(crash: Crash, thread: Thread, view: View, passed: Trial) -> bool:
+def unannounced_return(crash: Crash, thread: Thread) -> tuple[Reopen, ...]:
+    """Return the comment for a crash that was fixed and came back while its issue stayed open."""
+    failed = roster.failed(crash)
+    if not (failed and thread.is_open and crash.state == "regressed"):
+        return ()
+    last = last_step(crash, thread, thread.comments or ())
+    known = Return(last.known_until_s, last.version) if last else Return(thread.created_s)
+    fixes_s = [trial.time_s for trial in passes_since(crash, known) if trial.time_s < failed.time_s]
+    return (Reopen(crash, thread, failed, fixed_s=max(fixes_s)),) if fixes_s else ()
+
+
+def is_outdated(comment: Comment, action: Reopen) -> bool:
+    """Return whether a comment is from before the closing or the fix that a return follows."""
+    if comment.created_s <= (action.thread.closed_s or 0.0):
+        return True
+    step = markers.read_step(comment.body, comment.created_s)
+    return step is not None and step.known_until_s < action.fixed_s
+
+
+def is_due(crash: Crash, thread: Thread, view: KnownIssues, passed: Trial) -> bool:
     """Return whether the issue of a fixed crash still needs to be closed, or its comment."""
     last = last_step(crash, thread, view.trusted(thread))
     if last is None or last.what != "closed":
@@ -43,15 +66,17 @@ def _is_posted(crash: Crash, thread: Thread, what: str) -> bool:
     return posted is not None and posted.what == what
 
 
-def last_step(crash: Crash, thread: Thread, comments: Iterable[Comment]) -> markers.Step | None:
+def last_step(
+    crash: Crash, thread: Thread, comments: Iterable[Comment]
+) -> markers.StateMarker | None:
     """Return the last closing or reopening of the crash's issue that the comments record."""
     names = ids(crash) | roster.read(thread.body).keys()
-    steps = [markers.read_step(comment.body) for comment in comments]
+    steps = [markers.read_step(comment.body, comment.created_s) for comment in comments]
     ours = [step for step in steps if step is not None and step.crash in names]
     return ours[-1] if ours else None
 
 
-def regression(crash: Crash, thread: Thread, last: markers.Step | None) -> Trial | None:
+def regression(crash: Crash, thread: Thread, last: markers.StateMarker | None) -> Trial | None:
     """Return the verification that shows a regression after the issue was closed, or None.
 
     Either the local state directory saw the crash fixed and then failing, or it fails in code that
@@ -62,13 +87,17 @@ def regression(crash: Crash, thread: Thread, last: markers.Step | None) -> Trial
         return None
     if thread.closed_s is not None and failed.time_s <= thread.closed_s:
         return None
-    if last is not None and last.what == "reopened":
-        # Someone closed it by hand after the reopening, knowing that this version fails.
-        return failed if crash.state == "regressed" and failed.version != last.version else None
-    if crash.state == "regressed":
-        return failed
     if crash.state in ("fixed", "flaky", "allowed"):
         return None
+    if thread.is_dismissed:
+        return failed
+    if last is not None and last.what == "reopened":
+        # Someone closed it by hand after the reopening, knowing that the code of that time fails.
+        since_s = last.posted_s + 1  # GitHub rounds times down to seconds
+        is_news = _is_newer(failed, last) or _was_fixed(crash, failed, since_s)
+        return failed if is_news else None
+    if crash.state == "regressed" or _was_fixed(crash, failed, since_s=crash.first_s):
+        return failed
     if last is None:
         # A person or a commit message closed it, and the change has not fixed the crash.
         has_changed = is_local(failed.source) and failed.provenance.committed_s > thread.created_s
@@ -76,7 +105,33 @@ def regression(crash: Crash, thread: Thread, last: markers.Step | None) -> Trial
     return failed if _is_since(failed, last) else None
 
 
-def _is_since(failed: Trial, fix: markers.Step) -> bool:
+def _was_fixed(crash: Crash, failed: Trial, since_s: float) -> bool:
+    """Return whether the input passed on other code, between `since_s` and this failure."""
+    oldest = min(map(version_key, crash.versions), default=version_key(None))
+    for trial in crash.trials.values():
+        if trial.failed or not since_s < trial.time_s < failed.time_s:
+            continue
+        if is_local(trial.source) and trial.source != failed.source:
+            return True
+        if oldest < version_key(trial.version) < version_key(failed.version):
+            return True
+    return False
+
+
+def _is_newer(failed: Trial, reopening: markers.StateMarker) -> bool:
+    """Return whether the code that failed is newer than that for which the issue was reopened."""
+    if is_local(failed.source):
+        committed_s = failed.provenance.committed_s
+        # The comments of earlier versions do not record the commit.
+        before_s = reopening.committed_s or reopening.posted_s
+        if committed_s and committed_s != before_s:
+            return committed_s > before_s
+        if reopening.source:
+            return failed.source != reopening.source
+    return version_key(failed.version) > version_key(reopening.version)
+
+
+def _is_since(failed: Trial, fix: markers.StateMarker) -> bool:
     """Return whether the code that failed may be expected to contain the fix."""
     if is_local(failed.source) and failed.provenance.committed_s and fix.committed_s:
         return failed.provenance.committed_s >= fix.committed_s
@@ -86,7 +141,7 @@ def _is_since(failed: Trial, fix: markers.Step) -> bool:
     return version_key(failed.version) > version_key(fix.version)
 
 
-def skip_reason(crash: Crash, thread: Thread, rules: Rules) -> str:
+def skip_reason(crash: Crash, thread: Thread, rules: FilingRules) -> str:
     """Return the reason why an existing issue needs no action."""
     if crash.gap and thread.is_open:
         return f"not shown to be fixed: {crash.gap.reason}"

@@ -5,28 +5,28 @@ from __future__ import annotations
 import dataclasses
 from collections.abc import Iterable, Iterator
 
+from fuzzfarm.harness.crashes.cause_groups.severity import SEVERITIES, severity_of
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.harness.grouping.severity import SEVERITIES, severity_of
 from fuzzfarm.triage.github import closing, markers, occurrences
 from fuzzfarm.triage.github.actions import (
     Action,
     Adopt,
     Candidate,
     Create,
+    FilingRules,
     Heal,
     Private,
-    Rules,
     Skip,
     Update,
 )
 from fuzzfarm.triage.github.group_decisions import regrouped
-from fuzzfarm.triage.github.occurrences import Tally
-from fuzzfarm.triage.github.threads import Thread, View, ids, matching, place
+from fuzzfarm.triage.github.occurrences import OccurrenceTotals
+from fuzzfarm.triage.github.threads import KnownIssues, Thread, ids, matching, place
 
 DAY_S = 24 * 3600.0
 
 
-def plan(candidates: Iterable[Candidate], view: View, rules: Rules) -> list[Action]:
+def plan(candidates: Iterable[Candidate], view: KnownIssues, rules: FilingRules) -> list[Action]:
     """Return the actions to run. New issues come last, the most severe first, within the limits.
 
     The view must already hold every issue that `threads.place` reports as `unread`.
@@ -52,7 +52,7 @@ def plan(candidates: Iterable[Candidate], view: View, rules: Rules) -> list[Acti
     return [*changes, *_limited(new, view, rules)]
 
 
-def _limited(new: list[Create], view: View, rules: Rules) -> Iterator[Action]:
+def _limited(new: list[Create], view: KnownIssues, rules: FilingRules) -> Iterator[Action]:
     """Yield the new issues that the limits allow, and postpone the others."""
     allowed = max(0, rules.cap - filed_today(view, rules.now_s))
     option, why = "--cap", f"the cap of {rules.cap} new issues in 24 hours is reached"
@@ -71,14 +71,14 @@ def urgency(create: Create) -> tuple[int, int, float, str]:
     return (severity, -len(create.others), create.crash.first_s, create.crash.id)
 
 
-def filed_today(view: View, now_s: float) -> int:
+def filed_today(view: KnownIssues, now_s: float) -> int:
     """Return the number of fuzzfarm's issues that were created in the last 24 hours."""
     return sum(
         thread.is_ours and thread.created_s > now_s - DAY_S for thread in view.threads.values()
     )
 
 
-def decide(candidate: Candidate, view: View, rules: Rules) -> tuple[Action, ...]:
+def decide(candidate: Candidate, view: KnownIssues, rules: FilingRules) -> tuple[Action, ...]:
     """Return the actions for one crash, in order, without regard to its group or the limits."""
     crash = candidate.crash
     if candidate.leave:
@@ -120,7 +120,7 @@ def adopted(crash: Crash, thread: Thread) -> Thread:
     return dataclasses.replace(thread, body=text)
 
 
-def news(crash: Crash, thread: Thread, view: View) -> Update | None:
+def news(crash: Crash, thread: Thread, view: KnownIssues) -> Update | None:
     """Return an update, or None if the issue already has all the data that is stored locally.
 
     Each account has its own occurrence comment, because it may lack permission to edit others.
@@ -133,22 +133,22 @@ def news(crash: Crash, thread: Thread, view: View) -> Update | None:
     ]
     trusted = [comment for comment in view.trusted(thread) if comment in counting]
     own = [comment for comment in trusted if view.is_own(comment)]
-    known = _recorded(thread.body, names) if thread.owners else Tally()
+    known = recorded(thread.body, names) if thread.owners else OccurrenceTotals()
     for comment in trusted:
-        known = occurrences.joined(known, _recorded(comment.body, names))
+        known = occurrences.joined(known, recorded(comment.body, names))
     mine = occurrences.of(crash)
     total = occurrences.joined(known, mine)
     # Data from an untrusted account is not merged in, but it is not repeated either.
-    others = [_recorded(comment.body, names) for comment in counting if comment not in trusted]
+    others = [recorded(comment.body, names) for comment in counting if comment not in trusted]
     is_posted = any(not one.older and occurrences.joined(one, mine) == one for one in others)
     if (total == known or is_posted) and len(own) < 2:
         return None
     return Update(crash, thread, total, own[0] if own else None, tuple(own[1:]))
 
 
-def _recorded(text: str, names: Iterable[str]) -> Tally:
+def recorded(text: str, names: Iterable[str]) -> OccurrenceTotals:
     """Return the occurrences that an issue body or a comment records under any of these IDs."""
-    tally = Tally()
+    tally = OccurrenceTotals()
     for name in names:
         tally = occurrences.joined(tally, occurrences.from_record(markers.read_facts(text, name)))
     return tally

@@ -24,7 +24,7 @@ from fuzzfarm.triage.github.threads import Thread
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Draft:
+class IssueDraft:
     """The content of one action. Each part that the action does not send is empty."""
 
     title: str = ""
@@ -52,7 +52,7 @@ class Drafter:
     hide: Callable[[str], str]
     close_after: int
 
-    def draft(self, action: Action, thread: Thread | None = None) -> Draft:
+    def draft(self, action: Action, thread: Thread | None = None) -> IssueDraft:
         """Return what an action sends. `thread` is its issue, if that has changed since the plan.
 
         The draft of a private crash is empty, because its report is never sent.
@@ -60,14 +60,14 @@ class Drafter:
         draft = self._unhidden(action, thread)
         texts = (draft.title, draft.body, draft.comment)
         title, text, comment = (published(self.hide(part)) for part in texts)
-        return Draft(title, draft.labels, text, comment)
+        return IssueDraft(title, draft.labels, text, comment)
 
-    def _unhidden(self, action: Action, thread: Thread | None) -> Draft:
+    def _unhidden(self, action: Action, thread: Thread | None) -> IssueDraft:
         crash, text, comment = action.crash, "", ""
         match action:
             case Create():
                 text = body.issue(crash, self.content_of(crash), action.others, action.group)
-                return Draft(body.title(crash), body.labels(crash), text)
+                return IssueDraft(body.title(crash), body.labels(crash), text)
             case Adopt():
                 text = adopted(crash, thread or action.thread).body
             case Heal():
@@ -83,12 +83,12 @@ class Drafter:
                 )
             case Relist():
                 return self._relisted(action, thread or action.thread)
-        return Draft(body=text, comment=comment)
+        return IssueDraft(body=text, comment=comment)
 
-    def _relisted(self, action: Relist, thread: Thread) -> Draft:
+    def _relisted(self, action: Relist, thread: Thread) -> IssueDraft:
         change = roster.updated(thread.body, action.listed, self.close_after)
         new = [crash for crash in action.crashes if action.is_joining and crash in change.added]
-        return Draft(
+        return IssueDraft(
             body="" if change.body == thread.body else change.body,
             comment=body.joined(new, thread.number) if new else "",
         )

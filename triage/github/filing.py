@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterable, Iterator
 
 from fuzzfarm.harness.crashes.crash import Crash, Issue
 from fuzzfarm.harness.crashes.store import change
-from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage.github import body, markers, sensitive
 from fuzzfarm.triage.github.actions import (
@@ -21,21 +21,32 @@ from fuzzfarm.triage.github.actions import (
     Candidate,
     Close,
     Create,
+    FilingRules,
     Heal,
     Private,
     Relist,
     Reopen,
-    Rules,
     Update,
 )
 from fuzzfarm.triage.github.body import TargetContent
-from fuzzfarm.triage.github.closing import last_step
+from fuzzfarm.triage.github.closing import is_outdated, last_step
 from fuzzfarm.triage.github.decisions import news, plan
-from fuzzfarm.triage.github.drafts import Draft, Drafter
+from fuzzfarm.triage.github.drafts import Drafter, IssueDraft
 from fuzzfarm.triage.github.lines import Done, describe
-from fuzzfarm.triage.github.retries import Refused
-from fuzzfarm.triage.github.threads import LABEL, Thread, View, listing, matching, place
+from fuzzfarm.triage.github.retries import RejectedRequest
+from fuzzfarm.triage.github.threads import (
+    LABEL,
+    NOT_PLANNED,
+    KnownIssues,
+    Thread,
+    listing,
+    matching,
+    place,
+)
 from fuzzfarm.triage.github.tracker import Tracker
+from fuzzfarm.triage.github.unattended.evidence import LocalEvidence
+from fuzzfarm.triage.github.unattended.notices import Notice
+from fuzzfarm.triage.github.unattended.review import IssueReview, is_watched
 
 MAX_ROUNDS = 3
 """The most attempts to write a comment that another machine keeps overwriting."""
@@ -45,21 +56,21 @@ MAX_ROUNDS = 3
 class Filing:
     """The filing of one state directory's crashes in one repository.
 
-    `told` returns a crash's check summaries and test, and `hide` removes the token from a text.
+    `content_of` returns a crash's check summaries and test. `hide` removes the token from a text.
     """
 
     tracker: Tracker
     home: Home
-    rules: Rules
+    rules: FilingRules
     content_of: Callable[[Crash], TargetContent]
     hide: Callable[[str], str]
-    view: View
+    view: KnownIssues
     listed: int = 0
     """The issue number up to which the view is complete."""
 
     def planned(self, candidates: Iterable[Candidate]) -> list[Action]:
         """Read all relevant issues, and return the planned actions."""
-        self._look(self.tracker.labelled())
+        self._add_listing(self.tracker.labelled())
         candidates = list(candidates)
         for candidate in candidates:
             self._read(candidate)
@@ -72,11 +83,47 @@ class Filing:
         """
         for action in actions:
             try:
-                yield from self._do(action)
-            except Refused as refused:
+                yield from self._run(action)
+            except RejectedRequest as refused:
                 if not _is_about_one(refused, action):
                     raise
                 yield Done("fail", action.crash, why=str(refused))
+
+    def notices(self, evidence: LocalEvidence) -> Iterator[Notice]:
+        """Yield the decision about each open issue that no stored crash takes care of."""
+        for listed in filter(is_watched, list(self.view.threads.values())):
+            try:
+                thread = self._reread(listed) if listed.comments is None else listed
+                notice = IssueReview(thread, self.view, evidence, self.rules).notice()
+                if notice and notice.comment:  # another machine may have acted in the meantime
+                    thread = self._refreshed(thread)
+                    notice = IssueReview(thread, self.view, evidence, self.rules).notice()
+            except RejectedRequest as refused:
+                if refused.status not in (404, 410):
+                    raise
+                continue
+            if notice and is_watched(thread):
+                yield notice
+
+    def post(self, notice: Notice) -> Done:
+        """Close an issue if the notice asks for that, and post its comment."""
+        thread, comment, text = notice.thread, self.hide(notice.comment), None
+        if notice.closes_as == NOT_PLANNED:
+            # One request writes the state and the marker that distinguishes it from a person's.
+            text = f"{markers.without_dismissal(thread.body)}\n{markers.dismissal(time.time())}"
+        try:
+            if notice.closes_as:
+                self.tracker.edit(thread, text=text, state="closed", reason=notice.closes_as)
+            if comment:
+                self.tracker.add_comment(
+                    thread, comment, lambda posted: posted.body.strip() == comment
+                )
+        except RejectedRequest as refused:
+            if not _is_about_one(refused, notice):
+                raise
+            # A locked issue would otherwise fail every night.
+            return dataclasses.replace(notice.described(), what="skip", why=str(refused))
+        return notice.described()
 
     def _read(self, candidate: Candidate) -> None:
         """Read the issues and comments that are needed to decide which issue a crash belongs to."""
@@ -94,7 +141,7 @@ class Filing:
                 thread = dataclasses.replace(known, original=self.tracker.original(number))
             self.view = self.view.without(number) if thread is None else self.view.having(thread)
 
-    def _do(self, action: Action) -> Iterator[Done]:
+    def _run(self, action: Action) -> Iterator[Done]:
         match action:
             case Create():
                 yield from self._create(action)
@@ -103,7 +150,7 @@ class Filing:
             case _:
                 yield self._change(action)
                 for crash in action.listed if isinstance(action, Relist) else action.crashes:
-                    self._note(crash)
+                    self._record_issue(crash)
 
     def _change(self, action: Action) -> Done:
         """Run an action on an existing issue, and return its result."""
@@ -122,18 +169,25 @@ class Filing:
                     thread = self._update(action, thread)
                 case Relist():
                     thread = self._relist(action, thread)
-                case Close(crash=crash):
+                case Close():
                     if thread.is_open:
                         thread = self.tracker.edit(thread, state="closed", reason="completed")
-                    thread = self._post_step(crash, thread, self._draft(action, thread).comment)
-                case Reopen(crash=crash):
-                    if not thread.is_open:
-                        thread = self.tracker.edit(thread, state="open", reason="reopened")
-                    thread = self._post_step(crash, thread, self._draft(action, thread).comment)
+                    thread = self._post_step(action, thread)
+                case Reopen():
+                    thread = self._post_step(action, self._reopened(thread))
             self.view = self.view.having(thread)
         return describe(action)
 
-    def _draft(self, action: Action, thread: Thread | None = None) -> Draft:
+    def _reopened(self, thread: Thread) -> Thread:
+        """Open an issue, and remove the marker that would pass a person's closing off as ours."""
+        text = markers.without_dismissal(thread.body)
+        if text != thread.body:
+            return self.tracker.edit(thread, text=text, state="open", reason="reopened")
+        if thread.is_open:
+            return thread
+        return self.tracker.edit(thread, state="open", reason="reopened")
+
+    def _draft(self, action: Action, thread: Thread | None = None) -> IssueDraft:
         return Drafter(self.content_of, self.hide, self.rules.close_after).draft(action, thread)
 
     def _relist(self, action: Relist, thread: Thread) -> Thread:
@@ -146,7 +200,7 @@ class Filing:
             return thread
         target = thread if action.target.number == thread.number else action.target
         target = self.tracker.add_comment(
-            target, text, lambda one: one.body.strip() == text.strip()
+            target, text, lambda posted: posted.body.strip() == text.strip()
         )
         return target if target.number == thread.number else thread
 
@@ -168,7 +222,9 @@ class Filing:
                 thread = self.tracker.add_comment(
                     thread,
                     text,
-                    lambda one: self.view.is_own(one) and markers.counts(one.body, crash.id),
+                    lambda posted: (
+                        self.view.is_own(posted) and markers.counts(posted.body, crash.id)
+                    ),
                 )
             else:
                 thread = self.tracker.reword(thread, update.comment, text)
@@ -178,18 +234,26 @@ class Filing:
             update = news(crash, thread, self.view)
         return thread
 
-    def _post_step(self, crash: Crash, thread: Thread, text: str) -> Thread:
+    def _post_step(self, action: Close | Reopen, thread: Thread) -> Thread:
         """Post the closing or reopening comment, unless another machine has already done so."""
+        text = self._draft(action, thread).comment
         step = markers.read_step(text)
+        outdated = {
+            comment.id
+            for comment in action.thread.comments or ()
+            if isinstance(action, Reopen) and is_outdated(comment, action)
+        }
         thread = self._reread(thread)
-        if last_step(crash, thread, thread.comments or ()) == step:
+        comments = [posted for posted in thread.comments or () if posted.id not in outdated]
+        if last_step(action.crash, thread, comments) == step:
             return thread
         before = {comment.id for comment in thread.comments or ()}
         thread = self.tracker.add_comment(
             thread,
             text,
-            lambda one: self.view.is_own(one) and markers.read_step(one.body) == step,
+            lambda posted: self.view.is_own(posted) and markers.read_step(posted.body) == step,
         )
+        # If two machines posted at once, the earlier comment stays, and the other points to it.
         own = (thread.comments or ())[-1]
         thread = self._reread(thread)
         first = min(
@@ -209,19 +273,20 @@ class Filing:
         """Create an issue unless another machine has filed one, and resolve a simultaneous
         filing."""
         crash = action.crash
-        if self._found(action):
+        if self._existing_issues(action):
             yield from self._follow(action)
             return
         draft = self._draft(action)
 
         def created() -> Thread | None:
-            self._found(action)
+            """Look the issue up, as a request without an answer may still have created it."""
+            self._existing_issues(action)
             return next(iter(matching(crash, self.view)), None)
 
         thread = self.tracker.create(draft.title, draft.body, draft.labels, created)
         self.view = self.view.having(thread)
         for member in action.crashes:
-            self._note(member, thread)
+            self._record_issue(member, thread)
         if not thread.is_ours:
             raise FarmError(
                 f"{self.view.repo} dropped the labels of #{thread.number}: without {LABEL!r} "
@@ -229,18 +294,18 @@ class Filing:
                 "add the label by hand, and run the command again"
             )
         yield Done("create", crash, thread.number, thread.url, body.title(crash), action.others)
-        rivals = self._found(action) - {thread.number}
+        others = self._existing_issues(action) - {thread.number}
         # Every machine that notices the race makes the same edit to resolve it. After a timeout, a
         # machine does not even know which of the issues it created.
         if len(matching(crash, self.view)) > 1:
             yield from self._follow(action)
-        elif rivals and min(rivals) < thread.number:  # it was filed for another crash of the group
-            yield self._change(Heal(crash, thread, min(rivals)))
+        elif others and min(others) < thread.number:  # it was filed for another crash of the group
+            yield self._change(Heal(crash, thread, min(others)))
             yield from self._follow(action)
 
-    def _found(self, action: Create) -> set[int]:
+    def _existing_issues(self, action: Create) -> set[int]:
         """Read the newest issues into the view, and return the numbers of the crashes' ones."""
-        self._look(self.tracker.newer(self.listed))
+        self._add_listing(self.tracker.newer(self.listed))
         searches = (matching,) if action.is_leaving else (matching, listing)
         return {
             thread.number
@@ -249,7 +314,7 @@ class Filing:
             for thread in search(crash, self.view)
         }
 
-    def _look(self, threads: list[Thread]) -> None:
+    def _add_listing(self, threads: list[Thread]) -> None:
         """Add listed issues to the view.
 
         Only listings advance `listed`, so that an issue created here cannot hide a lower-numbered
@@ -265,7 +330,7 @@ class Filing:
             self._read(candidate)
         for action in plan(candidates, self.view, self.rules):
             if not isinstance(action, Create):
-                yield from self._do(action)
+                yield from self._run(action)
 
     def _private(self, action: Private) -> Done:
         crash = action.crash
@@ -274,13 +339,13 @@ class Filing:
         outcome = f"{action.reason}: {'report written to' if is_new else 'report unchanged in'}"
         return Done("private", crash, why=f"{outcome} {sensitive.path(self.home, crash)}")
 
-    def _note(self, crash: Crash, thread: Thread | None = None) -> None:
+    def _record_issue(self, crash: Crash, thread: Thread | None = None) -> None:
         """Record the issue with the stored crash, if its number or state has changed."""
         thread = thread or place(crash, self.view).thread
         known = crash.issues.get(self.view.repo)
-        if thread is None or (
-            known and (known.number, known.closed) == (thread.number, not thread.is_open)
-        ):
+        if thread is None:
+            return
+        if known and (known.number, known.closed) == (thread.number, not thread.is_open):
             return
         issue = Issue(thread.number, thread.url, time.time(), not thread.is_open)
         repo = self.view.repo
@@ -291,7 +356,7 @@ class Filing:
         )
 
 
-def _is_about_one(refused: Refused, action: Action) -> bool:
+def _is_about_one(refused: RejectedRequest, action: Action | Notice) -> bool:
     """Return whether GitHub's rejection concerns only this crash.
 
     That is so if the content is invalid, or if the issue was deleted or locked.

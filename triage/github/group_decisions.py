@@ -10,27 +10,38 @@ import collections
 import dataclasses
 from collections.abc import Iterator, Mapping, Sequence
 
+from fuzzfarm.harness.crashes.cause_groups.causes import shares_strong_evidence
+from fuzzfarm.harness.crashes.cause_groups.groups import Group
 from fuzzfarm.harness.crashes.crash import Crash, Trial
-from fuzzfarm.harness.grouping.groups import Group
 from fuzzfarm.triage.github import closing, roster
 from fuzzfarm.triage.github.actions import (
     Action,
     Candidate,
     Close,
     Create,
+    FilingRules,
     Relist,
     Reopen,
-    Rules,
     Skip,
 )
-from fuzzfarm.triage.github.threads import CrashIssues, Thread, View, ids, is_duplicate, place
+from fuzzfarm.triage.github.threads import (
+    CrashIssues,
+    KnownIssues,
+    Thread,
+    ids,
+    is_duplicate,
+    place,
+)
 
 MAX_NAMED = 3
 """The number of crash IDs that a reason names."""
 
 
 def regrouped(
-    actions: Sequence[Action], candidates: Sequence[Candidate], view: View, rules: Rules
+    actions: Sequence[Action],
+    candidates: Sequence[Candidate],
+    view: KnownIssues,
+    rules: FilingRules,
 ) -> list[Action]:
     """Return the actions with one new issue for each group, and with the issues of groups updated.
 
@@ -95,20 +106,32 @@ def _placed(
 ) -> Iterator[Action]:
     """Add a group's crashes without an issue to `joining`, or else yield the actions for them."""
     new = [crash for crash in group.members if crash.id in unfiled]
-    filed = [places.get(it.id, CrashIssues()) for it in group.members if it.id not in unfiled]
-    usable = [it for it in filed if it.thread and it.target and not (it.refusal or it.unread)]
-    for found in sorted(usable, key=_preference):
+    filed = [(it, places.get(it.id, CrashIssues())) for it in group.members if it.id not in unfiled]
+    usable = {
+        crash.id: found
+        for crash, found in filed
+        if found.thread and found.target and not (found.refusal or found.unread)
+    }
+    tracked = [crash for crash in group.members if crash.id in usable]
+    for member, found in filed:
+        if found.unread and not usable:
+            barred = new
+        elif found.refusal:  # a decision about one bug must not hide a merely similar one
+            same = (crash for crash in new if shares_strong_evidence(crash, [member]))
+            barred = [crash for crash in same if not shares_strong_evidence(crash, tracked)]
+        else:
+            continue
+        if barred:
+            why = found.refusal or f"#{found.unread} was filed"
+            reason = f"for another crash of its group, {why}; give the crash ID to file it alone"
+            yield Skip(barred[0], reason, others=tuple(barred[1:]))
+            new = [crash for crash in new if crash not in barred]
+    for found in sorted(usable.values(), key=_preference):
         assert found.thread is not None, "it was checked above"
         others = joining[found.thread.number]
         free = max(roster.room(found.thread.body) - len(others), 0)
         others += new[:free]
         new = new[free:]
-    barred = next((it for it in filed if it.refusal or it.unread), None)
-    if new and barred is not None and not usable:
-        why = barred.refusal or f"#{barred.unread} was filed"
-        reason = f"for another crash of its group, {why}; give the crash ID to file it alone"
-        yield Skip(new[0], reason, others=tuple(new[1:]))
-        return
     for at in range(0, len(new), roster.MAX_MEMBERS):
         first, *rest = new[at : at + roster.MAX_MEMBERS]
         yield Create(first, group=group, others=tuple(rest))
@@ -121,7 +144,11 @@ def _preference(found: CrashIssues) -> tuple[bool, bool, int]:
 
 
 def _maintained(
-    found: CrashIssues, known: Sequence[Crash], joining: Sequence[Crash], view: View, rules: Rules
+    found: CrashIssues,
+    known: Sequence[Crash],
+    joining: Sequence[Crash],
+    view: KnownIssues,
+    rules: FilingRules,
 ) -> Iterator[Action]:
     """Yield the actions that update an issue's list of crashes, and close or reopen the issue.
 
@@ -148,6 +175,11 @@ def _maintained(
         for crash in (*back, *joining, *missed)[:1]:
             trial = roster.failed(crash) or Trial(None, crash.last_s, 0, 0)
             yield Reopen(crash, thread, trial, is_new=not back)
+    elif is_own:
+        # Other crashes have kept the issue open, and an edit of its list notifies nobody.
+        unfixed = [crash for crash in known if not failing.isdisjoint(ids(crash))]
+        if returns := list(_returns(unfixed, change, thread)):
+            yield max(returns, key=lambda action: action.failed.time_s)
     if change.body != thread.body:
         first, *others = joining or known[:1]
         yield Relist(first, thread, target, crashes, bool(joining), others=tuple(others))
@@ -163,7 +195,20 @@ def _maintained(
             yield Close(known[0], thread, trial, count=len(results))
 
 
-def _failing(body: str, thread: Thread, view: View) -> set[str]:
+def _returns(
+    crashes: Sequence[Crash], change: roster.RosterUpdate, thread: Thread
+) -> Iterator[Reopen]:
+    """Yield a comment for each crash that fails after a listed or a locally stored fix."""
+    for crash in crashes:
+        if crash in change.returned and (failed := roster.failed(crash)):
+            results = map(roster.read(thread.body).get, ids(crash))
+            fixed_s = max(result.time_s for result in results if result)
+            yield Reopen(crash, thread, failed, fixed_s=fixed_s)
+        else:
+            yield from closing.unannounced_return(crash, thread)
+
+
+def _failing(body: str, thread: Thread, view: KnownIssues) -> set[str]:
     """Return the listed crashes that are not known to be fixed, and have no issue of their own."""
     moved = {
         name
@@ -176,14 +221,21 @@ def _failing(body: str, thread: Thread, view: View) -> set[str]:
 
 
 def _skipped(
-    candidates: Sequence[Candidate], thread: Thread, view: View, rules: Rules
+    candidates: Sequence[Candidate], thread: Thread, view: KnownIssues, rules: FilingRules
 ) -> Iterator[Skip]:
-    """Yield one action for the crashes that need none, and one for each that was split off."""
+    """Yield one action for the crashes that need none, and one for each that has left the group.
+
+    Older versions grouped by weak clues too. Filing all those crashes again would flood a tracker.
+    """
     crashes = []
+    first = next((each for each in candidates if each.crash.id in thread.owners), None)
     for candidate in candidates:
         crash = candidate.crash
         if candidate.is_split and crash.id not in thread.owners and crash.state != "fixed":
             why = "split off, but still listed; give its ID and --separately to file it alone"
+            yield Skip(crash, why, thread)
+        elif first and first.crash.is_open and crash.is_open and candidate.group != first.group:
+            why = "listed, but may have another cause; give its ID and --separately to file it"
             yield Skip(crash, why, thread)
         else:
             crashes.append(crash)
@@ -192,7 +244,9 @@ def _skipped(
         yield Skip(crashes[0], why, thread, others=tuple(crashes[1:]))
 
 
-def _skip_reason(crashes: Sequence[Crash], thread: Thread, view: View, rules: Rules) -> str:
+def _skip_reason(
+    crashes: Sequence[Crash], thread: Thread, view: KnownIssues, rules: FilingRules
+) -> str:
     """Return the reason why the issue of a group needs no action for these crashes."""
     body = roster.updated(thread.body, crashes, rules.close_after).body
     failing = sorted(_failing(body, thread, view))

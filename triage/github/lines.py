@@ -18,25 +18,34 @@ from fuzzfarm.triage.github.actions import (
     Skip,
     Update,
 )
-from fuzzfarm.triage.github.drafts import Draft
+from fuzzfarm.triage.github.drafts import IssueDraft
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Listed:
+    """A crash that is known only from its issue."""
+
+    id: str
+    title: str
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Done:
     """One line of output: the action `what` for `crash`, and the `number` of its issue.
 
-    `what` is create, join, adopt, update, close, reopen, heal, private, skip, postpone or fail.
+    `what` is create, join, adopt, update, close, reopen, heal, comment, private, skip, postpone
+    or fail.
     """
 
     what: str
-    crash: Crash
+    crash: Crash | Listed
     number: int | None = None
     url: str = ""
     why: str = ""
     others: tuple[Crash, ...] = ()
     """The other crashes of the group that the action applies to."""
     postponed_by: str = ""
-    draft: Draft | None = None
+    draft: IssueDraft | None = None
     """The content that a dry run would send, if it is to be shown."""
 
 

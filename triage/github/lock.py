@@ -10,7 +10,7 @@ import stat
 import tempfile
 from collections.abc import Iterator
 
-from fuzzfarm.harness import locks
+from fuzzfarm.harness.support import locks
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 
 

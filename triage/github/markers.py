@@ -23,6 +23,13 @@ _SIGHTINGS = re.compile(rf"<!-- fuzzfarm sightings ({_CRASH}) -->")
 _FACTS = re.compile(rf"<!-- fuzzfarm facts ({_CRASH}) (\{{.*\}}) -->")
 _STEP = re.compile(rf'<!-- fuzzfarm (closed|reopened) ({_CRASH}) ("[^\n]*?") -->')
 _COMMIT_DATE = re.compile(r"<!-- fuzzfarm committed (\d{1,12}) -->")
+_REPLAYED = re.compile(r"<!-- fuzzfarm replayed (\d{1,12}(?:\.\d{1,20})?) -->")
+_SOURCE = re.compile(r"<!-- fuzzfarm source ([+\w]{1,100}) -->")
+_FILER = re.compile(r"<!-- fuzzfarm filer ([0-9a-f]{12}) -->")
+_DISMISSAL = re.compile(r"\n?<!-- fuzzfarm dismissed (\d{1,12}\.\d{1,20}) -->")
+
+UNVERIFIED = "<!-- fuzzfarm unverified -->"
+"""The marker of the comment that explains why an issue cannot be verified."""
 
 
 def owner(crash: str) -> str:
@@ -44,7 +51,7 @@ def disowned(body: str, crash: str, number: int) -> str:
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Result:
+class ReplayMarker:
     """The replay at `time_s` that showed a listed crash to be fixed, or to fail."""
 
     is_fixed: bool
@@ -52,7 +59,7 @@ class Result:
     time_s: float
 
 
-def member(crash: str, result: Result | None) -> str:
+def member(crash: str, result: ReplayMarker | None) -> str:
     """Return the marker that lists a crash in the issue of a group."""
     if result is None:
         return f"<!-- fuzzfarm member {crash} -->"
@@ -60,7 +67,7 @@ def member(crash: str, result: Result | None) -> str:
     return f"<!-- fuzzfarm member {crash} {what} {result.time_s:.3f} {_encoded(result.version)} -->"
 
 
-def read_member(line: str) -> tuple[str, Result | None] | None:
+def read_member(line: str) -> tuple[str, ReplayMarker | None] | None:
     """Return the crash ID and the result in a line's `member` marker, or None if it has none."""
     found = _MEMBER.search(line)
     if found is None:
@@ -69,7 +76,9 @@ def read_member(line: str) -> tuple[str, Result | None] | None:
         version = str(json.loads(found[4] or '""'))
     except ValueError:  # someone edited it
         return found[1], None
-    return found[1], Result(found[2] == "fixed", version, float(found[3])) if found[2] else None
+    return found[1], ReplayMarker(found[2] == "fixed", version, float(found[3])) if found[
+        2
+    ] else None
 
 
 def is_disowned(body: str) -> bool:
@@ -105,7 +114,7 @@ def read_facts(body: str, crash: str) -> dict[str, Any]:
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Step:
+class StateMarker:
     """A comment's record that fuzzfarm closed or reopened the issue because of `version`."""
 
     what: str
@@ -113,6 +122,17 @@ class Step:
     version: str
     committed_s: int = 0
     """The date of the commit that was replayed, in Unix seconds, or 0 if it is unknown."""
+    source: str = ""
+    """The digest of the code that was replayed, or "" if it is unknown."""
+    posted_s: float = dataclasses.field(default=0.0, compare=False)
+    """The time of the comment."""
+    replayed_s: float = dataclasses.field(default=0.0, compare=False)
+    """The time of the failing replay, or 0 if the comment does not record it."""
+
+    @property
+    def known_until_s(self) -> float:
+        """The time after which a replay is news. GitHub rounds its times down to seconds."""
+        return self.replayed_s or self.posted_s + 1
 
 
 def step(what: str, crash: str, version: str) -> str:
@@ -120,21 +140,61 @@ def step(what: str, crash: str, version: str) -> str:
     return f"<!-- fuzzfarm {what} {crash} {_encoded(version)} -->"
 
 
+def replay_time(time_s: float) -> str:
+    """Return the marker that adds the time of the replay to a `step` marker."""
+    return f"<!-- fuzzfarm replayed {time_s} -->"
+
+
 def commit_date(committed_s: int) -> str:
     """Return the marker that adds the date of the replayed commit to a `step` marker."""
     return f"<!-- fuzzfarm committed {committed_s} -->"
 
 
-def read_step(body: str) -> Step | None:
+def source(digest: str) -> str:
+    """Return the marker that adds the digest of the replayed code to a `step` marker, or ""."""
+    marker = f"<!-- fuzzfarm source {digest} -->"
+    return marker if _SOURCE.fullmatch(marker) else ""
+
+
+def read_step(body: str, posted_s: float = 0.0) -> StateMarker | None:
     """Parse the `step` marker in a comment; return None if there is no valid one."""
     found = _STEP.search(body)
     if found is None:
         return None
-    date = _COMMIT_DATE.search(body)
     try:
-        return Step(found[1], found[2], str(json.loads(found[3])), int(date[1]) if date else 0)
+        version = str(json.loads(found[3]))
     except ValueError:  # someone edited it
         return None
+    date, digest = _COMMIT_DATE.search(body), _SOURCE.search(body)
+    committed_s = int(date[1]) if date else 0
+    replayed_s = float(replayed[1]) if (replayed := _REPLAYED.search(body)) else 0.0
+    code = digest[1] if digest else ""
+    return StateMarker(found[1], found[2], version, committed_s, code, posted_s, replayed_s)
+
+
+def filer(digest: str) -> str:
+    """Return the marker that identifies the CI job that has filed an issue."""
+    return f"<!-- fuzzfarm filer {digest} -->"
+
+
+def read_filer(body: str) -> str:
+    """Return the digest in the `filer` marker, or "" if there is none."""
+    return found[1] if (found := _FILER.search(body)) else ""
+
+
+def dismissal(time_s: float) -> str:
+    """Return the marker for a closing because of the dismissals up to a Unix time."""
+    return f"<!-- fuzzfarm dismissed {float(time_s)} -->"
+
+
+def read_dismissal(body: str) -> float:
+    """Return the time in the `dismissal` marker, or 0 if there is none."""
+    return float(found[1]) if (found := _DISMISSAL.search(body)) else 0.0
+
+
+def without_dismissal(body: str) -> str:
+    """Return a body without its `dismissal` marker."""
+    return _DISMISSAL.sub("", body)
 
 
 def _encoded(value: object) -> str:

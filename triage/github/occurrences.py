@@ -36,7 +36,7 @@ unknown)."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Tally:
+class OccurrenceTotals:
     """The recorded data about a crash.
 
     It holds the occurrences by run, the sum for older runs, the failing versions, the smallest
@@ -60,10 +60,10 @@ class Tally:
         return sum(seen.count for seen in self.seen)
 
 
-def of(crash: Crash) -> Tally:
+def of(crash: Crash) -> OccurrenceTotals:
     """Return the tally of a stored crash, with times in whole seconds."""
     return _bounded(
-        Tally(
+        OccurrenceTotals(
             runs={
                 _text(run): Seen(seen.count, float(int(seen.first_s)), float(int(seen.last_s)))
                 for run, seen in crash.runs.items()
@@ -75,7 +75,7 @@ def of(crash: Crash) -> Tally:
     )
 
 
-def joined(a: Tally, b: Tally) -> Tally:
+def joined(a: OccurrenceTotals, b: OccurrenceTotals) -> OccurrenceTotals:
     """Merge two tallies: keep each run's higher count, the smaller input, the later bisection."""
     runs = dict(a.runs)
     for run, seen in b.runs.items():
@@ -84,7 +84,7 @@ def joined(a: Tally, b: Tally) -> Tally:
     for name, found in b.bisections.items():
         bisections[name] = max(bisections.get(name, found), found)
     return _bounded(
-        Tally(
+        OccurrenceTotals(
             runs=runs,
             older=_union(a.older, b.older) if a.older and b.older else a.older or b.older,
             versions=(*a.versions, *b.versions),
@@ -94,7 +94,7 @@ def joined(a: Tally, b: Tally) -> Tally:
     )
 
 
-def to_record(tally: Tally) -> dict[str, Any]:
+def to_record(tally: OccurrenceTotals) -> dict[str, Any]:
     """Return the tally as plain values for JSON."""
     return {
         "runs": {run: _listed(seen) for run, seen in tally.runs.items()},
@@ -105,12 +105,12 @@ def to_record(tally: Tally) -> dict[str, Any]:
     }
 
 
-def from_record(record: dict[str, Any]) -> Tally:
+def from_record(record: dict[str, Any]) -> OccurrenceTotals:
     """Parse the result of `to_record`; return an empty tally if the record is invalid."""
     try:
         older, smallest = record["older"], record["smallest"]
         return _bounded(
-            Tally(
+            OccurrenceTotals(
                 runs={_text(run): _seen(listed) for run, listed in record["runs"].items()},
                 older=_seen(older) if older else None,
                 versions=tuple(map(_text, record["versions"])),
@@ -122,10 +122,10 @@ def from_record(record: dict[str, Any]) -> Tally:
             )
         )
     except (KeyError, TypeError, ValueError, IndexError, AttributeError, OverflowError):
-        return Tally()
+        return OccurrenceTotals()
 
 
-def _bounded(tally: Tally) -> Tally:
+def _bounded(tally: OccurrenceTotals) -> OccurrenceTotals:
     """Return the tally cut to its limits.
 
     Runs that ended no later than the summed older runs are dropped, because that sum already

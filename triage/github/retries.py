@@ -28,7 +28,7 @@ MAX_MESSAGE = 300
 Result = TypeVar("Result")
 
 
-class Refused(FarmError):
+class RejectedRequest(FarmError):
     """GitHub rejected a request, and retrying will not help. `status` is the HTTP status."""
 
     def __init__(self, text: str, status: int) -> None:
@@ -46,7 +46,7 @@ class Pause:
 
 
 @dataclasses.dataclass(slots=True)
-class Patience:
+class RetryPolicy:
     """A retry policy that never sleeps past `deadline` (monotonic seconds).
 
     A write that may have taken effect is looked up before it is repeated. `repo` is used in error
@@ -88,7 +88,9 @@ class Patience:
                 # ValueError means that the response is not JSON: truncated, or from a proxy.
                 pause = self._pause_after(what, error, tries)
             except AssertionError as error:  # PyGithub asserts that links stay on the same host
-                raise Refused(f"{what}: GitHub sent an unexpected response ({error})", 0) from None
+                raise RejectedRequest(
+                    f"{what}: GitHub sent an unexpected response ({error})", 0
+                ) from None
             tries += 1
             if pause.wait_s >= self.left_s:
                 until = moment(self.now() + pause.wait_s)
@@ -126,7 +128,7 @@ class Patience:
         if error.status >= 500 or error.status == 408:
             wait_s = max(backoff, _number(headers.get("retry-after")) or 0.0)
             return Pause(wait_s, f"GitHub failed with status {error.status}", uncertain=True)
-        raise Refused(
+        raise RejectedRequest(
             f"{what}: {refusal(error.status, message, self.repo)}", error.status
         ) from None
 

@@ -17,7 +17,7 @@ from fuzzfarm.harness.crashes.crash import Crash, Trial
 from fuzzfarm.harness.crashes.lifecycle import version_key
 from fuzzfarm.triage.github import markers
 from fuzzfarm.triage.github.markdown import code
-from fuzzfarm.triage.github.markers import Result
+from fuzzfarm.triage.github.markers import ReplayMarker
 from fuzzfarm.triage.text import safe
 
 HEADING: Final = "### Crashes with the same probable cause"
@@ -36,7 +36,7 @@ MAX_CHARS: Final = 65_000
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Change:
+class RosterUpdate:
     """A body after an update, with the crashes that were added and those that fail again."""
 
     body: str
@@ -45,7 +45,7 @@ class Change:
 
 
 @functools.lru_cache(1024)  # called for each pair of crash and issue, and bodies are long
-def read(body: str) -> Mapping[str, Result | None]:
+def read(body: str) -> Mapping[str, ReplayMarker | None]:
     """Return the listed crash IDs. The result is None for a crash without a conclusive replay."""
     return dict(filter(None, map(markers.read_member, body.split("\n"))))
 
@@ -68,7 +68,7 @@ def room(body: str) -> int:
     return max(0, min(MAX_MEMBERS - listed, (free - titled * MAX_TITLE) // LINE_CHARS))
 
 
-def updated(body: str, crashes: Sequence[Crash], close_after: int) -> Change:
+def updated(body: str, crashes: Sequence[Crash], close_after: int) -> RosterUpdate:
     """Add the crashes that a body does not list, and record later results of those that it does."""
     by_name = {name: crash for crash in crashes for name in crash.aliases}
     by_name |= {crash.id: crash for crash in crashes}
@@ -92,10 +92,10 @@ def updated(body: str, crashes: Sequence[Crash], close_after: int) -> Change:
         lines[end:end] = new
     elif new:
         lines = [body.rstrip(), "", HEADING, "", *new, ""]
-    return Change("\n".join(lines), added, tuple(returned.values()))
+    return RosterUpdate("\n".join(lines), added, tuple(returned.values()))
 
 
-def order(result: Result | Trial) -> tuple[Version, float]:
+def order(result: ReplayMarker | Trial) -> tuple[Version, float]:
     """Return the sort key by which the newest version, and then the latest replay, comes last."""
     return version_key(result.version), result.time_s
 
@@ -113,7 +113,7 @@ def failed(crash: Crash) -> Trial | None:
     return max((one for one in crash.trials.values() if one.failed), key=order, default=None)
 
 
-def _later(recorded: Result | None, crash: Crash, close_after: int) -> Result | None:
+def _later(recorded: ReplayMarker | None, crash: Crash, close_after: int) -> ReplayMarker | None:
     """Return the local result of a crash if it is worth recording, or else the recorded one.
 
     The newest failing version is recorded, so that an outdated fix cannot count as one.
@@ -123,14 +123,14 @@ def _later(recorded: Result | None, crash: Crash, close_after: int) -> Result | 
     if trial is None:
         return recorded
     version = safe(trial.version or "")[:MAX_VERSION]
-    result = Result(not is_failing, version, round(trial.time_s, 3))
+    result = ReplayMarker(not is_failing, version, round(trial.time_s, 3))
     if recorded is None:
         return result
     is_news = result.is_fixed != recorded.is_fixed or (is_failing and version != recorded.version)
     return result if is_news and order(result) > order(recorded) else recorded
 
 
-def _line(name: str, result: Result | None, crash: Crash, position: int) -> str:
+def _line(name: str, result: ReplayMarker | None, crash: Crash, position: int) -> str:
     words = [f"- `{name}`"]
     if position < MAX_TITLED:
         is_cut = len(crash.title) > MAX_TITLE

@@ -9,7 +9,7 @@ import pathlib
 
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.failures.security import security_reason
-from fuzzfarm.harness.home import Home, write_atomic
+from fuzzfarm.harness.support.home import Home, write_atomic
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.secrets.publishing import published

@@ -22,6 +22,8 @@ NOT_PLANNED = "not_planned"
 MAX_DUPLICATES = 5
 """The longest chain of duplicates that is followed."""
 
+_CLOSING_S = 3600.0
+"""The most time between our clock at a closing and GitHub's, which includes retries."""
 _MAY_TRIAGE = ("OWNER", "MEMBER", "COLLABORATOR")
 _CODE = re.compile(r"(`+|~~~+).*?\1", re.DOTALL)
 """The pattern of inline code and code blocks in Markdown."""
@@ -70,13 +72,20 @@ class Thread:
         """The IDs of the crashes that the issue is marked with."""
         return markers.owners(self.body)
 
+    @property
+    def is_dismissed(self) -> bool:
+        """Whether fuzzfarm has closed the issue because of a dismissal, and nobody has since."""
+        if self.is_open or self.closed_s is None:
+            return False
+        return abs(self.closed_s - markers.read_dismissal(self.body)) < _CLOSING_S
+
     def has(self, label: str) -> bool:
         """Return whether the issue has the label, ignoring case as GitHub does."""
         return any(label.casefold() == name.casefold() for name in self.labels)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class View:
+class KnownIssues:
     """The known issues of a repository, by number. `gone` lists numbers that do not exist.
 
     `login` is the account of the token, or empty if GitHub does not reveal it.
@@ -114,13 +123,13 @@ class View:
         """
         return not self.login or comment.author == self.login
 
-    def having(self, *threads: Thread) -> View:
+    def having(self, *threads: Thread) -> KnownIssues:
         """Return the view with these issues added or replaced."""
         return dataclasses.replace(
             self, threads={**self.threads, **{thread.number: thread for thread in threads}}
         )
 
-    def without(self, number: int) -> View:
+    def without(self, number: int) -> KnownIssues:
         """Return the view with this issue recorded as nonexistent."""
         return dataclasses.replace(self, gone=self.gone | {number})
 
@@ -146,7 +155,7 @@ def ids(crash: Crash) -> frozenset[str]:
     return frozenset({crash.id, *crash.aliases})
 
 
-def place(crash: Crash, view: View) -> CrashIssues:
+def place(crash: Crash, view: KnownIssues) -> CrashIssues:
     """Find a crash's issue. Of several, choose the one a maintainer kept, or else the oldest.
 
     A crash without an issue of its own belongs to the first issue that lists it.
@@ -172,7 +181,7 @@ def place(crash: Crash, view: View) -> CrashIssues:
     return followed
 
 
-def matching(crash: Crash, view: View) -> list[Thread]:
+def matching(crash: Crash, view: KnownIssues) -> list[Thread]:
     """Return all issues of the crash, the lowest number first.
 
     A finer fingerprint can split one crash into several, which then share an older ID. An issue
@@ -196,7 +205,7 @@ def matching(crash: Crash, view: View) -> list[Thread]:
     return found
 
 
-def listing(crash: Crash, view: View) -> list[Thread]:
+def listing(crash: Crash, view: KnownIssues) -> list[Thread]:
     """Return the issues of groups that list the crash, the lowest number first."""
     names, noted = ids(crash), _noted(crash, view)
     return [
@@ -207,12 +216,12 @@ def listing(crash: Crash, view: View) -> list[Thread]:
     ]
 
 
-def _noted(crash: Crash, view: View) -> int | None:
+def _noted(crash: Crash, view: KnownIssues) -> int | None:
     """Return the issue number that is stored with the crash for this repository, or None."""
     return crash.issues[view.repo].number if view.repo in crash.issues else None
 
 
-def _followed(found: CrashIssues, view: View) -> CrashIssues:
+def _followed(found: CrashIssues, view: KnownIssues) -> CrashIssues:
     """Follow the chain of issues marked as duplicates, and make its end the `target`."""
     target, passed = found.target, {0}
     while target is not None and is_duplicate(target):
@@ -243,7 +252,7 @@ def _ruled(thread: Thread) -> str:
     for label in LEAVE_ALONE:
         if thread.has(label):
             return f"#{thread.number} is labelled {label}"
-    not_planned = not thread.is_open and thread.reason == NOT_PLANNED
+    not_planned = not thread.is_open and thread.reason == NOT_PLANNED and not thread.is_dismissed
     return f"#{thread.number} was closed as not planned" if not_planned else ""
 
 
@@ -257,7 +266,7 @@ def is_duplicate(thread: Thread) -> bool:
     return thread.has(DUPLICATE) or (not thread.is_open and thread.reason == DUPLICATE)
 
 
-def _duplicate_of(thread: Thread, view: View) -> int | None:
+def _duplicate_of(thread: Thread, view: KnownIssues) -> int | None:
     """Return the last issue of this repository that is named by "Duplicate of", or None.
 
     Code is ignored, because it may quote the message of a crash.

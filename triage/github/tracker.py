@@ -23,7 +23,7 @@ from github.Repository import Repository
 
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage.github import body
-from fuzzfarm.triage.github.retries import Patience, Refused
+from fuzzfarm.triage.github.retries import RejectedRequest, RetryPolicy
 from fuzzfarm.triage.github.threads import DUPLICATE, LABEL, Comment, Thread
 
 GITHUB = "https://api.github.com"
@@ -57,10 +57,10 @@ class Access:
 class Tracker:
     """The issue tracker of one repository.
 
-    Call `open` first. Methods raise the errors of `Patience.attempt`.
+    Call `open` first. Methods raise the errors of `RetryPolicy.attempt`.
     """
 
-    def __init__(self, access: Access, repo: str, patience: Patience) -> None:
+    def __init__(self, access: Access, repo: str, patience: RetryPolicy) -> None:
         """Raise FarmError if the API's URL is invalid or would send the token unencrypted."""
         _check_address(access.api)
         self._patience = patience
@@ -102,7 +102,7 @@ class Tracker:
         """
         user = self._github.get_user()
         asked = "looking up the token's account"
-        with contextlib.suppress(Refused):
+        with contextlib.suppress(RejectedRequest):
             return self._patience.attempt(asked, lambda: user.login)
         response = self._graph(asked, _WHO, {}).get("viewer") or {}
         return str(response.get("login") or "")
@@ -128,7 +128,7 @@ class Tracker:
         what = f"reading #{number}"
         try:
             issue = self._patience.attempt(what, get)
-        except Refused as refused:
+        except RejectedRequest as refused:
             if refused.status in (404, 410):
                 return None
             raise
@@ -251,7 +251,7 @@ class Tracker:
 
         try:
             return self._patience.attempt(what, post)
-        except Refused as refused:
+        except RejectedRequest as refused:
             if refused.status == 401:
                 raise
             return {}
@@ -296,7 +296,7 @@ class Tracker:
                 continue
             try:
                 self._patience.attempt(f"creating the label {name!r}", self._maker(name))
-            except Refused as refused:
+            except RejectedRequest as refused:
                 if refused.status != 422 or "already_exists" not in str(refused):
                     raise
             self._labels.add(name.casefold())

@@ -20,10 +20,10 @@ from fuzzfarm.triage.importing.entry import (
     FILE_BYTES,
     LINK,
     Budget,
-    Entry,
     FullError,
-    Refused,
+    ImportedFile,
     RefusedError,
+    SkippedItem,
     too_big,
 )
 from fuzzfarm.triage.importing.names import alike, cleaned, is_leftover, may_matter
@@ -58,30 +58,30 @@ class Unpacker:
         self._budget = budget
         self._number = 0
 
-    def unpack(self, archive: Entry) -> Iterator[Entry | Refused]:
+    def unpack(self, archive: ImportedFile) -> Iterator[ImportedFile | SkippedItem]:
         """Extract an archive and yield its files, whose names start with the archive's name.
 
         Files with irrelevant names are not extracted. If the archive is damaged or a limit is
-        reached, the last item is a `Refused`, and the files before it remain valid.
+        reached, the last item is a `SkippedItem`, and the files before it remain valid.
         """
         try:
             take = self._zip if _is_zip(archive.path) else self._tar
             yield from take(archive)
         except FullError as full:
-            yield Refused(archive.label, str(full))
+            yield SkippedItem(archive.label, str(full))
         except (RefusedError, *DAMAGED) as error:
-            yield Refused(archive.label, f"cannot be unpacked completely: {_reason(error)}")
+            yield SkippedItem(archive.label, f"cannot be unpacked completely: {_reason(error)}")
 
-    def inflate(self, packed: Entry) -> Entry | Refused:
+    def inflate(self, packed: ImportedFile) -> ImportedFile | SkippedItem:
         """Decompress a single file. A file that only has a compressed file's suffix is copied."""
         try:
             with packed.path.open("rb") as file:
                 path = self._write(unpacked(file), self._budget.spend)
         except (FullError, RefusedError, *DAMAGED) as error:
-            return Refused(packed.label, f"cannot be unpacked: {_reason(error)}")
-        return Entry(packed.name, path, packed.label, packed.time_s)
+            return SkippedItem(packed.label, f"cannot be unpacked: {_reason(error)}")
+        return ImportedFile(packed.name, path, packed.label, packed.time_s)
 
-    def _zip(self, archive: Entry) -> Iterator[Entry | Refused]:
+    def _zip(self, archive: ImportedFile) -> Iterator[ImportedFile | SkippedItem]:
         with Directory(archive.path) as file, zipfile.ZipFile(file) as content:
             seen: set[str] = set()
             for item in content.infolist():
@@ -94,12 +94,12 @@ class Unpacker:
                     with content.open(item) as packed:
                         path = self._write(packed.read, self._budget.spend)
                 except (RefusedError, *DAMAGED) as error:
-                    yield Refused(_label(archive, item.orig_filename), _reason(error))
+                    yield SkippedItem(_label(archive, item.orig_filename), _reason(error))
                 else:
                     time_s = _time_s(item, archive.time_s)
-                    yield Entry(name, path, _label(archive, item.orig_filename), time_s)
+                    yield ImportedFile(name, path, _label(archive, item.orig_filename), time_s)
 
-    def _tar(self, archive: Entry) -> Iterator[Entry | Refused]:
+    def _tar(self, archive: ImportedFile) -> Iterator[ImportedFile | SkippedItem]:
         with archive.path.open("rb") as file:
             stream = Forward(unpacked(file), self._budget)
             with tarfile.open(fileobj=stream, mode="r:") as content:  # type: ignore[call-overload]
@@ -119,9 +119,11 @@ class Unpacker:
                         packed = content.extractfile(item)
                         path = self._write(packed.read if packed else _nothing, _spent_already)
                     except RefusedError as error:
-                        yield Refused(_label(archive, item.name), _reason(error))
+                        yield SkippedItem(_label(archive, item.name), _reason(error))
                     else:
-                        yield Entry(name, path, _label(archive, item.name), _sane(item.mtime))
+                        yield ImportedFile(
+                            name, path, _label(archive, item.name), _sane(item.mtime)
+                        )
                 if stream.last.strip(b"\0") or len(stream.last) != tarfile.BLOCKSIZE:
                     raise RefusedError(
                         "the archive is truncated or damaged"
@@ -129,7 +131,7 @@ class Unpacker:
                 while stream.read(CHUNK_BYTES):  # the compressor's checksum is at the end
                     pass
 
-    def _enter(self, archive: Entry, name: str) -> str:
+    def _enter(self, archive: ImportedFile, name: str) -> str:
         self._budget.enter()
         return f"{archive.name}/{cleaned(name)}"
 
@@ -169,7 +171,7 @@ def _is_zip(path: pathlib.Path) -> bool:
         return file.read(4) in (b"PK\x03\x04", b"PK\x05\x06")
 
 
-def _label(archive: Entry, name: str) -> str:
+def _label(archive: ImportedFile, name: str) -> str:
     return f"{archive.label}:{name}"
 
 

@@ -29,7 +29,7 @@ class FullError(Exception):
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Refused:
+class SkippedItem:
     """An item that was not imported, and the reason."""
 
     what: str
@@ -40,7 +40,7 @@ class Refused:
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Entry:
+class ImportedFile:
     """A file to import. `name` is its name in the source, and `path` is where it can be read.
 
     A name from an archive never becomes a path: extracted files are numbered.

@@ -9,42 +9,43 @@ import shlex
 from collections.abc import Iterable
 
 from fuzzfarm.harness.crashes import rulings
+from fuzzfarm.harness.crashes.cause_groups import traces
 from fuzzfarm.harness.crashes.crash import AS, Crash, Seen
 from fuzzfarm.harness.crashes.rulings import Rulings
-from fuzzfarm.harness.crashes.store import Problem, advice, bring_up_to_date, crashes, join
-from fuzzfarm.harness.exit_status import BrokenCheckError
-from fuzzfarm.harness.grouping import traces
-from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.crashes.store import DamagedCrash, advice, bring_up_to_date, crashes, join
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Replayer
 from fuzzfarm.harness.jobs.replay_cases import occurrence, replaying
+from fuzzfarm.harness.support.exit_status import BrokenCheckError
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.triage.importing import logs, stored
 from fuzzfarm.triage.importing.archives import Unpacker
-from fuzzfarm.triage.importing.entry import Budget, Entry, Refused, RefusedError
+from fuzzfarm.triage.importing.entry import Budget, ImportedFile, RefusedError, SkippedItem
 from fuzzfarm.triage.importing.inputs import crash_of, run_of
-from fuzzfarm.triage.importing.names import Found, is_input, marks_artifact, sort
+from fuzzfarm.triage.importing.names import SourceFiles, is_input, marks_artifact, sort
 from fuzzfarm.triage.importing.sources import opened
 
 
 @dataclasses.dataclass(slots=True)
-class Account:
+class ImportAccount:
     """The outcome of an import so far. It holds only crash IDs, because inputs may be large."""
 
     new: set[str] = dataclasses.field(default_factory=set)
     updated: set[str] = dataclasses.field(default_factory=set)
     unchanged: set[str] = dataclasses.field(default_factory=set)
-    journals: int = 0
+    runs: set[str] = dataclasses.field(default_factory=set)
+    """The runs whose event logs were stored. Several artifacts may have a part of one log."""
     corpus: int = 0
     passed: list[str] = dataclasses.field(default_factory=list)
     """The names of the raw inputs that did not fail."""
-    refused: list[Refused] = dataclasses.field(default_factory=list)
+    refused: list[SkippedItem] = dataclasses.field(default_factory=list)
     has_check_error: bool = False
     """Whether a bug of fuzzfarm has kept an input from being judged."""
 
     def add_check_error(self, label: str, error: BrokenCheckError) -> None:
         """Record an input on which a built-in check has failed by its own fault."""
-        self.refused.append(Refused(label, str(error)))
+        self.refused.append(SkippedItem(label, str(error)))
         self.has_check_error = True
 
     def report(self, crash: str, *, new: bool = False, changed: bool = False) -> None:
@@ -58,7 +59,7 @@ class Account:
         self.unchanged -= self.updated
 
 
-class Intake:
+class CrashImporter:
     """One import into the state directory `home`, with a scratch folder and a size budget.
 
     Stored values that are rebuilt by running code are imported only if the source `is_trusted`.
@@ -73,14 +74,14 @@ class Intake:
         *,
         is_trusted: bool,
     ) -> None:
-        self.account = Account()
+        self.account = ImportAccount()
         self._registry = registry
         self._home = home
         self._is_trusted = is_trusted
         self._unpacker = Unpacker(scratch, budget)
         self._rulings: dict[str, Rulings] = {}
-        self._inputs: list[Entry] = []
-        self._reports: list[logs.Report] = []
+        self._inputs: list[ImportedFile] = []
+        self._reports: list[logs.LoggedFailure] = []
         self._up_to_date = False
         """Whether the stored crashes have been migrated to the current fingerprint version."""
 
@@ -89,9 +90,9 @@ class Intake:
 
         With `as_input`, a single file of no known type is treated as a raw input.
         """
-        entries, refused = list[Entry](), len(self.account.refused)
+        entries, refused = list[ImportedFile](), len(self.account.refused)
         for entry in opened(source, self._unpacker):
-            if isinstance(entry, Refused):
+            if isinstance(entry, SkippedItem):
                 self.account.refused.append(entry)
             else:
                 entries.append(entry)
@@ -103,9 +104,9 @@ class Intake:
             found = found or (not _is_home(source) and self._take_logs(entries, as_input))
             if not found and len(self.account.refused) == refused and not _is_home(source):
                 reason = "nothing to import: it contains no state directory, crash files or export"
-                self.account.refused.append(Refused(str(source), reason))
+                self.account.refused.append(SkippedItem(str(source), reason))
 
-    def _take_file(self, entry: Entry, as_input: bool) -> None:
+    def _take_file(self, entry: ImportedFile, as_input: bool) -> None:
         if is_input(entry.name, alone=True):
             self._inputs.append(entry)
         elif self._exported(entry):
@@ -121,9 +122,9 @@ class Intake:
                 "and contains no failure report; "
                 f"if it is a raw input, select a check, as in: triage import {name} --on resp:parse"
             )
-            self.account.refused.append(Refused(entry.label, reason))
+            self.account.refused.append(SkippedItem(entry.label, reason))
 
-    def _take_logs(self, entries: Iterable[Entry], has_job: bool) -> bool:
+    def _take_logs(self, entries: Iterable[ImportedFile], has_job: bool) -> bool:
         """Take the native reports among the files, and return whether there were any."""
         found = (logs.report_in(it) for it in entries if it.name.endswith(logs.SUFFIXES))
         reports = [report for report in found if report and report.failure.tool]
@@ -131,13 +132,13 @@ class Intake:
             self._take_report(report, has_job)
         return bool(reports)
 
-    def _take_report(self, report: logs.Report, has_job: bool) -> None:
+    def _take_report(self, report: logs.LoggedFailure, has_job: bool) -> None:
         if has_job:
             self._reports.append(report)
         else:
             self._merged(logs.crash_of_report(report))
 
-    def _take_found(self, found: Found) -> bool:
+    def _take_found(self, found: SourceFiles) -> bool:
         """Merge or queue the classified files, and return whether there were any."""
         for label, files in found.crashes.items():
             if (crash := self._take_crash(stored.crash(files, label))) and traces.FILE in files:
@@ -145,7 +146,8 @@ class Intake:
                     traces.absorb(self._home, crash, files[traces.FILE].content(traces.MAX_BYTES))
         for run, journals in found.journals.items():
             kept = [self._counted(stored.keep_journal(self._home, run, log)) for log in journals]
-            self.account.journals += any(kept)
+            if any(kept):
+                self.account.runs.add(run)
         for item in found.corpus:
             self.account.corpus += self._counted(stored.keep_input(self._home, item))
         exports = [self._exported(entry) for entry in found.exports]
@@ -153,7 +155,7 @@ class Intake:
         parts: Iterable[object] = (found.crashes, found.journals, found.corpus, found.inputs)
         return any(parts) or any(exports)
 
-    def _exported(self, entry: Entry) -> bool:
+    def _exported(self, entry: ImportedFile) -> bool:
         found = stored.exported(entry)
         for crash in found or ():
             self._take_crash(crash)
@@ -171,7 +173,7 @@ class Intake:
                 try:
                     data = entry.content()
                 except RefusedError as error:
-                    account.refused.append(Refused(entry.label, str(error)))
+                    account.refused.append(SkippedItem(entry.label, str(error)))
                     continue
                 run = run_of(job, data)
                 if run in known and _covers(known[run][1], entry.time_s):
@@ -189,7 +191,7 @@ class Intake:
             for report in self._reports:
                 self._replay_report(job, replayer, report)
 
-    def _replay_report(self, job: Job, replayer: Replayer, report: logs.Report) -> None:
+    def _replay_report(self, job: Job, replayer: Replayer, report: logs.LoggedFailure) -> None:
         """Store a report as a crash of the job if its input fails, and otherwise on its own.
 
         A report of a crash that the job already has is not stored.
@@ -212,12 +214,12 @@ class Intake:
             self._merged(logs.crash_of_report(report))
 
     @property
-    def waiting(self) -> list[Entry]:
+    def waiting(self) -> list[ImportedFile]:
         """The raw inputs that are queued for `replay`."""
         return self._inputs
 
-    def _take_crash(self, crash: Crash | Refused) -> Crash | None:
-        if isinstance(crash, Refused):
+    def _take_crash(self, crash: Crash | SkippedItem) -> Crash | None:
+        if isinstance(crash, SkippedItem):
             self.account.refused.append(crash)
             return None
         return self._merged(crash if self._is_trusted else stored.screened(crash))
@@ -229,8 +231,8 @@ class Intake:
             bring_up_to_date(self._home)
             self._up_to_date = True
         now, before = join(self._home, crash)
-        if isinstance(before, Problem):
-            self.account.refused.append(Refused(now.id, f"{before}; {advice(self._home)}"))
+        if isinstance(before, DamagedCrash):
+            self.account.refused.append(SkippedItem(now.id, f"{before}; {advice(self._home)}"))
         else:
             self.account.report(now.id, new=before is None, changed=now != before)
         return now
@@ -243,8 +245,8 @@ class Intake:
             self._rulings[target] = rulings.read(place) if place else rulings.NONE
         return self._rulings[target]
 
-    def _counted(self, kept: bool | Refused) -> bool:
-        if isinstance(kept, Refused):
+    def _counted(self, kept: bool | SkippedItem) -> bool:
+        if isinstance(kept, SkippedItem):
             self.account.refused.append(kept)
             return False
         return kept

@@ -8,17 +8,17 @@ from __future__ import annotations
 import dataclasses
 import hashlib
 
-from fuzzfarm.harness.confirmation.reproduction import TRIES
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.store import identified
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
 from fuzzfarm.harness.jobs.replay import Replayer
+from fuzzfarm.harness.runs.confirmation.reproduction import TRIES
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.discovery.own_code import selection_of
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.support.errors import FarmError, MissingError
-from fuzzfarm.triage.importing.entry import Entry
+from fuzzfarm.triage.importing.entry import ImportedFile
 
 
 def job_of(selection: str, registry: Registry, home: Home) -> Job:
@@ -38,7 +38,9 @@ def run_of(job: Job, data: bytes) -> str:
     return f"import-{hashlib.sha256(text).hexdigest()[:12]}"
 
 
-def crash_of(home: Home, job: Job, replayer: Replayer, entry: Entry, data: bytes) -> Crash | None:
+def crash_of(
+    home: Home, job: Job, replayer: Replayer, entry: ImportedFile, data: bytes
+) -> Crash | None:
     """Replay an input and return its crash, or None if it passes.
 
     Raise FarmError if it cannot be run.

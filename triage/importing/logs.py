@@ -11,7 +11,7 @@ import re
 from fuzzfarm.harness.crashes.crash import REPORT_PACKAGE, REPORT_TARGET, Crash, Occurrence, of
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.tracebacks.text import read
-from fuzzfarm.triage.importing.entry import Entry
+from fuzzfarm.triage.importing.entry import ImportedFile
 from fuzzfarm.triage.tracebacks.files import end
 
 SUFFIXES = (".log", ".txt", ".out", ".err")
@@ -21,16 +21,16 @@ _INPUT = re.compile(r"\bBase64: ([A-Za-z0-9+/]*=*)")
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Report:
+class LoggedFailure:
     """The last failure in a log. `data` is the input, which libFuzzer prints if it is short."""
 
-    entry: Entry
+    entry: ImportedFile
     failure: Failure
     data: bytes | None
     run: str
 
 
-def report_in(entry: Entry) -> Report | None:
+def report_in(entry: ImportedFile) -> LoggedFailure | None:
     """Return the report in a file, or None if the file has none or cannot be read."""
     try:
         text = end(entry.path)
@@ -42,7 +42,7 @@ def report_in(entry: Entry) -> Report | None:
     digest = hashlib.sha256(text.encode("utf-8", "replace")).hexdigest()
     # An input before the last summary line belongs to an earlier failure.
     data = _input(text.rpartition("SUMMARY: ")[2])
-    return Report(entry, failure, data, f"import-{digest[:12]}")
+    return LoggedFailure(entry, failure, data, f"import-{digest[:12]}")
 
 
 def _input(text: str) -> bytes | None:
@@ -53,7 +53,7 @@ def _input(text: str) -> bytes | None:
         return None
 
 
-def crash_of_report(report: Report) -> Crash:
+def crash_of_report(report: LoggedFailure) -> Crash:
     """Return the crash of a report that belongs to no target, so that it cannot be replayed."""
     seen = Occurrence(
         target=REPORT_TARGET,

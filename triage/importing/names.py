@@ -11,7 +11,7 @@ import re
 import unicodedata
 from collections.abc import Iterable
 
-from fuzzfarm.triage.importing.entry import Entry, RefusedError
+from fuzzfarm.triage.importing.entry import ImportedFile, RefusedError
 
 CRASH_FILES = ("crash.json", "input", "input.next", "trace.txt", "spectrum.json")
 """The files in a crash folder."""
@@ -61,20 +61,20 @@ SCRATCH = ".import-"
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Found:
+class SourceFiles:
     """The files of a source, grouped by type."""
 
-    crashes: dict[str, dict[str, Entry]]
+    crashes: dict[str, dict[str, ImportedFile]]
     """The files of each crash folder, by their name in `CRASH_FILES`."""
-    journals: dict[str, list[Entry]]
+    journals: dict[str, list[ImportedFile]]
     """The event logs of each run. Several state directories may hold the same run."""
-    corpus: list[tuple[str, str, str, Entry]]
+    corpus: list[tuple[str, str, str, ImportedFile]]
     """The target, check, sha256 and file of each corpus input."""
-    inputs: list[Entry]
+    inputs: list[ImportedFile]
     """Raw crash files of other fuzzers."""
-    exports: list[Entry]
+    exports: list[ImportedFile]
     """JSON files that may be exports."""
-    others: list[Entry]
+    others: list[ImportedFile]
     """Files that are not imported."""
 
 
@@ -160,12 +160,12 @@ def may_matter(name: str) -> bool:
     )
 
 
-def sort(entries: Iterable[Entry]) -> Found:
+def sort(entries: Iterable[ImportedFile]) -> SourceFiles:
     """Group the files by type. Logs and scratch files of a state directory go into `others`."""
     entries = list(entries)
     homes = {home for entry in entries if (home := _home_of(entry.name)) is not None}
     described = {_folder(entry.name) for entry in entries if _last(entry.name) == "crash.json"}
-    found = Found({}, {}, [], [], [], [])
+    found = SourceFiles({}, {}, [], [], [], [])
     for entry in sorted(entries, key=lambda entry: entry.label):
         folder, last = _folder(entry.name), _last(entry.name)
         if is_passed(entry.name):

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from fuzzfarm.harness.events.event_log import NAME as JOURNAL
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage.importing.archives import Unpacker, is_packed
-from fuzzfarm.triage.importing.entry import LINK, Entry, Refused
+from fuzzfarm.triage.importing.entry import LINK, ImportedFile, SkippedItem
 from fuzzfarm.triage.importing.names import (
     CRASH_FILES,
     PASSED,
@@ -44,7 +44,7 @@ def check(source: pathlib.Path) -> None:
         ) from error
 
 
-def opened(source: pathlib.Path, unpacker: Unpacker) -> Iterator[Entry | Refused]:
+def opened(source: pathlib.Path, unpacker: Unpacker) -> Iterator[ImportedFile | SkippedItem]:
     """Yield the files of a source that might be imported. Call `check` first.
 
     Links inside a folder are not followed, but the source itself may be a link.
@@ -52,11 +52,11 @@ def opened(source: pathlib.Path, unpacker: Unpacker) -> Iterator[Entry | Refused
     label = os.fspath(source)
     # The source's own name matters: it identifies a crash folder, or AFL's `crashes` folder.
     name = source.resolve().name
-    file = Entry(name, source.resolve(), label, source.stat().st_mtime)
+    file = ImportedFile(name, source.resolve(), label, source.stat().st_mtime)
     if source.is_dir():
         yield from _expanded(_walk(source.resolve(), name, label), unpacker, NESTED)
     elif not source.is_file():
-        yield Refused(label, "not a plain file")
+        yield SkippedItem(label, "not a plain file")
     elif not is_input(name, alone=True) and (is_archive(name) or is_packed(file.path)):
         yield from _expanded(iter([file]), unpacker, NESTED, packed=True)
     else:
@@ -64,27 +64,35 @@ def opened(source: pathlib.Path, unpacker: Unpacker) -> Iterator[Entry | Refused
 
 
 def _expanded(
-    entries: Iterator[Entry | Refused], unpacker: Unpacker, nested: int, *, packed: bool = False
-) -> Iterator[Entry | Refused]:
+    entries: Iterator[ImportedFile | SkippedItem],
+    unpacker: Unpacker,
+    nested: int,
+    *,
+    packed: bool = False,
+) -> Iterator[ImportedFile | SkippedItem]:
     """Yield the entries, with each archive replaced by its files.
 
     With `packed`, every entry is treated as an archive.
     """
     for entry in entries:
-        if isinstance(entry, Entry) and is_packed_input(entry.name) and not is_passed(entry.name):
+        if (
+            isinstance(entry, ImportedFile)
+            and is_packed_input(entry.name)
+            and not is_passed(entry.name)
+        ):
             yield unpacker.inflate(entry)
-        elif isinstance(entry, Refused) or not (packed or is_archive(entry.name)):
+        elif isinstance(entry, SkippedItem) or not (packed or is_archive(entry.name)):
             yield entry
         elif is_passed(entry.name):
             continue
         elif nested < 0:
-            yield Refused(entry.label, "archives are nested too deeply: unpack it first")
+            yield SkippedItem(entry.label, "archives are nested too deeply: unpack it first")
         else:
             yield from _expanded(unpacker.unpack(entry), unpacker, nested - 1)
 
 
-def _walk(root: pathlib.Path, name: str, label: str) -> Iterator[Entry | Refused]:
-    """Yield the regular files below a folder, and a `Refused` for each link, pipe or device."""
+def _walk(root: pathlib.Path, name: str, label: str) -> Iterator[ImportedFile | SkippedItem]:
+    """Yield the regular files below a folder, and a `SkippedItem` for each link, pipe or device."""
     waiting = [(root, name, label)]
     while waiting:
         folder, name, label = waiting.pop()
@@ -92,7 +100,7 @@ def _walk(root: pathlib.Path, name: str, label: str) -> Iterator[Entry | Refused
             with os.scandir(folder) as found:
                 items = _meant(sorted(found, key=lambda item: item.name))
         except OSError as error:
-            yield Refused(label, error.strerror or type(error).__name__)
+            yield SkippedItem(label, error.strerror or type(error).__name__)
             continue
         for item in items:
             path, inner = folder / item.name, f"{name}/{item.name}"
@@ -103,11 +111,11 @@ def _walk(root: pathlib.Path, name: str, label: str) -> Iterator[Entry | Refused
                         waiting.append((path, inner, shown))
                 elif item.is_file(follow_symlinks=False) or item.name in CRASH_FILES:
                     written_s = item.stat(follow_symlinks=False).st_mtime
-                    yield Entry(inner, path, shown, written_s)
+                    yield ImportedFile(inner, path, shown, written_s)
                 else:
-                    yield Refused(shown, LINK if item.is_symlink() else "a device")
+                    yield SkippedItem(shown, LINK if item.is_symlink() else "a device")
             except OSError as error:  # the file was removed in the meantime
-                yield Refused(shown, error.strerror or type(error).__name__)
+                yield SkippedItem(shown, error.strerror or type(error).__name__)
 
 
 def _meant(items: list[os.DirEntry[str]]) -> list[os.DirEntry[str]]:

@@ -7,11 +7,11 @@ import dataclasses
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.protocol.case_log import Request
-from fuzzfarm.triage.minimize.jobs import Result
+from fuzzfarm.harness.workers.protocol.case_log import CaseRequest
+from fuzzfarm.triage.minimize.jobs import MinimizeResult
 
 
-def with_same_cause(job: Job, crash: Crash, result: Result) -> Result:
+def with_same_cause(job: Job, crash: Crash, result: MinimizeResult) -> MinimizeResult:
     """Add the stored cause to a result, or restore the example if the result has another."""
     before, after = crash.example.failure, result.failure
     if not result.failed or before.case is None or after is None or after.case is None:
@@ -31,7 +31,7 @@ def _has_slipped(job: Job, crash: Crash, smaller: bytes) -> bool:
     suspected = own.union(*others)
     if not suspected:
         return False
-    request = Request(traced=sorted({file for file, _ in suspected}))
+    request = CaseRequest(traced=sorted({file for file, _ in suspected}))
     with replay_cases.examining(job) as replayer:
         logs = [replayer.examine(data, request).log for data in (crash.data, smaller)]
     old, new = (suspected.intersection(log.executed if log else ()) for log in logs)

@@ -6,9 +6,9 @@ import pathlib
 from collections.abc import Callable, Sequence
 
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.jobs.replay import Outcome, Replayer
+from fuzzfarm.harness.jobs.replay import Replayer, ReplayOutcome
 from fuzzfarm.harness.jobs.replayers import replayer_for
-from fuzzfarm.harness.protocol.outlines import Outline
+from fuzzfarm.harness.workers.protocol.outlines import Outline
 
 
 class Clean:
@@ -19,7 +19,7 @@ class Clean:
         self._folder = folder
         self._replayers: list[Replayer] = []
 
-    def run(self, data: bytes) -> Outcome:
+    def run(self, data: bytes) -> ReplayOutcome:
         """Run `data` once and return the outcome; raise FarmError if it cannot be run."""
         return self._replayer(0).run(data)
 
@@ -30,12 +30,12 @@ class Clean:
 
     def repeat(
         self, data: bytes, times: int, at_once: int, stop: Callable[[], bool]
-    ) -> Sequence[Outcome]:
+    ) -> Sequence[ReplayOutcome]:
         """Run `data` `times` times and return the outcomes.
 
         After the first group of `at_once` replays, `stop` can end the series early.
         """
-        outcomes: list[Outcome] = []
+        outcomes: list[ReplayOutcome] = []
         while len(outcomes) < times and not (outcomes and stop()):
             group = [self._replayer(slot) for slot in range(min(at_once, times - len(outcomes)))]
             for replayer in group:

@@ -2,13 +2,14 @@
 
 For speed, candidates first share one process. If a result then does not fail in a fresh process, it
 is discarded, and each later candidate gets its own process. No state directory is needed:
-`minimize_job` takes a job and bytes, and returns a `Result`.
+`minimize_job` takes a job and bytes, and returns a `MinimizeResult`.
 """
 
 from __future__ import annotations
 
 import contextlib
 import dataclasses
+import math
 import pathlib
 import time
 from collections.abc import Callable, Iterator, Sequence
@@ -17,8 +18,8 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from fuzzfarm.harness.crashes import stored_meanings
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.jobs.replay import Outcome
-from fuzzfarm.harness.protocol.batches import CAPACITY, Want
+from fuzzfarm.harness.jobs.replay import ReplayOutcome
+from fuzzfarm.harness.workers.protocol.batches import CAPACITY, Want
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.support.stored_choices import bound_of
@@ -27,11 +28,11 @@ from fuzzfarm.targets.toolkit.references import load
 from fuzzfarm.triage.minimize.clean_replays import Clean
 from fuzzfarm.triage.minimize.formats.inputs import Rows
 from fuzzfarm.triage.minimize.own_mutator import OwnMutator, has_own_mutator
-from fuzzfarm.triage.minimize.pool import Pool, Way
+from fuzzfarm.triage.minimize.pool import CandidatePool, ExecutionMode
 from fuzzfarm.triage.minimize.problem import Hints, Pass
 from fuzzfarm.triage.minimize.reducer import passes
 from fuzzfarm.triage.minimize.replay_pool import ReplayPool
-from fuzzfarm.triage.minimize.search import Search, TimeIsUp, shortlex
+from fuzzfarm.triage.minimize.search import BytesProblem, TimeIsUp, shortlex
 
 if TYPE_CHECKING:
     from fuzzfarm.triage.minimize.formats.cases import Cases, Outlines
@@ -53,7 +54,7 @@ too."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Options:
+class MinimizeOptions:
     """The settings of a minimization. `seconds` is wall-clock time and includes the replays."""
 
     seconds: float = 60.0
@@ -74,7 +75,7 @@ class Options:
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Other:
+class OtherCrash:
     """A different crash that a candidate triggered, confirmed in a fresh process."""
 
     data: bytes
@@ -83,7 +84,7 @@ class Other:
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Result:
+class MinimizeResult:
     """The result of a minimization: `failed` of `tries` fresh replays of `data` showed the crash.
 
     `failure` is the failure of those replays, or None if all passed. If `failed` is 0, it is a
@@ -99,7 +100,7 @@ class Result:
     complete: bool
     executions: int
     seconds: float
-    others: tuple[Other, ...] = ()
+    others: tuple[OtherCrash, ...] = ()
     interrupted: bool = False
     is_opaque: bool = False
     """Whether the input is a test case that only Hypothesis can shrink, or that was rebuilt."""
@@ -113,7 +114,7 @@ class Result:
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Progress:
+class MinimizeProgress:
     """The smallest candidate so far, and the executions and seconds spent."""
 
     data: bytes
@@ -121,7 +122,7 @@ class Progress:
     seconds: float
 
 
-Reporter = Callable[[Progress], None]
+Reporter = Callable[[MinimizeProgress], None]
 Order = Callable[[bytes], Any]
 
 
@@ -130,9 +131,9 @@ def minimize_job(
     data: bytes,
     folder: pathlib.Path,
     fingerprint: str | None = None,
-    options: Options | None = None,
+    options: MinimizeOptions | None = None,
     report: Reporter = lambda _: None,
-) -> Result:
+) -> MinimizeResult:
     """Find the smallest input that fails with `fingerprint`, or else in the same way as `data`.
 
     `folder` is a scratch folder for this call alone. Ctrl-C ends the search early with the best
@@ -143,18 +144,18 @@ def minimize_job(
             f"the input has {len(data)} bytes: at most {CAPACITY // 4} can be minimized"
         )
     with contextlib.ExitStack() as stack:
-        work = _Work(job, folder, options or Options(), report, stack)
+        work = _Minimization(job, folder, options or MinimizeOptions(), report, stack)
         return work.run(data, fingerprint)
 
 
-class _Work:
+class _Minimization:
     """One minimization, with its processes, its clock and its smallest confirmed input."""
 
     def __init__(
         self,
         job: Job,
         folder: pathlib.Path,
-        options: Options,
+        options: MinimizeOptions,
         report: Reporter,
         stack: contextlib.ExitStack,
     ) -> None:
@@ -175,17 +176,19 @@ class _Work:
             stack.callback(self._mutator.close)
         self._passes: tuple[Pass[bytes], ...] = ()
         self._want = Want(splits=options.splits, by_kind=options.by_kind)
-        self._wanted = ""
-        self._sure = b""
+        self._wanted_fingerprint = ""
+        self._confirmed_input = b""
         """The smallest input that failed in a fresh process."""
 
-    def run(self, data: bytes, fingerprint: str | None) -> Result:
+    def run(self, data: bytes, fingerprint: str | None) -> MinimizeResult:
+        """Reproduce the crash, reduce its input, and count how often the result fails."""
         self._pool.start()  # the pool starts up while the original input is replayed
-        outcomes = self._prove(data, fingerprint)
+        outcomes = self._reproduce(data, fingerprint)
         last = outcomes[-1]
         identity = self._fingerprint(last)
-        self._wanted, self._sure = fingerprint or identity or "", data
-        if last.failure is None or identity != self._wanted:
+        self._wanted_fingerprint = fingerprint or identity or ""
+        self._confirmed_input = data
+        if last.failure is None or identity != self._wanted_fingerprint:
             return self._result(data, data, outcomes, complete=False, interrupted=False)
         self._pool.until_s = self._began_s + self._options.seconds - self._reserve_s(last.failure)
         is_rebuilt = stored_meanings.is_rebuilt(last.failure)
@@ -195,11 +198,11 @@ class _Work:
             return dataclasses.replace(result, is_opaque=True)
         # An outline costs one execution, which for a hang takes the whole time limit.
         outline = None if last.failure.kind in ("hang", "death") else self._clean.outline
-        order = self._read(input_sequences.split(data), outline)
+        order = self._choose_passes(input_sequences.split(data), outline)
         resume = self._options.resume
         if resume is not None and resume != data:
-            self._holds(resume)
-        search = Search(self._pool, self._sure, self._adopted, order)
+            self._confirm(resume)
+        search = BytesProblem(self._pool, self._confirmed_input, self._report_progress, order)
         complete = interrupted = False
         try:
             complete = self._reduce(search, last.failure.kind)
@@ -207,15 +210,17 @@ class _Work:
             pass
         except KeyboardInterrupt:
             interrupted = True
-        if not complete and search.current != self._sure:
-            self._holds(search.current)
+        if not complete and search.current != self._confirmed_input:
+            self._confirm(search.current)
         replays = self._clean.repeat(
-            self._sure,
+            self._confirmed_input,
             1 if interrupted else self._options.replays,
             self._options.parallel if last.failure.kind == "hang" else 1,
             self._is_late,
         )
-        return self._result(data, self._sure, replays, complete=complete, interrupted=interrupted)
+        return self._result(
+            data, self._confirmed_input, replays, complete=complete, interrupted=interrupted
+        )
 
     def _is_late(self) -> bool:
         return self._clock() > self._began_s + self._options.seconds
@@ -223,7 +228,7 @@ class _Work:
     def _is_search_late(self) -> bool:
         return self._clock() > self._pool.until_s
 
-    def _read(self, inputs: Sequence[bytes], outline: Outlines | None) -> Order | None:
+    def _choose_passes(self, inputs: Sequence[bytes], outline: Outlines | None) -> Order | None:
         """Choose the passes for these inputs, and return their sort key, or None for shortlex."""
         structure = format_of(self._job).structure
         cases = structure(self._job, inputs[-1], outline) if structure else None
@@ -237,89 +242,91 @@ class _Work:
         self._passes = row.passes()
         return row.order
 
-    def _prove(self, data: bytes, fingerprint: str | None) -> list[Outcome]:
+    def _reproduce(self, data: bytes, fingerprint: str | None) -> list[ReplayOutcome]:
         """Replay the input in fresh processes until the crash occurs, at most `TRIES` times."""
-        outcomes: list[Outcome] = []
+        outcomes: list[ReplayOutcome] = []
         for _ in range(TRIES):
             outcomes.append(self._clean.run(data))
             seen = self._fingerprint(outcomes[-1])
-            if seen is not None and seen == (fingerprint or seen):
+            if seen is not None and (not fingerprint or seen == fingerprint):
                 break
         return outcomes
 
-    def _reduce(self, search: Search, kind: str) -> bool:
-        """Reduce the input, leave the confirmed result in `_sure`, and return whether it
-        finished."""
-        want = dataclasses.replace(self._want, fingerprint=self._wanted)
-        alone = (
-            len(input_sequences.split(self._sure)) > 1
-        )  # in a shared process, state from earlier candidates would affect the result
-        for way in _ways(kind, want, self._check.timeout_s):
-            if alone and not way.apart:
+    def _reduce(self, search: BytesProblem, kind: str) -> bool:
+        """Reduce `_confirmed_input`, and return whether the reduction has finished."""
+        want = dataclasses.replace(self._want, fingerprint=self._wanted_fingerprint)
+        # A sequence builds up state, to which earlier candidates in a shared process would add.
+        needs_own_process = len(input_sequences.split(self._confirmed_input)) > 1
+        for way in _execution_modes(kind, want, self._check.timeout_s):
+            if needs_own_process and not way.apart:
                 continue
             self._pool.way = way
-            search.restart(self._sure)
-            if self._pool.find(iter([self._sure]), True) is None:
+            search.restart(self._confirmed_input)
+            if self._pool.find(iter([self._confirmed_input]), True) is None:
                 continue  # the input does not fail in this execution mode
             if self._reduce_in(search, slow=kind == "hang"):
                 return True
         return False
 
-    def _reduce_in(self, search: Search, *, slow: bool) -> bool:
+    def _reduce_in(self, search: BytesProblem, *, slow: bool) -> bool:
         """Reduce in the pool's current execution mode; return False if a result is not confirmed.
 
         A result is confirmed in a fresh process after every cycle of passes. If that is `slow`, it
         is confirmed only after the first successful pass, to detect a problem early, and at the
         end.
         """
-        trusted = changed = False
-        while changed or not trusted:
+        needs_early_check = slow
+        while True:
             before = search.current
-            for pass_ in self._passes:
-                pass_(search)
-                if slow and not trusted and search.current != before:
-                    if not self._holds(search.current):
+            for reduction in self._passes:
+                reduction(search)
+                if needs_early_check and search.current != before:
+                    if not self._confirm(search.current):
                         return False
-                    trusted = True
-            changed = search.current != before
-            trusted = True
-            look = search.current != self._sure and not (slow and changed)
-            if look and not self._holds(search.current):
+                    needs_early_check = False
+            is_finished = search.current == before
+            is_unconfirmed = search.current != self._confirmed_input
+            if is_unconfirmed and (is_finished or not slow) and not self._confirm(search.current):
                 return False
-        return True
+            if is_finished:
+                return True
 
-    def _holds(self, data: bytes) -> bool:
+    def _confirm(self, data: bytes) -> bool:
         """Return whether the input fails in a fresh process, and if so keep it as the result."""
-        if self._fingerprint(self._clean.run(data)) != self._wanted:
+        if self._fingerprint(self._clean.run(data)) != self._wanted_fingerprint:
             return False
-        self._sure = data
+        self._confirmed_input = data
         return True
 
-    def _adopted(self, data: bytes) -> None:
-        self._report(Progress(data, self._pool.executions, self._clock() - self._began_s))
+    def _report_progress(self, data: bytes) -> None:
+        self._report(MinimizeProgress(data, self._pool.executions, self._clock() - self._began_s))
 
     def _reserve_s(self, failure: Failure) -> float:
         """Return the seconds to reserve for the final replays. Each hang takes its full limit."""
         if failure.kind != "hang":
             return min(1.0, self._options.seconds / 3)
-        rounds = 1 - -self._options.replays // self._options.parallel
+        rounds = 1 + math.ceil(self._options.replays / self._options.parallel)
         return min(rounds * self._check.timeout_s, self._options.seconds / 3)
 
     def _result(
         self,
         original: bytes,
         data: bytes,
-        outcomes: Sequence[Outcome],
+        outcomes: Sequence[ReplayOutcome],
         *,
         complete: bool,
         interrupted: bool,
-    ) -> Result:
-        same = [outcome for outcome in outcomes if self._fingerprint(outcome) == self._wanted]
+    ) -> MinimizeResult:
+        same = [
+            outcome
+            for outcome in outcomes
+            if self._fingerprint(outcome) == self._wanted_fingerprint
+        ]
         shown = same or [outcome for outcome in outcomes if outcome.failure is not None]
-        return Result(
+        return MinimizeResult(
             data=data,
             original_bytes=len(original),
-            fingerprint=self._wanted,
+            fingerprint=self._wanted_fingerprint,
             failure=shown[0].failure if shown else None,
             failed=len(same),
             tries=len(outcomes),
@@ -330,47 +337,50 @@ class _Work:
             interrupted=interrupted,
         )
 
-    def _fingerprint(self, outcome: Outcome) -> str | None:
+    def _fingerprint(self, outcome: ReplayOutcome) -> str | None:
         failure = outcome.failure
         return None if failure is None else self._want.name_of(failure, self._own)
 
-    def _others(self) -> Iterator[Other]:
+    def _others(self) -> Iterator[OtherCrash]:
         """Yield the other crashes that candidates triggered and that a fresh process confirms."""
-        known = {self._wanted}
+        known = {self._wanted_fingerprint}
         for data in sorted(self._pool.others.values(), key=lambda data: (len(data), data)):
-            if self._clock() > self._began_s + self._options.seconds:
+            if self._is_late():
                 return
             outcome = self._clean.run(data)
             fingerprint = self._fingerprint(outcome)
             if outcome.failure is not None and fingerprint is not None and fingerprint not in known:
                 known.add(fingerprint)
-                yield Other(data, fingerprint, outcome.failure)
+                yield OtherCrash(data, fingerprint, outcome.failure)
 
 
-def _ways(kind: str, want: Want, timeout_s: float) -> Iterator[Way]:
+def _execution_modes(kind: str, want: Want, timeout_s: float) -> Iterator[ExecutionMode]:
     """Yield the execution modes for candidates, from the fastest to the most faithful."""
+    # Most crashes need neither measurements, nor the full time limit, nor a process of their own.
     quick = dataclasses.replace(want, measure=False)
     limit_s = min(FAST_HANG_S, timeout_s)
     if kind == "hang":
         limit_s = min(max(SHORT_HANG_S, timeout_s / 20), timeout_s)
-    yield Way(dataclasses.replace(quick, limit_s=limit_s), apart=False)
+    yield ExecutionMode(dataclasses.replace(quick, limit_s=limit_s), apart=False)
     if kind == "hang":
         while limit_s < timeout_s:
-            yield Way(dataclasses.replace(quick, limit_s=limit_s), apart=True)
+            yield ExecutionMode(dataclasses.replace(quick, limit_s=limit_s), apart=True)
             limit_s *= 4
         timeout_s *= SURELY
     else:
-        yield Way(dataclasses.replace(want, limit_s=limit_s), apart=False)
-    yield Way(dataclasses.replace(quick, limit_s=timeout_s), apart=True)
-    yield Way(dataclasses.replace(want, limit_s=timeout_s), apart=True)
+        yield ExecutionMode(dataclasses.replace(want, limit_s=limit_s), apart=False)
+    yield ExecutionMode(dataclasses.replace(quick, limit_s=timeout_s), apart=True)
+    yield ExecutionMode(dataclasses.replace(want, limit_s=timeout_s), apart=True)
 
 
-def _pool(job: Job, folder: pathlib.Path, options: Options) -> Pool | ReplayPool:
+def _pool(job: Job, folder: pathlib.Path, options: MinimizeOptions) -> CandidatePool | ReplayPool:
     """Return the processes that try candidates: the engine's own if it has such a program."""
     minimize = job.usual_engine.minimize
     if minimize is None:
         return ReplayPool(job, folder, options.parallel, options.clock)
-    return Pool(lambda: minimize(job.setting), job.spec(folder), options.parallel, options.clock)
+    return CandidatePool(
+        lambda: minimize(job.setting), job.spec(folder), options.parallel, options.clock
+    )
 
 
 def _is_opaque(job: Job, data: bytes) -> bool:
@@ -405,7 +415,7 @@ def _cases(job: Job, data: bytes, outline: Outlines | None) -> Cases:
     return Cases(name + end if job.usual_engine.inputs.test_name else b"", outline)
 
 
-class Format(NamedTuple):
+class FormatSupport(NamedTuple):
     """The way in which the inputs of one format are minimized."""
 
     structure: (
@@ -417,17 +427,17 @@ class Format(NamedTuple):
 
 
 FORMATS: Final = {
-    "bytes": Format(),
-    "choices": Format(_cases),
-    "go": Format(_go_values),
-    "messages": Format(_dialogs),
-    "programs": Format(_programs),
-    "schedules": Format(minimizer="fuzzfarm.triage.minimize.schedules:minimize_schedule"),
+    "bytes": FormatSupport(),
+    "choices": FormatSupport(_cases),
+    "go": FormatSupport(_go_values),
+    "messages": FormatSupport(_dialogs),
+    "programs": FormatSupport(_programs),
+    "schedules": FormatSupport(minimizer="fuzzfarm.triage.minimize.schedules:minimize_schedule"),
 }
 """The formats by `InputFormat.name`."""
 
 
-def format_of(job: Job) -> Format:
+def format_of(job: Job) -> FormatSupport:
     """Return the way in which the job's inputs are minimized."""
     return FORMATS[job.usual_engine.inputs.name]
 

@@ -16,7 +16,7 @@ from fuzzfarm.harness.engines.atheris import mutants
 from fuzzfarm.harness.engines.python_program import PythonProgram
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.worker import Worker
-from fuzzfarm.harness.protocol.messages import Tried
+from fuzzfarm.harness.workers.protocol.messages import Tried
 from fuzzfarm.targets.toolkit.front_ends import CommonSettings
 from fuzzfarm.triage.minimize.problem import Problem
 from fuzzfarm.triage.minimize.search import TimeIsUp

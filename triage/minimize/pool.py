@@ -1,4 +1,4 @@
-"""A `Judge` that runs candidates in parallel child processes.
+"""A `CandidateJudge` that runs candidates in parallel child processes.
 
 Candidates are handed out in small batches. The answer is always the first match in the order of the
 candidates, so it does not depend on the number or speed of the processes.
@@ -17,10 +17,10 @@ import struct
 import time
 from collections.abc import Callable, Iterator
 
-from fuzzfarm.harness.engines.interface import Program
+from fuzzfarm.harness.engines.interface import EngineProgram
 from fuzzfarm.harness.failures.exit_cause import cause_of
 from fuzzfarm.harness.jobs.worker import Worker
-from fuzzfarm.harness.protocol.batches import (
+from fuzzfarm.harness.workers.protocol.batches import (
     CANCELLED,
     HEADER,
     LEAVE,
@@ -29,8 +29,15 @@ from fuzzfarm.harness.protocol.batches import (
     WANT,
     Want,
 )
-from fuzzfarm.harness.protocol.messages import InternalError, Message, Other, Ready, Refused, Tried
-from fuzzfarm.harness.protocol.spec import Spec
+from fuzzfarm.harness.workers.protocol.messages import (
+    InternalError,
+    Message,
+    Other,
+    Ready,
+    Refused,
+    Tried,
+)
+from fuzzfarm.harness.workers.protocol.spec import Spec
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.triage.minimize.problem import LOOKAHEAD, LOOKAHEAD_BYTES
 from fuzzfarm.triage.minimize.search import TimeIsUp
@@ -53,7 +60,7 @@ Crashing candidates do not count.
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Way:
+class ExecutionMode:
     """An execution mode: the wanted failure, and whether each candidate runs in a fresh process."""
 
     want: Want
@@ -133,7 +140,7 @@ class _Row:
 class _Child:
     """One child process and the batch that it is running."""
 
-    def __init__(self, program: Program, spec: Spec) -> None:
+    def __init__(self, program: EngineProgram, spec: Spec) -> None:
         folder = pathlib.Path(spec.folder)
         folder.mkdir(parents=True, exist_ok=True)
         path = folder / CANCELLED
@@ -143,9 +150,9 @@ class _Child:
         self.worker = Worker(program, spec, requests=True)
         self.ready = False
         self.batch: _Batch | None = None
-        self._way: Way | None = None
+        self._way: ExecutionMode | None = None
 
-    def give(self, batch: _Batch, way: Way) -> None:
+    def give(self, batch: _Batch, way: ExecutionMode) -> None:
         """Send a batch to the child, which must be idle."""
         orders: list[bytes] = []
         if way != self._way:
@@ -171,12 +178,12 @@ class _Child:
         self._map.close()
 
 
-class Pool:
-    """A `Judge` whose child processes run the candidates of one job. Close it after use."""
+class CandidatePool:
+    """A judge whose child processes run the candidates of one job. Close it after use."""
 
     def __init__(
         self,
-        make_program: Callable[[], Program],
+        make_program: Callable[[], EngineProgram],
         spec: Spec,
         parallel: int,
         clock: Callable[[], float] = time.monotonic,
@@ -189,7 +196,7 @@ class Pool:
         self._deaths = 0
         self._began_s: float | None = None
         self._rate = 1000.0
-        self.way = Way(Want(), apart=True)
+        self.way = ExecutionMode(Want(), apart=True)
         self.until_s = float("inf")
         """The time on the clock at which `find` gives up."""
         self.executions = 0

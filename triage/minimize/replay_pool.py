@@ -8,18 +8,18 @@ import select
 from collections.abc import Callable, Iterator
 
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.jobs.replay import Outcome, Replayer
+from fuzzfarm.harness.jobs.replay import Replayer, ReplayOutcome
 from fuzzfarm.harness.jobs.replayers import replayer_for
-from fuzzfarm.harness.protocol.batches import Want
+from fuzzfarm.harness.workers.protocol.batches import Want
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.triage.minimize.pool import MAX_OTHERS, Way
+from fuzzfarm.triage.minimize.pool import MAX_OTHERS, ExecutionMode
 from fuzzfarm.triage.minimize.search import TimeIsUp, shortlex
 
 POLL_S = 0.02
 
 
 class ReplayPool:
-    """A substitute for `Pool` that runs `parallel` candidates at a time. Close it at the end."""
+    """A judge that replays `parallel` candidates at a time. Close it at the end."""
 
     def __init__(
         self, job: Job, folder: pathlib.Path, parallel: int, clock: Callable[[], float]
@@ -27,7 +27,7 @@ class ReplayPool:
         self._replayers = [replayer_for(job, folder / str(number)) for number in range(parallel)]
         self._own = job.selected.subject.instrument
         self._clock = clock
-        self.way = Way(Want(), apart=True)
+        self.way = ExecutionMode(Want(), apart=True)
         self.until_s = float("inf")
         """The time on the clock at which `find` gives up."""
         self.executions = 0
@@ -56,7 +56,7 @@ class ReplayPool:
         for replayer in self._replayers:
             replayer.close()
 
-    def _wait(self, replayer: Replayer) -> Outcome:
+    def _wait(self, replayer: Replayer) -> ReplayOutcome:
         while self._clock() < self.until_s:
             if (outcome := replayer.poll()) is not None:
                 return outcome
@@ -64,7 +64,7 @@ class ReplayPool:
         self.close()
         raise TimeIsUp
 
-    def _shows_crash(self, outcome: Outcome, case: bytes) -> bool:
+    def _shows_crash(self, outcome: ReplayOutcome, case: bytes) -> bool:
         """Return whether a candidate failed as wanted, and remember it if it failed otherwise."""
         if outcome.refused is not None:
             raise FarmError(outcome.refused)

@@ -10,15 +10,21 @@ from typing import Final
 
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.jobs.replay import Outcome, Replayer
+from fuzzfarm.harness.jobs.replay import Replayer, ReplayOutcome
 from fuzzfarm.harness.jobs.replayers import replayer_for
-from fuzzfarm.harness.protocol.batches import Want
+from fuzzfarm.harness.workers.protocol.batches import Want
 from fuzzfarm.targets.frontends.cluster.describing import entry_of
 from fuzzfarm.targets.frontends.cluster.replaying import trials_at_once
 from fuzzfarm.targets.frontends.cluster.schedules import Schedule, read
 from fuzzfarm.targets.frontends.cluster.shrinking import MEASURED, Shrinker
 from fuzzfarm.targets.support.errors import FarmError, MissingError
-from fuzzfarm.triage.minimize.jobs import Options, Other, Progress, Reporter, Result
+from fuzzfarm.triage.minimize.jobs import (
+    MinimizeOptions,
+    MinimizeProgress,
+    MinimizeResult,
+    OtherCrash,
+    Reporter,
+)
 
 POLL_S: Final = 0.1
 
@@ -28,9 +34,9 @@ def minimize_schedule(
     data: bytes,
     folder: pathlib.Path,
     fingerprint: str,
-    options: Options,
+    options: MinimizeOptions,
     report: Reporter,
-) -> Result:
+) -> MinimizeResult:
     """Find the smallest schedule that fails with `fingerprint`, as `minimize_job` does for bytes.
 
     The time limit applies once the failure has occurred, so that bad luck cannot look like a fix.
@@ -49,18 +55,18 @@ class _Work:
     """One minimization, with the schedule that each busy replayer is trying."""
 
     def __init__(
-        self, data: bytes, fingerprint: str, options: Options, replayers: list[Replayer]
+        self, data: bytes, fingerprint: str, options: MinimizeOptions, replayers: list[Replayer]
     ) -> None:
         self._data, self._fingerprint, self._options = data, fingerprint, options
         self._replayers = replayers
         self._shrinker = Shrinker[Failure](read(data))
         self._running: dict[Replayer, Schedule] = {}
-        self._others: dict[str, Other] = {}
+        self._others: dict[str, OtherCrash] = {}
         self._began_s = options.clock()
         self._trials = 0
         self._refusal = ""
 
-    def run(self, report: Reporter) -> Result:
+    def run(self, report: Reporter) -> MinimizeResult:
         complete = interrupted = False
         try:
             complete = self._shrink(report)
@@ -71,7 +77,7 @@ class _Work:
         best, tally = self._shrinker.best()
         if not tally.failed and tally.tries < MEASURED:
             raise MissingError(self._refusal)
-        return Result(
+        return MinimizeResult(
             data=str(best).encode() if tally.failed else self._data,
             original_bytes=len(self._data),
             fingerprint=self._fingerprint,
@@ -102,10 +108,10 @@ class _Work:
                 if (outcome := replayer.poll()) is not None:
                     self._take(self._running.pop(replayer), outcome)
                     best = str(self._shrinker.best()[0]).encode()
-                    report(Progress(best, self._trials, self._passed_s()))
+                    report(MinimizeProgress(best, self._trials, self._passed_s()))
         return False
 
-    def _take(self, schedule: Schedule, outcome: Outcome) -> None:
+    def _take(self, schedule: Schedule, outcome: ReplayOutcome) -> None:
         if outcome.refused is not None and outcome.exit_code != MissingError.exit_code:
             raise FarmError(outcome.refused)
         self._trials += 1
@@ -114,6 +120,6 @@ class _Work:
         fingerprint = failure and Want(splits=self._options.splits).name_of(failure, ())
         if failure and fingerprint and fingerprint != self._fingerprint:
             data = str(dataclasses.replace(schedule, expected="")).encode()
-            self._others.setdefault(fingerprint, Other(data, fingerprint, failure))
+            self._others.setdefault(fingerprint, OtherCrash(data, fingerprint, failure))
             failure = None
         self._shrinker.record(schedule, failure, is_decided=outcome.refused is None)

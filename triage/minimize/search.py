@@ -1,10 +1,11 @@
-"""The `Problem` for bytes: it orders candidates, skips those already tried, and asks a `Judge`.
+"""The `Problem` for bytes: it orders candidates, skips those already tried, and asks a judge.
 
 Only the judge knows how to run a candidate. This module does no I/O.
 """
 
 from __future__ import annotations
 
+import string
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any, Protocol
 
@@ -16,9 +17,8 @@ MAX_TRIED = 500_000
 
 def _ranks() -> bytes:
     """Return a table that ranks bytes by simplicity: `0` first, then other printable characters."""
-    digits, lower, upper = b"0123456789", bytes(range(97, 123)), bytes(range(65, 91))
-    first = digits + lower + upper + b" \n"
-    rest = [byte for byte in range(33, 127) if byte not in first]
+    first = (string.digits + string.ascii_lowercase + string.ascii_uppercase + " \n").encode()
+    rest = list(string.punctuation.encode())
     rest += [byte for byte in range(256) if byte not in first and byte not in rest]
     table = bytearray(256)
     for rank, byte in enumerate(first + bytes(rest)):
@@ -39,7 +39,7 @@ class TimeIsUp(Exception):
     """The time limit of the minimization has expired. The best input so far remains valid."""
 
 
-class Judge(Protocol):
+class CandidateJudge(Protocol):
     """An object that runs candidates to see whether they show the crash."""
 
     def find(self, cases: Iterator[bytes], wanted: bool) -> int | None:
@@ -51,7 +51,7 @@ class Judge(Protocol):
 
 
 class Calling:
-    """A `Judge` that calls a predicate in this process."""
+    """A `CandidateJudge` that calls a predicate in this process."""
 
     def __init__(self, shows: Callable[[bytes], bool]) -> None:
         self._shows = shows
@@ -67,7 +67,7 @@ class Calling:
         return None
 
 
-class Search:
+class BytesProblem:
     """A `Problem` over bytes. `adopted` is called with every case that becomes the current one.
 
     `order`, if given, returns the sort key of a case, or None for an invalid case.
@@ -75,7 +75,7 @@ class Search:
 
     def __init__(
         self,
-        judge: Judge,
+        judge: CandidateJudge,
         data: bytes,
         adopted: Callable[[bytes], None] = lambda _: None,
         order: Callable[[bytes], Any] | None = None,
@@ -101,12 +101,12 @@ class Search:
 
     def first(self, cases: Iterable[bytes]) -> int | None:
         """Adopt the first of `cases` that is interesting and smaller; return its index, or None."""
-        asked = _Asked(cases, self._is_new)
-        found = self._judge.find(iter(asked), True)
-        self._remember(asked.marks[:found])
+        offered = _Candidates(cases, self._is_new)
+        found = self._judge.find(iter(offered), True)
+        self._remember(offered.hashes[:found])
         if found is None:
             return None
-        kept = asked.recent.get(found)
+        kept = offered.recent.get(found)
         assert kept is not None, "a judge looked further ahead than it may"
         index, case = kept
         self._adopt(case)
@@ -114,13 +114,13 @@ class Search:
 
     def every(self, cases: Iterable[bytes]) -> int:
         """Adopt cases for as long as they are interesting and smaller, and return their number."""
-        asked = _Asked(cases, self._is_new, ends=True)
-        found = self._judge.find(iter(asked), False)
+        offered = _Candidates(cases, self._is_new, stops_at_known=True)
+        found = self._judge.find(iter(offered), False)
         if found is not None:
-            self._remember(asked.marks[found : found + 1])
-        count = len(asked.marks) if found is None else found
+            self._remember(offered.hashes[found : found + 1])
+        count = len(offered.hashes) if found is None else found
         if count:
-            kept = asked.recent.get(count - 1)
+            kept = offered.recent.get(count - 1)
             assert kept is not None, "a judge looked further ahead than it may"
             self._adopt(kept[1])
         return count
@@ -138,14 +138,14 @@ class Search:
         self._current = case
         self._adopted(case)
 
-    def _remember(self, marks: list[int]) -> None:
+    def _remember(self, hashes: list[int]) -> None:
         if len(self._tried) > MAX_TRIED:
             self._tried.clear()
-        self._tried.update(marks)
+        self._tried.update(hashes)
 
-    def _is_new(self, case: bytes, mark: int) -> bool:
+    def _is_new(self, case: bytes, case_hash: int) -> bool:
         """Return whether the case is smaller than the current one and has not been tried."""
-        if mark in self._tried:
+        if case_hash in self._tried:
             return False
         if self._order is not None:
             key = self._order(case)
@@ -156,7 +156,7 @@ class Search:
         return case.translate(RANKS) < self._current.translate(RANKS)
 
 
-class _Asked:
+class _Candidates:
     """An iterator over the new and smaller cases, which remembers each with its index.
 
     Cases are identified by a 64-bit hash. A collision among a million cases is very unlikely, and
@@ -167,22 +167,22 @@ class _Asked:
         self,
         cases: Iterable[bytes],
         is_new: Callable[[bytes, int], bool],
-        ends: bool = False,
+        stops_at_known: bool = False,
     ) -> None:
         self._source = cases
         self._is_new = is_new
-        self._ends = ends
-        self.marks: list[int] = []
+        self._stops_at_known = stops_at_known
+        self.hashes: list[int] = []
         self.recent: Recent[tuple[int, bytes]] = Recent()
 
     def __iter__(self) -> Iterator[bytes]:
-        asked: set[int] = set()
+        offered: set[int] = set()
         for index, case in enumerate(self._source):
-            mark = hash(case)
-            if mark not in asked and self._is_new(case, mark):
-                asked.add(mark)
-                self.marks.append(mark)
+            case_hash = hash(case)
+            if case_hash not in offered and self._is_new(case, case_hash):
+                offered.add(case_hash)
+                self.hashes.append(case_hash)
                 self.recent.add((index, case), len(case))
                 yield case
-            elif self._ends:
+            elif self._stops_at_known:
                 return

@@ -28,19 +28,19 @@ from fuzzfarm.harness.crashes.succession import is_outdated
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.fingerprint import title
 from fuzzfarm.harness.failures.masked import exact_line
-from fuzzfarm.harness.home import Home, write_atomic
 from fuzzfarm.harness.jobs import replay_cases, replay_evidence
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.runs import fix_check
+from fuzzfarm.harness.support.home import Home, write_atomic
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 from fuzzfarm.targets.toolkit.references import load
 from fuzzfarm.triage.minimize.causes import with_same_cause
 from fuzzfarm.triage.minimize.jobs import (
-    Options,
-    Progress,
+    MinimizeOptions,
+    MinimizeProgress,
+    MinimizeResult,
     Reporter,
-    Result,
     format_of,
     minimize_job,
 )
@@ -57,7 +57,7 @@ class Minimized:
     """A crash after minimization. `others` holds the IDs of other crashes that candidates hit."""
 
     crash: Crash
-    result: Result
+    result: MinimizeResult
     original_bytes: int
     others: tuple[str, ...] = ()
 
@@ -66,7 +66,7 @@ def minimize_crash(
     home: Home,
     registry: Registry,
     crash: Crash,
-    options: Options,
+    options: MinimizeOptions,
     report: Reporter,
     *,
     may_retry: bool = True,
@@ -84,13 +84,13 @@ def minimize_crash(
     if exact_line(crash.example.failure, crash.example.own) is None:
         with replay_cases.replaying(home, job) as replays:
             replays.run(crash.data)  # the subject may set the secret that its fingerprint has
-    place = crashes.place(home, crash.id)
-    unfinished = place / UNFINISHED
-    if not (place / ORIGINAL).exists() or _is_replaced(crash, place):
-        write_atomic(place / ORIGINAL, crash.data)
+    crash_folder = crashes.place(home, crash.id)
+    unfinished = crash_folder / UNFINISHED
+    if not (crash_folder / ORIGINAL).exists() or _is_replaced(crash, crash_folder):
+        write_atomic(crash_folder / ORIGINAL, crash.data)
     options = dataclasses.replace(options, resume=_read(unfinished), splits=_splits(decided, crash))
     unfinished.parent.mkdir(exist_ok=True)
-    save = _Save(unfinished, report)
+    save = _Checkpoint(unfinished, report)
     home.runs.mkdir(parents=True, exist_ok=True)
     with temporary_folder("minimize-", home.runs) as folder:
         try:
@@ -112,12 +112,12 @@ def minimize_crash(
     if not result.failed and known.data != crash.data and may_retry:  # the fix is incomplete
         return minimize_crash(home, registry, known, options, report, may_retry=False)
     others = _record_others(home, crash, job, result, decided)
-    return Minimized(known, result, _original_bytes(known, place), others)
+    return Minimized(known, result, _original_bytes(known, crash_folder), others)
 
 
-def _is_replaced(crash: Crash, place: pathlib.Path) -> bool:
+def _is_replaced(crash: Crash, crash_folder: pathlib.Path) -> bool:
     """Return whether the saved original is that of an example which has stopped failing."""
-    return (place / ORIGINAL).stat().st_mtime < crash.example.replaced_s
+    return (crash_folder / ORIGINAL).stat().st_mtime < crash.example.replaced_s
 
 
 def _renamed(home: Home, crash: Crash, job: Job, decided: Rulings) -> Crash:
@@ -135,7 +135,7 @@ def _renamed(home: Home, crash: Crash, job: Job, decided: Rulings) -> Crash:
     return crashes.load(home, crash.id)
 
 
-class _Save:
+class _Checkpoint:
     """A progress callback that periodically saves the best input so far."""
 
     def __init__(self, path: pathlib.Path, report: Reporter) -> None:
@@ -144,7 +144,7 @@ class _Save:
         self._saved_s, self._saved_bytes = -math.inf, math.inf
         self._waiting: bytes | None = None
 
-    def take(self, progress: Progress) -> None:
+    def take(self, progress: MinimizeProgress) -> None:
         self._waiting = progress.data
         halved = 2 * len(progress.data) <= self._saved_bytes
         if halved or time.monotonic() - self._saved_s > SAVE_EVERY_S:
@@ -170,7 +170,7 @@ def _store_pass(home: Home, crash: Crash, job: Job, tries: int) -> Crash:
     return fix_check.check(home, job, [unshown], fix_check.USUAL_EFFORT)[0].crash
 
 
-def _store(home: Home, crash: Crash, job: Job, result: Result) -> Crash:
+def _store(home: Home, crash: Crash, job: Job, result: MinimizeResult) -> Crash:
     if not result.failed:
         return _store_pass(home, crash, job, result.tries)
     failure = result.failure
@@ -195,7 +195,7 @@ def _store(home: Home, crash: Crash, job: Job, result: Result) -> Crash:
 
 
 def _record_others(
-    home: Home, crash: Crash, job: Job, result: Result, decided: Rulings
+    home: Home, crash: Crash, job: Job, result: MinimizeResult, decided: Rulings
 ) -> tuple[str, ...]:
     moment = time.strftime("%Y%m%d-%H%M%S", time.gmtime())
     seen = {other.fingerprint: (other.failure, other.data) for other in result.others}
@@ -226,9 +226,9 @@ def _splits(decided: Rulings, crash: Crash) -> tuple[str, ...]:
     return tuple(own + [item.where for item in decided.split if item.crash in names])
 
 
-def _original_bytes(crash: Crash, place: pathlib.Path) -> int:
+def _original_bytes(crash: Crash, crash_folder: pathlib.Path) -> int:
     with contextlib.suppress(OSError):
-        return (place / ORIGINAL).stat().st_size
+        return (crash_folder / ORIGINAL).stat().st_size
     return crash.example.original_bytes or len(crash.data)
 
 

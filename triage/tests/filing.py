@@ -13,17 +13,17 @@ from collections.abc import Iterator
 
 import pytest
 
-from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.crashes.crash import Crash, Occurrence, tried
 from fuzzfarm.harness.crashes.lifecycle import Trial
 from fuzzfarm.harness.crashes.store import change, record
 from fuzzfarm.harness.failures.failure import Failure, Frame
-from fuzzfarm.harness.home import Home, open_home
+from fuzzfarm.harness.support import exit_status
+from fuzzfarm.harness.support.home import Home, open_home
 from fuzzfarm.triage.commands.file import command
 from fuzzfarm.triage.tests.github_server import REPO, TOKEN, GitHub
 
 RUN = (
-    "import sys; from fuzzfarm.harness import exit_status; "
+    "import sys; from fuzzfarm.harness.support import exit_status; "
     "from fuzzfarm.triage.commands import file; "
 )
 RUN += "sys.exit(exit_status.run(file.command))"

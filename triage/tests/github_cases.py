@@ -8,15 +8,15 @@ from typing import Any
 from fuzzfarm.harness.crashes.crash import Crash, of, tried
 from fuzzfarm.harness.crashes.lifecycle import Trial
 from fuzzfarm.triage.github import body, markers
-from fuzzfarm.triage.github.actions import Rules
+from fuzzfarm.triage.github.actions import FilingRules
 from fuzzfarm.triage.github.body import TargetContent
-from fuzzfarm.triage.github.threads import LABEL, Comment, Thread, View
+from fuzzfarm.triage.github.threads import LABEL, Comment, KnownIssues, Thread
 from fuzzfarm.triage.tests.filing import occurrence
 
 NOW_S = 2_000_000_000.0
 REPO = "octo/hello"
 BOT = "farm-bot"
-RULES = Rules(NOW_S)
+RULES = FilingRules(NOW_S)
 OLD = "crash-0123456789ab"
 
 
@@ -59,9 +59,9 @@ def comments_with(*texts: str, author: str = BOT, association: str = "NONE") -> 
     )
 
 
-def view(*threads: Thread) -> View:
+def view(*threads: Thread) -> KnownIssues:
     """Return a repository with these issues."""
-    return View(REPO, {one.number: one for one in threads})
+    return KnownIssues(REPO, {one.number: one for one in threads})
 
 
 CLOSED: dict[str, Any] = {"is_open": False, "closed_s": 1_960_000_000.0, "reason": "completed"}

@@ -11,9 +11,9 @@ from collections.abc import Iterator
 
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import replay_cases
-from fuzzfarm.harness.jobs.replay_cases import Case
+from fuzzfarm.harness.jobs.replay_cases import ReplayCase
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.discovery.registry import discover
 
 PROJECT = pathlib.Path(__file__).parent / "historic"
@@ -50,7 +50,7 @@ BUGS = {
 
 def store(home: Home, selection: str, data: bytes, project: pathlib.Path = PROJECT) -> Crash:
     """Run `data` on `selection` in a fresh process, and store the resulting crash."""
-    case = Case(data, selection)
+    case = ReplayCase(data, selection)
     with _inside(project):
         job = replay_cases.job_of(case, discover(), home)
         with replay_cases.replaying(home, job) as replays:

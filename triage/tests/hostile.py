@@ -7,7 +7,7 @@ from pathlib import Path
 from fuzzfarm.harness.crashes.crash import Crash, Occurrence
 from fuzzfarm.harness.crashes.store import crashes, record
 from fuzzfarm.harness.failures.failure import Failure, Frame
-from fuzzfarm.harness.home import Home, open_home
+from fuzzfarm.harness.support.home import Home, open_home
 from fuzzfarm.harness.tests.farm import PATIENCE_S
 from fuzzfarm.triage.tests.barrage import Ended
 

@@ -9,11 +9,11 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
-from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
+from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.harness.tests.farm import LIMIT_S, Example, write_project
 from fuzzfarm.targets.discovery.registry import discover
-from fuzzfarm.triage.minimize.jobs import Options, Reporter, Result, minimize_job
+from fuzzfarm.triage.minimize.jobs import MinimizeOptions, MinimizeResult, Reporter, minimize_job
 
 EXAMPLES = {
     "two": Example(
@@ -224,15 +224,20 @@ def job_of(selection: str, home: pathlib.Path) -> Job:
 def minimized(
     job: Job,
     data: bytes,
-    options: Options | None = None,
+    options: MinimizeOptions | None = None,
     fingerprint: str = "",
     report: Reporter = lambda _: None,
-) -> Result:
+) -> MinimizeResult:
     """Minimize `data`, and clean up afterwards."""
     with tempfile.TemporaryDirectory() as name:
         folder = pathlib.Path(name, "work")
         return minimize_job(
-            job, data, folder, fingerprint or None, options or Options(seconds=LIMIT_S), report
+            job,
+            data,
+            folder,
+            fingerprint or None,
+            options or MinimizeOptions(seconds=LIMIT_S),
+            report,
         )
 
 

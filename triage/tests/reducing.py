@@ -7,11 +7,11 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 from fuzzfarm.triage.minimize.problem import Pass
-from fuzzfarm.triage.minimize.search import Calling, Search, TimeIsUp
+from fuzzfarm.triage.minimize.search import BytesProblem, Calling, TimeIsUp
 
 
 class _Timed(Calling):
-    """A `Judge` that calls a predicate, until a deadline."""
+    """A `CandidateJudge` that calls a predicate, until a deadline."""
 
     def __init__(self, shows: Callable[[bytes], bool], end_s: float) -> None:
         super().__init__(shows)
@@ -41,11 +41,11 @@ def reduce_by(
     """Reduce `data` with the passes while the predicate `shows` holds.
 
     Return the smallest input and whether the reduction finished in time. `order` is passed to
-    `Search`. Raise ValueError if `shows(data)` is false.
+    `BytesProblem`. Raise ValueError if `shows(data)` is false.
     """
     if not shows(data):
         raise ValueError("the input to minimize does not fail")
-    search = Search(_Timed(shows, time.monotonic() + seconds), data, order=order)
+    search = BytesProblem(_Timed(shows, time.monotonic() + seconds), data, order=order)
     try:
         before = b""
         while search.current != before:

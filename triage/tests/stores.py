@@ -6,11 +6,11 @@ import pathlib
 
 import pytest
 
-from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.crashes.crash import Crash, Occurrence
 from fuzzfarm.harness.crashes.store import record
 from fuzzfarm.harness.failures.failure import Failure, Frame
-from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.support import exit_status
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.triage.cli import triage
 
 

@@ -9,10 +9,10 @@ from collections.abc import Iterator
 
 import pytest
 
-from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.harness.home import Home, open_home
+from fuzzfarm.harness.support import exit_status
+from fuzzfarm.harness.support.home import Home, open_home
 from fuzzfarm.triage.bisect.releases import sources
 from fuzzfarm.triage.commands.bisect import command
 from fuzzfarm.triage.tests import fizz

@@ -7,8 +7,8 @@ import pathlib
 
 import pytest
 
-from fuzzfarm.harness import exit_status
-from fuzzfarm.harness.home import open_home
+from fuzzfarm.harness.support import exit_status
+from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.triage.commands.bisect import command
 from fuzzfarm.triage.tests.history import BUGS, PROJECT, store
 

@@ -9,8 +9,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from fuzzfarm.harness.revisions.attempts import Verdict
-from fuzzfarm.triage.bisect.search import NEWER, OLDER, Edge, Search, Side, Try, hunt
+from fuzzfarm.harness.revisions.attempts import VersionVerdict
+from fuzzfarm.triage.bisect.search import NEWER, OLDER, Edge, Side, Try, VersionSearch, hunt
 
 SIDES: tuple[Side, Side] = (OLDER, NEWER)
 
@@ -25,14 +25,14 @@ class History:
     start: int
     skipped: frozenset[int] = frozenset()
 
-    def verdict(self, at: int) -> Verdict:
+    def verdict(self, at: int) -> VersionVerdict:
         if at in self.skipped:
-            return Verdict.SKIP
-        return Verdict.BAD if self.first_bad <= at <= self.last_bad else Verdict.GOOD
+            return VersionVerdict.SKIP
+        return VersionVerdict.BAD if self.first_bad <= at <= self.last_bad else VersionVerdict.GOOD
 
 
-def searched(history: History, patience: int) -> tuple[Search, list[Try]]:
-    search = Search(history.count, history.start, patience)
+def searched(history: History, patience: int) -> tuple[VersionSearch, list[Try]]:
+    search = VersionSearch(history.count, history.start, patience)
     tries: list[Try] = []
     while (at := search.following(tries)) is not None:
         assert 0 <= at < history.count
@@ -60,10 +60,10 @@ def tightest(history: History, side: Side) -> Edge:
     bad, good = history.start, None
     for at in beyond:
         verdict = history.verdict(at)
-        if verdict is Verdict.GOOD:
+        if verdict is VersionVerdict.GOOD:
             good = at
             break
-        if verdict is Verdict.BAD:
+        if verdict is VersionVerdict.BAD:
             bad = at
     end = good if good is not None else (history.count if side > 0 else -1)
     return Edge(bad, good, tuple(range(bad + side, end, side)))
@@ -106,7 +106,7 @@ def test_tries_few_versions(history: History) -> None:
 def test_skips_cost_little(history: History) -> None:
     """A skipped version costs its own try and a few more."""
     _, tries = searched(history, patience=history.count)
-    skips = sum(verdict is Verdict.SKIP for _, verdict in tries)
+    skips = sum(verdict is VersionVerdict.SKIP for _, verdict in tries)
     assert len(tries) <= 4 * math.ceil(math.log2(history.count + 1)) + 3 + 3 * skips
 
 
@@ -138,12 +138,12 @@ def test_a_bug_of_some_length_is_hunted_down(count: int, data: st.DataObject) ->
     """Without a known bad version a bug that lasted an eighth of the history is found."""
     length = count // 8 + 1
     first = data.draw(st.integers(0, count - length))
-    tries: list[Try] = [(count - 1, Verdict.GOOD)]
+    tries: list[Try] = [(count - 1, VersionVerdict.GOOD)]
     while (at := hunt(count, count - 1, tries)) is not None:
         assert at not in [tried for tried, _ in tries]
         bad = first <= at < first + length
-        tries.append((at, Verdict.BAD if bad else Verdict.GOOD))
+        tries.append((at, VersionVerdict.BAD if bad else VersionVerdict.GOOD))
         if bad:
             break
     assert len(tries) <= 3 * count.bit_length() + 2
-    assert tries[-1][1] is Verdict.BAD or first + length == count
+    assert tries[-1][1] is VersionVerdict.BAD or first + length == count

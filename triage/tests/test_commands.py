@@ -7,11 +7,11 @@ from pathlib import Path
 
 import pytest
 
-from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.crashes.crash import Crash, Occurrence
 from fuzzfarm.harness.crashes.store import Trial, change, record, tried
 from fuzzfarm.harness.failures.failure import Failure, Frame
-from fuzzfarm.harness.home import Home, open_home
+from fuzzfarm.harness.support import exit_status
+from fuzzfarm.harness.support.home import Home, open_home
 from fuzzfarm.triage.cli import triage
 
 SEEN = Occurrence(
@@ -58,6 +58,15 @@ def stored(home: Home, target: str = "resp", time_s: float = 0.0) -> Crash:
 def confirm(home: Home, crash: Crash) -> None:
     """Record that the crash failed in three replays of three."""
     change(home, crash.id, lambda known: tried(known, Trial("8.1.0", 1.0, 3, 3)))
+
+
+def test_the_columns_line_up_in_a_pipe(home: Home, capsys: pytest.CaptureFixture[str]) -> None:
+    stored(home)
+    longer = dataclasses.replace(SEEN.failure, message="a much longer message than the other")
+    record(home, dataclasses.replace(SEEN, target="scheduler", failure=longer))
+    header, *rows = ran(capsys, "list", "--all")[1].splitlines()
+    starts = [(row.index("ValueError"), row.index("fuzz replay")) for row in rows]
+    assert starts == [(header.index("FAILURE"), header.index("COMMAND"))] * 2
 
 
 def test_list_is_one_line_a_crash(home: Home, capsys: pytest.CaptureFixture[str]) -> None:

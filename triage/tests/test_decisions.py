@@ -11,7 +11,7 @@ import pytest
 
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.store import crashes, load
-from fuzzfarm.harness.home import Home, open_home
+from fuzzfarm.harness.support.home import Home, open_home
 from fuzzfarm.harness.tests.farm import ROOT, Example, Farm, write_project
 from fuzzfarm.triage.tests.barrage import Ended, fire
 

@@ -12,13 +12,13 @@ import pytest
 from fuzzfarm.harness.crashes import store
 from fuzzfarm.harness.crashes.crash import of
 from fuzzfarm.harness.failures.case_report import Cause, SuspectedLine
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import replay_cases, replay_evidence
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.tests.farm import Farm, git
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.stored_choices import choices_to_bytes
 from fuzzfarm.triage.minimize.causes import with_same_cause
-from fuzzfarm.triage.minimize.jobs import Result
+from fuzzfarm.triage.minimize.jobs import MinimizeResult
 
 pytestmark = pytest.mark.integration
 
@@ -126,7 +126,7 @@ def test_minimizing_keeps_the_cause_and_does_not_slip_into_another(farm):
     other, smaller, stored = (
         b"tests/test_lab.py::test_a\0" + choices_to_bytes([number]) for number in range(3)
     )
-    case = replay_cases.Case(stored, "pytest:tests@suite://tests")
+    case = replay_cases.ReplayCase(stored, "pytest:tests@suite://tests")
     job = replay_cases.job_of(case, discover(), Home(farm.home))
     with replay_cases.examining(job) as replayer:
         failure = replayer.run(stored).failure
@@ -134,7 +134,9 @@ def test_minimizing_keeps_the_cause_and_does_not_slip_into_another(farm):
     analysed = dataclasses.replace(failure, case=dataclasses.replace(failure.case, cause=cause))
     crash = of(replay_cases.occurrence(job, analysed, stored, "run", 0.0))
     for found, kept in ((smaller, smaller), (other, stored)):
-        result = with_same_cause(job, crash, Result(found, 0, "", failure, 1, 1, True, 0, 0.0))
+        result = with_same_cause(
+            job, crash, MinimizeResult(found, 0, "", failure, 1, 1, True, 0, 0.0)
+        )
         assert (result.data, result.failure.case.cause) == (kept, cause)
 
 

@@ -9,14 +9,14 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.crashes.crash import Occurrence
 from fuzzfarm.harness.crashes.store import record
 from fuzzfarm.harness.failures.failure import Failure, Frame
 from fuzzfarm.harness.failures.fingerprint import fingerprint
-from fuzzfarm.harness.home import Home, open_home
+from fuzzfarm.harness.support import exit_status
+from fuzzfarm.harness.support.home import Home, open_home
 from fuzzfarm.triage.commands.explain import command
-from fuzzfarm.triage.explain import Side, explain, lines, to_json
+from fuzzfarm.triage.explain import ComparedFailure, explain, lines, to_json
 
 FRAMES = (
     Frame("drive", "<module>", 3, "/x/drive.py", "rows.load(data)"),
@@ -80,7 +80,7 @@ failures = st.builds(
 @given(failures, failures)
 def test_the_answer_is_that_of_the_fingerprint(one: Failure, other: Failure) -> None:
     """Two failures are reported as the same exactly if their fingerprints are equal."""
-    explanation = explain(Side("a", one), Side("b", other))
+    explanation = explain(ComparedFailure("a", one), ComparedFailure("b", other))
     assert explanation.same == (fingerprint(one, ()) == fingerprint(other, ()))
     assert all(line.isprintable() for line in lines(explanation))
     assert json.loads(json.dumps(to_json(explanation)))["same"] == explanation.same
@@ -88,7 +88,9 @@ def test_the_answer_is_that_of_the_fingerprint(one: Failure, other: Failure) -> 
 
 def test_the_output_shows_which_parts_differ_and_which_were_ignored() -> None:
     """The parts are shown side by side, followed by the ignored errors and calls with reasons."""
-    explanation = "\n".join(lines(explain(Side("one", WRAPPED, ("rows",)), Side("other", OTHER))))
+    explanation = "\n".join(
+        lines(explain(ComparedFailure("one", WRAPPED, ("rows",)), ComparedFailure("other", OTHER)))
+    )
     for part in (
         "different crashes: type differs",
         "≠ type     IndexError",

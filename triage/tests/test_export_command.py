@@ -8,10 +8,10 @@ from collections.abc import Callable
 
 import pytest
 
-from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.store import record
-from fuzzfarm.harness.home import Home, open_home
+from fuzzfarm.harness.support import exit_status
+from fuzzfarm.harness.support.home import Home, open_home
 from fuzzfarm.triage.commands.export import command
 from fuzzfarm.triage.tests.filing import noted_trial
 from fuzzfarm.triage.tests.frail import occurrence

@@ -12,14 +12,14 @@ import jsonschema
 import pytest
 from markdown_it import MarkdownIt
 
-from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.crashes.crash import Bisection, Crash, Issue, Trial, of
 from fuzzfarm.harness.crashes.rulings import Accepted
 from fuzzfarm.harness.crashes.store import change, crashes, record
 from fuzzfarm.harness.failures.failure import Failure, Frame
-from fuzzfarm.harness.home import open_home
+from fuzzfarm.harness.support import exit_status
+from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.triage.commands import import_
-from fuzzfarm.triage.crash_entry import Entry
+from fuzzfarm.triage.crash_entry import CrashEntry
 from fuzzfarm.triage.export import junit, markdown, records, sarif
 from fuzzfarm.triage.tests.frail import KINDS, occurrence
 
@@ -42,7 +42,7 @@ FRAMES = (
 )
 
 
-def entries() -> list[Entry]:
+def entries() -> list[CrashEntry]:
     """Return crashes of all kinds and states, with and without each optional field."""
     made: list[Crash] = []
     for kind, failure in KINDS.items():
@@ -68,9 +68,9 @@ def entries() -> list[Entry]:
     )
     accepted = Accepted(made[0].id, "frail", EVIL, EVIL, EVIL)
     return [
-        Entry(made[0], accepted, "read", EVIL),
-        *(Entry(crash, None, "read", "what is read comes back") for crash in made[1:]),
-        Entry(full),
+        CrashEntry(made[0], accepted, "read", EVIL),
+        *(CrashEntry(crash, None, "read", "what is read comes back") for crash in made[1:]),
+        CrashEntry(full),
     ]
 
 
@@ -128,7 +128,6 @@ def test_sarif_has_the_location_and_state() -> None:
         "json/decoder.py",
         "frail/inner.py",
         "probes/frail/read.py",
-        "fuzzfarm/harness/workers/replay.py",
     ]
 
 

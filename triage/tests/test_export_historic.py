@@ -10,8 +10,8 @@ import sys
 
 import pytest
 
-from fuzzfarm.harness import exit_status
-from fuzzfarm.harness.home import open_home
+from fuzzfarm.harness.support import exit_status
+from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.targets.support.uv_program import find_uv
 from fuzzfarm.triage.commands.export import command
 from fuzzfarm.triage.tests.history import BUGS, PROJECT, store

@@ -7,8 +7,8 @@ from dataclasses import replace
 import pytest
 
 from fuzzfarm.harness.crashes import store
-from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.jobs import replay_cases
+from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.harness.tests.farm import LIMIT_S, Farm
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.triage.export import observation
@@ -109,7 +109,7 @@ def test_only_the_failure_of_the_crash_counts(tmp_path, monkeypatch):
     monkeypatch.setenv("LAB_STRICT", "1")
     home, registry = open_home(tmp_path / "home"), discover()
     data = b'{"program":1,"steps":[["call","lab:check",[1],{}]]}'
-    replay = replay_cases.Case(data, "pyfunction:typed@name://lab:check")
+    replay = replay_cases.ReplayCase(data, "pyfunction:typed@name://lab:check")
     job = replay_cases.job_of(replay, registry, home)
     with replay_cases.replaying(home, job) as replayer:
         seen = replay_cases.occurrence(job, replayer.run(data).failure, data, "run", 0.0)

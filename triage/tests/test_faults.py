@@ -12,7 +12,7 @@ from fuzzfarm.harness.tests.farm import Done, Farm
 from fuzzfarm.targets.toolkit import faults
 from fuzzfarm.triage.commands.faults import _row
 from fuzzfarm.triage.faults import Hunt, in_rounds
-from fuzzfarm.triage.minimize.jobs import Result
+from fuzzfarm.triage.minimize.jobs import MinimizeResult
 
 INIT = '''
 """A reader of lengths, for tests."""
@@ -154,10 +154,10 @@ def test_a_fault_is_injected_for_a_while_only() -> None:
 def test_a_race_and_a_slow_check_get_further_rounds(rounds, given, left) -> None:
     asked = []
 
-    def minimize(data: bytes) -> Result:
+    def minimize(data: bytes) -> MinimizeResult:
         small, failed, executions, complete = rounds[len(asked)]
         asked.append(data)
-        return Result(small, len(data), "", None, failed, 1, complete, executions, 1.0)
+        return MinimizeResult(small, len(data), "", None, failed, 1, complete, executions, 1.0)
 
     result = in_rounds(minimize, b"abc")
     assert (asked, result and result.data) == (given, left)

@@ -11,7 +11,7 @@ import pytest
 
 from fuzzfarm.harness.crashes.store import load
 from fuzzfarm.harness.failures.failure import Failure, Frame
-from fuzzfarm.harness.home import open_home
+from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.triage.github import markers, retries
 from fuzzfarm.triage.tests.filing import Desk, no_token_in, noted_trial, occurrence
 from fuzzfarm.triage.tests.github_server import TOKEN, GitHub, serving
@@ -173,7 +173,7 @@ def test_an_interrupted_close_is_finished_by_the_next_run(desk: Desk) -> None:
     desk.close(1)
     assert desk.file()[1].startswith("close")
     assert [markers.read_step(comment["body"]) for comment in desk.hub.comments_of(1)] == [
-        markers.Step("closed", crash.id, "5.0.2")
+        markers.StateMarker("closed", crash.id, "5.0.2")
     ]
     assert desk.file()[1].startswith("skip")
 

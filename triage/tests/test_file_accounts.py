@@ -106,7 +106,7 @@ def test_the_role_of_another_account_makes_nothing_ours(
             farm.file(machine)
         steps = [markers.read_step(comment["body"]) for comment in hub.comments.values()]
         assert [step for step in steps if step and step.what == what] == [
-            markers.Step(what, crash.id, version)
+            markers.StateMarker(what, crash.id, version)
         ]
     writes = len(hub.writes)
     for machine in range(2):

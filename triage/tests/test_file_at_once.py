@@ -11,7 +11,7 @@ import pytest
 
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.store import crashes, record
-from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.triage.github import markers, occurrences
 from fuzzfarm.triage.tests.filing import (
     LIMIT_S,
@@ -108,7 +108,7 @@ class Night:
             texts = [comment["body"] for comment in self.hub.comments_of(number)]
             counting = [text for text in texts if markers.counts(text, crash)]
             assert len(counting) <= 1
-            tally = occurrences.Tally()
+            tally = occurrences.OccurrenceTotals()
             for text in (str(issue["body"]), *counting):
                 tally = occurrences.joined(
                     tally, occurrences.from_record(markers.read_facts(text, crash))

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from fuzzfarm.harness.home import open_home
+from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.triage.tests.filing import Desk, noted_trial
 from fuzzfarm.triage.tests.github_server import GitHub
 from fuzzfarm.triage.tests.test_file import desk, hub

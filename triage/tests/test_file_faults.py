@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.crashes.store import load
+from fuzzfarm.harness.support import exit_status
 from fuzzfarm.triage.commands.file import command
 from fuzzfarm.triage.github import markers, tracker
 from fuzzfarm.triage.github.lock import alone, folder

@@ -6,8 +6,9 @@ import time
 
 import pytest
 
-from fuzzfarm.harness.crashes.store import load
-from fuzzfarm.harness.home import open_home
+from fuzzfarm.harness.crashes.crash import Trial, tried
+from fuzzfarm.harness.crashes.store import change, load
+from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.triage.github import markers, roster
 from fuzzfarm.triage.github.tracker import Tracker
 from fuzzfarm.triage.tests import test_file
@@ -186,6 +187,60 @@ def test_a_crash_that_was_split_off_gets_its_own_issue_only_on_request(desk, tmp
     fix(desk, first)
     filed(desk)
     assert desk.ours == [(1, "closed"), (2, "open")]
+
+
+def test_a_return_is_announced_while_other_crashes_keep_the_issue_open(desk):
+    first, _ = member(desk.home, "get"), member(desk.home, "hget")
+    desk.file()
+    fix(desk, first)
+    desk.file()
+    noted_trial(desk.home, first, "5.0.4", 3)
+    assert filed(desk) == ["reopen", "update"]
+    assert f"`{first.id}` is back" in desk.hub.comments_of(1)[-1]["body"]
+
+
+@pytest.mark.parametrize(
+    ("names", "files_fix"), [(["get"], False), (["get", "hget"], False), (["get", "hget"], True)]
+)
+def test_each_return_of_the_same_code_is_announced_in_an_open_issue(desk, names, files_fix):
+    crash, *_ = (member(desk.home, name) for name in names)
+
+    def replay(source, failed):
+        trial = Trial("5.0.1", time.time(), failed, 3, source=source)
+        change(desk.home, crash.id, lambda stored: tried(stored, trial))
+
+    desk.file()
+    for count in (1, 2):
+        replay("fixed", 0)
+        if files_fix:
+            desk.file()
+        replay("broken", 3)
+        assert "reopen" in filed(desk)
+        replay("broken", 3)
+        desk.file()
+        assert sum("is back" in comment["body"] for comment in desk.hub.comments_of(1)) == count
+
+
+def test_probable_evidence_does_not_bury_a_crash_in_a_rejected_issue(desk):
+    member(desk.home, "get", data=b"one input")
+    desk.file()
+    desk.close(1, "not_planned")
+    same = member(desk.home, "set", data=b"one input")
+    similar = member(desk.home, "hget", cause="the key is missing", data=b"one input")
+    assert filed(desk) == ["create"]
+    assert markers.owners(desk.hub.issues[2]["body"]) == {similar.id}
+    assert same.id not in desk.hub.issues[2]["body"]
+
+
+def test_a_crash_that_an_older_version_listed_for_a_weak_clue_stays_listed(desk):
+    first = member(desk.home, "get")
+    desk.file()
+    buried = member(desk.home, "hget", cause="the key is missing")
+    issue = desk.hub.issues[1]
+    issue["body"] = roster.updated(issue["body"], [first, buried], 3).body
+    assert filed(desk) == []
+    assert f"{buried.id}  #1  listed, but may have another cause" in desk.file()[1]
+    assert filed(desk, buried.id, "--separately") == ["create"]
 
 
 def test_private_and_unconfirmed_crashes_are_in_no_issue(desk):

@@ -9,9 +9,9 @@ import pytest
 from fuzzfarm.harness.crashes.crash import Crash, of
 from fuzzfarm.harness.crashes.store import load
 from fuzzfarm.harness.failures.failure import Failure, Frame
-from fuzzfarm.harness.home import find_home
 from fuzzfarm.harness.jobs.fork_replay import MAX_NOTES
 from fuzzfarm.harness.output.presentation import layout, presenting, stacks
+from fuzzfarm.harness.support.home import find_home
 from fuzzfarm.harness.tests.farm import Example, Farm, write_project
 from fuzzfarm.targets.toolkit.notes import HEADING
 from fuzzfarm.triage.github import body

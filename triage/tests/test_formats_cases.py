@@ -17,7 +17,7 @@ from fuzzfarm.harness.engines.choices.cases import Case, case_of, of_test
 from fuzzfarm.targets.toolkit.kinds import Machine
 from fuzzfarm.triage.minimize.formats.cases import Cases, Outlines
 from fuzzfarm.triage.minimize.reducer import reduce
-from fuzzfarm.triage.minimize.search import Calling, Search
+from fuzzfarm.triage.minimize.search import BytesProblem, Calling
 
 HEAD = b"tests/test_x.py::test_it\0"
 
@@ -48,7 +48,7 @@ def smallest(choices: Choices, fails: Callable[..., bool]) -> Choices:
         return fails(*cases.parse(data))
 
     data = cases.dumps(choices)
-    search = Search(Calling(shows), data, order=cases.order)
+    search = BytesProblem(Calling(shows), data, order=cases.order)
     return cases.parse(reduce(search, cases.passes()))
 
 
@@ -128,7 +128,7 @@ def test_one_step_takes_the_place_of_several(total, must_open, rules, left) -> N
     described: list[Any] = []
     with pytest.raises(ValueError, match="reached"):
         case.describe(
-            reduce(Search(Calling(shows), data, order=cases.order), cases.passes()),
+            reduce(BytesProblem(Calling(shows), data, order=cases.order), cases.passes()),
             described.append,
         )
     assert [line.removeprefix("state.") for line in described[2:-2]] == left
@@ -148,7 +148,7 @@ def test_items_of_lists_are_left_out_in_few_tries() -> None:
 
     rows = [(True, *(one for at in range(3) for one in (True, row, at)), False) for row in range(5)]
     cases = Cases(outline=outlines_of(of_test(test)))
-    search = Search(Calling(shows), cases.dumps((*sum(rows, ()), False)), order=cases.order)
+    search = BytesProblem(Calling(shows), cases.dumps((*sum(rows, ()), False)), order=cases.order)
     cases.passes()[0](search)
     assert len(drawn) <= 25
     assert shows(search.current)

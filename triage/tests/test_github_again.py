@@ -16,16 +16,16 @@ from fuzzfarm.triage.github.actions import (
     Candidate,
     Close,
     Create,
+    FilingRules,
     Heal,
     Private,
     Reopen,
-    Rules,
     Skip,
     Update,
 )
 from fuzzfarm.triage.github.body import TargetContent
 from fuzzfarm.triage.github.decisions import plan
-from fuzzfarm.triage.github.threads import LABEL, Comment, Thread, View, is_decided
+from fuzzfarm.triage.github.threads import LABEL, Comment, KnownIssues, Thread, is_decided
 from fuzzfarm.triage.tests.github_cases import (
     CLOSED,
     NOW_S,
@@ -41,7 +41,7 @@ pytestmark = pytest.mark.integration
 BOT = "farm-bot"
 
 
-def done(actions: Sequence[Action], known: View, clock: Iterator[int]) -> View:
+def done(actions: Sequence[Action], known: KnownIssues, clock: Iterator[int]) -> KnownIssues:
     """Return the repository after the actions have been applied."""
     for action in actions:
         at = next(clock)
@@ -133,7 +133,7 @@ def test_an_applied_plan_leaves_nothing_to_do(
         Candidate(crash(bug, *story, aliases=aliases), hold=hold)
         for bug, story, aliases, hold in chosen
     ]
-    rules = Rules(NOW_S, cap=cap)
+    rules = FilingRules(NOW_S, cap=cap)
     before = view(*known).without(3)
     actions = plan(candidates, before, rules)
     assert sum(isinstance(action, Create) for action in actions) <= cap

@@ -13,9 +13,9 @@ from fuzzfarm.triage.github.actions import (
     Adopt,
     Candidate,
     Create,
+    FilingRules,
     Heal,
     Private,
-    Rules,
     Skip,
     Update,
 )
@@ -36,12 +36,12 @@ from fuzzfarm.triage.tests.github_cases import (
 )
 
 
-def decided(one: Crash, *threads: Thread, rules: Rules = RULES) -> list[str]:
+def decided(one: Crash, *threads: Thread, rules: FilingRules = RULES) -> list[str]:
     """Return the kinds of the planned actions."""
     return [type(action).__name__ for action in plan([Candidate(one)], view(*threads), rules)]
 
 
-def why(one: Crash, *threads: Thread, rules: Rules = RULES) -> str:
+def why(one: Crash, *threads: Thread, rules: FilingRules = RULES) -> str:
     """Return the reason of the only action, which must be a `Skip`."""
     (action,) = plan([Candidate(one)], view(*threads), rules)
     assert isinstance(action, Skip)
@@ -267,7 +267,7 @@ def test_the_cap_takes_the_worst_and_the_oldest_first() -> None:
     ]
     today = thread(5, OLD, created_s=NOW_S - 3600.0)
     before = thread(4, "crash-ba9876543210", created_s=NOW_S - 90_000.0)
-    rules = Rules(NOW_S, cap=4)
+    rules = FilingRules(NOW_S, cap=4)
     actions = plan(map(Candidate, several), view(today, before), rules)
     created = [action.crash for action in actions if isinstance(action, Create)]
     assert created == [several[3], several[1], several[2]]

@@ -11,7 +11,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from fuzzfarm.targets.support.errors import FarmError, MissingError
-from fuzzfarm.triage.github.retries import Patience, Refused
+from fuzzfarm.triage.github.retries import RejectedRequest, RetryPolicy
 from fuzzfarm.triage.tests.github_server import TOKEN
 
 SECONDARY = "You have exceeded a secondary rate limit. Please wait."
@@ -29,8 +29,8 @@ class Clock:
         self.now_s += seconds
 
 
-def patience(clock: Clock, seconds: float = 300.0, seed: int = 1) -> Patience:
-    return Patience(
+def patience(clock: Clock, seconds: float = 300.0, seed: int = 1) -> RetryPolicy:
+    return RetryPolicy(
         deadline=clock.now_s + seconds,
         repo="octo/hello",
         hide=lambda text: text.replace(TOKEN, "(token)"),
@@ -143,7 +143,7 @@ def test_a_rejection_is_one_clear_line_without_the_token(status: int, words: str
         "errors": [{"field": "title", "code": "custom", "message": "title is too long"}, "odd"],
     }
     clock = Clock()
-    with pytest.raises(Refused, match=words) as caught:
+    with pytest.raises(RejectedRequest, match=words) as caught:
         patience(clock).attempt("x", after([github.GithubException(status, data)]))
     assert caught.value.exit_code == FarmError.exit_code == 2
     assert TOKEN not in str(caught.value)

@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 
 from fuzzfarm.harness.crashes.crash import Bisection, Seen, of
 from fuzzfarm.triage.github import body, markers, occurrences
-from fuzzfarm.triage.github.occurrences import Tally
+from fuzzfarm.triage.github.occurrences import OccurrenceTotals
 from fuzzfarm.triage.tests.filing import occurrence
 from fuzzfarm.triage.text import safe
 
@@ -17,7 +17,7 @@ times = st.integers(0, 10**6).map(float)
 seen = st.builds(lambda n, a, b: Seen(n, min(a, b), max(a, b)), st.integers(1, 99), times, times)
 names = st.text(max_size=3).map(safe)
 tallies = st.builds(
-    Tally,
+    OccurrenceTotals,
     runs=st.dictionaries(names, seen, max_size=4),
     versions=st.lists(names, max_size=3).map(lambda texts: tuple(sorted(set(texts)))),
     smallest=st.none() | st.tuples(st.integers(0, 9), st.sampled_from("ab")),
@@ -27,7 +27,7 @@ tallies = st.builds(
 
 @pytest.mark.integration
 @given(tallies, tallies, tallies)
-def test_joining_is_a_union(a: Tally, b: Tally, c: Tally) -> None:
+def test_joining_is_a_union(a: OccurrenceTotals, b: OccurrenceTotals, c: OccurrenceTotals) -> None:
     """Joining is commutative and idempotent, so machines need not agree on an order."""
     assert occurrences.joined(a, a) == a
     assert occurrences.joined(a, b) == occurrences.joined(b, a)
@@ -38,7 +38,7 @@ def test_joining_is_a_union(a: Tally, b: Tally, c: Tally) -> None:
 
 
 @given(tallies)
-def test_facts_survive_a_comment(one: Tally) -> None:
+def test_facts_survive_a_comment(one: OccurrenceTotals) -> None:
     """Any facts survive a round trip through a hidden marker."""
     marker = markers.facts("crash-0123456789ab", occurrences.to_record(one))
     assert marker.count("-->") == 1
@@ -58,7 +58,7 @@ def test_facts_survive_a_comment(one: Tally) -> None:
 def test_damaged_facts_are_ignored(value: object) -> None:
     """Any JSON in place of the facts is read without an error."""
     for name in ("runs", "older", "versions", "smallest", "bisections"):
-        record = {**occurrences.to_record(Tally()), name: value}
+        record = {**occurrences.to_record(OccurrenceTotals()), name: value}
         occurrences.from_record(record)
     text = f"<!-- fuzzfarm facts crash-0123456789ab {json.dumps({'runs': value})} -->"
     occurrences.from_record(markers.read_facts(text, "crash-0123456789ab"))
@@ -66,7 +66,7 @@ def test_damaged_facts_are_ignored(value: object) -> None:
 
 def test_a_thousand_nights_fit_into_a_comment() -> None:
     """Older runs are summed once. The total stays exact if runs are reported in order."""
-    total = Tally()
+    total = OccurrenceTotals()
     crash = of(occurrence())
     for night in range(1000):
         runs = {f"2025-{night:04}-{'x' * 90}": Seen(2, night * 86400.0, night * 86400.0 + 5)}

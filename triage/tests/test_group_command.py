@@ -4,12 +4,12 @@ import json
 
 import pytest
 
+from fuzzfarm.harness.crashes.cause_groups import traces
+from fuzzfarm.harness.crashes.cause_groups.groups import groups_of
 from fuzzfarm.harness.crashes.store import crashes
-from fuzzfarm.harness.grouping import traces
-from fuzzfarm.harness.grouping.groups import groups_of
-from fuzzfarm.harness.home import Home, open_home
-from fuzzfarm.harness.protocol.spectra import Spectrum
+from fuzzfarm.harness.support.home import Home, open_home
 from fuzzfarm.harness.tests.farm import Example, Farm, write_project
+from fuzzfarm.harness.workers.protocol.spectra import Spectrum
 from fuzzfarm.triage.tests.stores import ran, stored
 
 SUBJECT = """
@@ -104,7 +104,9 @@ def test_an_import_brings_the_newest_spectrum(tmp_path, capsys):
     homes = [open_home(tmp_path / name) for name in ("old", "new", "damaged", "merged")]
     for time_s, home in enumerate(homes[:3]):
         crash = stored(home)
-        traces.save(home, crash, traces.Trace(Spectrum(passing=time_s), "8.1.0", "", time_s))
+        traces.save(
+            home, crash, traces.StoredSpectrum(Spectrum(passing=time_s), "8.1.0", "", time_s)
+        )
     (homes[2].crash(crash.id) / traces.FILE).write_text("{")
     for source in (homes[0], homes[1], homes[0], homes[2]):
         assert ran(capsys, "import", source.root, "--home", homes[3].root)[0] == 0

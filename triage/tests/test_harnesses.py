@@ -12,10 +12,10 @@ import sys
 
 import pytest
 
-from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.commands.replay import command as replay
 from fuzzfarm.harness.crashes import regressions
 from fuzzfarm.harness.crashes.lifecycle import Trial, state
+from fuzzfarm.harness.support import exit_status
 from fuzzfarm.harness.tests.farm import Farm
 from fuzzfarm.targets.discovery.own_code import selection_of, short_form
 from fuzzfarm.targets.discovery.registry import discover

@@ -13,10 +13,10 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.crashes.crash import Bisection, Crash, Issue, Occurrence, Trial, tried
 from fuzzfarm.harness.crashes.store import change, crashes, load, record
-from fuzzfarm.harness.home import Home, open_home
+from fuzzfarm.harness.support import exit_status
+from fuzzfarm.harness.support.home import Home, open_home
 from fuzzfarm.harness.tests.older import make_older
 from fuzzfarm.triage.cli import triage
 from fuzzfarm.triage.tests.stores import content, seen

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.tests.examples import EXAMPLES
 from fuzzfarm.harness.tests.farm import write_project
 from fuzzfarm.triage.tests.barrage import Ended, fire, fire_each, of_crash, of_file, of_home, verbs

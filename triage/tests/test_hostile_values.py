@@ -16,7 +16,7 @@ import pytest
 from fuzzfarm.harness.crashes.crash import Bisection, Crash, Issue, Trial, tried
 from fuzzfarm.harness.crashes.store import change, record
 from fuzzfarm.harness.failures.failure import Failure, Frame
-from fuzzfarm.harness.home import Home, open_home
+from fuzzfarm.harness.support.home import Home, open_home
 from fuzzfarm.harness.tests.examples import EXAMPLES
 from fuzzfarm.harness.tests.farm import PATIENCE_S, write_project
 from fuzzfarm.triage.tests.barrage import Ended, fire, of_crash, of_home, verbs
@@ -26,11 +26,11 @@ SEED = 11
 RUNNING = ("verify", "minimize", "bisect", "keep", "file")
 """The slow subcommands, which read the same data as the others."""
 VALUES: tuple[Any, ...] = (
-    *(None, True, False, 0, -1, 3.5, 10**400, -(10**4000), 1e308),
-    *(float("nan"), float("inf"), float("-inf")),
-    *("", "\ud800", "x" * 100_000, "\u202e\x1b[31m|\n", "1e999", "nan", "9" * 5000, "../../x"),
-    *([], {}, [[[[1]]]], {"a": {"b": 1}}, [None], ["\ud800"]),
-)
+    None, True, False, 0, -1, 3.5, 10**400, -(10**4000), 1e308,
+    float("nan"), float("inf"), float("-inf"),
+    "", "\ud800", "x" * 100_000, "\u202e\x1b[31m|\n", "1e999", "nan", "9" * 5000, "../../x",
+    [], {}, [[[[1]]]], {"a": {"b": 1}}, [None], ["\ud800"],
+)  # fmt: skip
 
 
 def stored(home: Home) -> tuple[Crash, Crash]:

@@ -18,7 +18,7 @@ import pytest
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.crash_json import to_json
 from fuzzfarm.harness.crashes.store import crashes, load
-from fuzzfarm.harness.home import Home, open_home
+from fuzzfarm.harness.support.home import Home, open_home
 from fuzzfarm.triage.cli import triage
 from fuzzfarm.triage.tests.stores import content, ran, stored
 
@@ -97,7 +97,7 @@ def test_a_home_comes_whole(
     *lines, summary = out.splitlines()
     assert sorted(line.split()[0] for line in lines) == sorted(crash.id for crash in crashes(other))
     assert summary == (
-        "crashes: 2 new, 0 changed, 0 already known; also imported 1 runs and 1 corpus inputs"
+        "crashes: 2 new, 0 changed, 0 already known; also imported 1 run and 1 corpus input"
     )
     assert content(home) == content(other)
     again = ran(capsys, "import", source)
@@ -111,7 +111,9 @@ def test_lines_are_those_of_list(
 ) -> None:
     """New crashes come first, and then changed ones."""
     _, out, _ = ran(capsys, "import", other.root)
-    assert out.splitlines()[:-1] == ran(capsys, "list", "--all")[1].splitlines()[1:]
+    listed = ran(capsys, "list", "--all")[1].splitlines()[1:]
+    # Only the list pads its last columns, to match its header.
+    assert [line.split() for line in out.splitlines()[:-1]] == [line.split() for line in listed]
     again, added = stored(other, b"1", "first", "run-2"), stored(other, b"three", "third")
     _, out, _ = ran(capsys, "import", other.root)
     assert [line.split()[0] for line in out.splitlines()] == [added.id, again.id, "crashes:"]
@@ -297,7 +299,7 @@ def test_an_event_log_that_grew_is_replaced(
     theirs, ours = (place.run(RUN) / "events.jsonl" for place in (other, home))
     whole = theirs.read_bytes() + b'{"event": "RunFinished"}\n'
     theirs.write_bytes(whole)
-    assert "1 runs and 0 corpus inputs" in ran(capsys, "import", other.root)[1]
+    assert "1 run and 0 corpus inputs" in ran(capsys, "import", other.root)[1]
     assert ours.read_bytes() == whole
     theirs.write_bytes(whole[:10])
     assert ran(capsys, "import", other.root)[0] == 0

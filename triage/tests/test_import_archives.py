@@ -20,7 +20,7 @@ import pytest
 
 from fuzzfarm.triage.importing import archives
 from fuzzfarm.triage.importing.archives import Unpacker, is_packed
-from fuzzfarm.triage.importing.entry import FILE_BYTES, Budget, Entry, Refused
+from fuzzfarm.triage.importing.entry import FILE_BYTES, Budget, ImportedFile, SkippedItem
 from fuzzfarm.triage.importing.streams import LZMA_BYTES
 
 NAME = "crashes/crash-0123456789ab/input"
@@ -45,18 +45,18 @@ def take(tmp_path: Path) -> Callable[..., Taken]:
         archive = tmp_path / "archive"
         archive.write_bytes(data)
         unpacker = Unpacker(folder, Budget(total_bytes, entries))
-        found = list(unpacker.unpack(Entry("archive", archive, "archive", 1e9)))
+        found = list(unpacker.unpack(ImportedFile("archive", archive, "archive", 1e9)))
         written = {path for path in tmp_path.rglob("*") if not path.is_dir()} - {archive}
         assert all(path.parent == folder and path.name.isdecimal() for path in written)
         assert not any(path.is_symlink() for path in written)
         files = {
             item.name.removeprefix("archive/"): item.content()
             for item in found
-            if isinstance(item, Entry)
+            if isinstance(item, ImportedFile)
         }
         for path in written:
             path.unlink()
-        return Taken(files, [str(item) for item in found if isinstance(item, Refused)])
+        return Taken(files, [str(item) for item in found if isinstance(item, SkippedItem)])
 
     return taken
 
@@ -389,8 +389,8 @@ def test_times_come_from_the_archive(tmp_path: Path) -> None:
     path = tmp_path / "archive"
     dated = zipfile.ZipInfo(OTHER, (2026, 1, 2, 3, 4, 6))
     path.write_bytes(zipped((zipfile.ZipInfo(NAME), b""), (dated, b"")))
-    found = Unpacker(tmp_path, Budget(1 << 20)).unpack(Entry("a", path, "a", 1e9))
-    assert [item.time_s for item in found if isinstance(item, Entry)] == [1e9, 1767323046.0]
+    found = Unpacker(tmp_path, Budget(1 << 20)).unpack(ImportedFile("a", path, "a", 1e9))
+    assert [item.time_s for item in found if isinstance(item, ImportedFile)] == [1e9, 1767323046.0]
 
 
 def test_every_error_of_the_libraries_is_foreseen() -> None:

@@ -17,10 +17,10 @@ from fuzzfarm.harness.crashes import rulings
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.rulings import Merged, Rulings
 from fuzzfarm.harness.crashes.store import crashes
-from fuzzfarm.harness.home import Home, open_home
-from fuzzfarm.harness.protocol.spec import Spec
+from fuzzfarm.harness.support.home import Home, open_home
 from fuzzfarm.harness.tests.examples import EXAMPLES
 from fuzzfarm.harness.tests.farm import ROOT, Farm, write_project
+from fuzzfarm.harness.workers.protocol.spec import Spec
 from fuzzfarm.triage.tests.stores import content, ran
 
 FUZZED_S = 60.0

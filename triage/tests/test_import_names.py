@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from fuzzfarm.triage.importing.entry import Entry, RefusedError
+from fuzzfarm.triage.importing.entry import ImportedFile, RefusedError
 from fuzzfarm.triage.importing.names import alike, cleaned, is_archive, is_input, may_matter, sort
 
 SHA1, SHA256 = "0123456789" * 4, "0123456789abcdef" * 4
@@ -60,8 +60,8 @@ BESIDE = ["home/runs/r1/events.jsonl"]
 """A file that identifies `home` as a state directory."""
 
 
-def entry(name: str) -> Entry:
-    return Entry(name, Path("/nowhere"), name, 0.0)
+def entry(name: str) -> ImportedFile:
+    return ImportedFile(name, Path("/nowhere"), name, 0.0)
 
 
 @pytest.mark.parametrize(("name", "kind"), KINDS.items())
@@ -105,8 +105,20 @@ def test_a_crash_file_may_end_like_an_archive() -> None:
 @pytest.mark.parametrize(
     "name",
     [
-        *("../x", "a/../../x", "a/..", "..", "/x", "//x", "C:/x", "c:x", "\\x", "a\\..\\x"),
-        *("\\\\server\\x", "", "a\0.txt", "a/" * 600),
+        "../x",
+        "a/../../x",
+        "a/..",
+        "..",
+        "/x",
+        "//x",
+        "C:/x",
+        "c:x",
+        "\\x",
+        "a\\..\\x",
+        "\\\\server\\x",
+        "",
+        "a\0.txt",
+        "a/" * 600,
     ],
 )
 def test_names_that_lead_elsewhere_are_rejected(name: str) -> None:

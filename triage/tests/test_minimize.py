@@ -9,7 +9,7 @@ import pytest
 
 from fuzzfarm.harness.tests.farm import LIMIT_S
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.triage.minimize.jobs import Options, Progress, Result
+from fuzzfarm.triage.minimize.jobs import MinimizeOptions, MinimizeProgress, MinimizeResult
 from fuzzfarm.triage.tests.minimizing import clock_until, job_of, minimized, project_of
 
 NOISE = bytes(range(48, 65)) * 60
@@ -51,7 +51,7 @@ def test_every_kind_is_made_minimal(
     home: pathlib.Path, name: str, data: bytes, left: bytes, kind: str
 ) -> None:
     """The result fails in every replay in a fresh process."""
-    options = Options(seconds=LIMIT_S, replays=2)
+    options = MinimizeOptions(seconds=LIMIT_S, replays=2)
     job = job_of(f"{name}:read", home)
     result = minimized(job, data.replace(b"%b", NOISE), options)
     assert result.data == left
@@ -64,7 +64,9 @@ def test_every_kind_is_made_minimal(
 @pytest.mark.nightly
 def test_a_sleeping_hang_is_made_minimal(home: pathlib.Path) -> None:
     """The hang uses no CPU time, so only a signal ends it."""
-    result = minimized(job_of("asleep:read", home), b"__A__", Options(seconds=12, replays=1))
+    result = minimized(
+        job_of("asleep:read", home), b"__A__", MinimizeOptions(seconds=12, replays=1)
+    )
     assert result.data == b"A"
     assert result.failure is not None
     assert result.failure.kind == "hang"
@@ -83,7 +85,7 @@ def test_other_crashes_are_kept_and_never_accepted(home: pathlib.Path) -> None:
 
 @pytest.mark.integration
 def test_another_symptom_will_do_where_there_is_one_bug(home: pathlib.Path) -> None:
-    result = minimized(job_of("two:read", home), b"CCCAAABBB" * 100, Options(by_kind=True))
+    result = minimized(job_of("two:read", home), b"CCCAAABBB" * 100, MinimizeOptions(by_kind=True))
     assert result.data in (b"A", b"C")
     assert result.failed == result.tries
 
@@ -102,9 +104,9 @@ def test_parts_that_users_split_off_are_other_crashes(home: pathlib.Path) -> Non
     """The text that defines the split must stay present, or stay absent."""
     job = job_of("two:read", home)
     data = b"AB" + NOISE
-    apart = minimized(job, data, Options(seconds=LIMIT_S, splits=("89",)))
+    apart = minimized(job, data, MinimizeOptions(seconds=LIMIT_S, splits=("89",)))
     assert apart.data == b"AB"
-    with_text = minimized(job, b"AB89" + NOISE, Options(seconds=LIMIT_S, splits=("89",)))
+    with_text = minimized(job, b"AB89" + NOISE, MinimizeOptions(seconds=LIMIT_S, splits=("89",)))
     assert sorted(with_text.data) == sorted(b"89AB")
     assert with_text.fingerprint == f"{apart.fingerprint}|split 89"
 
@@ -113,7 +115,7 @@ def test_parts_that_users_split_off_are_other_crashes(home: pathlib.Path) -> Non
 def test_a_hang_must_exceed_the_real_limit(home: pathlib.Path) -> None:
     """An input that exceeds only the search's shorter limit is not enough."""
     result = minimized(
-        job_of("slow:read", home), b"A" * 64 + b"B" * 200, Options(seconds=60, replays=3)
+        job_of("slow:read", home), b"A" * 64 + b"B" * 200, MinimizeOptions(seconds=60, replays=3)
     )
     assert result.failed == result.tries
     # 10 ms each, and the check's limit is 0.2 s.
@@ -133,7 +135,7 @@ def test_the_result_is_the_same_every_time(home: pathlib.Path) -> None:
     """The result does not depend on the run or on the number of processes."""
     job = job_of("exact:read", home)
     results = [
-        minimized(job, NOISE, Options(seconds=LIMIT_S, parallel=parallel, replays=1))
+        minimized(job, NOISE, MinimizeOptions(seconds=LIMIT_S, parallel=parallel, replays=1))
         for parallel in (1, 3)
     ]
     (data,) = {result.data for result in results}
@@ -149,10 +151,10 @@ def test_the_time_limit_holds_and_progress_is_kept(home: pathlib.Path) -> None:
     """
     job = job_of("tardy:read", home)
 
-    def limited(resume: bytes | None) -> tuple[Result, list[Progress]]:
-        reports: list[Progress] = []
+    def limited(resume: bytes | None) -> tuple[MinimizeResult, list[MinimizeProgress]]:
+        reports: list[MinimizeProgress] = []
         clock = clock_until(lambda: reports, 1.6)
-        options = Options(seconds=1.5, replays=1, resume=resume, clock=clock)
+        options = MinimizeOptions(seconds=1.5, replays=1, resume=resume, clock=clock)
         return minimized(job, NOISE, options, report=reports.append), reports
 
     first, reports = limited(None)

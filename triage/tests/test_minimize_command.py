@@ -14,17 +14,17 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
-from fuzzfarm.harness import early_start, exit_status
 from fuzzfarm.harness.crashes import rulings
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.rulings import Rulings
 from fuzzfarm.harness.crashes.rulings import Split as SplitRuling
-from fuzzfarm.harness.home import Home, open_home
 from fuzzfarm.harness.jobs import replay_cases
+from fuzzfarm.harness.support import early_start, exit_status
+from fuzzfarm.harness.support.home import Home, open_home
 from fuzzfarm.harness.tests.farm import pause
 from fuzzfarm.triage.commands.minimize import command
-from fuzzfarm.triage.minimize.jobs import Options
+from fuzzfarm.triage.minimize.jobs import MinimizeOptions
 from fuzzfarm.triage.minimize.stored import ORIGINAL, UNFINISHED
 from fuzzfarm.triage.tests.minimizing import clock_until, job_of, project_of
 
@@ -52,7 +52,7 @@ def stored(home: Home, name: str, data: bytes, decided: Rulings = rulings.NONE) 
     with replay_cases.replaying(home, job) as replays:
         failure = replays.run(data).failure
     assert failure is not None
-    case = replay_cases.Case(data, job.name)
+    case = replay_cases.ReplayCase(data, job.name)
     crash, _ = crashes.record(
         home, replay_cases.occurrence(job, failure, case.data, "run-1", time.time()), decided
     )
@@ -129,8 +129,8 @@ def test_the_time_limit_holds_and_the_next_call_resumes(
 
     def limit(size: int) -> None:
         """Make time run out once the stored input is smaller than `size`."""
-        options = functools.partial(Options, clock=clock_until(is_below(size), 2.1))
-        monkeypatch.setattr("fuzzfarm.triage.commands.minimize.Options", options)
+        options = functools.partial(MinimizeOptions, clock=clock_until(is_below(size), 2.1))
+        monkeypatch.setattr("fuzzfarm.triage.commands.minimize.MinimizeOptions", options)
 
     limit(len(NOISE))
     code, out, _ = ran(capsys, crash.id, "--seconds", "2")
@@ -157,7 +157,7 @@ def test_ctrl_c_keeps_the_progress(home: Home, project: pathlib.Path) -> None:
         [
             sys.executable,
             "-c",
-            "import sys; from fuzzfarm.harness import exit_status as outcome;"
+            "import sys; from fuzzfarm.harness.support import exit_status as outcome;"
             "from fuzzfarm.triage.commands.minimize import command;"
             "sys.exit(outcome.run(command))",
             crash.id,

@@ -12,12 +12,12 @@ from collections.abc import Iterator
 import pytest
 
 from fuzzfarm.harness.engines.python_program import PythonProgram
-from fuzzfarm.harness.protocol.batches import Want
-from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.tests.farm import Example, write_project
 from fuzzfarm.harness.workers import minimize
+from fuzzfarm.harness.workers.protocol.batches import Want
+from fuzzfarm.harness.workers.protocol.spec import Spec
 from fuzzfarm.targets.support.errors import FarmError, MissingError
-from fuzzfarm.triage.minimize.pool import MAX_DEATHS, Pool, Way
+from fuzzfarm.triage.minimize.pool import MAX_DEATHS, CandidatePool, ExecutionMode
 from fuzzfarm.triage.minimize.search import TimeIsUp
 
 EXAMPLES = {
@@ -44,16 +44,16 @@ def project(tmp_path_factory: pytest.TempPathFactory) -> pathlib.Path:
     return write_project(tmp_path_factory.mktemp("pool"), EXAMPLES)
 
 
-def pool_of(folder: pathlib.Path, project: pathlib.Path, name: str, parallel: int) -> Pool:
+def pool_of(folder: pathlib.Path, project: pathlib.Path, name: str, parallel: int) -> CandidatePool:
     """Return a pool of children for one example."""
     spec = Spec(name, f"examples.{name}", "read", "own", str(folder), sys_path=(str(project),))
-    return Pool(
+    return CandidatePool(
         lambda: PythonProgram(minimize.__name__, pathlib.Path(sys.executable)), spec, parallel
     )
 
 
 @pytest.fixture
-def pool(tmp_path: pathlib.Path, project: pathlib.Path) -> Iterator[Pool]:
+def pool(tmp_path: pathlib.Path, project: pathlib.Path) -> Iterator[CandidatePool]:
     """Yield a pool of three children that look for the `ValueError`."""
     pool = pool_of(tmp_path, project, "late", 3)
     for _ in range(3):
@@ -61,13 +61,13 @@ def pool(tmp_path: pathlib.Path, project: pathlib.Path) -> Iterator[Pool]:
     assert pool.find(iter([b"fail"]), True) is None
     (mark,) = pool.others
     pool.others.clear()
-    pool.way = Way(Want(mark), apart=False)
+    pool.way = ExecutionMode(Want(mark), apart=False)
     yield pool
     pool.close()
 
 
 @pytest.mark.integration
-def test_the_first_in_order_counts_not_the_fastest(pool: Pool) -> None:
+def test_the_first_in_order_counts_not_the_fastest(pool: CandidatePool) -> None:
     """A fast child may find a later candidate much sooner."""
     for first in (0, 3, 11, 40):
         cases = [b"slow"] * first + [b"slow fail"] + [b"x"] * 20 + [b"fail"] * 50
@@ -78,7 +78,7 @@ def test_the_first_in_order_counts_not_the_fastest(pool: Pool) -> None:
     assert pool.find(iter([b"fail"] * 300), False) is None
 
 
-def test_it_does_not_look_far_beyond_the_answer(pool: Pool) -> None:
+def test_it_does_not_look_far_beyond_the_answer(pool: CandidatePool) -> None:
     """Candidates are consumed lazily."""
     taken = 0
 
@@ -92,7 +92,7 @@ def test_it_does_not_look_far_beyond_the_answer(pool: Pool) -> None:
     assert taken < 5000
 
 
-def test_others_are_remembered_with_their_smallest_input(pool: Pool) -> None:
+def test_others_are_remembered_with_their_smallest_input(pool: CandidatePool) -> None:
     """Each other crash is stored under its own fingerprint."""
     assert pool.find(iter([b"a long other one", b"other"]), True) is None
     assert list(pool.others.values()) == [b"other"]
@@ -101,9 +101,9 @@ def test_others_are_remembered_with_their_smallest_input(pool: Pool) -> None:
 
 @pytest.mark.integration
 @pytest.mark.parametrize("apart", [False, True])
-def test_a_child_that_is_killed_is_replaced(pool: Pool, apart: bool) -> None:
+def test_a_child_that_is_killed_is_replaced(pool: CandidatePool, apart: bool) -> None:
     """Its candidates are retried, and the result is unchanged."""
-    pool.way = Way(pool.way.want, apart)
+    pool.way = ExecutionMode(pool.way.want, apart)
 
     def cases() -> Iterator[bytes]:
         for number in range(200):
@@ -115,7 +115,7 @@ def test_a_child_that_is_killed_is_replaced(pool: Pool, apart: bool) -> None:
 
 
 @pytest.mark.integration
-def test_children_that_end_again_and_again_are_a_mistake(pool: Pool) -> None:
+def test_children_that_end_again_and_again_are_a_mistake(pool: CandidatePool) -> None:
     """Something outside kills the children, which is reported after enough repetitions."""
 
     def cases() -> Iterator[bytes]:
@@ -128,7 +128,7 @@ def test_children_that_end_again_and_again_are_a_mistake(pool: Pool) -> None:
         pool.find(cases(), True)
 
 
-def test_time_ends_a_search(pool: Pool) -> None:
+def test_time_ends_a_search(pool: CandidatePool) -> None:
     """This holds even while a candidate runs, and the children stay usable."""
     pool.until_s = time.monotonic() + 0.2
     with pytest.raises(TimeIsUp):

@@ -15,7 +15,7 @@ from fuzzfarm.harness.failures.fingerprint import VERSION, fingerprint
 from fuzzfarm.harness.failures.native_reports import last_dump
 from fuzzfarm.harness.failures.tests.test_native_names import EXPECTED, in_ci, parsed, report
 from fuzzfarm.harness.failures.tracebacks.text import read
-from fuzzfarm.harness.home import Home, open_home
+from fuzzfarm.harness.support.home import Home, open_home
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.triage.github import sensitive
 from fuzzfarm.triage.tests.filing import occurrence

@@ -28,14 +28,14 @@ from fuzzfarm.triage.minimize.passes.sequences import (
 from fuzzfarm.triage.minimize.passes.values import same_everywhere, simpler, zeros
 from fuzzfarm.triage.minimize.problem import Hints, Pass, compose
 from fuzzfarm.triage.minimize.reducer import passes, reduce
-from fuzzfarm.triage.minimize.search import Calling, Search
+from fuzzfarm.triage.minimize.search import BytesProblem, Calling
 
 Shows = Callable[[bytes], bool]
 
 
 def after(pass_: Pass[bytes], data: bytes, shows: Shows) -> bytes:
     """Return `data` after one run of the pass."""
-    search = Search(Calling(shows), data)
+    search = BytesProblem(Calling(shows), data)
     pass_(search)
     assert shows(search.current)
     return search.current
@@ -43,7 +43,7 @@ def after(pass_: Pass[bytes], data: bytes, shows: Shows) -> bytes:
 
 def reduced(data: bytes, shows: Shows) -> bytes:
     """Return `data` after all passes."""
-    return reduce(Search(Calling(shows), data), passes(Hints()))
+    return reduce(BytesProblem(Calling(shows), data), passes(Hints()))
 
 
 def in_order(needle: bytes) -> Shows:
@@ -140,7 +140,7 @@ def test_a_binary_length_shrinks_with_its_payload(width: int, order: Any) -> Non
 @given(st.integers(0, 3000), st.integers(0, 3000))
 def test_lowest_finds_the_least_number(least: int, more: int) -> None:
     """The search takes few steps for any number."""
-    search = Search(Calling(lambda case: len(case) >= least), b"x" * (least + more))
+    search = BytesProblem(Calling(lambda case: len(case) >= least), b"x" * (least + more))
     judge: Any = search._judge
     assert lowest(search, lambda size: b"x" * size, least + more) == least
     assert len(search.current) == least
@@ -192,7 +192,7 @@ def test_only_smaller_cases_are_adopted() -> None:
         candidates.append(case)
         return True
 
-    search = Search(Calling(shows), b"5b")
+    search = BytesProblem(Calling(shows), b"5b")
     assert search.first([b"5b", b"5c", b"\x00b", b"500", b"5a", b"0b"]) == 4
     assert (search.current, candidates) == (b"5a", [b"5a"])
     assert search.every([b"50", b"4", b"5b", b"3"]) == 2

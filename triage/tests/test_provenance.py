@@ -11,11 +11,12 @@ from fuzzfarm.harness.crashes import provenance, store
 from fuzzfarm.harness.crashes.crash import Trial, of
 from fuzzfarm.harness.crashes.provenance import UNKNOWN, Provenance
 from fuzzfarm.harness.engines.source_digest import is_released
-from fuzzfarm.harness.home import open_home
+from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import commit, repository
 from fuzzfarm.triage import replay_commands
-from fuzzfarm.triage.github import body, closing
-from fuzzfarm.triage.github.actions import Reopen
+from fuzzfarm.triage.github import body, closing, roster
+from fuzzfarm.triage.github.actions import Candidate, Reopen
+from fuzzfarm.triage.github.decisions import plan
 from fuzzfarm.triage.tests.filing import occurrence
 from fuzzfarm.triage.tests.github_cases import CLOSED, RULES, comments_with, thread, view
 
@@ -50,6 +51,29 @@ def test_a_crash_without_history_reopens_its_issue(fixed_at, failure, reopens):
     closed = thread(1, crash.id, comments=comments, **CLOSED)
     actions = closing.close_or_reopen(crash, closed, view(closed), RULES)
     assert list(map(type, actions)) == ([Reopen] if reopens else [])
+
+
+@pytest.mark.parametrize("is_group", [False, True])
+@pytest.mark.parametrize(
+    ("reopened_at", "failed_at", "source", "reopens"),
+    [
+        (FIX, LATER, "new", True),
+        (FIX, FIX, "old", False),
+        (FIX, FIX, "new", True),
+        (FIX, BEFORE_FIX, "new", False),
+        (UNKNOWN, LATER, "new", True),
+        (UNKNOWN, UNKNOWN, "new", True),
+        (UNKNOWN, UNKNOWN, "old", False),
+    ],
+)
+def test_each_failed_fix_reopens_the_issue(reopened_at, failed_at, source, reopens, is_group):
+    crash = of(occurrence(time_s=1.98e9, source=source, provenance=failed_at))
+    earlier = Trial("5.0.1", 1.95e9, 3, 3, source="old", provenance=reopened_at)
+    text = body.issue(crash, body.TargetContent())
+    if is_group:
+        text += roster.section([crash, of(occurrence(1))])
+    closed = thread(1, body=text, comments=comments_with(body.reopened(crash, earlier)), **CLOSED)
+    assert (Reopen in map(type, plan([Candidate(crash)], view(closed), RULES))) == reopens
 
 
 def test_a_stored_crash_keeps_its_commit_and_run(tmp_path, monkeypatch):

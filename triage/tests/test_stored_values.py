@@ -12,8 +12,8 @@ from fuzzfarm.harness.crashes.stored_meanings import input_of
 from fuzzfarm.harness.engines.choices.meaning.sources import rebuilt
 from fuzzfarm.harness.engines.go import stored_order
 from fuzzfarm.harness.failures.meaning import Meaning, Owner, Value, attached
-from fuzzfarm.harness.home import Home, open_home
 from fuzzfarm.harness.jobs import replay_cases, replay_evidence
+from fuzzfarm.harness.support.home import Home, open_home
 from fuzzfarm.harness.tests.farm import Farm, git
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.frontends.gofuzz.settings import GoSettings
@@ -113,7 +113,7 @@ def farm(tmp_path, monkeypatch):
 def replay(farm, selection, inputs):
     """Return each input's outcome, with the reason why it shows no fix."""
     home = open_home(farm.home)
-    job = replay_cases.job_of(replay_cases.Case(b"", selection), discover(), home)
+    job = replay_cases.job_of(replay_cases.ReplayCase(b"", selection), discover(), home)
     with replay_cases.replaying(home, job) as replayer:
         return [
             (each, replay_evidence.gap_in(each, job, None)) for each in map(replayer.run, inputs)

@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
-from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.harness.failures.tracebacks.text import read
+from fuzzfarm.harness.support import exit_status
 from fuzzfarm.triage.cli import triage
 from fuzzfarm.triage.tracebacks.files import MAX_BYTES
 

@@ -15,7 +15,7 @@ import pytest
 
 from fuzzfarm.harness.crashes import folder, store
 from fuzzfarm.harness.crashes.crash import of
-from fuzzfarm.harness.home import open_home
+from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.triage.tests.stores import content, ran, seen, stored
 
 FEW, MANY = 3, 12
@@ -123,4 +123,4 @@ def test_a_run_reads_only_crashes_of_its_own_jobs(
     assert reads.total() == 1
     (home.crash(wanted.id) / "crash.json").unlink()
     (problem,) = store.crashes(home, {"resp:parse@redis-py"})
-    assert isinstance(problem, store.Problem)
+    assert isinstance(problem, store.DamagedCrash)

@@ -16,11 +16,11 @@ MAX_DEPTH = 200
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Group:
+class Bracketed:
     """The content of a pair of brackets. The root has no brackets and holds the whole input."""
 
     opens: bytes
-    inside: tuple[bytes | Group, ...]
+    inside: tuple[bytes | Bracketed, ...]
 
 
 class Brackets:
@@ -31,9 +31,9 @@ class Brackets:
     def __init__(self, kinds: bytes = b"([{") -> None:
         self._kinds = {bytes((kind,)) for kind in kinds}
 
-    def parse(self, case: bytes) -> Group:
+    def parse(self, case: bytes) -> Bracketed:
         """Return the tree; raise ValueError if brackets are absent, unbalanced or too many."""
-        opened: list[tuple[bytes, list[bytes | Group]]] = [(b"", [])]
+        opened: list[tuple[bytes, list[bytes | Bracketed]]] = [(b"", [])]
         ends = {CLOSES[kind]: kind for kind in self._kinds}
         groups = 0
         for is_bracket, row in itertools.groupby(
@@ -52,12 +52,12 @@ class Brackets:
                 opens, inside = opened.pop()
                 if opens != ends[bracket]:
                     raise ValueError("a bracket does not match")
-                opened[-1][1].append(Group(opens, tuple(inside)))
+                opened[-1][1].append(Bracketed(opens, tuple(inside)))
         if len(opened) > 1 or not groups:
             raise ValueError("a bracket is missing")
-        return Group(b"", tuple(opened[0][1]))
+        return Bracketed(b"", tuple(opened[0][1]))
 
-    def dumps(self, shape: bytes | Group) -> bytes:
+    def dumps(self, shape: bytes | Bracketed) -> bytes:
         """Return the bytes of the tree."""
         if isinstance(shape, bytes):
             return shape
@@ -66,11 +66,11 @@ class Brackets:
 
     def inside(self, node: Any) -> tuple[Any, ...]:
         """Return the children of a group; plain text has none."""
-        return node.inside if isinstance(node, Group) else ()
+        return node.inside if isinstance(node, Bracketed) else ()
 
     def holding(self, node: Any, inside: tuple[Any, ...]) -> Any:
         """Return a group with the same brackets and other children."""
-        return Group(node.opens, inside)
+        return Bracketed(node.opens, inside)
 
 
 BRACKETS = Brackets()
@@ -79,8 +79,8 @@ ANGLES = Brackets(b"<")
 
 def _plainer(root: Any, path: Path) -> Iterator[Any]:
     node = at(BRACKETS, root, path)
-    if isinstance(node, Group) and node.opens not in (b"", b"("):
-        yield put(BRACKETS, root, path, Group(b"(", node.inside))
+    if isinstance(node, Bracketed) and node.opens not in (b"", b"("):
+        yield put(BRACKETS, root, path, Bracketed(b"(", node.inside))
 
 
 plainer = everywhere(BRACKETS, "plainer", _plainer)

@@ -14,7 +14,7 @@ import re
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any
 
-from fuzzfarm.harness.protocol.outlines import Item, Outline
+from fuzzfarm.harness.workers.protocol.outlines import Item, Outline
 from fuzzfarm.targets.support.stored_choices import choices_from_bytes, choices_to_bytes
 from fuzzfarm.triage.minimize.passes.sequences import (
     blocks,
@@ -77,8 +77,16 @@ class Cases:
     def passes(self) -> tuple[Pass[bytes], ...]:
         """Return all passes, from coarse to fine."""
         several: tuple[Pass[Choices], ...] = (
-            *(self._parts, self._other_steps, cut_tail, blocks, counted, windows, pairs),
-            *(numbers, together, contents),
+            self._parts,
+            self._other_steps,
+            cut_tail,
+            blocks,
+            counted,
+            windows,
+            pairs,
+            numbers,
+            together,
+            contents,
         )
         return tuple(compose(self, pass_) for pass_ in several)
 

@@ -7,23 +7,23 @@ choices, so every candidate is a value that the strategy can draw, and no format
 from __future__ import annotations
 
 import dataclasses
-import inspect
 import time
 from collections.abc import Callable, Sequence
 from typing import Any, Generic, TypeVar
 
-from hypothesis.control import BuildContext
-from hypothesis.database import choices_from_bytes, choices_to_bytes
 from hypothesis.errors import Flaky
 from hypothesis.strategies import SearchStrategy
 
-from fuzzfarm.harness.engines.choices.internals import (
+from fuzzfarm.targets.support.libraries.hypothesis_internals.guided import (
     ChoiceT,
     ConjectureData,
     InterestingOrigin,
+    choices_from_bytes,
+    choices_to_bytes,
+    drawing_context,
     sort_key,
 )
-from fuzzfarm.harness.engines.choices.shrink import run_shrinker
+from fuzzfarm.targets.support.libraries.hypothesis_internals.runs import run_shrinker
 
 V = TypeVar("V")
 
@@ -37,7 +37,7 @@ _ORIGIN = InterestingOrigin(AssertionError, None, None, (), ())
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Drawn(Generic[V]):
+class SmallestDraw(Generic[V]):
     """The smallest known choices and their value. `finished` means that shrinking converged."""
 
     choices: Choices
@@ -62,7 +62,7 @@ def minimize_choices(
     *,
     seconds: float = 60.0,
     rounds: int = MAX_ROUNDS,
-) -> Drawn[V]:
+) -> SmallestDraw[V]:
     """Return the smallest choices of `strategy` that the shrinker finds with an `interesting`
     value.
 
@@ -95,11 +95,8 @@ class _Search(Generic[V]):
         self._strategy = strategy
         self._interesting = interesting
         self._end_s = end_s
-        # Older Hypothesis releases lack this parameter, and later ones require it.
-        named = "wrapped_test" in inspect.signature(BuildContext).parameters
-        self._context: dict[str, Any] = {"wrapped_test": interesting} if named else {}
-        self.best: Drawn[V] | None = None
-        self._last: Drawn[V] | None = None
+        self.best: SmallestDraw[V] | None = None
+        self._last: SmallestDraw[V] | None = None
         self.tests = 0
         self.over = False
 
@@ -114,7 +111,7 @@ class _Search(Generic[V]):
         if time.monotonic() >= self._end_s and self.best is not None:
             raise _Over
         self.tests += 1
-        with BuildContext(data, **self._context):
+        with drawing_context(data, self._interesting):
             value = data.draw(self._strategy)
             if self._interesting(value):
                 self._keep(data, value)
@@ -124,4 +121,4 @@ class _Search(Generic[V]):
         key = sort_key(data.nodes)  # fewer choices first, then simpler ones
         if self.best is None or key < self._key:
             self._key: Any = key
-            self.best = Drawn(tuple(data.choices), value, 0, finished=False)
+            self.best = SmallestDraw(tuple(data.choices), value, 0, finished=False)

@@ -20,8 +20,16 @@ from fuzzfarm.triage.minimize.search import RANKS
 
 _TOKENS: Final = pieces.Row("tokens", pieces.tokens)
 _INSIDE: Final[tuple[Pass[bytes], ...]] = (
-    *(cut_tail, cut_head, compose(_TOKENS, blocks), blocks),
-    *(ascii_lengths, ascii_counts, ascii_numbers, windows, zeros, simpler),
+    cut_tail,
+    cut_head,
+    compose(_TOKENS, blocks),
+    blocks,
+    ascii_lengths,
+    ascii_counts,
+    ascii_numbers,
+    windows,
+    zeros,
+    simpler,
 )
 """The passes that reduce the bytes of one message."""
 
@@ -60,7 +68,14 @@ class Dialogs:
     def passes(self) -> tuple[Pass[bytes], ...]:
         """Return all passes, from coarse to fine."""
         several: tuple[Pass[Dialog], ...] = (
-            *(cut_tail, cut_head, blocks, windows, pairs, merge, renumber, shorten),
+            cut_tail,
+            cut_head,
+            blocks,
+            windows,
+            pairs,
+            merge,
+            renumber,
+            shorten,
         )
         return tuple(compose(self, pass_) for pass_ in several)
 

@@ -23,7 +23,7 @@ _BEGINNING = re.compile(r"[{\[]")
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Member:
+class JsonMember:
     """A key and its value in a JSON object."""
 
     key: str
@@ -34,7 +34,7 @@ class Member:
 class Object:
     """A JSON object, with its members in order and duplicate keys preserved."""
 
-    members: tuple[Member, ...]
+    members: tuple[JsonMember, ...]
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -92,7 +92,7 @@ class Json:
                 return members
             case tuple():
                 return node
-            case Member(_, value) | Document(_, value, _):
+            case JsonMember(_, value) | Document(_, value, _):
                 return (value,)
         return ()
 
@@ -101,8 +101,8 @@ class Json:
         match node:
             case Object():
                 return Object(inside)
-            case Member(key, _):
-                return Member(key, _only(inside))
+            case JsonMember(key, _):
+                return JsonMember(key, _only(inside))
             case Document(before, _, after):
                 return Document(before, _only(inside), after)
         return inside
@@ -118,7 +118,7 @@ def _only(inside: tuple[Any, ...]) -> Any:
 
 
 def _object(pairs: list[tuple[str, Any]]) -> Object:
-    return Object(tuple(Member(key, value) for key, value in pairs))
+    return Object(tuple(JsonMember(key, value) for key, value in pairs))
 
 
 _DECODER = json.JSONDecoder(
@@ -135,7 +135,7 @@ def _immutable(value: Any, depth: int) -> Any:
             return tuple([_immutable(item, depth - 1) for item in value])
         case Object(members):
             return Object(
-                tuple([Member(one.key, _immutable(one.value, depth - 1)) for one in members])
+                tuple([JsonMember(one.key, _immutable(one.value, depth - 1)) for one in members])
             )
     return value
 
@@ -145,7 +145,7 @@ def _written(value: Any) -> Iterator[str]:
         case Object(members):
             yield "{"
             for number, member in enumerate(members):
-                if not isinstance(member, Member):
+                if not isinstance(member, JsonMember):
                     raise ValueError("an object holds members only")
                 yield ("," if number else "") + _text(member.key) + ":"
                 yield from _written(member.value)
@@ -199,9 +199,9 @@ def _simpler(root: Any, path: Path) -> Iterator[Any]:
             yield Document("", value, "")
             yield Document(before, value, "")
             yield Document("", value, after)
-        case Member(key, value):
+        case JsonMember(key, value):
             for cut in _cuts(key):
-                yield put(JSON, root, path, Member(cut, value))
+                yield put(JSON, root, path, JsonMember(cut, value))
         case _:
             yield from simpler_values(JSON, root, path)
 
