@@ -28,7 +28,7 @@ inputs:
     description: Use this name for the cache entry and the artifact. Give each job of a matrix a different name.
     default: all
   jobs:
-    description: In mode `merge`, expect results from these jobs. Give the output `matrix` of mode `plan`, or names separated by spaces. The default is the jobs of `fuzz matrix`.
+    description: In modes `merge` and `publish`, expect results from these jobs. Give the output `matrix` of mode `plan`, or names separated by spaces. The default is the jobs of `fuzz matrix`.
     default: ""
   coverage:
     description: "In mode `hunt`, measure the corpus with `fuzz coverage` after the run. The report then shows where the search is stuck, and the artifact holds `reports/lcov.info`."
@@ -187,7 +187,7 @@ runs:
 
     - name: File issues
       id: issues
-      if: always() && inputs.issues == 'true' && steps.farm.outputs.mode == 'hunt'
+      if: "!cancelled() && inputs.issues == 'true' && steps.farm.outputs.mode == 'hunt'"
       shell: bash
       env:
         FUZZFARM_MODE: publish

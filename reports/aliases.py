@@ -13,7 +13,7 @@ from fuzzfarm.harness.crashes import rulings
 from fuzzfarm.harness.crashes.crash import AS, Crash
 from fuzzfarm.harness.events.events import CrashFound, RunFinished
 from fuzzfarm.harness.failures.fingerprint import crash_id
-from fuzzfarm.reports.fold import Job, Run
+from fuzzfarm.reports.fold import LoggedJob, LoggedRun
 
 _ByTitle = dict[str, list[Crash]]
 
@@ -37,7 +37,7 @@ class Aliases:
                 self._named[name].append(crash)
             self._packages[crash.target].add(crash.package)
 
-    def follow(self, run: Run) -> Run:
+    def follow(self, run: LoggedRun) -> LoggedRun:
         """Return a copy of a run that has the current IDs, and counts merged crashes once."""
         ended = run.finished
         names = {*run.crashes, *(ended.fixed_crashes if ended else ())}
@@ -65,7 +65,7 @@ class Aliases:
             renamed=renamed,
         )
 
-    def _unnamed(self, run: Run) -> _ByTitle:
+    def _unnamed(self, run: LoggedRun) -> _ByTitle:
         """Return the crashes that occurred in a run, but have none of the IDs in its event log."""
         found: _ByTitle = {}
         for crash in self._seen_in.get(run.name, {}).values():
@@ -73,7 +73,7 @@ class Aliases:
                 found.setdefault(crash.title, []).append(crash)
         return found
 
-    def _current(self, name: str, run: Run, unnamed: _ByTitle) -> Crash | None:
+    def _current(self, name: str, run: LoggedRun, unnamed: _ByTitle) -> Crash | None:
         """Return the crash that an ID referred to in a run, or None if that crash is not stored."""
         seen = self._seen_in.get(run.name, {})
         if named := self._named.get(name):
@@ -84,7 +84,7 @@ class Aliases:
         alike = unnamed.get(run.crashes[name].title, []) if name in run.crashes else []
         return alike[0] if len(alike) == 1 else None
 
-    def _job(self, job: Job, run: Run, own: list[str], unnamed: _ByTitle) -> Job:
+    def _job(self, job: LoggedJob, run: LoggedRun, own: list[str], unnamed: _ByTitle) -> LoggedJob:
         """Return a copy of a job that counts merged crashes once and has current fingerprints.
 
         `own` has the current ID of each crash that the job reported.
@@ -104,7 +104,9 @@ class Aliases:
             tests=tests,
         )
 
-    def _fingerprint(self, fingerprint: str, job: Job, run: Run, unnamed: _ByTitle) -> str:
+    def _fingerprint(
+        self, fingerprint: str, job: LoggedJob, run: LoggedRun, unnamed: _ByTitle
+    ) -> str:
         target = job.name.partition(":")[0]
         names = [
             crash_id(target, package, fingerprint) for package in self._packages.get(target, ())

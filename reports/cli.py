@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from fuzzfarm.harness import signals
-from fuzzfarm.harness.project_python import entry
+from fuzzfarm.harness.planning.project_python import entry
+from fuzzfarm.harness.support import signals
 
 
 def main() -> int:
@@ -17,7 +17,7 @@ def _main() -> int:
     from fuzzfarm.harness.workers import startup
 
     startup.begin()
-    from fuzzfarm.harness import exit_status
+    from fuzzfarm.harness.support import exit_status
     from fuzzfarm.reports.command_group import reports
 
     return exit_status.run(reports)

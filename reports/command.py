@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
+import os
 import signal
 import subprocess
 import sys
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from typing import Final
 
-from fuzzfarm.harness import signals
+from fuzzfarm.harness.support import signals
 from fuzzfarm.targets.support import descriptors
 
 CODE: Final = "import sys; from fuzzfarm.{}.cli import main; sys.exit(main())"
@@ -21,7 +22,12 @@ STOP_S: Final = 6.0
 
 def fuzz(*arguments: str, python: str = sys.executable) -> list[str]:
     """Return the argument list that runs `fuzz ARGUMENTS` in an interpreter that has fuzzfarm."""
-    return [python, "-P", "-c", CODE.format("harness"), *arguments]
+    return [*command_line("fuzz", python), *arguments]
+
+
+def command_line(command: str, python: str = sys.executable) -> list[str]:
+    """Return the argument list that starts one of fuzzfarm's commands."""
+    return [python, "-P", "-c", CODE.format(_PACKAGES[command])]
 
 
 def follow(
@@ -29,15 +35,16 @@ def follow(
     *arguments: str,
     show: Callable[[str], object] | None = None,
     limit_s: float | None = None,
+    variables: Mapping[str, str] | None = None,
 ) -> tuple[int, str]:
     """Run a fuzzfarm command, copy its output to stderr, and terminate it if a signal arrives.
 
     Return its exit code and its last line of output, which is the error if it could not start.
     With `show`, each line goes to that function instead of stderr. The command is also terminated
-    after `limit_s`.
+    after `limit_s`. `variables` are added to its environment.
     """
     last = ""
-    with _start(command, arguments) as process:
+    with _start(command, arguments, variables or {}) as process:
         assert process.stdout is not None, "stdout is a pipe"
         deadline = threading.Timer(STOP_S, process.kill)
         deadline.daemon = True
@@ -62,12 +69,15 @@ def follow(
     return process.returncode, last.removeprefix(f"{command}: ")
 
 
-def _start(command: str, arguments: tuple[str, ...]) -> subprocess.Popen[str]:
+def _start(
+    command: str, arguments: tuple[str, ...], variables: Mapping[str, str]
+) -> subprocess.Popen[str]:
     """Start a command with termination signals blocked. It unblocks them once it has handlers."""
     before = signal.pthread_sigmask(signal.SIG_BLOCK, signals.ENDING)
     try:
         return subprocess.Popen(
-            [sys.executable, "-P", "-c", CODE.format(_PACKAGES[command]), *arguments],
+            [*command_line(command), *arguments],
+            env={**os.environ, **variables},
             stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,

@@ -10,18 +10,20 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from fuzzfarm.harness.commands import help_texts
+from fuzzfarm.harness.commands.options import help_texts
+from fuzzfarm.harness.crashes.cause_groups.groups import groups_of
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.crash_json import to_json
-from fuzzfarm.harness.crashes.store import Problem, crashes
+from fuzzfarm.harness.crashes.store import DamagedCrash, crashes
 from fuzzfarm.harness.events.events import CrashesGrouped
-from fuzzfarm.harness.grouping.groups import groups_of
-from fuzzfarm.harness.help_pages import GroupedCommands
-from fuzzfarm.harness.home import Home, default_root, find_home, home_option, write_atomic
 from fuzzfarm.harness.output.group_description import described
+from fuzzfarm.harness.support.help_pages import GroupedCommands
+from fuzzfarm.harness.support.home import Home, default_root, find_home, home_option, write_atomic
 from fuzzfarm.reports import benchmark
 from fuzzfarm.reports.aliases import Aliases
-from fuzzfarm.reports.fold import Run
+from fuzzfarm.reports.changes import comparing
+from fuzzfarm.reports.changes.records import Tonight
+from fuzzfarm.reports.fold import LoggedRun
 from fuzzfarm.reports.journals import read
 from fuzzfarm.reports.markdown import markdown
 from fuzzfarm.targets.discovery.registry import discover
@@ -78,7 +80,7 @@ def build(
     elif public:
         raise FarmError(f"--public does not work with --format {form}: use --format html")
     else:
-        text = _of_run(store, read(store, run), form, home_option(home))
+        text = _of_run(store, run, form, home_option(home))
     data = text.encode("utf-8", "backslashreplace")
     if output is None:
         click.echo(data, nl=False)
@@ -131,25 +133,30 @@ def serve(home: pathlib.Path | None, port: int, metrics_port: int | None) -> Non
 
 
 def _page(home: Home, **wanted: Any) -> Page:
-    from fuzzfarm.reports.pages.facts import Facts
-    from fuzzfarm.reports.pages.page import Page, Wanted
+    from fuzzfarm.reports.pages.facts import PageFacts
+    from fuzzfarm.reports.pages.page import Page, PageOptions
 
-    return Page(Facts(home), discover(), Wanted(**wanted))
+    return Page(PageFacts(home), discover(), PageOptions(**wanted))
 
 
-def _of_run(home: Home, run: Run, form: str, option: str) -> str:
+def _of_run(home: Home, name: str | None, form: str, option: str) -> str:
+    run = read(home, name)
     stored: dict[str, Crash] = {}
     for item in crashes(home):
-        if isinstance(item, Problem):
+        if isinstance(item, DamagedCrash):
             run.problems.append(str(item))
         else:
             stored[item.id] = item
     run = Aliases(stored.values()).follow(run)
     found = [stored[crash] for crash in run.crashes if crash in stored]
     groups = [described(group) for group in groups_of(home, found)]
-    if form == "markdown":
-        return markdown(run, stored, option, groups)
-    return as_json(run, stored, groups)
+    if form == "json":
+        return as_json(run, stored, groups)
+    changes = None
+    if run.compared is None and run.first_s is not None:  # `fuzz diff` compares with its base
+        tonight = Tonight([run.name] if name else ())
+        changes = comparing.latest(home, tonight, [*stored.values()])
+    return markdown(run, stored, option, groups, changes)
 
 
 @reports.command("bench")
@@ -165,7 +172,7 @@ def bench(results: pathlib.Path) -> None:
     click.echo(benchmark.markdown(benchmark.read(results)), nl=False)
 
 
-def as_json(run: Run, stored: dict[str, Crash], groups: Sequence[CrashesGrouped] = ()) -> str:
+def as_json(run: LoggedRun, stored: dict[str, Crash], groups: Sequence[CrashesGrouped] = ()) -> str:
     """Return a run as JSON. The field `stored` holds the stored records of the run's crashes."""
     record = {field.name: _plain(getattr(run, field.name)) for field in dataclasses.fields(run)}
     record["wall_s"] = run.wall_s

@@ -1,4 +1,4 @@
-"""Reduces the lines of an event log to a `Run`, which holds the data for a report.
+"""Reduces the lines of an event log to a `LoggedRun`, which holds the data for a report.
 
 The result depends only on the lines. Nothing is dropped silently: invalid lines, jobs that never
 started and runs that never finished are all recorded in it.
@@ -47,7 +47,7 @@ from fuzzfarm.harness.sandbox.attempts import BLOCKED, remedy
 
 
 @dataclasses.dataclass(slots=True)
-class Job:
+class LoggedJob:
     """The state of one job.
 
     `progress` is its latest progress event and `finished` its final event.
@@ -73,7 +73,7 @@ class Job:
 
 
 @dataclasses.dataclass(slots=True)
-class Run:
+class LoggedRun:
     """The contents of a run's event log. `problems` has one line for each defect in the log."""
 
     name: str
@@ -81,7 +81,7 @@ class Run:
     finished: RunFinished | None = None
     first_s: float | None = None
     last_s: float | None = None
-    jobs: dict[str, Job] = dataclasses.field(default_factory=dict)
+    jobs: dict[str, LoggedJob] = dataclasses.field(default_factory=dict)
     crashes: dict[str, CrashFound] = dataclasses.field(default_factory=dict)
     """The latest event for each crash, by crash ID."""
     crash_jobs: dict[str, list[str]] = dataclasses.field(default_factory=dict)
@@ -105,13 +105,15 @@ class Run:
         return (self.last_s or 0.0) - (self.first_s or 0.0)
 
 
-def fold(name: str, lines: Iterable[bytes], on_event: Callable[[Envelope], object] = id) -> Run:
-    """Build the `Run` called `name` from the lines of its event log, and pass each event to
+def fold(
+    name: str, lines: Iterable[bytes], on_event: Callable[[Envelope], object] = id
+) -> LoggedRun:
+    """Build the `LoggedRun` called `name` from the lines of its event log, and pass each event to
     `on_event`.
 
     Lines include their newline. An empty item stands for a line that the caller skipped.
     """
-    run = Run(name)
+    run = LoggedRun(name)
     number = 0
     for number, line in enumerate(lines, 1):
         if not line:
@@ -133,7 +135,7 @@ def fold(name: str, lines: Iterable[bytes], on_event: Callable[[Envelope], objec
     return run
 
 
-def _apply(run: Run, entry: Envelope, number: int) -> None:
+def _apply(run: LoggedRun, entry: Envelope, number: int) -> None:
     run.first_s = entry.time_s if run.first_s is None else run.first_s
     run.last_s = entry.time_s
     event: Event = entry.event
@@ -143,7 +145,7 @@ def _apply(run: Run, entry: Envelope, number: int) -> None:
                 run.problems.append(f"line {number} is a RunStarted event, which must come first")
             run.started = event
             for name in event.jobs:
-                run.jobs.setdefault(name, Job(name))
+                run.jobs.setdefault(name, LoggedJob(name))
         case RunFinished():
             if run.finished is not None:
                 run.problems.append(f"line {number} is a second RunFinished event")
@@ -165,7 +167,7 @@ def _apply(run: Run, entry: Envelope, number: int) -> None:
             _apply_to_part(run, entry)
 
 
-def _apply_to_part(run: Run, entry: Envelope) -> None:
+def _apply_to_part(run: LoggedRun, entry: Envelope) -> None:
     match event := entry.event:
         case DifferenceFound():
             run.differences.append(event)
@@ -175,10 +177,10 @@ def _apply_to_part(run: Run, entry: Envelope) -> None:
             run.compared = event
         case _:
             name = entry.job or "(no job)"
-            _apply_to_job(run.jobs.setdefault(name, Job(name)), event)
+            _apply_to_job(run.jobs.setdefault(name, LoggedJob(name)), event)
 
 
-def _note_crash(run: Run, job: str | None, event: CrashFound | CrashTold) -> None:
+def _note_crash(run: LoggedRun, job: str | None, event: CrashFound | CrashTold) -> None:
     if isinstance(event, CrashFound):
         run.crashes[event.crash] = event
         jobs = run.crash_jobs.setdefault(event.crash, [])
@@ -191,12 +193,12 @@ def _note_crash(run: Run, job: str | None, event: CrashFound | CrashTold) -> Non
         run.crashes[event.crash] = run.crashes[event.crash].updated(event)
 
 
-def _notice(run: Run, job: str | None, message: str) -> None:
+def _notice(run: LoggedRun, job: str | None, message: str) -> None:
     text = f"{job}: {message}" if job else message
     run.notices[text] = run.notices.get(text, 0) + 1
 
 
-def _apply_to_job(job: Job, event: Event) -> None:
+def _apply_to_job(job: LoggedJob, event: Event) -> None:
     match event:
         case JobStarted(subject_version=version):
             job.starts += 1

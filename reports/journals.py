@@ -6,17 +6,18 @@ import collections
 import difflib
 import pathlib
 import re
+from collections.abc import Callable
 
 from fuzzfarm.harness.events.event_log import NAME
-from fuzzfarm.harness.events.events import from_json
-from fuzzfarm.harness.home import Home
-from fuzzfarm.reports.fold import Run, fold
+from fuzzfarm.harness.events.events import Envelope, from_json
+from fuzzfarm.harness.support.home import Home
+from fuzzfarm.reports.fold import LoggedRun, fold
 from fuzzfarm.targets.support.errors import FarmError
 
 _FREQUENT = re.compile(rb'"job": "([^"]*)", "event": "(?:(Progress)|InputKept)"')
 
 
-def read(home: Home, name: str | None) -> Run:
+def read(home: Home, name: str | None) -> LoggedRun:
     """Read the run whose name starts with `name`, or the latest run if `name` is None.
 
     Raise FarmError if there is no such run or its event log is unreadable.
@@ -64,6 +65,18 @@ def thinned(journal: pathlib.Path, points: int) -> list[bytes]:
             at = own[(len(own) - 1) * part**2 // points**2]
             kept[at] = lines[at]
     return kept
+
+
+def folded(
+    path: pathlib.Path, points: int, on_event: Callable[[Envelope], object] = id
+) -> LoggedRun:
+    """Read a run from its event log, with at most `points` progress events per job."""
+    try:
+        return fold(path.parent.name, thinned(path, points), on_event)
+    except OSError as error:
+        return LoggedRun(
+            path.parent.name, problems=[f"the event log cannot be read: {error.strerror}"]
+        )
 
 
 def _latest(journals: dict[str, pathlib.Path]) -> str:

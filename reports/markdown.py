@@ -1,5 +1,4 @@
-"""Formats a run as Markdown: its jobs, their share of the time, its crashes and any missing
-data."""
+"""Formats a run as Markdown: what changed, its crashes, its jobs and any missing data."""
 
 from __future__ import annotations
 
@@ -15,14 +14,17 @@ from fuzzfarm.harness.events.events import (
     RunStarted,
 )
 from fuzzfarm.harness.events.finding import Finding
-from fuzzfarm.harness.output import account_lines, outlook
+from fuzzfarm.harness.output import account_lines, outlook, trends
 from fuzzfarm.harness.output.findings import OLD, more_members
 from fuzzfarm.harness.output.job_names import full_name
 from fuzzfarm.harness.output.presentation import layout, presenting
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.harness.planning.options import ENDLESS_S
 from fuzzfarm.harness.revisions.diff import report as diff_report
-from fuzzfarm.reports.fold import Job, Run
+from fuzzfarm.reports.changes import layout as changes_layout
+from fuzzfarm.reports.changes.nights import finished_lanes
+from fuzzfarm.reports.changes.records import NightChanges
+from fuzzfarm.reports.fold import LoggedJob, LoggedRun
 from fuzzfarm.targets.discovery.own_code import short_form, with_short_names
 from fuzzfarm.triage.markup import code, fence, group_items, inline
 
@@ -30,24 +32,29 @@ NOTICES_SHOWN = 20
 
 
 def markdown(
-    run: Run,
+    run: LoggedRun,
     stored: Mapping[str, Crash],
     home_option: str = "",
     groups: Sequence[CrashesGrouped] = (),
+    changes: NightChanges | None = None,
 ) -> str:
     """Return the report.
 
     `stored` maps IDs to crashes. `home_option` is appended to replay commands. `groups` are
-    the groups of the run's stored crashes, the most severe first.
+    the groups of the run's stored crashes, the most severe first. `changes` are those of its night.
     """
-    return "\n".join(_lines(run, stored, home_option, groups)) + "\n"
+    lines = [f"# Run {inline(run.name)}", ""]
+    if changes is not None:
+        count = len(changes.night.runs)
+        scope = f" in the {count} runs of this night" if count > 1 else ""
+        lines += [f"## What changed{scope}", "", changes_layout.markdown(changes, home_option)]
+        lines += ["", "## This run", ""]
+    return "\n".join([*lines, *_lines(run, stored, home_option, groups)]) + "\n"
 
 
 def _lines(
-    run: Run, stored: Mapping[str, Crash], home_option: str, groups: Sequence[CrashesGrouped]
+    run: LoggedRun, stored: Mapping[str, Crash], home_option: str, groups: Sequence[CrashesGrouped]
 ) -> Iterator[str]:
-    yield f"# Run {inline(run.name)}"
-    yield ""
     yield from _summary(run)
     if run.problems:
         yield ""
@@ -66,6 +73,8 @@ def _lines(
     yield "## Jobs"
     yield ""
     yield from _jobs(run)
+    if saturated := [*_saturated(run, home_option)]:
+        yield from ("", "## Saturated jobs", "", trends.SATURATION_ADVICE, "", *saturated)
     if run.notices:
         yield ""
         yield "## Notices"
@@ -86,7 +95,7 @@ def _limits(started: RunStarted) -> Iterator[str]:
         yield "no time budget"
 
 
-def _summary(run: Run) -> Iterator[str]:
+def _summary(run: LoggedRun) -> Iterator[str]:
     if run.started is not None:
         started = run.started
         selections = dict.fromkeys(map(short_form, started.selections))
@@ -115,7 +124,7 @@ def _summary(run: Run) -> Iterator[str]:
     yield f"- Crashes: {', '.join(counts)}"
 
 
-def _jobs(run: Run) -> Iterator[str]:
+def _jobs(run: LoggedRun) -> Iterator[str]:
     if not run.jobs:
         yield "The event log lists no jobs."
         return
@@ -134,7 +143,15 @@ def _jobs(run: Run) -> Iterator[str]:
         yield from remarks
 
 
-def _cells(job: Job, total_s: float) -> list[str]:
+def _saturated(run: LoggedRun, home_option: str) -> Iterator[str]:
+    for job, lanes in finished_lanes(run).items():
+        if (trend := trends.of_lanes(lanes)) and (text := trends.saturation(trend)):
+            if any(lane.edges for lane in lanes):
+                text += f"; run {code(changes_layout.coverage_command(job, home_option))}"
+            yield f"- {code(full_name(job))}: {text}"
+
+
+def _cells(job: LoggedJob, total_s: float) -> list[str]:
     totals = job.totals
     first = [code(full_name(job.name), cell=True), inline(", ".join(job.versions)) or "–"]
     if totals is None:
@@ -163,7 +180,7 @@ def _outlook(totals: JobFinished | Progress) -> tuple[str, str]:
     return outlook.last_branch(totals) or "–", inline(outlook.chance(totals))
 
 
-def _remarks(job: Job) -> Iterator[str]:
+def _remarks(job: LoggedJob) -> Iterator[str]:
     name = code(full_name(job.name))
     if job.not_tested is not None:
         yield f"- {name} did not test its subject: {inline(job.not_tested)}"
@@ -183,7 +200,7 @@ def _remarks(job: Job) -> Iterator[str]:
 
 
 def _crashes(
-    run: Run, stored: Mapping[str, Crash], home_option: str, groups: Sequence[CrashesGrouped]
+    run: LoggedRun, stored: Mapping[str, Crash], home_option: str, groups: Sequence[CrashesGrouped]
 ) -> Iterator[str]:
     if not run.crashes:
         yield "The run found no crashes."
@@ -214,7 +231,7 @@ def _crashes(
             yield from (f"  {item}" for item in group_items(group))
 
 
-def _age(found: CrashFound, run: Run) -> str:
+def _age(found: CrashFound, run: LoggedRun) -> str:
     if run.finished is not None and found.crash in run.finished.old_crashes:
         return OLD
     return "new" if found.new else "known"
@@ -224,7 +241,7 @@ def _crash(
     found: CrashFound,
     now: Crash | None,
     finding: Finding | None,
-    run: Run,
+    run: LoggedRun,
     former: Mapping[str, list[str]],
 ) -> Iterator[str]:
     jobs = run.crash_jobs

@@ -14,7 +14,7 @@ concurrency:
 jobs:
   check:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60 # the runner has Go and Rust, and .ci/run installs clang
+    timeout-minutes: 120 # .ci/run takes 60 to 80 minutes on two cores
     permissions:
       contents: read
     strategy:

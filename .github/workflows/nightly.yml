@@ -79,7 +79,7 @@ jobs:
 
   merge:
     needs: [plan, job]
-    if: always()
+    if: ${{ !cancelled() }}
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     permissions:
@@ -96,8 +96,8 @@ jobs:
           jobs: ${{ needs.plan.outputs.jobs }}
 
   publish:
-    needs: merge
-    if: always()
+    needs: [plan, merge]
+    if: ${{ !cancelled() }}
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:
@@ -112,3 +112,4 @@ jobs:
       - uses: ./
         with:
           mode: publish
+          jobs: ${{ needs.plan.outputs.jobs }}

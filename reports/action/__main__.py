@@ -14,7 +14,7 @@ if __name__ == "__main__":
         from fuzzfarm.harness.workers import startup
 
         startup.begin()
-    from fuzzfarm.harness import signals
+    from fuzzfarm.harness.support import signals
     from fuzzfarm.reports.action.dispatch import SWITCHED, main
 
     output_streams.install()

@@ -11,7 +11,7 @@ from typing import Any, Final
 
 import click
 
-from fuzzfarm.harness.durations import MINUTES
+from fuzzfarm.harness.commands.options.durations import MINUTES
 from fuzzfarm.reports.nightly.limits import longest_minutes
 from fuzzfarm.targets.support.errors import FarmError
 

@@ -11,14 +11,14 @@ from fuzzfarm.harness.crashes import folder as crash_folder
 from fuzzfarm.harness.crashes import rulings
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.events.masked_events import masked_log
-from fuzzfarm.harness.home import Home, write_atomic
+from fuzzfarm.harness.support.home import Home, write_atomic
 from fuzzfarm.reports.action.action_inputs import ActionInputs
 from fuzzfarm.targets.discovery import descriptions
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.secrets.publishing import published
 from fuzzfarm.triage.crash_entry import entries
 from fuzzfarm.triage.export.attached import attached_test
-from fuzzfarm.triage.export.closure import Library
+from fuzzfarm.triage.export.closure import ClosureCache
 from fuzzfarm.triage.importing.names import ARTIFACT_NAME
 from fuzzfarm.triage.minimize.stored import ORIGINAL, UNFINISHED
 
@@ -111,7 +111,7 @@ def describe_targets(inputs: ActionInputs) -> None:
     folder = inputs.folder / DESCRIPTIONS
     shutil.rmtree(folder, ignore_errors=True)
     folder.mkdir(parents=True)
-    registry, library = discover(), Library()
+    registry, library = discover(), ClosureCache()
     for found in registry.found.values():
         if not found.built_in:
             corpus = os.path.relpath(rulings.place(found))

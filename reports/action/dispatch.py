@@ -9,10 +9,10 @@ import subprocess
 import sys
 from typing import Final, NoReturn
 
-from fuzzfarm.harness import signals
 from fuzzfarm.harness.jobs import confinement
-from fuzzfarm.harness.project_python import checkout, entry, switch
-from fuzzfarm.harness.project_python.interpreter import probe
+from fuzzfarm.harness.planning.project_python import checkout, entry, switch
+from fuzzfarm.harness.planning.project_python.interpreter import probe
+from fuzzfarm.harness.support import signals
 from fuzzfarm.reports.action import (
     artifacts,
     differences,
@@ -112,7 +112,7 @@ def _fuzz(inputs: ActionInputs) -> None:
         _set_outputs(outputs | {"code": str(outcome.code or found.code)})
 
 
-def _install_extras(inputs: ActionInputs, project: environment.Project) -> None:
+def _install_extras(inputs: ActionInputs, project: environment.ProjectInterpreter) -> None:
     """Ask the project's interpreter, which alone can import its targets, what the jobs lack."""
     answer = inputs.folder / _EXTRAS
     answer.write_text("", encoding="utf-8")
@@ -123,7 +123,7 @@ def _install_extras(inputs: ActionInputs, project: environment.Project) -> None:
         extras.install(names, os.environ)
 
 
-def _continue_in(project: environment.Project, arguments: list[str]) -> NoReturn:
+def _continue_in(project: environment.ProjectInterpreter, arguments: list[str]) -> NoReturn:
     """Restart this step in the project's interpreter, which the commands that it starts inherit."""
     words, variables = _command_in(project, arguments)
     sys.stderr.flush()
@@ -131,7 +131,7 @@ def _continue_in(project: environment.Project, arguments: list[str]) -> NoReturn
 
 
 def _command_in(
-    project: environment.Project, arguments: list[str]
+    project: environment.ProjectInterpreter, arguments: list[str]
 ) -> tuple[list[str], dict[str, str]]:
     """Return the command and the environment variables for a step in the project's interpreter."""
     variables = switch.variables_for(probe(project.python))

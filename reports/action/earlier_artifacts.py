@@ -7,6 +7,7 @@ look for the last artifact before the gap, so that one failed request loses noth
 from __future__ import annotations
 
 import enum
+import itertools
 import math
 import pathlib
 import shutil
@@ -26,7 +27,7 @@ MOST_DOWNLOADS: Final = 5
 _STATE: Final = ("kept/runs/", "kept/crashes/", "kept/corpus/")
 
 
-class Search(enum.Enum):
+class ArtifactLookup(enum.Enum):
     """The result of looking for an artifact with saved state."""
 
     RESTORED = enum.auto()
@@ -36,7 +37,7 @@ class Search(enum.Enum):
     NOT_DOWNLOADED = enum.auto()
 
 
-_RETRIED: Final = (Search.NOT_LISTED, Search.NOT_DOWNLOADED)
+_RETRIED: Final = (ArtifactLookup.NOT_LISTED, ArtifactLookup.NOT_DOWNLOADED)
 
 
 def restore(inputs: ActionInputs, environment: Mapping[str, str], branch: str) -> bool:
@@ -44,10 +45,26 @@ def restore(inputs: ActionInputs, environment: Mapping[str, str], branch: str) -
     search = _fetch(inputs, environment, branch, inputs.kept)
     if search in _RETRIED:
         _note_gap(inputs, environment.get("GITHUB_RUN_ID", ""))
-    if search is Search.NOT_LISTED:
+    if search is ArtifactLookup.NOT_LISTED:
         # Without a cache, every run would start from the seeds and still pass.
         return inputs.corpus == "artifact"
-    return search is not Search.NONE
+    return search is not ArtifactLookup.NONE
+
+
+def refresh(
+    inputs: ActionInputs, environment: Mapping[str, str], branch: str, after_run: int = 0
+) -> None:
+    """Unpack the newest state that a run after `after_run` has saved, if one can be had."""
+    inputs.folder.mkdir(parents=True, exist_ok=True)
+    try:
+        artifacts = github.trusted_artifacts(environment, inputs.artifact, branch)
+        for artifact in itertools.islice(artifacts, MOST_DOWNLOADS):
+            if artifact["workflow_run"]["id"] <= after_run or artifact.get("expired"):
+                return
+            if _unpack(environment, artifact, inputs.kept) is not ArtifactLookup.NONE:
+                return
+    except github.RequestError as error:
+        sys.stderr.write(f"did not look for the state of the latest nightly run: {error}\n")
 
 
 def close_gap(inputs: ActionInputs, environment: Mapping[str, str], branch: str) -> None:
@@ -83,7 +100,7 @@ def _fetch(
     branch: str,
     destination: pathlib.Path,
     before_run: float = math.inf,
-) -> Search:
+) -> ArtifactLookup:
     inputs.folder.mkdir(parents=True, exist_ok=True)
     downloads = 0
     try:
@@ -91,23 +108,23 @@ def _fetch(
             if artifact["workflow_run"]["id"] >= before_run:
                 continue
             if artifact.get("expired") or downloads == MOST_DOWNLOADS:
-                return Search.GONE
+                return ArtifactLookup.GONE
             downloads += 1
             search = _unpack(environment, artifact, destination)
-            if search is not Search.NONE:  # the artifact of a gate may have only reports
+            if search is not ArtifactLookup.NONE:  # the artifact of a gate may have only reports
                 return search
     except github.RequestError as error:
         github.warn(
             f"cannot look for the artifact of an earlier run ({error}), so a saved corpus may be "
             "missed: make sure that the job has the permission `actions: read`"
         )
-        return Search.NOT_LISTED
-    return Search.NONE
+        return ArtifactLookup.NOT_LISTED
+    return ArtifactLookup.NONE
 
 
 def _unpack(
     environment: Mapping[str, str], artifact: github.Record, destination: pathlib.Path
-) -> Search:
+) -> ArtifactLookup:
     run = artifact["workflow_run"]["id"]
     with tempfile.TemporaryDirectory(dir=destination.parent) as scratch:
         file = pathlib.Path(scratch, "artifact.zip")
@@ -120,10 +137,10 @@ def _unpack(
             github.warn(
                 f"cannot download the artifact of run {run} ({error}): the next run tries again"
             )
-            return Search.NOT_DOWNLOADED
+            return ArtifactLookup.NOT_DOWNLOADED
         if not any(name.startswith(_STATE) for name in names):
-            return Search.NONE
+            return ArtifactLookup.NONE
         shutil.rmtree(destination, ignore_errors=True)
         pathlib.Path(scratch, "kept").rename(destination)
     sys.stderr.write(f"downloaded the saved state from the artifact of run {run}\n")
-    return Search.RESTORED
+    return ArtifactLookup.RESTORED

@@ -7,8 +7,8 @@ import pathlib
 import tarfile
 from typing import Any
 
-from fuzzfarm.harness.extras import needed
-from fuzzfarm.harness.home import write_atomic
+from fuzzfarm.harness.support.extras import needed
+from fuzzfarm.harness.support.home import write_atomic
 from fuzzfarm.targets.support.errors import FarmError
 
 

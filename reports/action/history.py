@@ -5,12 +5,14 @@ from __future__ import annotations
 import shutil
 from typing import Final
 
-from fuzzfarm.harness.home import Home
-from fuzzfarm.reports.action import artifacts
+from fuzzfarm.harness.support.home import Home
+from fuzzfarm.reports.action import artifacts, github
 from fuzzfarm.reports.action.action_inputs import ActionInputs
+from fuzzfarm.reports.changes import comparing, layout
+from fuzzfarm.reports.changes.records import NightChanges, Tonight
 from fuzzfarm.reports.journals import journals, thinned
-from fuzzfarm.reports.pages.facts import POINTS, Facts
-from fuzzfarm.reports.pages.page import Page, Wanted
+from fuzzfarm.reports.pages.facts import POINTS, PageFacts
+from fuzzfarm.reports.pages.page import Page, PageOptions
 from fuzzfarm.targets.discovery.registry import discover
 
 RUNS: Final = 90
@@ -27,9 +29,17 @@ def keep(inputs: ActionInputs, home: Home) -> None:
         artifacts.write_events(kept.run(name) / journal.name, events)
 
 
-def write_pages(inputs: ActionInputs, home: Home) -> None:
+def announce(home: Home, tonight: Tonight) -> NightChanges | None:
+    """Return the changes of this night, and print a warning annotation for each collapsed job."""
+    changes = comparing.latest(home, tonight)
+    for job in changes.collapsed if changes else ():
+        github.warn(layout.sentence(layout.of_collapse(job)))
+    return changes
+
+
+def write_pages(inputs: ActionInputs, home: Home, tonight: Tonight) -> None:
     """Write `index.html`, and `public/index.html` without sensitive crashes."""
     for folder, public in ((inputs.shown, False), (inputs.shown / "public", True)):
         folder.mkdir(parents=True, exist_ok=True)
-        page = Page(Facts(home), discover(), Wanted(public=public))
+        page = Page(PageFacts(home), discover(), PageOptions(public=public, tonight=tonight))
         (folder / "index.html").write_text(page.whole(), encoding="utf-8")

@@ -14,7 +14,7 @@ from collections.abc import Iterable, Mapping
 from fuzzfarm.harness.crashes import store
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.facts import Issue
-from fuzzfarm.harness.home import Home, write_atomic
+from fuzzfarm.harness.support.home import Home, write_atomic
 
 Issues = Mapping[str, Issue]
 """The issues of one crash, by repository."""

@@ -18,6 +18,8 @@ def outputs(inputs: ActionInputs, environment: Mapping[str, str]) -> dict[str, s
     """Download any saved state that the cache lacks, and return the step's outputs."""
     private, branch = github.repository(environment)
     found = {"private": private}
+    if inputs.mode == "plan":  # the merged state has the histories, by which jobs share their time
+        earlier_artifacts.refresh(inputs, environment, branch)
     if not inputs.runs_jobs:
         return found
     if inputs.corpus != "artifact":
@@ -30,6 +32,10 @@ def outputs(inputs: ActionInputs, environment: Mapping[str, str]) -> dict[str, s
             sys.stderr.write(f"ignored the cache entry {key}, which belongs to another job\n")
             shutil.rmtree(inputs.kept, ignore_errors=True)
         found["earlier"] = "yes" if earlier_artifacts.restore(inputs, environment, branch) else ""
+    elif inputs.mode == "gate":
+        # After a change to a matrix nothing saves this cache entry, but each gate keeps it alive.
+        saving_run = int(re.split(r"[-|]", key)[-2])
+        earlier_artifacts.refresh(inputs, environment, branch, after_run=saving_run)
     if inputs.mode == "hunt":
         earlier_artifacts.close_gap(inputs, environment, branch)
     return found

@@ -5,7 +5,9 @@ from __future__ import annotations
 import click
 
 from fuzzfarm.harness.output.wording import counted
+from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.reports.action.action_inputs import ActionInputs
+from fuzzfarm.reports.action.saved_corpus import restore_histories
 from fuzzfarm.reports.nightly import commands
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage.markup import fence
@@ -20,7 +22,11 @@ def plan(inputs: ActionInputs) -> tuple[str, str]:
             f"invalid select input ({error.format_message()}): in mode plan, give the arguments "
             "of `fuzz matrix`"
         ) from None
-    jobs = commands.matrix_jobs(given["selections"], given["scale"])
+    home = open_home(given["home"] or inputs.home)
+    restore_histories(inputs.kept, home)
+    jobs = commands.matrix_jobs(
+        given["selections"], given["scale"], given["total_minutes"], home.root
+    )
     listing = commands.listing(jobs)
     click.echo(listing, err=True)
     page = f"### fuzzfarm, plan: {counted(len(jobs), 'job')}\n\n{fence(listing)}\n"

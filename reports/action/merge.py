@@ -6,15 +6,18 @@ import pathlib
 from collections.abc import Mapping
 from typing import Final
 
-from fuzzfarm.harness.exit_status import SHRUNK
-from fuzzfarm.harness.home import Home, open_home
-from fuzzfarm.reports.action import artifacts, github, history, privacy, workflow_output
+from fuzzfarm.harness.output import junit
+from fuzzfarm.harness.support.exit_status import SHRUNK
+from fuzzfarm.harness.support.home import Home, open_home
+from fuzzfarm.reports.action import artifacts, github, history, privacy, step, workflow_output
 from fuzzfarm.reports.action.action_inputs import ActionInputs
+from fuzzfarm.reports.action.saved_corpus import restore_histories, save_histories
+from fuzzfarm.reports.changes import comparing
 from fuzzfarm.reports.command import follow
 from fuzzfarm.reports.journals import journals, read
 from fuzzfarm.reports.nightly import table
-from fuzzfarm.reports.nightly.jobs import MINUTES, Job, plan, settings
-from fuzzfarm.reports.nightly.results import Result, result
+from fuzzfarm.reports.nightly.jobs import MINUTES, NightlyJob, plan, settings
+from fuzzfarm.reports.nightly.results import JobResult, result, tonight
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError
 
@@ -49,19 +52,25 @@ def merge(inputs: ActionInputs, environment: Mapping[str, str]) -> tuple[int, st
     home = open_home(inputs.home)
     states = [folder / "kept" for folder in arrived.values()]
     code = _combine(inputs, home, states)
-    history.write_pages(inputs, home)
+    step.write_reports(inputs, home, tonight(results))
+    files = {name: folder / "reports" / "junit.xml" for name, folder in arrived.items()}
+    junit.combine({job.name: files.get(job.name) for job in jobs}, inputs.shown / "junit.xml")
+    # Each job has annotated its own collapses.
+    changes = comparing.latest(home, tonight(results))
     ids = [crash for outcome in results for crash in outcome.crashes]
     page = [
-        table.markdown(results, github.links(environment, artifacts.ARTIFACT)),
+        table.markdown(results, github.links(environment, artifacts.ARTIFACT), changes),
         advice,
         workflow_output.reproduction(home, ids),
     ]
     return table.exit_code(results) or code, "\n".join(filter(None, page))
 
 
-def _jobs(inputs: ActionInputs, arrived: Mapping[str, pathlib.Path]) -> tuple[list[Job], str]:
+def _jobs(
+    inputs: ActionInputs, arrived: Mapping[str, pathlib.Path]
+) -> tuple[list[NightlyJob], str]:
     """Return the jobs that were expected or have arrived, and advice if the two do not match."""
-    planned: dict[str, Job] = {}
+    planned: dict[str, NightlyJob] = {}
     try:
         planned = {job.name: job for job in plan(discover(), settings())}
     except FarmError:
@@ -73,7 +82,7 @@ def _jobs(inputs: ActionInputs, arrived: Mapping[str, pathlib.Path]) -> tuple[li
         if planned.keys().isdisjoint(arrived):
             expected, advice = (), _UNCHECKED
     names = dict.fromkeys((*expected, *arrived))
-    return [planned.get(name) or Job(name, (name,), MINUTES) for name in names], advice
+    return [planned.get(name) or NightlyJob(name, (name,), MINUTES) for name in names], advice
 
 
 def _combine(inputs: ActionInputs, home: Home, states: list[pathlib.Path]) -> int:
@@ -85,15 +94,17 @@ def _combine(inputs: ActionInputs, home: Home, states: list[pathlib.Path]) -> in
         codes.append(follow("triage", "import", "--trusted", *stored, *option)[0])
     for state in states:
         privacy.add_records(state, inputs.kept)
+        restore_histories(state, home)
         corpus = state / "corpus"
         if corpus.is_dir() and follow("fuzz", "corpus", "pull", str(corpus), *option)[0]:
             codes.append(SHRUNK)
     artifacts.copy_crashes(home, Home(inputs.kept))
     history.keep(inputs, home)
+    save_histories(home, inputs.kept)
     codes.append(follow("fuzz", "corpus", "push", str(inputs.kept / "corpus"), *option)[0])
     return next(filter(None, codes), 0)
 
 
-def _result(job: Job, arrived: pathlib.Path | None) -> Result:
+def _result(job: NightlyJob, arrived: pathlib.Path | None) -> JobResult:
     home = None if arrived is None else Home(arrived / artifacts.RUN_HOME)
     return result(job, read(home, None) if home and journals(home) else None)

@@ -22,7 +22,7 @@ from fuzzfarm.targets.discovery.hypothesis_files import has_tests
 from fuzzfarm.targets.discovery.own_code import recognized
 from fuzzfarm.targets.discovery.project_targets import own_tests
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.support.inventory.roles import is_foreign
+from fuzzfarm.targets.support.foreign_folders import own_files
 from fuzzfarm.targets.support.project import find_project
 from fuzzfarm.targets.support.user_code import project_root
 from fuzzfarm.targets.toolkit import front_ends
@@ -35,7 +35,7 @@ _MANIFESTS: Final = frozenset(
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Contents:
+class SelectedCode:
     """The kinds of code in a selection."""
 
     native: tuple[str, ...] = ()
@@ -46,7 +46,7 @@ class Contents:
     """Whether the project has build or start commands, which may use its Python environment."""
 
 
-def contents(inputs: ActionInputs) -> Contents:
+def contents(inputs: ActionInputs) -> SelectedCode:
     """Return what the job will run. The run itself reports any mistake in the selection."""
     try:
         _, table = find_project(pathlib.Path.cwd()) or (None, {})
@@ -58,10 +58,10 @@ def contents(inputs: ActionInputs) -> Contents:
             texts = _harnesses(table)
             has_other = bool(table.keys() & _PYTHON_TABLES or own_tests(asks_pytest=False))
     except (FarmError, click.ClickException):
-        return Contents()
+        return SelectedCode()
     native, has_commands = tuple(filter(is_native, texts)), bool(table.keys() & _COMMAND_TABLES)
     has_python = has_other or len(native) < len(texts) or not (native or has_commands)
-    return Contents(native, has_python, has_commands)
+    return SelectedCode(native, has_python, has_commands)
 
 
 def _selections(word: str, table: Mapping[str, Any]) -> Sequence[str]:
@@ -94,17 +94,16 @@ def cache_key(inputs: ActionInputs, environment: Mapping[str, str]) -> str:
     if not any(map(front_ends.compiler_of, contents(inputs).native)):
         return ""
     digest = hashlib.sha256()
-    for name, folders, files in os.walk("."):
-        folders[:] = sorted(it for it in folders if not is_foreign(pathlib.Path(name, it)))
-        for file in (pathlib.Path(name, it) for it in sorted(_MANIFESTS.intersection(files))):
-            digest.update(file.read_bytes() if file.is_file() else b"")
+    for file in own_files(pathlib.Path()):
+        if file.name in _MANIFESTS and file.is_file():
+            digest.update(file.read_bytes())
     week = datetime.datetime.now(datetime.UTC).strftime("%G-%V")
     machine = environment.get("RUNNER_ARCH", "")
     return f"fuzzfarm.builds|{inputs.name}|{machine}|{week}|{digest.hexdigest()[:16]}"
 
 
 def use_cache(
-    inputs: ActionInputs, found: Contents, environment: Mapping[str, str]
+    inputs: ActionInputs, found: SelectedCode, environment: Mapping[str, str]
 ) -> dict[str, str]:
     """Return the variables that lead cargo and go to the cache, unless the job has set them."""
     if not any(map(front_ends.compiler_of, found.native)):

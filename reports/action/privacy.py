@@ -18,7 +18,7 @@ from typing import Final
 from fuzzfarm.harness.crashes import folder as crash_folder
 from fuzzfarm.harness.crashes import store
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.harness.home import Home, write_atomic
+from fuzzfarm.harness.support.home import Home, write_atomic
 from fuzzfarm.reports.action import public_corpus, public_events
 from fuzzfarm.reports.action.action_inputs import ActionInputs
 from fuzzfarm.reports.action.encryption import PublicKeys
@@ -156,6 +156,7 @@ def screen_arrived(inputs: ActionInputs, environment: Mapping[str, str]) -> None
     for kept in (*inputs.arrived.glob("kept"), *inputs.arrived.glob("*/kept")):
         if not (kept / FOLDER / SEEN).exists():
             Privacy(inputs, environment).screen_saved(kept)
+            (kept.with_name("reports") / "junit.xml").unlink(missing_ok=True)
             public = {path.name for path in Home(kept).crashes.glob("crash-*")}
             for journal in journals(Home(kept.with_name("reports") / "home")).values():
                 log = public_events.screen(public_events.read(journal), public)

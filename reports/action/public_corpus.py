@@ -8,14 +8,14 @@ import tempfile
 from collections.abc import Collection, Sequence
 from typing import Final
 
-from fuzzfarm.harness.archive import local_corpus
-from fuzzfarm.harness.archive.pack import Key
-from fuzzfarm.harness.archive.pull import pull
-from fuzzfarm.harness.archive.push import Input, Push
-from fuzzfarm.harness.archive.remote import Folder
+from fuzzfarm.harness.corpora.archive import local_corpus
+from fuzzfarm.harness.corpora.archive.pack import Key
+from fuzzfarm.harness.corpora.archive.pull import pull
+from fuzzfarm.harness.corpora.archive.push import Input, Push
+from fuzzfarm.harness.corpora.archive.remote import Folder
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.harness.home import Home, open_home
-from fuzzfarm.harness.protocol.corpus_index import SPENT
+from fuzzfarm.harness.support.home import Home, open_home
+from fuzzfarm.harness.workers.protocol.corpus_index import SPENT
 
 DISTINCT_BYTES: Final = 8
 """The size from which an input is unlikely to occur inside another one by chance."""

@@ -16,13 +16,17 @@ from typing import Final
 from fuzzfarm.harness.events import events
 from fuzzfarm.harness.events.events import Envelope, Event
 from fuzzfarm.harness.events.records import Item
-from fuzzfarm.harness.protocol.evidence import Owed
+from fuzzfarm.harness.workers.protocol.evidence import Owed
 
 TITLE: Final = "private crash"
 WITHHELD: Final = "withheld, because it may describe a private crash"
 LIVE: Final = (
-    *(events.RunStarted, events.Compared, events.TargetChosen),
-    *(events.JobStarted, events.JobReady, events.Progress),
+    events.RunStarted,
+    events.Compared,
+    events.TargetChosen,
+    events.JobStarted,
+    events.JobReady,
+    events.Progress,
 )
 """The events that do not depend on any single input, and so may be shown during the run."""
 _CLUSTER_OPTION: Final = re.compile(r"(--(?:distribute|cluster)[ =])('[^']*'|[^\s']+)")

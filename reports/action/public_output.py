@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 import shlex
 import sys
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 
 from fuzzfarm.harness.events.events import CrashFound, RunStarted, from_json
 from fuzzfarm.harness.output.console import Console
@@ -49,7 +49,12 @@ class PublicOutput:
             sys.stderr.write("".join(self.held))
 
 
-def advice(inputs: ActionInputs, log: PublicLog, environment: Mapping[str, str]) -> Iterator[str]:
+def advice(
+    inputs: ActionInputs,
+    log: PublicLog,
+    environment: Mapping[str, str],
+    seen_before: Collection[str],
+) -> Iterator[str]:
     """Yield the lines that explain how the owner gets the private crashes of a run."""
     found = {it.event.crash: it.event for it in log.entries if isinstance(it.event, CrashFound)}
     missing = False
@@ -57,6 +62,8 @@ def advice(inputs: ActionInputs, log: PublicLog, environment: Mapping[str, str])
         archive = f"{FOLDER}/{crash}{ARCHIVE}"
         accepted = ", accepted" if found[crash].accepted else ""
         yield f"{crash} in {job} is private{accepted}: it may be a security bug."
+        if crash in seen_before and not accepted:
+            yield "  It was seen before, and fails each nightly run until it is fixed or accepted."
         if (inputs.kept / archive).exists():
             yield f"  Download the artifact {inputs.artifact}, and run:"
             yield f"  age -d -i KEY-FILE -o {crash}.tar kept/{archive}"

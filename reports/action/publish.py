@@ -8,12 +8,13 @@ import shutil
 import sys
 from collections.abc import Collection, Mapping
 
-from fuzzfarm.harness.crashes import store
+from fuzzfarm.harness.crashes import store, withheld
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.harness.home import Home, open_home
+from fuzzfarm.harness.support.home import Home, open_home
 from fuzzfarm.reports.action import artifacts, github, issue_numbers, privacy
 from fuzzfarm.reports.action.action_inputs import ActionInputs
 from fuzzfarm.reports.command import follow
+from fuzzfarm.reports.journals import journals
 from fuzzfarm.targets.discovery.registry import DESCRIPTIONS, Registry, discover
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.triage.crash_entry import entries
@@ -37,9 +38,11 @@ def publish(inputs: ActionInputs, environment: Mapping[str, str]) -> dict[str, s
     _use_descriptions(inputs.folder / "descriptions", arrived.values())
     privacy.screen_arrived(inputs, environment)
     home = open_home(inputs.home)
-    kept = [str(one / "kept") for one in arrived.values() if (one / "kept" / "crashes").is_dir()]
+    kept = [str(one / "kept") for one in arrived.values() if artifacts.has_results(one / "kept")]
     code, _ = follow("triage", "import", *kept, "--home", str(home.root)) if kept else (0, "")
-    outputs = _file_issues(inputs, home, environment)
+    withheld.write(home, (name for one in arrived.values() for name in privacy.seen(one / "kept")))
+    runs = [] if code else _complete_runs(inputs.jobs, arrived, home)
+    outputs = _file_issues(inputs, home, environment, runs)
     registry = discover()
     for name, folder in arrived.items():
         if artifacts.has_fuzzed(folder):
@@ -52,7 +55,11 @@ def publish(inputs: ActionInputs, environment: Mapping[str, str]) -> dict[str, s
 def publish_own(inputs: ActionInputs, environment: Mapping[str, str]) -> dict[str, str]:
     """Publish the crashes of this job, for the input `issues`, and return the step's outputs."""
     home = open_home(inputs.home)
-    outputs = _file_issues(inputs, home, environment)
+    withheld.write(home, privacy.seen(inputs.kept))
+    # A job with another name than the default is one of several.
+    runs = _complete_runs(["all"], {inputs.name: inputs.folder}, home)
+    outputs = _file_issues(inputs, home, environment, runs)
+    withheld.write(home, ())  # a later step may fuzz with this state directory
     _upload_alerts(inputs.name, _crashes(home), discover(), environment)
     return outputs
 
@@ -67,19 +74,42 @@ def _use_descriptions(folder: pathlib.Path, arrived: Collection[pathlib.Path]) -
     os.environ["VIRTUAL_ENV"] = sys.prefix  # commands would otherwise restart in the `.venv`
 
 
+def _complete_runs(
+    jobs: Collection[str], arrived: Mapping[str, pathlib.Path], home: Home
+) -> list[str]:
+    """Return the names of tonight's runs if all expected jobs have reported, or else none."""
+    runs = {
+        job: journals(Home(folder / artifacts.RUN_HOME)).keys() & journals(home).keys()
+        for job, folder in arrived.items()
+        if artifacts.has_fuzzed(folder)
+    }
+    if not jobs or not all(map(runs.get, jobs)):
+        return []
+    return sorted(name for names in runs.values() for name in names)
+
+
 def _file_issues(
-    inputs: ActionInputs, home: Home, environment: Mapping[str, str]
+    inputs: ActionInputs, home: Home, environment: Mapping[str, str], complete_runs: list[str]
 ) -> dict[str, str]:
     """File issues for new crashes, close the issues of fixed bugs, and return step outputs."""
     if branch := _trial_branch(environment):
         github.warn(f"issues were left unchanged, because {branch} is not the default branch")
         return {"code": "0", "changed": "false"}
+    if environment.get("GITHUB_EVENT_NAME") == "workflow_dispatch":
+        complete_runs = []  # its inputs may have narrowed the selection
     issue_numbers.restore(inputs.issues, home)
     repository = environment.get("GITHUB_REPOSITORY", "")
     code, _ = follow(
-        *("triage", "file", "--all-new", "--repo", repository, "--yes"),
+        "triage",
+        "file",
+        "--all-new",
+        "--repo",
+        repository,
+        "--yes",
         "--private-ok",  # it has an effect only if GitHub reports that the repository is private
-        *("--home", str(home.root)),
+        "--home",
+        str(home.root),
+        *(f"--all-jobs-in={run}" for run in complete_runs),
         *(() if inputs.max_issues is None else ("--limit", str(inputs.max_issues))),
     )
     changed = issue_numbers.save(inputs.issues, _crashes(home))

@@ -2,19 +2,20 @@
 
 from __future__ import annotations
 
+import pathlib
 import shutil
 import sys
 from typing import Final
 
-from fuzzfarm.harness import signals
-from fuzzfarm.harness.archive import local_corpus
-from fuzzfarm.harness.archive.errors import NoCredentialsError
-from fuzzfarm.harness.archive.pack import packed
-from fuzzfarm.harness.archive.pull import Pulled, pull
-from fuzzfarm.harness.archive.push import Input, Push
-from fuzzfarm.harness.archive.remote import Folder, Remote, open_place
-from fuzzfarm.harness.archive.remote_contents import Holdings
-from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.corpora.archive import histories, local_corpus
+from fuzzfarm.harness.corpora.archive.errors import NoCredentialsError
+from fuzzfarm.harness.corpora.archive.pack import packed
+from fuzzfarm.harness.corpora.archive.pull import Pulled, pull
+from fuzzfarm.harness.corpora.archive.push import Input, Push
+from fuzzfarm.harness.corpora.archive.remote import Folder, Remote, open_place
+from fuzzfarm.harness.corpora.archive.remote_contents import Holdings
+from fuzzfarm.harness.support import signals
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.reports.action.action_inputs import ActionInputs
 from fuzzfarm.reports.action.public_corpus import inputs
 from fuzzfarm.reports.command import follow
@@ -22,6 +23,17 @@ from fuzzfarm.targets.support.secrets.publishing import published
 
 MANAGED_BY_ACTION: Final = ("cache", "artifact")
 """Values of the `corpus` input for which `action.yml` itself restores and saves the corpus."""
+HISTORIES: Final = "histories"
+
+
+def save_histories(home: Home, state: pathlib.Path) -> None:
+    """Write the histories of the jobs to a saved state, where a plan needs no corpus for them."""
+    histories.push(home, Folder(state / HISTORIES))
+
+
+def restore_histories(state: pathlib.Path, home: Home) -> None:
+    """Merge the histories of a saved state into a state directory."""
+    histories.pull(home, Folder(state / HISTORIES))
 
 
 class SavedCorpus:
@@ -46,6 +58,7 @@ class SavedCorpus:
         """
         if not self._is_usable:
             return "none"
+        restore_histories(self._inputs.kept, self._home)
         if self._inputs.corpus in MANAGED_BY_ACTION:
             pulled = self._pull(Folder(self._kept))
         else:
@@ -74,10 +87,11 @@ class SavedCorpus:
     def save(self, *, prune: bool = False) -> int:
         """Save the corpus, and return an exit code, which is not 0 if the remote rejected it.
 
-        With `prune`, inputs that were removed locally are also removed from the saved corpus.
+        With `prune`, it also loses the inputs that were deleted locally although a job needs them.
         """
         if not self._is_usable:
             return 0
+        save_histories(self._home, self._inputs.kept)
         if self._inputs.corpus in MANAGED_BY_ACTION:
             Push(self._home, Folder(self._kept), prune=prune).run()
             return 0

@@ -14,17 +14,19 @@ import sys
 from collections.abc import Callable, Mapping
 from typing import Final
 
-from fuzzfarm.harness import signals
-from fuzzfarm.harness.crashes import withheld
+from fuzzfarm.harness.crashes import store, withheld
+from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.events.events import RunFinished, RunStarted
-from fuzzfarm.harness.exit_status import SHRUNK
-from fuzzfarm.harness.home import Home, home_option, open_home
-from fuzzfarm.harness.output.findings import Layout
+from fuzzfarm.harness.output.crash_description import redescribed
+from fuzzfarm.harness.output.findings import SummaryLayout
 from fuzzfarm.harness.output.run_record import RunRecord
 from fuzzfarm.harness.output.suite_counts import together
 from fuzzfarm.harness.output.summary import summary
 from fuzzfarm.harness.planning.options import new_name
-from fuzzfarm.harness.protocol.spec import NO_DATABASE
+from fuzzfarm.harness.support import signals
+from fuzzfarm.harness.support.exit_status import SHRUNK
+from fuzzfarm.harness.support.home import Home, home_option, open_home
+from fuzzfarm.harness.workers.protocol.spec import NO_DATABASE
 from fuzzfarm.reports.action import (
     artifacts,
     earlier_artifacts,
@@ -40,6 +42,7 @@ from fuzzfarm.reports.action.public_events import WITHHELD
 from fuzzfarm.reports.action.public_output import PublicOutput, advice
 from fuzzfarm.reports.action.saved_corpus import SavedCorpus
 from fuzzfarm.reports.action.triaging import Triage
+from fuzzfarm.reports.changes.records import NightChanges, Tonight
 from fuzzfarm.reports.command import follow
 from fuzzfarm.reports.journals import journals
 from fuzzfarm.targets.release.project import FILES
@@ -50,7 +53,7 @@ EARLIER: Final = "FUZZFARM_EARLIER"
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Outcome:
+class ActionOutcome:
     """Outcome of one run of the action."""
 
     code: int
@@ -66,6 +69,8 @@ class Outcome:
     """Lines about private crashes and about problems with the corpus remote."""
     new_crashes: tuple[str, ...] = ()
     """The IDs of the new and the regressed crashes, without merely possible bugs."""
+    changes: NightChanges | None = None
+    """The differences from the previous night. A gate has none."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -80,7 +85,7 @@ class _Ran:
     notes: tuple[str, ...] = ()
 
 
-def work(inputs: ActionInputs, environment: Mapping[str, str]) -> Outcome:
+def work(inputs: ActionInputs, environment: Mapping[str, str]) -> ActionOutcome:
     """Restore the state, fuzz or run the gate, save the state, and write the reports."""
     privacy = Privacy(inputs, environment)
     home = open_home(inputs.home)
@@ -90,21 +95,30 @@ def work(inputs: ActionInputs, environment: Mapping[str, str]) -> Outcome:
     saved = SavedCorpus(inputs)
     corpus = _restore(inputs, environment, privacy, saved)
     if signals.received():  # saving a partly restored state would lose the rest
-        return Outcome(signals.INTERRUPTED, corpus, "the job was cancelled before the run started")
+        return ActionOutcome(
+            signals.INTERRUPTED, corpus, "the job was cancelled before the run started"
+        )
     earlier = set(journals(home))
     if privacy.is_public:
         ran = _run_in_public(inputs, environment, privacy, earlier)
     else:
         ran = _run(inputs, privacy, earlier, "--junit", str(inputs.shown / "junit.xml"))
     collected, finished = _read_events(ran.journal)
+    _show_minimized(collected, Home(inputs.run_home))
     text = (
-        "\n".join(summary(collected, finished, Layout(is_verbose=True))) if finished else ran.last
+        "\n".join(summary(collected, finished, SummaryLayout(is_verbose=True)))
+        if finished
+        else ran.last
     )
     is_hunt = inputs.mode == "hunt"
     save_code = keep(inputs, home, saved, prune=bool(privacy.crashes)) if is_hunt else 0
     if is_hunt and inputs.coverage and ran.journal and not signals.received():
         _measure_coverage(inputs, ran.journal, privacy)
-    _export(inputs, ran.journal)
+    tonight = Tonight(missing={inputs.name: "the run did not start"})
+    if ran.journal:
+        tonight = Tonight([ran.journal.parent.name])
+    _export(inputs, ran.journal, tonight)
+    changes = history.announce(home, tonight) if is_hunt and not signals.received() else None
     code = ran.code or save_code
     # A gate saves nothing, so it would fail until the next nightly run.
     if is_hunt and code == 0 and corpus in ("lost", "shrunk"):
@@ -117,7 +131,17 @@ def work(inputs: ActionInputs, environment: Mapping[str, str]) -> Outcome:
         if code == 0 and crash.id in new_crashes:
             github.warn(f"{crash.id} may be a security bug, so it gets no issue: see the summary")
     changed = is_hunt and _digest(inputs.kept) != before
-    return Outcome(code, corpus, _portable(inputs, text), finished, changed, notes, new_crashes)
+    text = _portable(inputs, text)
+    return ActionOutcome(code, corpus, text, finished, changed, notes, new_crashes, changes)
+
+
+def _show_minimized(record: RunRecord, home: Home) -> None:
+    """Replace the descriptions of the crashes that were minimized after the run."""
+    for crash in store.crashes(home) if record.descriptions else ():
+        if isinstance(crash, Crash) and crash.example.original_bytes is not None:
+            earlier = record.descriptions.get(crash.id)
+            if earlier and earlier.findings:
+                record.note("", redescribed(earlier, crash))
 
 
 def _portable(inputs: ActionInputs, text: str) -> str:
@@ -128,7 +152,7 @@ def _portable(inputs: ActionInputs, text: str) -> str:
 def _restore(
     inputs: ActionInputs, environment: Mapping[str, str], privacy: Privacy, saved: SavedCorpus
 ) -> str:
-    """Restore the corpus and the crashes, and return the value for `Outcome.corpus`."""
+    """Restore the corpus and the crashes, and return the value for `ActionOutcome.corpus`."""
     if privacy.is_public:
         privacy.screen_saved(inputs.kept)
         privacy.screen_saved(inputs.missed)
@@ -197,8 +221,9 @@ def _run_in_public(
     """Run like `_run`, and leave no trace of private crashes in the log or the state directory."""
     home, output = Home(inputs.home), PublicOutput(inputs)
     restored = public_corpus.inputs(home)
+    seen_before = seen(inputs.kept)
     if inputs.mode == "gate":  # a crash of the base must not fail an unrelated pull request
-        withheld.write(home, seen(inputs.kept))
+        withheld.write(home, seen_before)
     os.environ[NO_DATABASE] = "1"
     ran = _run(inputs, privacy, earlier, "--json", show=output.receive)
     log = privacy.screen_run(Home(inputs.run_home), ran.journal, "".join(output.held))
@@ -208,7 +233,8 @@ def _run_in_public(
         output.held.clear()
     output.finish(log)
     last = f"its last message is {WITHHELD}" if log.affected else ran.last
-    return dataclasses.replace(ran, last=last, notes=tuple(advice(inputs, log, environment)))
+    notes = tuple(advice(inputs, log, environment, seen_before))
+    return dataclasses.replace(ran, last=last, notes=notes)
 
 
 def _measure_coverage(inputs: ActionInputs, journal: pathlib.Path, privacy: Privacy) -> None:
@@ -247,7 +273,7 @@ def keep(
     return (saved or SavedCorpus(inputs)).save(prune=prune)
 
 
-def _export(inputs: ActionInputs, journal: pathlib.Path | None) -> None:
+def _export(inputs: ActionInputs, journal: pathlib.Path | None, tonight: Tonight) -> None:
     """Write the reports to upload: the HTML pages, the crash exports and this run's event log.
 
     A cancelled job has time only for the event log.
@@ -272,10 +298,17 @@ def _export(inputs: ActionInputs, journal: pathlib.Path | None) -> None:
             artifacts.copy_log(log, log)
     if signals.received():
         return
-    history.write_pages(inputs, home)
+    write_reports(inputs, home, tonight)
+
+
+def write_reports(inputs: ActionInputs, home: Home, tonight: Tonight) -> None:
+    """Write the HTML pages, and the crashes as SARIF and Markdown."""
+    history.write_pages(inputs, home, tonight)
+    # With `--home`, the replay commands in the files would name a folder of the runner.
+    variables = {"FUZZ_HOME": str(home.root)}
     for form, name in (("sarif", "crashes.sarif"), ("markdown", "crashes.md")):
         path = str(inputs.shown / name)
-        follow("triage", "export", "--format", form, "--output", path, "--home", str(home.root))
+        follow("triage", "export", "--format", form, "--output", path, variables=variables)
 
 
 def _digest(folder: pathlib.Path) -> str:

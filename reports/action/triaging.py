@@ -6,12 +6,13 @@ import time
 from collections.abc import Callable, Collection
 from typing import Final
 
-from fuzzfarm.harness import signals
 from fuzzfarm.harness.crashes import store
+from fuzzfarm.harness.crashes.cause_groups.groups import groups_of
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.events.events import RunFinished
-from fuzzfarm.harness.grouping.groups import groups_of
-from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.runs.confirmation.novelty import of_known_bugs
+from fuzzfarm.harness.support import signals
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.reports.action import github
 from fuzzfarm.reports.action.action_inputs import ActionInputs
 from fuzzfarm.reports.action.privacy import Privacy
@@ -41,7 +42,13 @@ class Triage:
         self._known = {name for crash in self._stored() for name in (crash.id, *crash.aliases)}
 
     def verify_fixes(self, run: RunFinished) -> None:
-        """Replay the crashes that may be fixed, because closing an issue takes several replays."""
+        """Replay the crashes that may be fixed, because closing an issue takes several replays.
+
+        Also replay new crashes for which the run had no time. They fail it, but would get no issue.
+        """
+        unconfirmed = {crash.id for crash in self._stored() if not crash.trials}
+        if waiting := unconfirmed.intersection(run.urgent_crashes):
+            self._run("verify", *sorted(waiting), "--times", "1", limit_s=GRACE_S)
         if run.fixed_crashes:
             self._run("verify", *run.fixed_crashes)
         # A short run replays few hangs, so their issues would stay open after the fix.
@@ -59,9 +66,13 @@ class Triage:
 
     def further_crashes(self) -> tuple[str, ...]:
         """Return the IDs of the bugs that verifying and minimizing have found."""
-        return tuple(
-            crash.id for crash in self._open() if self._known.isdisjoint((crash.id, *crash.aliases))
-        )
+        further: list[Crash] = []
+        known: list[Crash] = []
+        for crash in self._open():
+            is_further = self._known.isdisjoint((crash.id, *crash.aliases))
+            (further if is_further else known).append(crash)
+        repeats = of_known_bugs(self._home, further, known, discover().found) if further else {}
+        return tuple(crash.id for crash in further if crash.id not in repeats)
 
     def _minimize(self, ids: Collection[str], end_s: float) -> None:
         wanted = set(ids)

@@ -10,11 +10,12 @@ from typing import Final
 
 from fuzzfarm.harness.crashes import provenance, store
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.output.crash_description import has_choices
 from fuzzfarm.harness.output.wording import counted
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.reports.action.action_inputs import ActionInputs
-from fuzzfarm.reports.action.step import Outcome
+from fuzzfarm.reports.action.step import ActionOutcome
+from fuzzfarm.reports.changes import layout
 from fuzzfarm.targets.support.escaping import for_terminal
 from fuzzfarm.targets.support.output_streams import unguarded
 from fuzzfarm.targets.support.secrets.publishing import published
@@ -32,7 +33,7 @@ _CORPUS: Final = {
 }
 
 
-def outputs(inputs: ActionInputs, outcome: Outcome) -> dict[str, str]:
+def outputs(inputs: ActionInputs, outcome: ActionOutcome) -> dict[str, str]:
     """Return the step's outputs by name."""
     return {
         "new-crashes": str(len(outcome.new_crashes)),
@@ -45,7 +46,7 @@ def outputs(inputs: ActionInputs, outcome: Outcome) -> dict[str, str]:
     }
 
 
-def page(inputs: ActionInputs, outcome: Outcome) -> str:
+def page(inputs: ActionInputs, outcome: ActionOutcome) -> str:
     """Return the step summary as Markdown.
 
     Output from subjects is fenced, so it is not rendered.
@@ -55,17 +56,19 @@ def page(inputs: ActionInputs, outcome: Outcome) -> str:
         published(whole).encode("utf-8", "backslashreplace")[:MAX_BYTES].decode("utf-8", "ignore")
     )
     corpus = [_CORPUS[outcome.corpus], ""] if outcome.corpus in _CORPUS else []
-    lines = [f"### fuzzfarm, {inputs.mode}: {_title(outcome)}", "", *corpus, fence(text), ""]
+    news = [layout.markdown(outcome.changes), ""] if outcome.changes else []
+    lines = [f"### fuzzfarm, {inputs.mode}: {_title(outcome)}", "", *corpus, *news, fence(text), ""]
     if end := outcome.finished:
         ids = (*outcome.new_crashes, *end.new_crashes, *end.known_crashes, *end.flaky_crashes)
         lines.append(reproduction(Home(inputs.run_home), ids))
     return "\n".join(lines)
 
 
-def _title(outcome: Outcome) -> str:
+def _title(outcome: ActionOutcome) -> str:
     if outcome.finished is None:
         return "the run did not finish"
-    crashes = counted(len(outcome.new_crashes), "new crash", "es")
+    age = "new or regressed" if outcome.finished.regressed_crashes else "new"
+    crashes = counted(len(outcome.new_crashes), f"{age} crash", "es")
     if outcome.new_crashes or outcome.code == 0:
         return crashes
     return f"failed with exit code {outcome.code}"

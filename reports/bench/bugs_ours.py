@@ -12,14 +12,14 @@ import time
 from typing import Any
 
 from fuzzfarm.harness.crashes.store import load
-from fuzzfarm.harness.home import Home, open_home
+from fuzzfarm.harness.support.home import Home, open_home
 from fuzzfarm.reports.bench.bugs_verdict import Judge
 from fuzzfarm.reports.bench.historic_bugs import Bug
 from fuzzfarm.reports.command import fuzz
 from fuzzfarm.targets.discovery.patterns import parse
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.discovery.selection import select
-from fuzzfarm.triage.minimize.jobs import Options
+from fuzzfarm.triage.minimize.jobs import MinimizeOptions
 from fuzzfarm.triage.minimize.stored import minimize_crash
 
 MINIMIZE_S = 15.0
@@ -55,8 +55,18 @@ def hunt(bug: Bug, seconds: float, seed: int, judge: Judge, folder: pathlib.Path
     home.envs.symlink_to(judge.home.envs.absolute(), target_is_directory=True)
     pins = [word for pin in bug.pins_vulnerable for word in ("--with", pin)]
     command = fuzz(
-        *("run", bug.selection, "--seconds", f"{seconds:g}", "--jobs", "1"),
-        *("--seed", str(seed), "--home", str(home.root), "--json", *pins),
+        "run",
+        bug.selection,
+        "--seconds",
+        f"{seconds:g}",
+        "--jobs",
+        "1",
+        "--seed",
+        str(seed),
+        "--home",
+        str(home.root),
+        "--json",
+        *pins,
     )
     events_file, stderr_file = folder / "events.jsonl", folder / "stderr.txt"
     with events_file.open("wb") as out, stderr_file.open("wb") as err:
@@ -131,7 +141,9 @@ def _shown(home: Home, crash_id: str, judge: Judge) -> tuple[str, str, bytes] | 
     after = judge.run(item, bug.fixed, bug.pins_fixed, crash.data)
     if after is None or after.fingerprint == before.fingerprint:
         return None
-    minimized = minimize_crash(home, registry, crash, Options(seconds=MINIMIZE_S), lambda _: None)
+    minimized = minimize_crash(
+        home, registry, crash, MinimizeOptions(seconds=MINIMIZE_S), lambda _: None
+    )
     example = minimized.crash.example
     if not judge.shows(item, example.data):
         return None

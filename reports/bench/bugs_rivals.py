@@ -15,10 +15,10 @@ import subprocess
 import time
 from collections.abc import Iterator
 
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.protocol import last_input
-from fuzzfarm.harness.protocol.spec import Spec
+from fuzzfarm.harness.support.home import Home
+from fuzzfarm.harness.workers.protocol import last_input
+from fuzzfarm.harness.workers.protocol.spec import Spec
 from fuzzfarm.reports.bench import rivals
 from fuzzfarm.reports.bench.bugs_ours import Result
 from fuzzfarm.reports.bench.bugs_verdict import Judge, jobs_of

@@ -10,10 +10,10 @@ import contextlib
 import dataclasses
 from collections.abc import Iterator
 
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
-from fuzzfarm.harness.jobs.replay import Outcome, Replayer
+from fuzzfarm.harness.jobs.replay import Replayer, ReplayOutcome
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.reports.bench.historic_bugs import Bug
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.discovery.selection import Selected
@@ -45,7 +45,7 @@ class Judge:
         after = self.run(selected, self.bug.fixed, self.bug.pins_fixed, data)
         return after is not None and after.failure is None
 
-    def reproduction(self, selected: Selected, data: bytes) -> Outcome | None:
+    def reproduction(self, selected: Selected, data: bytes) -> ReplayOutcome | None:
         """Return the outcome on the vulnerable version, or None if it lacks the bug's symptom."""
         before = self.run(selected, self.bug.vulnerable, self.bug.pins_vulnerable, data)
         if before is None or before.failure is None:
@@ -54,13 +54,13 @@ class Judge:
 
     def run(
         self, selected: Selected, version: str, pins: tuple[str, ...], data: bytes
-    ) -> Outcome | None:
+    ) -> ReplayOutcome | None:
         """Replay an input on one version and return the outcome, or None if it cannot run there."""
         name = f"{selected.found.name}:{selected.check_name}@{selected.subject_name}=={version}"
         try:
             if name not in self.open:
                 job = replay_cases.job_of(
-                    replay_cases.Case(data, name, pins), self.registry, self.home
+                    replay_cases.ReplayCase(data, name, pins), self.registry, self.home
                 )
                 replaying = replay_cases.replaying(self.home, job)
                 self.open[name] = self.stack.enter_context(replaying)

@@ -15,14 +15,14 @@ from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
 from fuzzfarm.harness.crashes import store
+from fuzzfarm.harness.crashes.cause_groups.groups import groups_of
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.engines.registry import engine_of
-from fuzzfarm.harness.grouping.groups import groups_of
-from fuzzfarm.harness.home import Home, open_home
 from fuzzfarm.harness.jobs.plan import make_jobs
 from fuzzfarm.harness.planning.options import Options, Stop
 from fuzzfarm.harness.runs.slots import Slots
 from fuzzfarm.harness.runs.supervisor import Supervisor
+from fuzzfarm.harness.support.home import Home, open_home
 from fuzzfarm.targets.discovery.registry import Found, Registry
 from fuzzfarm.targets.discovery.selection import select
 from fuzzfarm.triage.spectra import complete

@@ -11,8 +11,8 @@ import pathlib
 import sys
 from typing import Any
 
-from fuzzfarm.harness.protocol.spec import read
 from fuzzfarm.harness.workers.loading import load_job
+from fuzzfarm.harness.workers.protocol.spec import read
 from fuzzfarm.reports.bench import rivals
 from fuzzfarm.reports.bench.hypothesis_loop import recording
 from fuzzfarm.targets.toolkit.references import load

@@ -16,10 +16,10 @@ import traceback
 from collections.abc import Callable
 from typing import Any
 
-from fuzzfarm.harness.protocol import last_input
-from fuzzfarm.harness.protocol.spec import Spec, read
 from fuzzfarm.harness.workers import limits
 from fuzzfarm.harness.workers.loading import Loaded, load_job
+from fuzzfarm.harness.workers.protocol import last_input
+from fuzzfarm.harness.workers.protocol.spec import Spec, read
 from fuzzfarm.targets.toolkit.references import load
 
 ROUND = 5000

@@ -16,13 +16,13 @@ import time
 from collections.abc import Iterator
 
 from fuzzfarm.harness.events.events import CrashFound, WorkerDied
-from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.jobs.interpreter import Environment
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.planning.options import Options, Stop
-from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.runs.slots import Slots
 from fuzzfarm.harness.runs.supervisor import Supervisor
+from fuzzfarm.harness.support.home import open_home
+from fuzzfarm.harness.workers.protocol.spec import Spec
 from fuzzfarm.reports.bench import rivals
 from fuzzfarm.reports.bench.planted.parser import BUGS
 from fuzzfarm.targets.discovery.registry import open_target

@@ -18,9 +18,9 @@ import subprocess
 import sys
 import time
 
-from fuzzfarm.harness.early_start import ROOT
-from fuzzfarm.harness.protocol.spec import Spec, read
+from fuzzfarm.harness.support.early_start import ROOT
 from fuzzfarm.harness.workers.loading import load_job
+from fuzzfarm.harness.workers.protocol.spec import Spec, read
 from fuzzfarm.reports.bench.minimize_starts import SIZE_BYTES
 from fuzzfarm.reports.bench.minimize_truth import PACKAGE, shows
 

@@ -11,13 +11,13 @@ import subprocess
 import sys
 import time
 
-from fuzzfarm.harness.early_start import ROOT
 from fuzzfarm.harness.jobs.interpreter import Environment
 from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.support.early_start import ROOT
 from fuzzfarm.reports.bench.minimize_planted import TARGET
 from fuzzfarm.targets.discovery.registry import open_target
 from fuzzfarm.targets.discovery.selection import Selected
-from fuzzfarm.triage.minimize.jobs import Options, minimize_job
+from fuzzfarm.triage.minimize.jobs import MinimizeOptions, minimize_job
 
 PACKAGE = "fuzzfarm.reports.bench.minimize_planted"
 
@@ -67,7 +67,7 @@ def main(arguments: list[str]) -> int:
     )
     data = (folder / "start").read_bytes()
     result = minimize_job(
-        job, data, folder / "scratch", options=Options(seconds=float(arguments[2]))
+        job, data, folder / "scratch", options=MinimizeOptions(seconds=float(arguments[2]))
     )
     (folder / "result").write_bytes(result.data)
     record = {

@@ -30,9 +30,9 @@ import sys
 import time
 from collections.abc import Iterator, Sequence
 
-from fuzzfarm.harness.early_start import ROOT
-from fuzzfarm.harness.protocol import messages
-from fuzzfarm.harness.protocol.spec import Spec
+from fuzzfarm.harness.support.early_start import ROOT
+from fuzzfarm.harness.workers.protocol import messages
+from fuzzfarm.harness.workers.protocol.spec import Spec
 from fuzzfarm.targets.discovery.registry import open_target
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.support.platform import procfs

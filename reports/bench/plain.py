@@ -11,9 +11,9 @@ import resource
 import sys
 from typing import Any
 
-from fuzzfarm.harness.protocol.channel import Channel
-from fuzzfarm.harness.protocol.spec import read
 from fuzzfarm.harness.workers.loading import load_job
+from fuzzfarm.harness.workers.protocol.channel import Channel
+from fuzzfarm.harness.workers.protocol.spec import read
 
 
 def main(arguments: list[str]) -> int:

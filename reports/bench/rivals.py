@@ -11,7 +11,7 @@ import sys
 from collections.abc import Iterator
 from typing import Any, Final
 
-from fuzzfarm.harness.early_start import ROOT
+from fuzzfarm.harness.support.early_start import ROOT
 from fuzzfarm.harness.workers import limits
 from fuzzfarm.targets.support.platform import procfs
 
@@ -21,8 +21,17 @@ HYPOFUZZ: Final = ("hypofuzz>=25.11,<25.12", "hypothesis[cli]>=6.140,<6.158", "p
 After shrinking, it needs an attribute that Hypothesis 6.158 removed.
 """
 _SIGNS_OF_CI: Final = (
-    *("CI", "GITHUB_ACTIONS", "GITLAB_CI", "TF_BUILD", "BUILDKITE", "CIRCLECI", "CIRRUS_CI"),
-    *("CODEBUILD_BUILD_ID", "HEROKU_TEST_RUN_ID", "TEAMCITY_VERSION", "bamboo.buildKey"),
+    "CI",
+    "GITHUB_ACTIONS",
+    "GITLAB_CI",
+    "TF_BUILD",
+    "BUILDKITE",
+    "CIRCLECI",
+    "CIRRUS_CI",
+    "CODEBUILD_BUILD_ID",
+    "HEROKU_TEST_RUN_ID",
+    "TEAMCITY_VERSION",
+    "bamboo.buildKey",
     "__TOX_ENVIRONMENT_VARIABLE_ORIGINAL_CI",
 )
 

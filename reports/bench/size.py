@@ -9,7 +9,7 @@ import time
 from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.harness.home import open_home
+from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.reports.bench import size_data
 from fuzzfarm.reports.bench.harnesses import metering
 from fuzzfarm.reports.command import CODE
@@ -19,7 +19,7 @@ LIMIT_S: Final = 600.0
 # The peak that `getrusage` reports would include the memory of the process that forked the command.
 _PEAK: Final = "import atexit; atexit.register(lambda: print(open('/proc/self/status').read()))\n"
 _END_OF_RUN: Final = """\
-from fuzzfarm.harness import home; from fuzzfarm.harness.output import group_description
+from fuzzfarm.harness.support import home; from fuzzfarm.harness.output import group_description
 from fuzzfarm.reports import journals; state = home.find_home(home.default_root())
 print(*group_description.of_run(state, journals.read(state, None).finished))"""
 

@@ -7,13 +7,13 @@ import pathlib
 import random
 from typing import Final
 
+from fuzzfarm.harness.crashes.cause_groups import traces
 from fuzzfarm.harness.crashes.crash import Occurrence, of
 from fuzzfarm.harness.crashes.crash_json import to_json
 from fuzzfarm.harness.events import event_log, events
 from fuzzfarm.harness.failures.failure import Failure, Frame
-from fuzzfarm.harness.grouping import traces
-from fuzzfarm.harness.home import Home
-from fuzzfarm.harness.protocol.spectra import Jump, Spectrum
+from fuzzfarm.harness.support.home import Home
+from fuzzfarm.harness.workers.protocol.spectra import Jump, Spectrum
 
 _CHECKS: Final = (("kv", "agree"), ("resp", "parse"), ("sql", "documented"))
 _ERRORS: Final = ("IndexError", "KeyError", "TypeError", "ValueError", "AssertionError")
@@ -72,7 +72,7 @@ def write_state(home: Home, crashes: int) -> None:
             Jump("shop", it - 1, it, (10 + it % 90) * (it < 400), "shop.py", "i += 1")
             for it in lines
         ]
-        traces.save(home, crash, traces.Trace(Spectrum(200, jumps), "1.4", "", 2e9))
+        traces.save(home, crash, traces.StoredSpectrum(Spectrum(200, jumps), "1.4", "", 2e9))
         facts = "confirmed", "3/3", crash.kind, crash.title, len(data), crash.replay
         envelope.append((jobs[at], events.CrashFound(crash.id, True, *facts)))
         names.append(crash.id)

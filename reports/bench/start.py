@@ -19,8 +19,8 @@ import time
 from collections.abc import Iterator, Mapping
 from typing import Final
 
-from fuzzfarm.harness.early_start import ROOT, variables
-from fuzzfarm.harness.protocol.spec import Spec
+from fuzzfarm.harness.support.early_start import ROOT, variables
+from fuzzfarm.harness.workers.protocol.spec import Spec
 from fuzzfarm.reports.command import fuzz
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.discovery.selection import Selected, select

@@ -17,12 +17,12 @@ import time
 from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.harness.early_start import variables
 from fuzzfarm.harness.engines.python_program import PythonProgram
 from fuzzfarm.harness.engines.wire.engine import WORKER
 from fuzzfarm.harness.jobs.worker import Worker
-from fuzzfarm.harness.protocol.messages import InternalError, Progress, Refused
-from fuzzfarm.harness.protocol.spec import Spec
+from fuzzfarm.harness.support.early_start import variables
+from fuzzfarm.harness.workers.protocol.messages import InternalError, Progress, Refused
+from fuzzfarm.harness.workers.protocol.spec import Spec
 from fuzzfarm.targets.kv.checks.wire.server import PROTECTED
 from fuzzfarm.targets.kv.subjects.adapters import valkeylite
 from fuzzfarm.targets.kv.subjects.servers import Private

@@ -13,17 +13,20 @@ from typing import Any
 
 import click
 
-from fuzzfarm.harness import signals
-from fuzzfarm.harness.commands import help_texts
-from fuzzfarm.harness.commands.distributed_options import distributed_options
-from fuzzfarm.harness.commands.sandbox_option import sandbox_argument
-from fuzzfarm.harness.help_pages import GroupedOptions
-from fuzzfarm.harness.home import default_root, open_home, write_atomic
+from fuzzfarm.harness.commands.options import help_texts
+from fuzzfarm.harness.commands.options.distributed_options import distributed_options
+from fuzzfarm.harness.commands.options.sandbox_option import sandbox_argument
 from fuzzfarm.harness.planning.request import LARGEST_SCALE, LEAST_PLATEAU_S, RunRequest
+from fuzzfarm.harness.support import signals
+from fuzzfarm.harness.support.help_pages import GroupedOptions
+from fuzzfarm.harness.support.home import Home, default_root, home_option, open_home, write_atomic
+from fuzzfarm.reports.changes import comparing
 from fuzzfarm.reports.nightly import table
-from fuzzfarm.reports.nightly.jobs import Job, plan, settings
+from fuzzfarm.reports.nightly.budgets import shared_out
+from fuzzfarm.reports.nightly.jobs import NightlyJob, plan, settings
 from fuzzfarm.reports.nightly.limits import longest_minutes
 from fuzzfarm.reports.nightly.night import play
+from fuzzfarm.reports.nightly.results import tonight
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError
 
@@ -76,7 +79,10 @@ def nightly(
         where = dataclasses.replace(where, until_plateau=plateau_s)
     try:
         signals.release()
-        jobs = _named(plan(discover(), asked, scale), names)
+        registry = discover()
+        jobs = _named(plan(registry, asked, scale), names)
+        if asked.minutes is None:
+            jobs = shared_out(jobs, registry, Home(home or default_root()))
         if not listed:
             _require_cluster(where)
         signals.hold()
@@ -89,10 +95,12 @@ def nightly(
         if total < math.inf:
             click.echo(f"{total:g} min in total: fuzzing jobs share the time left after the suites")
         return 0
-    results = play(jobs, open_home(home or default_root()), total, where.options())
+    store = open_home(home or default_root())
+    results = play(jobs, store, total, where.options())
+    changes = comparing.latest(store, tonight(results))
     if summary is not None:
-        write_atomic(summary, table.markdown(results).encode())
-    click.echo(table.text(results))
+        write_atomic(summary, table.markdown(results, changes=changes).encode())
+    click.echo(table.text(results, changes, home_option(home)))
     code = table.exit_code(results)
     return signals.INTERRUPTED if signals.received() and code not in (0, 1) else code
 
@@ -123,7 +131,20 @@ def _require_cluster(request: RunRequest) -> None:
     show_default=True,
     help="Multiply time budgets and suite sizes by this factor.",
 )
-def matrix(selections: tuple[str, ...], as_json: bool, scale: float) -> None:
+@click.option(
+    "--total-minutes",
+    type=float,
+    metavar="N",
+    help="Share N minutes between the fuzzing jobs, instead of the budget in the settings.",
+)
+@click.option("--home", type=pathlib.Path, metavar="DIR", help=help_texts.HOME)
+def matrix(
+    selections: tuple[str, ...],
+    as_json: bool,
+    scale: float,
+    total_minutes: float | None,
+    home: pathlib.Path | None,
+) -> None:
     """List the nightly jobs, so that a CI system can run each on its own machine.
 
     \b
@@ -132,31 +153,47 @@ def matrix(selections: tuple[str, ...], as_json: bool, scale: float) -> None:
       fuzz matrix --json  # print a matrix for CI
 
     Each SELECTION is as for `fuzz run`. They replace those in [tool.fuzzfarm.nightly].
+
+    Unless the setting `minutes` fixes their budgets, jobs with changed code or recent finds get
+    more time, and saturated jobs less. In CI, run `fuzz corpus pull` first to get their histories.
     """
-    jobs = matrix_jobs(selections, scale)
+    jobs = matrix_jobs(selections, scale, total_minutes, home)
     click.echo(matrix_json(jobs) if as_json else listing(jobs))
 
 
-def matrix_jobs(selections: tuple[str, ...], scale: float = 1.0) -> list[Job]:
+def matrix_jobs(
+    selections: tuple[str, ...],
+    scale: float = 1.0,
+    total_minutes: float | None = None,
+    home: pathlib.Path | None = None,
+) -> list[NightlyJob]:
     """Return the jobs of a matrix for these selections, or else for those of the settings."""
     _check_scale(scale)
     config = settings()
     if selections:
         config = dataclasses.replace(config, select=selections, report_only=())
-    return plan(discover(), config, scale)
+    if total_minutes is not None:
+        if not 0 < total_minutes < math.inf:
+            raise FarmError(f"--total-minutes {total_minutes:g}: give a number above 0")
+        config = dataclasses.replace(config, minutes=None, total_minutes=total_minutes)
+    registry = discover()
+    jobs = plan(registry, config, scale)
+    if config.minutes is not None:
+        return jobs
+    return shared_out(jobs, registry, Home(home or default_root()), config.total_minutes * scale)
 
 
-def matrix_json(jobs: Sequence[Job]) -> str:
+def matrix_json(jobs: Sequence[NightlyJob]) -> str:
     """Return the jobs as a matrix for GitHub Actions."""
     return json.dumps({"include": [record(job) for job in _within_limit(jobs)]})
 
 
-def listing(jobs: Sequence[Job]) -> str:
+def listing(jobs: Sequence[NightlyJob]) -> str:
     """Return one line for each job."""
     return "\n".join(map(_line, jobs))
 
 
-def _within_limit(jobs: Sequence[Job]) -> list[Job]:
+def _within_limit(jobs: Sequence[NightlyJob]) -> list[NightlyJob]:
     """Shorten the budgets with which GitHub would end a job before it has saved its results."""
     longest = {job: longest_minutes(os.environ, builds=job.builds) for job in jobs}
     long = [job for job in jobs if job.minutes is not None and job.minutes > longest[job]]
@@ -170,7 +207,7 @@ def _within_limit(jobs: Sequence[Job]) -> list[Job]:
     return [dataclasses.replace(job, minutes=longest[job]) if job in long else job for job in jobs]
 
 
-def record(job: Job) -> dict[str, Any]:
+def record(job: NightlyJob) -> dict[str, Any]:
     """Return a job as an entry of a CI job matrix."""
     return {
         "name": job.name,
@@ -180,7 +217,7 @@ def record(job: Job) -> dict[str, Any]:
     }
 
 
-def _named(jobs: Sequence[Job], names: Sequence[str]) -> list[Job]:
+def _named(jobs: Sequence[NightlyJob], names: Sequence[str]) -> list[NightlyJob]:
     known = {job.name: job for job in jobs}
     for name in names:
         if name not in known:
@@ -188,8 +225,9 @@ def _named(jobs: Sequence[Job], names: Sequence[str]) -> list[Job]:
     return [known[name] for name in names] if names else list(jobs)
 
 
-def _line(job: Job) -> str:
+def _line(job: NightlyJob) -> str:
     time = "to completion" if job.minutes is None else f"{job.minutes:g} min"
     needs = f"  needs {', '.join(job.needs)}" if job.needs else ""
     note = "  (report only)" if job.is_report_only else ""
-    return f"{job.name:24} {time:14} {job.text}{note}{needs}"
+    reason = f"  ({job.reason})" if job.reason else ""
+    return f"{job.name:24} {time:14} {job.text}{note}{reason}{needs}"

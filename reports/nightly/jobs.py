@@ -36,7 +36,7 @@ _UNSAFE: Final = re.compile(r"[^A-Za-z0-9_.]+")
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Job:
+class NightlyJob:
     """One job of a nightly run. A job can run on a separate machine."""
 
     name: str
@@ -55,6 +55,8 @@ class Job:
     """The factor for the sizes of suites."""
     is_report_only: bool = False
     """Whether the job passes even if it finds new crashes."""
+    reason: str = ""
+    """The facts of its history that have changed its budget."""
 
     @property
     def arguments(self) -> tuple[str, ...]:
@@ -80,38 +82,38 @@ class Job:
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Settings:
+class NightlySettings:
     """The settings in `[tool.fuzzfarm.nightly]`."""
 
     select: tuple[str, ...] = ()
-    minutes: float = MINUTES
-    """Time budget of each fuzzing job, unless `total_minutes` shortens it."""
+    minutes: float | None = None
+    """Time budget of each fuzzing job. Without it, the jobs share their time by their histories."""
     total_minutes: float = math.inf
-    """Time budget for all jobs together, when they run on one machine."""
+    """Time budget for all jobs together."""
     plateau_minutes: float = math.inf
     """Fuzzing time without a new branch or crash after which a check stops early."""
     report_only: tuple[str, ...] = ()
     """Further selections, such as dependencies, whose crashes are filed but fail no job."""
 
 
-def settings(start: pathlib.Path | None = None) -> Settings:
+def settings(start: pathlib.Path | None = None) -> NightlySettings:
     """Read the nightly settings of the project that contains `start`.
 
     Raise FarmError if invalid.
     """
     project = find_project(start or pathlib.Path.cwd())
     if project is None:
-        return Settings()
+        return NightlySettings()
     file, table = project
     where = f"{file}: [{TABLE}]"
-    config = read(Settings, table.get("nightly", {}), where)
+    config = read(NightlySettings, table.get("nightly", {}), where)
     for key in ("minutes", "total_minutes", "plateau_minutes"):
-        if getattr(config, key) <= 0:
+        if getattr(config, key) is not None and getattr(config, key) <= 0:
             raise FarmError(f"{where}: {key} = {getattr(config, key):g}: give a number above 0")
     return config
 
 
-def plan(registry: Registry, config: Settings, scale: float = 1.0) -> list[Job]:
+def plan(registry: Registry, config: NightlySettings, scale: float = 1.0) -> list[NightlyJob]:
     """Return the nightly jobs, with their time budgets multiplied by `scale`.
 
     Each target gets one job for all its fuzzing checks and one job for each suite. If the settings
@@ -127,7 +129,7 @@ def plan(registry: Registry, config: Settings, scale: float = 1.0) -> list[Job]:
             "add functions with `fuzz suggest --write`, create a target with `fuzz new NAME`, or "
             f'set select = ["resp"] in [{TABLE}]'
         )
-    minutes = config.minutes * scale
+    minutes = (config.minutes or MINUTES) * scale
     jobs = [job for text in config.select for job in _of_text(text, registry, minutes)]
     for part in parts:
         if part.kind in (PartKind.TARGET, PartKind.SUBJECT, PartKind.SERVER, PartKind.CLUSTER):
@@ -135,24 +137,26 @@ def plan(registry: Registry, config: Settings, scale: float = 1.0) -> list[Job]:
         elif part.kind is not PartKind.TESTS:
             jobs.append(_of_own(part, minutes))
     if tests := tuple(part.name for part in parts if part.kind is PartKind.TESTS):
-        jobs.append(Job("tests", tests, minutes))
+        jobs.append(NightlyJob("tests", tests, minutes))
     for target in broken:
         # Its job fails with the error, so the results show the gap and the other jobs still run.
         print(f"{target.name} cannot be loaded: {target.error}", file=sys.stderr)
-        jobs.append(Job(_named(target.name), (target.name,), minutes))
+        jobs.append(NightlyJob(_named(target.name), (target.name,), minutes))
     for text in config.report_only:
         for job in _of_text(text, registry, minutes):
             jobs.append(dataclasses.replace(job, is_report_only=True))
     return _unique(dataclasses.replace(job, scale=scale) for job in jobs)
 
 
-def _of_own(own: Part, minutes: float) -> Job:
-    return Job(_named(own.name), (own.name,), minutes, builds=any(map(is_native, own.selections)))
+def _of_own(own: Part, minutes: float) -> NightlyJob:
+    return NightlyJob(
+        _named(own.name), (own.name,), minutes, builds=any(map(is_native, own.selections))
+    )
 
 
-def _unique(jobs: Iterable[Job]) -> list[Job]:
+def _unique(jobs: Iterable[NightlyJob]) -> list[NightlyJob]:
     """Leave out repeated jobs, and number different jobs whose names are equal."""
-    unique: dict[str, Job] = {}
+    unique: dict[str, NightlyJob] = {}
     for job in {job.select: job for job in jobs}.values():
         names = (
             f"{job.name}-{number}" if number > 1 else job.name for number in itertools.count(1)
@@ -162,14 +166,14 @@ def _unique(jobs: Iterable[Job]) -> list[Job]:
     return list(unique.values())
 
 
-def _of_text(text: str, registry: Registry, minutes: float) -> Iterable[Job]:
+def _of_text(text: str, registry: Registry, minutes: float) -> Iterable[NightlyJob]:
     if code := named(text):
         yield from (_of_own(own, minutes) for own in code)
         if suite_of(text) in selections_of(text):  # the folder holds Hypothesis tests, too
-            yield Job(_named(text), (suite_of(text),), minutes)
+            yield NightlyJob(_named(text), (suite_of(text),), minutes)
         return
     if selections_of(text) != (text,):  # a path to tests
-        yield Job(_named(text), (text,), minutes)
+        yield NightlyJob(_named(text), (text,), minutes)
         return
     pattern = parse(text)
     of_targets: dict[str, list[Selected]] = {}
@@ -179,12 +183,12 @@ def _of_text(text: str, registry: Registry, minutes: float) -> Iterable[Job]:
         fuzzed = [item for item in items if not item.check.needs_full_name]
         if fuzzed:
             selection = text.replace(pattern.target, target, 1)
-            yield Job(_named(selection), (selection,), minutes, _needs(fuzzed))
+            yield NightlyJob(_named(selection), (selection,), minutes, _needs(fuzzed))
         for item in items:
             if item.check.needs_full_name:
                 goals = tuple(item.check.goals().items())
                 selection = item.name if pattern.subject else f"{target}:{item.check_name}"
-                yield Job(_named(selection), (selection,), None, _needs([item]), goals)
+                yield NightlyJob(_named(selection), (selection,), None, _needs([item]), goals)
 
 
 def _needs(items: Sequence[Selected]) -> tuple[str, ...]:

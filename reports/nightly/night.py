@@ -8,15 +8,15 @@ import time
 from collections.abc import Sequence
 from typing import Final
 
-from fuzzfarm.harness import signals
 from fuzzfarm.harness.crashes.store import Crash, crashes
-from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.support import signals
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.reports.aliases import Aliases
 from fuzzfarm.reports.command import follow
-from fuzzfarm.reports.fold import Run
+from fuzzfarm.reports.fold import LoggedRun
 from fuzzfarm.reports.journals import journals, read
-from fuzzfarm.reports.nightly.jobs import Job
-from fuzzfarm.reports.nightly.results import MISSING, Result, result
+from fuzzfarm.reports.nightly.jobs import NightlyJob
+from fuzzfarm.reports.nightly.results import MISSING, JobResult, result
 
 INTERRUPTED: Final = "interrupted"
 LEAST: Final = 0.2
@@ -24,8 +24,8 @@ LEAST: Final = 0.2
 
 
 def play(
-    jobs: Sequence[Job], home: Home, total_minutes: float, options: Sequence[str] = ()
-) -> list[Result]:
+    jobs: Sequence[NightlyJob], home: Home, total_minutes: float, options: Sequence[str] = ()
+) -> list[JobResult]:
     """Run the jobs and return their results. The output of each run goes to stderr.
 
     Suites run first, because their duration is unknown. The fuzzing jobs share the remaining time.
@@ -34,23 +34,26 @@ def play(
     """
     end_s = time.monotonic() + total_minutes * 60
     ordered = sorted(jobs, key=lambda job: job.minutes is not None)
-    finished: list[tuple[Job, Run | str]] = []
+    finished: list[tuple[NightlyJob, LoggedRun | str]] = []
     for done, job in enumerate(ordered):
-        left = (end_s - time.monotonic()) / 60 / (len(ordered) - done)
+        planned = sum(other.minutes or 0.0 for other in ordered[done:])
+        left = (end_s - time.monotonic()) / 60 * job.minutes / planned if job.minutes else 0.0
         timed = shared(job, left)
         finished.append(
             (timed, INTERRUPTED if signals.received() else _run_job(timed, home, options))
         )
     # Crashes from the first jobs may have been merged while the later jobs ran.
-    found = any(isinstance(run, Run) and run.crashes for _, run in finished)
+    found = any(isinstance(run, LoggedRun) and run.crashes for _, run in finished)
     aliases = Aliases(one for one in (crashes(home) if found else ()) if isinstance(one, Crash))
     return [
-        result(job, aliases.follow(run)) if isinstance(run, Run) else Result(job, MISSING, run)
+        result(job, aliases.follow(run))
+        if isinstance(run, LoggedRun)
+        else JobResult(job, MISSING, run)
         for job, run in finished
     ]
 
 
-def shared(job: Job, left_minutes: float) -> Job:
+def shared(job: NightlyJob, left_minutes: float) -> NightlyJob:
     """Return the job with its budget cut to `left_minutes`, but not below `LEAST` of that
     budget."""
     if job.minutes is None:
@@ -59,8 +62,8 @@ def shared(job: Job, left_minutes: float) -> Job:
     return dataclasses.replace(job, minutes=minutes)
 
 
-def _run_job(job: Job, home: Home, options: Sequence[str]) -> Run | str:
-    """Run a job, and return its `Run`, or an error message if it wrote no event log."""
+def _run_job(job: NightlyJob, home: Home, options: Sequence[str]) -> LoggedRun | str:
+    """Run a job, and return its `LoggedRun`, or an error message if it wrote no event log."""
     sys.stderr.write(f"== {job.name}: {job.text}\n")
     sys.stderr.flush()
     before = journals(home).keys()

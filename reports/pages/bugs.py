@@ -6,6 +6,7 @@ import dataclasses
 import functools
 import pathlib
 import re
+from collections.abc import Sequence
 from typing import Final
 
 from fuzzfarm.harness.crashes.crash import Crash
@@ -14,7 +15,7 @@ from fuzzfarm.harness.events.events import CrashesGrouped
 from fuzzfarm.harness.events.finding import Certainty
 from fuzzfarm.harness.failures.failure import Frame
 from fuzzfarm.harness.failures.fingerprint import parts
-from fuzzfarm.harness.failures.fingerprint_line import Parts
+from fuzzfarm.harness.failures.fingerprint_line import FingerprintParts
 from fuzzfarm.harness.failures.frames import Sieve
 from fuzzfarm.harness.failures.origin import origin, resolved
 from fuzzfarm.harness.failures.printed_cases import divided
@@ -42,7 +43,7 @@ MOST_STEPS: Final = 60
 MOST_REPORTS: Final = 8
 MOST_SCRIPT: Final = 8000
 """The most characters of a reproducer that is offered for copying."""
-_ROW: Final = layout.Limits(steps=6, message=0, value=140, command=600)
+_ROW: Final = layout.LineLimits(steps=6, message=0, value=140, command=600)
 _MARK: Final = re.compile(r"# at (\d[\d.]{0,15}) s: (.{1,20})")
 
 
@@ -64,6 +65,10 @@ class Membership:
     group: CrashesGrouped
     others: tuple[tuple[str, str], ...] = ()
     """The IDs and titles of the other crashes. Only the first crash has them."""
+    seen_s: tuple[float, float] = (0.0, 0.0)
+    """The times of the first and the last failure. The first crash has those of its group."""
+    news: str = ""
+    """The kind of its change in the latest night, or "". The first crash has that of any member."""
 
 
 class Bug:
@@ -123,7 +128,7 @@ class Bug:
         return (whole, "") if at < 0 else (whole[:at], whole[at:])
 
     @property
-    def parts(self) -> Parts:
+    def parts(self) -> FingerprintParts:
         """The parts of the failure that, with the target and the package, determine the crash
         ID."""
         return parts(self.example.failure, self.example.own)
@@ -167,6 +172,15 @@ class Bug:
     def nodes(self) -> list[str]:
         """The names of the nodes that get a column in the timeline."""
         return sorted({node for moment in self.timeline for node in moment.nodes})[:10]
+
+
+def seen_s(crashes: Sequence[Crash]) -> tuple[float, float]:
+    """Return the times at which any of these crashes first and last failed, also in a replay."""
+    times_s = [crash.last_s for crash in crashes]
+    times_s += (
+        trial.time_s for crash in crashes for trial in crash.trials.values() if trial.failed
+    )
+    return min(crash.first_s for crash in crashes), max(times_s)
 
 
 def place(call: Frame) -> str:

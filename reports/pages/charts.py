@@ -15,6 +15,8 @@ from markupsafe import Markup
 sys.meta_path[:] = [finder for finder in sys.meta_path if type(finder).__module__ != "pygal"]
 
 Points = Sequence[tuple[float, float]]
+Values = Sequence[float | None]
+"""One value for each night, or None for a night without data."""
 _PLAIN: Final[dict[str, Any]] = {
     **{"js": [], "css": [], "show_legend": False, "truncate_label": -1},
     **{"width": 360, "height": 190, "margin": 6, "margin_right": 16},
@@ -53,11 +55,45 @@ def columns(labels: Sequence[str], parts: Mapping[str, Sequence[int]], alt_text:
     """Draw a stacked bar chart of `parts` with one bar per label. At most six labels are shown."""
     ys = _ticks(max(map(sum, zip(*parts.values(), strict=True))))
     chart = pygal.StackedBar(**_PLAIN, range=(0, ys[-1]["value"]), y_labels=ys)
-    every = math.ceil(len(labels) / 6)
-    chart.x_labels = ["" if (len(labels) - 1 - at) % every else it for at, it in enumerate(labels)]
+    chart.x_labels = _thinned(labels)
     for name, values in parts.items():
         chart.add(name, [value or None for value in values])
     return _drawn(chart, alt_text)
+
+
+def lines(labels: Sequence[str], series: Sequence[Values], alt_text: str) -> Markup:
+    """Draw a line for each series, with one value per label. A line passes over missing values."""
+    ys = _ticks(max(value or 0 for values in series for value in values))
+    xs = [{"value": at, "label": label} for at, label in enumerate(_thinned(labels)) if label]
+    spans = {"xrange": (0, len(labels) - 1), "range": (0, ys[-1]["value"])}
+    chart = pygal.XY(**_PLAIN, **spans, x_labels=xs, y_labels=ys, show_dots=False)
+    for values in series:
+        chart.add("", [(at, value) for at, value in enumerate(values) if value is not None])
+    return _drawn(chart, alt_text)
+
+
+def has_course(values: Values) -> bool:
+    """Return whether there are enough values for a line, and not only zeros."""
+    return any(values) and sum(value is not None for value in values) > 1
+
+
+def sparkline(values: Values) -> Markup:
+    """Draw a small line with its own scale from zero, so that a small job's course shows too."""
+    if not has_course(values):
+        return Markup()
+    known = {at: value for at, value in enumerate(values) if value is not None}
+    top, step = max(known.values()), 90 / (len(values) - 1)
+    points = " ".join(f"{at * step:.0f},{19 - 18 * value / top:.1f}" for at, value in known.items())
+    return Markup(
+        '<svg class="spark" viewBox="0 0 90 20" role="img">'
+        '<title>The latest nights: {}</title><polyline points="{}"/></svg>'
+    ).format(", ".join(f"{value:.0f}" for value in [*known.values()][-10:]), points)
+
+
+def _thinned(labels: Sequence[str]) -> list[str]:
+    """Return the labels with all but six left empty. The last one is kept."""
+    every = math.ceil(len(labels) / 6)
+    return ["" if (len(labels) - 1 - at) % every else label for at, label in enumerate(labels)]
 
 
 def _ticks(most: float) -> list[dict[str, Any]]:

@@ -8,14 +8,14 @@ import pathlib
 from collections.abc import Callable
 from typing import Any, Final, TypeVar, cast
 
-from fuzzfarm.harness.blockers import results
 from fuzzfarm.harness.crashes import folder
 from fuzzfarm.harness.crashes.crash import Crash, merge
 from fuzzfarm.harness.events.events import CrashFound, Envelope, JobFinished, Progress
-from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.measurement.blockers import results
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.reports.aliases import Aliases
-from fuzzfarm.reports.fold import Run, fold
-from fuzzfarm.reports.journals import journals, thinned
+from fuzzfarm.reports.fold import LoggedRun
+from fuzzfarm.reports.journals import folded, journals
 
 POINTS: Final = 60
 """Maximum number of progress events in a job's chart."""
@@ -31,7 +31,7 @@ class Curve:
     """Indexes of the points before which a crash was found."""
 
 
-class Facts:
+class PageFacts:
     """The crashes and runs in a state directory. `problems` describes the unreadable files."""
 
     def __init__(self, home: Home) -> None:
@@ -56,7 +56,7 @@ class Facts:
                 problems.append(f"{one.id} cannot be read: {one.reason}")
         return [*found.values()]
 
-    def runs(self) -> list[Run]:
+    def runs(self) -> list[LoggedRun]:
         """Return all runs, oldest first, with current crash IDs and without chart data."""
         aliases = Aliases(self.crashes())
         paths = journals(self.home).values()
@@ -69,7 +69,7 @@ class Facts:
         self.problems[self.home.runs] = [f"run {run.name}: {line}" for run, line in lines]
         return found
 
-    def curves(self, run: Run) -> dict[str, Curve]:
+    def curves(self, run: LoggedRun) -> dict[str, Curve]:
         """Return the chart data of each job in a run, by job name."""
         return self._cached(self.home.run(run.name) / "events.jsonl", _curves)
 
@@ -100,15 +100,7 @@ def stamp(path: pathlib.Path) -> tuple[int, int] | None:
     return status.st_mtime_ns, status.st_size
 
 
-def folded(path: pathlib.Path, points: int, on_event: Callable[[Envelope], object] = id) -> Run:
-    """Read a run from its event log, with at most `points` progress events per job."""
-    try:
-        return fold(path.parent.name, thinned(path, points), on_event)
-    except OSError as error:
-        return Run(path.parent.name, problems=[f"the event log cannot be read: {error.strerror}"])
-
-
-def _brief(path: pathlib.Path) -> Run:
+def _brief(path: pathlib.Path) -> LoggedRun:
     return folded(path, 1)
 
 

@@ -16,10 +16,10 @@ from typing import Final
 
 from prometheus_client import Metric
 
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.output.metrics import Metrics
-from fuzzfarm.reports.journals import journals
-from fuzzfarm.reports.pages.facts import folded, stamp
+from fuzzfarm.harness.support.home import Home
+from fuzzfarm.reports.journals import folded, journals
+from fuzzfarm.reports.pages.facts import stamp
 from fuzzfarm.reports.pages.page import Page
 
 LOOK_S: Final = 0.5
@@ -50,15 +50,19 @@ class Server(http.server.ThreadingHTTPServer):
             before, self._crashes = self._crashes, stamp(self._home.crashes)
             if not is_due and before == self._crashes:
                 return self._parts
+            logs = self._journals
+            if is_due:
+                self._journals = [
+                    *map(stamp, (*journals(self._home).values(), self._home.coverage))
+                ]
+            has_new_events = logs != self._journals
+            if has_new_events:
+                self.page.read_runs()
             self.page.read_bugs()
             parts = {**self._parts, "packed": self.page.packed()}
+            if has_new_events:
+                parts["runs"] = self.page.runs()
             if is_due:
-                before, self._journals = (
-                    self._journals,
-                    [*map(stamp, (*journals(self._home).values(), self._home.coverage))],
-                )
-                if before != self._journals:
-                    parts["runs"] = self.page.runs()
                 self._next_s = time.monotonic() + max(
                     REST_S, (time.thread_time() - began_s) / SHARE
                 )

@@ -11,6 +11,7 @@ import collections
 import dataclasses
 import hashlib
 import json
+import math
 import pathlib
 import zlib
 from collections.abc import Sequence
@@ -19,17 +20,21 @@ from typing import Any, Final
 import jinja2
 from markupsafe import Markup
 
-from fuzzfarm.harness.blockers.results import Measurement
+from fuzzfarm.harness.corpora import history_files
+from fuzzfarm.harness.crashes.cause_groups.groups import SEVERITIES, Group, groups_of
 from fuzzfarm.harness.crashes.crash import AS, Crash
-from fuzzfarm.harness.grouping.groups import SEVERITIES, groups_of
+from fuzzfarm.harness.measurement.blockers.results import Measurement
+from fuzzfarm.harness.output import trends
 from fuzzfarm.harness.output.crash_description import preview
 from fuzzfarm.harness.output.group_description import described
 from fuzzfarm.harness.output.job_names import target_name
 from fuzzfarm.harness.output.wording import counted
-from fuzzfarm.reports.fold import Run
-from fuzzfarm.reports.pages import charts, runs
-from fuzzfarm.reports.pages.bugs import URGENCY, Bug, Membership, place
-from fuzzfarm.reports.pages.facts import Facts
+from fuzzfarm.reports.changes import comparing, layout
+from fuzzfarm.reports.changes.records import ChangeKind, NightChanges, Tonight
+from fuzzfarm.reports.fold import LoggedRun
+from fuzzfarm.reports.pages import by_night, charts, runs
+from fuzzfarm.reports.pages.bugs import URGENCY, Bug, Membership, place, seen_s
+from fuzzfarm.reports.pages.facts import PageFacts
 from fuzzfarm.targets.discovery.own_code import short_form, with_short_names
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.support.errors import FarmError
@@ -74,10 +79,11 @@ _TEMPLATES: Final = jinja2.Environment(
 _TEMPLATES.filters.update(cut=cut, moment=moment, place=place, preview=preview, counted=counted)
 _TEMPLATES.filters.update(short_form=short_form, with_short_names=with_short_names, whole=whole)
 _TEMPLATES.filters.update(short=charts.short, number="{:,.0f}".format, percent="{:.0%}".format)
+_TEMPLATES.filters.update(sparkline=charts.sparkline, coverage_command=layout.coverage_command)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Wanted:
+class PageOptions:
     """The options of a report. `option` is ` --home DIR` or empty, and is appended to commands."""
 
     option: str = ""
@@ -86,16 +92,21 @@ class Wanted:
     public: bool = False
     """Whether to leave out sensitive crashes, which are never filed as public issues."""
     live: bool = False
+    tonight: Tonight = dataclasses.field(default_factory=Tonight)
 
 
 class Page:
     """The HTML report of a state directory. Its parts can be rendered again after a change."""
 
-    def __init__(self, facts: Facts, registry: Registry, wanted: Wanted) -> None:
+    def __init__(self, facts: PageFacts, registry: Registry, wanted: PageOptions) -> None:
         self._facts, self._registry, self._wanted = facts, registry, wanted
         self._macros: Any = _TEMPLATES.get_template("bug.html").module
         self._bugs: list[Bug] = []
-        self._runs: list[Run] = []
+        self._all_runs: list[LoggedRun] = []
+        self._runs: list[LoggedRun] = []
+        self._jobs: list[runs.Latest] = []
+        self._nights: list[NightChanges] = []
+        self._overview: list[tuple[str, Markup]] = []
         self._drawn: dict[tuple[Bug, Membership], tuple[dict[str, object], str]] = {}
         """The rendered row and details of each bug, starting with the first of each group."""
         self._group_count = 0
@@ -105,6 +116,7 @@ class Page:
 
     def whole(self) -> str:
         """Return the complete HTML document."""
+        self.read_runs()
         self.read_bugs()
         script = (_FOLDER / "page.js").read_text(encoding="utf-8")
         rows = [row["html"] for row, _ in self._drawn.values()][: self._group_count]
@@ -122,11 +134,17 @@ class Page:
         free_bytes = MOST_BYTES - len(_rendered("page.html", **parts, packed={}).encode())
         return _rendered("page.html", **parts, packed=self.packed(free_bytes))
 
+    def read_runs(self) -> None:
+        """Reload the event logs."""
+        self._all_runs = self._facts.runs()
+        self._runs = [run for run in self._all_runs if self._wanted.run in (None, run.name)]
+        self._jobs = runs.latest(self._runs)
+
     def read_bugs(self) -> None:
         """Reload the crashes and group them. A withheld crash has no influence on any group."""
         wanted, crashes = self._wanted, self._facts.crashes()
         if wanted.run is not None:
-            crashes = [it for it in crashes if wanted.run in (r.partition(AS)[0] for r in it.runs)]
+            crashes = [*filter(self._is_of_run, crashes)]
         shown = [
             it for it in crashes if not (wanted.public and sensitive.reason(it, self._registry))
         ]
@@ -137,11 +155,26 @@ class Page:
         )
         each = ((crash, reasons.get(crash.id)) for crash in shown)
         self._bugs = [known.get((id(it), why)) or self._bug(it, why) for it, why in each]
-        firsts, others = self._grouped()
+        groups = groups_of(self._facts.home, [bug.crash for bug in self._bugs])
+        tonight = Tonight([wanted.run]) if wanted.run else wanted.tonight
+        nights = comparing.by_night(
+            self._all_runs, groups, reasons, tonight, is_public=wanted.public
+        )
+        self._nights = nights[-1:] if wanted.run else nights[-by_night.MOST_NIGHTS :]
+        firsts, others = self._grouped(groups)
         self._group_count = len(firsts)
         self._drawn = {it: self._drawn.get(it) or self._draw(*it) for it in (*firsts, *others)}
 
-    def _grouped(self) -> tuple[list[tuple[Bug, Membership]], list[tuple[Bug, Membership]]]:
+    def _is_of_run(self, crash: Crash) -> bool:
+        """Return whether the only run to show has met a crash, or found it to be fixed."""
+        is_fixed = any(
+            run.finished and crash.id in run.finished.fixed_crashes for run in self._runs
+        )
+        return is_fixed or self._wanted.run in {name.partition(AS)[0] for name in crash.runs}
+
+    def _grouped(
+        self, groups: Sequence[Group]
+    ) -> tuple[list[tuple[Bug, Membership]], list[tuple[Bug, Membership]]]:
         """Return the first bug of each group, the most urgent group first, and the other bugs.
 
         The first bug is the simplest in the most urgent state, so that no other crash hides a
@@ -149,12 +182,24 @@ class Page:
         """
         bugs = {bug.crash.id: bug for bug in self._bugs}
         firsts, others = [], []
-        for group in groups_of(self._facts.home, [bug.crash for bug in self._bugs]):
+        changed = self._nights[-1].bugs if self._nights else []
+        news: dict[str, str] = {
+            crash: ChangeKind.NEW
+            if change.kind in (ChangeKind.POSSIBLE, ChangeKind.FLAKY)
+            else change.kind
+            for change in changed
+            for crash in change.crashes
+        }
+        for group in groups:
             first, *rest = sorted((bugs[it.id] for it in group.members), key=lambda bug: bug.rank)
             texts = described(group)
             titles = tuple((bug.crash.id, bug.crash.title) for bug in rest)
-            firsts.append((first, Membership(first.crash.id, texts, titles)))
-            others += [(bug, Membership(first.crash.id, texts)) for bug in rest]
+            kind = next(filter(None, map(news.get, texts.crashes)), "")
+            name = first.crash.id
+            firsts.append((first, Membership(name, texts, titles, seen_s(group.members), kind)))
+            for bug in rest:
+                kind = news.get(bug.crash.id, "")
+                others.append((bug, Membership(name, texts, (), seen_s([bug.crash]), kind)))
 
         def urgency(item: tuple[Bug, Membership]) -> tuple[float, ...]:
             bug, group = item[0], item[1].group
@@ -171,19 +216,27 @@ class Page:
         return {"rows": rows, "folds": folds, "count": len(self._bugs)}
 
     def runs(self) -> Markup:
-        """Reload the event logs and render the sections that follow the bugs."""
-        self._runs = [it for it in self._facts.runs() if self._wanted.run in (None, it.name)]
-        jobs, most = runs.latest(self._runs), 32
+        """Render the sections that follow the bugs, and draw the charts of the summary."""
+        jobs, most = self._jobs, 32
         ends = [job.finished for run in self._runs for job in run.jobs.values()]
         crashes = [bug.crash for bug in self._bugs]
-        days, tests = runs.days(self._runs, crashes), runs.suites(jobs, self._registry, crashes)
+        tests = runs.suites(jobs, self._registry, crashes)
+        nights = [changes for changes in self._nights if changes.night.runs]
+        until_s = nights[-1].night.end_s if self._wanted.run and nights else math.inf
+        histories = history_files.read_all(self._facts.home)
+        series = by_night.series([changes.night for changes in nights], histories, until_s)
+        self._overview = [*by_night.overview(nights, series)]
         parts = {
             "targets": runs.targets(jobs),
-            "figures": lambda own: runs.figures(own, self._facts),
+            "figures": lambda own: runs.figures(own, self._facts, series),
+            "series": series,
+            "saturated": [one for one in jobs if one.saturation],
+            "saturation_advice": trends.SATURATION_ADVICE,
             "suites": sorted(tests, key=lambda it: not (it[1].failures or it[1].open_crashes)),
             "crashes": {bug.crash.fingerprint: bug.crash for bug in self._bugs},
-            "days": days,
-            "history": [*runs.history(days)] if len(days) > 1 else [],
+            "nights": nights,
+            "counted_kinds": by_night.COUNTED,
+            "history": [*by_night.history(nights)],
             "runs": self._runs,
             "has_only_clusters": {end.unit for end in ends if end} == {"schedule"},
             "measurements": [(it, self._discloses(it)) for it in self._facts.measurements()],
@@ -194,18 +247,23 @@ class Page:
         return html
 
     def summary(self) -> Markup:
-        """Render the totals at the top of the page and the list of unreadable files."""
+        """Render the top of the page: the changes, the totals and the unreadable files."""
+        changes = self._nights[-1] if self._nights else None
+        firsts = [bug for bug, _ in self._drawn][: self._group_count]
         totals = [job.totals for run in self._runs for job in run.jobs.values() if job.totals]
         return _rendered(
             "summary.html",
-            states=collections.Counter(bug.state for bug in self._bugs),
+            night=changes and changes.night,
+            headline=changes and layout.headline(changes),
+            lines=[*layout.lines(changes, self._wanted.option)] if changes else [],
+            overview=self._overview,
+            saturated=sum(bool(one.saturation) for one in self._jobs),
+            states=collections.Counter(bug.state for bug in firsts),
             executions=sum(it.executions for it in totals),
             runs=self._runs,
-            refused=sum(
-                bool(one.job.refused or one.job.not_tested) for one in runs.latest(self._runs)
-            ),
+            refused=sum(bool(one.job.refused or one.job.not_tested) for one in self._jobs),
             withheld=self._withheld,
-            groups=self._group_count,
+            crashes=len(self._bugs),
             problems=[it for own in (self._rulings, *self._facts.problems.values()) for it in own],
         )
 
@@ -243,7 +301,8 @@ class Page:
             "rank": bug.rank,
             "title": crash.title[:40].lower(),
             "size": len(crash.data),
-            "since": int(crash.first_s),
+            "since": int(membership.seen_s[0]),
+            "last": int(membership.seen_s[1]),
             "seen": crash.count,
             "html": self._macros.row(bug, membership),
         }

@@ -1,4 +1,4 @@
-"""Prepares runs for the HTML report: each target's latest progress, suite results and history."""
+"""Prepares runs for the HTML report: each target's latest progress, and the results of suites."""
 
 from __future__ import annotations
 
@@ -12,32 +12,69 @@ from markupsafe import Markup
 
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.events.events import SuiteTestFinished
-from fuzzfarm.harness.output import outlook
+from fuzzfarm.harness.events.records import Trend
+from fuzzfarm.harness.output import outlook, trends
 from fuzzfarm.harness.output.crash_description import failing_cases, has_choices
 from fuzzfarm.harness.output.job_names import target_name
 from fuzzfarm.harness.output.suite_counts import with_xfail_notes
-from fuzzfarm.reports.fold import Job, Run
-from fuzzfarm.reports.pages import charts
-from fuzzfarm.reports.pages.facts import Curve, Facts
+from fuzzfarm.reports.changes.nights import finished_lanes, without_lane
+from fuzzfarm.reports.fold import LoggedJob, LoggedRun
+from fuzzfarm.reports.pages import by_night, charts
+from fuzzfarm.reports.pages.facts import Curve, PageFacts
 from fuzzfarm.targets.discovery.registry import Registry
-from fuzzfarm.triage.text import moment
 
 COLOURS: Final = 8
 """Maximum number of lines in a target's charts. The jobs that ran longest are drawn."""
-MOST_DAYS: Final = 60
 _AXES: Final = {
     "Branches covered, by seconds of fuzzing": ("active_s", "edges"),
     "Coverage features, by executions": ("executions", "features"),
     "Inputs in the corpus, by seconds of fuzzing": ("active_s", "corpus"),
 }
+_LATER_AXES: Final = {"New branches in the latest run, by seconds": ("active_s", "edges")}
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Latest:
     """A job and the latest run that included it."""
 
-    run: Run
-    job: Job
+    run: LoggedRun
+    job: LoggedJob
+    earlier_edges: int = 0
+    """The branches of the job's previous run, according to the event logs."""
+
+    @property
+    def check(self) -> str:
+        """The name of the job without its lane."""
+        return without_lane(self.job.name)
+
+    @property
+    def trend(self) -> Trend | None:
+        """The comparison with earlier runs. Only the first lane shows it."""
+        end = self.job.finished
+        return end.trend if end and self.job.name == self.check else None
+
+    @property
+    def edges(self) -> int:
+        """The final branches of the job's best lane."""
+        return max((end.edges for end in finished_lanes(self.run).get(self.check, ())), default=0)
+
+    @property
+    def known_edges(self) -> int:
+        """The branches that earlier runs had reached, and that this run only had to regain."""
+        trend = self.job.finished and self.job.finished.trend
+        if trend and trend["earlier_runs"]:
+            return self.edges - trend["new_edges"]
+        return self.earlier_edges
+
+    @property
+    def collapse(self) -> str:
+        """The loss of coverage or speed as text, or ""."""
+        return trends.collapse(self.trend, self.edges) if self.trend else ""
+
+    @property
+    def saturation(self) -> str:
+        """The time for which a saturated job has found nothing as text, or ""."""
+        return trends.saturation(self.trend) if self.trend else ""
 
     @property
     def active_s(self) -> float:
@@ -61,30 +98,49 @@ class Latest:
         return outlook.plateau(end.plateau_s, end.edges > 0) if end and end.plateau_s else ""
 
 
-def latest(runs: Sequence[Run]) -> list[Latest]:
+def latest(runs: Sequence[LoggedRun]) -> list[Latest]:
     """Return the latest result of each job. A run that never started a job does not replace it."""
     found: dict[str, Latest] = {}
+    edges: dict[str, int] = {}
     for run in runs:
         for name, job in run.jobs.items():
             if job.totals or job.refused or name not in found:
-                found[name] = Latest(run, job)
-    return [found[name] for name in sorted(found)]
+                found[name] = Latest(run, job, edges.get(without_lane(name), 0))
+        for name, lanes in finished_lanes(run).items():
+            edges[name] = max(lane.edges for lane in lanes) or edges.get(name, 0)
+    # A further lane of an earlier run would show outdated figures.
+    return [one for _, one in sorted(found.items()) if found.get(one.check, one).run is one.run]
 
 
 def targets(jobs: Sequence[Latest]) -> dict[str, list[Latest]]:
-    """Group the jobs by target, longest running first. Suites without coverage are left out."""
+    """Group the jobs by target, with collapsed and then long-running ones first.
+
+    Suites without coverage are left out.
+    """
     found = collections.defaultdict(list)
-    for one in jobs:
+    for one in sorted(jobs, key=lambda one: not one.collapse):
         if one.job.refused or not one.job.tests or (one.job.totals and one.job.totals.edges):
             found[target_name(one.job.name)].append(one)
-    return {name: sorted(own, key=lambda one: -one.active_s) for name, own in found.items()}
+    return {
+        name: sorted(own, key=lambda one: (not one.collapse, -one.active_s))
+        for name, own in found.items()
+    }
 
 
-def figures(jobs: Sequence[Latest], facts: Facts) -> Iterator[tuple[str, Markup]]:
+def figures(
+    jobs: Sequence[Latest], facts: PageFacts, series: by_night.Series
+) -> Iterator[tuple[str, Markup]]:
     """Yield the caption and SVG of each chart for one target's jobs."""
-    curves = [facts.curves(one.run).get(one.job.name, Curve()) for one in jobs[:COLOURS]]
-    for caption, fields in _AXES.items():
-        lines = [[*map(operator.attrgetter(*fields), curve.points)] for curve in curves]
+    jobs = jobs[:COLOURS]
+    yield from by_night.of_jobs([one.job.name for one in jobs], series)
+    curves = [facts.curves(one.run).get(one.job.name, Curve()) for one in jobs]
+    known = [one.known_edges for one in jobs]
+    # A later run starts by reloading its corpus, which would look like growth.
+    for caption, fields in (_LATER_AXES if any(known) else _AXES).items():
+        lines = [
+            [(x, max(y - start, 0)) for x, y in map(operator.attrgetter(*fields), curve.points)]
+            for curve, start in zip(curves, known, strict=True)
+        ]
         pairs = zip(lines, curves, strict=True)
         marks = [line[at] for line, curve in pairs for at in sorted(curve.finds) if at < len(line)]
         if any(height for line in lines for _, height in line):
@@ -113,47 +169,3 @@ def suites(
         ]
         for test in with_xfail_notes(tests):
             yield one, test, goals.get(test.test, "no failures")
-
-
-@dataclasses.dataclass(slots=True)
-class Day:
-    """The run totals of one UTC day, and the IDs of the crashes whose state changed on that day."""
-
-    runs: int = 0
-    executions: int = 0
-    new: set[str] = dataclasses.field(default_factory=set)
-    back: set[str] = dataclasses.field(default_factory=set)
-    fixed: set[str] = dataclasses.field(default_factory=set)
-
-
-def days(runs: Sequence[Run], crashes: Sequence[Crash]) -> dict[str, Day]:
-    """Return the latest `MOST_DAYS` days with activity, by date, oldest first."""
-    found = collections.defaultdict[str, Day](Day)
-    ids = {name: crash.id for crash in crashes for name in (*crash.aliases, crash.id)}
-    for run in runs:
-        if run.first_s is not None:
-            day = found[moment(run.first_s)[:10]]
-            day.runs += 1
-            day.executions += sum(job.totals.executions for job in run.jobs.values() if job.totals)
-            if end := run.finished:
-                day.back.update(ids[it] for it in end.regressed_crashes if it in ids)
-                day.fixed.update(ids[it] for it in end.fixed_crashes if it in ids)
-    in_runs = {("fixed", it) for day in found.values() for it in day.fixed}
-    in_runs |= {("regressed", it) for day in found.values() for it in day.back}
-    for crash in crashes:
-        found[moment(crash.first_s)[:10]].new.add(crash.id)
-        if (state := crash.state) in ("fixed", "regressed") and (state, crash.id) not in in_runs:
-            # The state was changed by `triage verify` rather than by a run.
-            day = found[moment(max(it.time_s for it in crash.trials.values()))[:10]]
-            (day.fixed if state == "fixed" else day.back).add(crash.id)
-    return dict(sorted(found.items())[-MOST_DAYS:])
-
-
-def history(found: dict[str, Day]) -> Iterator[tuple[str, Markup]]:
-    """Yield the caption and SVG of each chart of daily totals."""
-    labels, each = [date[5:] for date in found], found.values()
-    changes = {it: [len(getattr(day, it)) for day in each] for it in ("new", "back", "fixed")}
-    work = {"executions": [day.executions for day in each]}
-    for caption, parts in (("Bugs, by day", changes), ("Executions, by day", work)):
-        if any(map(any, parts.values())):
-            yield caption, charts.columns(labels, parts, f"{caption}; the table shows the values")

@@ -9,8 +9,15 @@ from selenium.webdriver.support.wait import WebDriverWait
 
 PROGRAMS = ("chromium", "chromedriver")
 FLAGS = (
-    *("headless", "disable-gpu", "disable-quic", "no-first-run", "disable-sync", "no-proxy-server"),
-    *("disable-background-networking", "disable-component-update", "disable-dev-shm-usage"),
+    "headless",
+    "disable-gpu",
+    "disable-quic",
+    "no-first-run",
+    "disable-sync",
+    "no-proxy-server",
+    "disable-background-networking",
+    "disable-component-update",
+    "disable-dev-shm-usage",
     "host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
 )
 RESTRICTION = pathlib.Path("/proc/sys/kernel/apparmor_restrict_unprivileged_userns")

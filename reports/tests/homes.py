@@ -2,10 +2,11 @@
 
 import random
 
-from fuzzfarm.harness.blockers import results
 from fuzzfarm.harness.crashes import store
+from fuzzfarm.harness.crashes.crash import Trial, tried
 from fuzzfarm.harness.events import events
 from fuzzfarm.harness.failures.failure import Failure, Frame
+from fuzzfarm.harness.measurement.blockers import results
 
 BEGIN_S = 1_790_000_000
 JOB = "resp:parse@redis-py"
@@ -23,6 +24,12 @@ def crash(home, number, message="", data=b"", text="", check="resp:parse"):
     return store.record(
         home, store.Occurrence(*fields, BEGIN_S + 3600 * number, failed=1, tries=1)
     )[0]
+
+
+def replayed(home, crash, time_s, version, *, fails):
+    """Store the replay of a crash on a version, as `triage verify` does."""
+    trial = Trial(version, time_s, int(fails), 1)
+    return store.change(home, crash.id, lambda stored: tried(stored, trial))
 
 
 def measurement(home, selection=JOB, code='if magic == b"RIFF":', crashes=()):

@@ -26,12 +26,21 @@ from fuzzfarm.targets.support.uv_program import find_uv
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 TOKEN = re.compile(r"\s*('(?:[^']|'')*'|&&|\|\||==|!=|[!()]|[A-Za-z_][\w.-]*)")
+FUNCTIONS = {"always": lambda: True, "cancelled": lambda: False, "fromJSON": lambda text: text}
 WORDS = {"&&": " and ", "||": " or ", "!": " not ", "==": "==", "!=": "!=", "(": "(", ")": ")"}
 EXPRESSION = re.compile(r"\$\{\{(.*?)\}\}", re.DOTALL)
 
 OWN = (
-    *("VIRTUAL_ENV", "PYTHON", "PYTEST", "GITHUB", "FUZZ", "XDG_STATE_HOME", "UV_PROJECT"),
-    *("UV_PYTHON", "CONDA", "RUNNER"),
+    "VIRTUAL_ENV",
+    "PYTHON",
+    "PYTEST",
+    "GITHUB",
+    "FUZZ",
+    "XDG_STATE_HOME",
+    "UV_PROJECT",
+    "UV_PYTHON",
+    "CONDA",
+    "RUNNER",
 )
 """The prefixes of variables that a fresh runner would not have."""
 
@@ -45,8 +54,8 @@ def value(expression: str, context: dict):
             continue
         if token[0] == "'":
             names.append(token[1:-1].replace("''", "'"))
-        elif token in ("always", "fromJSON"):
-            names.append({"always": lambda: True, "fromJSON": lambda text: text}[token])
+        elif token in FUNCTIONS:
+            names.append(FUNCTIONS[token])
         else:
             found = context
             for part in token.split("."):
@@ -182,7 +191,7 @@ class Machine:
                 "steps": earlier | {key: {"outputs": one} for key, one in outputs.items()},
             }
             condition = str(step.get("if", "")).strip()
-            if self.failed and "always()" not in condition:
+            if self.failed and "always()" not in condition and "!cancelled()" not in condition:
                 continue
             if condition and not value(condition, context):
                 continue

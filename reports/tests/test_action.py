@@ -253,8 +253,14 @@ def test_the_nightly_of_the_farm_itself(tmp_path: pathlib.Path) -> None:
         done = hub.play(folder, workflow)
         titles = sorted(issue["title"] for issue in server.issues.values())
     assert {name for name, machine in done.items() if machine.failed} == {
-        *("lemon", "lemon-stress", "macos", "merge"),
-        *("release-build", "release-windows", "release-audit", "release-apps"),
+        "lemon",
+        "lemon-stress",
+        "macos",
+        "merge",
+        "release-build",
+        "release-windows",
+        "release-audit",
+        "release-apps",
     }
     rows = {row.split(" | ")[0].strip("| "): row for row in done["merge"].summary.splitlines()}
     for name in ("lemon", "lemon-stress", "release-build", "release-windows", "release-apps"):
@@ -264,8 +270,11 @@ def test_the_nightly_of_the_farm_itself(tmp_path: pathlib.Path) -> None:
     assert "DID NOT RUN" in rows["release-audit"]
     assert "the advisories in" in rows["release-audit"]
     beginnings = [
-        *("RuntimeError", "lemon: too slow", "release: `false` failed"),
-        *("release: a Windows launcher is invalid", "release: stall: page /: title"),
+        "RuntimeError",
+        "lemon: too slow",
+        "release: `false` failed",
+        "release: a Windows launcher is invalid",
+        "release: stall: page /: title",
     ]
     assert [title[: len(one)] for title, one in zip(titles, beginnings, strict=True)] == beginnings
     page = max(hub.folder.glob("artifacts/*/fuzzfarm-night/reports/index.html")).read_text()

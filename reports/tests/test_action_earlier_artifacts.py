@@ -16,7 +16,8 @@ from fuzzfarm.triage.tests.github_server import serving
 
 
 @pytest.fixture
-def server():
+def server(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)  # each lookup scans the project
     with serving() as github:
         yield github
 
@@ -79,3 +80,21 @@ def test_a_damaged_artifact_is_reported(server, tmp_path, capsys):
     upload(server, 1).content = b"PK"
     assert night(server, tmp_path, 2)[1] == "yes"
     assert "cannot download the artifact of run 1" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(
+    ("mode", "key", "expected"),
+    [
+        ("gate", "fuzzfarm|all|4-1", ["5"]),
+        ("gate", "fuzzfarm-all-5-1", ["cached"]),
+        ("hunt", "fuzzfarm|all|4-1", ["cached"]),
+        ("plan", "", ["5"]),
+    ],
+)
+def test_a_gate_and_a_plan_get_the_latest_merged_state(server, tmp_path, mode, key, expected):
+    upload(server, 5)
+    environment = variables(server, tmp_path, mode=mode, cache_key=key)
+    inputs = read(environment)
+    (inputs.kept / "runs/cached").mkdir(parents=True)
+    lookup.outputs(inputs, environment)
+    assert runs(inputs.kept) == expected

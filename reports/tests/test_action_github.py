@@ -18,6 +18,12 @@ from fuzzfarm.targets.toolkit.kinds import Fuzz, Subject, Target
 from fuzzfarm.triage.tests.github_server import TOKEN, serving
 
 
+@pytest.fixture
+def empty_project(tmp_path, monkeypatch):
+    """Leave this repository, which each lookup would scan."""
+    monkeypatch.chdir(tmp_path)
+
+
 def variables(server, folder: pathlib.Path, **inputs: str) -> dict[str, str]:
     return {
         "GITHUB_API_URL": server.url,
@@ -37,6 +43,7 @@ def variables(server, folder: pathlib.Path, **inputs: str) -> dict[str, str]:
         ("fuzzfarm-kv-2-12-1", False),
     ],
 )
+@pytest.mark.usefixtures("empty_project")
 def test_the_cache_entry_of_another_job_is_discarded(key, is_own, tmp_path) -> None:
     with serving(private=True) as server:
         environment = variables(server, tmp_path, name="kv", cache_key=key)
@@ -47,6 +54,7 @@ def test_the_cache_entry_of_another_job_is_discarded(key, is_own, tmp_path) -> N
 
 
 @pytest.mark.parametrize(("corpus", "earlier"), [("cache", ""), ("artifact", "yes")])
+@pytest.mark.usefixtures("empty_project")
 def test_a_missing_permission_is_named(corpus, earlier, tmp_path, capsys) -> None:
     with serving(faults=lambda _, path: "forbidden" if "/actions/" in path else "") as server:
         environment = variables(server, tmp_path, corpus=corpus)

@@ -11,9 +11,9 @@ import venv
 import pyrage
 import pytest
 
-from fuzzfarm.harness.project_python import layout
+from fuzzfarm.harness.planning.project_python import layout
 from fuzzfarm.reports.action.action_inputs import read
-from fuzzfarm.reports.action.native import Contents
+from fuzzfarm.reports.action.native import SelectedCode
 from fuzzfarm.reports.action.project import earlier, environment, versions
 from fuzzfarm.reports.tests.action_steps import start
 from fuzzfarm.reports.tests.layouts import LAYOUTS, OLD_POETRY, TOO_OLD, Layout, pep_621
@@ -32,7 +32,7 @@ def play(project: Layout, folder: pathlib.Path, installs_uv: bool = False) -> Ma
 
 def prepare(
     project: Layout, folder: pathlib.Path, monkeypatch: pytest.MonkeyPatch
-) -> environment.Project:
+) -> environment.ProjectInterpreter:
     """Install the project as the action does, without the rest of a workflow."""
     monkeypatch.chdir(project.write(folder / "project"))
     variables = {key: it for key, it in os.environ.items() if not key.startswith(OWN)}
@@ -40,7 +40,7 @@ def prepare(
     venv.create(folder / "bare", symlinks=True)
     variables["PATH"] = f"{folder}/bare/bin:{variables['PATH']}"
     variables |= {"RUNNER_TEMP": str(folder), "UV_PYTHON_DOWNLOADS": "never"}
-    return environment.prepare(read(variables), variables, Contents())
+    return environment.prepare(read(variables), variables, SelectedCode())
 
 
 @pytest.mark.integration
@@ -63,8 +63,13 @@ def test_the_injected_bug_is_found(name: str, tmp_path: pathlib.Path) -> None:
 @pytest.mark.parametrize(
     "name",
     [
-        *("uv-workspace", "poetry", "poetry-without-lock", "setup-py", "requirements"),
-        *("tomlkit-with-its-release", "install-command"),
+        "uv-workspace",
+        "poetry",
+        "poetry-without-lock",
+        "setup-py",
+        "requirements",
+        "tomlkit-with-its-release",
+        "install-command",
     ],
 )
 def test_the_checkout_is_installed_with_its_dependencies(name, tmp_path, monkeypatch) -> None:
@@ -139,7 +144,7 @@ def test_a_selected_subject_and_the_encryption_are_installed(tmp_path: pathlib.P
     assert "@tomlkit" in done.summary
 
 
-def checkout(folder: pathlib.Path, files: dict[str, str]) -> layout.Layout:
+def checkout(folder: pathlib.Path, files: dict[str, str]) -> layout.ProjectLayout:
     for name, text in files.items():
         (folder / name).write_text(text, encoding="utf-8")
     return layout.read(folder)

@@ -3,24 +3,27 @@
 from __future__ import annotations
 
 import json
+import re
 import shutil
 
 import pytest
 
-from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.crashes import store
 from fuzzfarm.harness.events.events import RunFinished
-from fuzzfarm.harness.home import open_home
+from fuzzfarm.harness.support import exit_status
+from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.reports.action import artifacts, workflow_output
 from fuzzfarm.reports.action.action_inputs import read
 from fuzzfarm.reports.action.privacy import Privacy
-from fuzzfarm.reports.action.step import Outcome
+from fuzzfarm.reports.action.step import ActionOutcome
 from fuzzfarm.reports.action.triaging import Triage
 from fuzzfarm.reports.tests.action_steps import PROJECT, start, write_project
 from fuzzfarm.reports.tests.test_action_saving import TARGET
 from fuzzfarm.triage.commands.import_ import command as import_command
+from fuzzfarm.triage.github import markers
 from fuzzfarm.triage.tests.filing import occurrence
 from fuzzfarm.triage.tests.github_server import TOKEN, serving
+from fuzzfarm.triage.tests.grouped_crashes import member
 
 WORDS = """def count(data):
     if b"wrong" in data:
@@ -64,7 +67,12 @@ def imported(artifact, home):
 def test_a_crash_that_occurs_once_is_minimized(hunt, tmp_path):
     assert imported(upload(hunt, tmp_path / "artifact"), tmp_path / "home") == [b"wrong"]
     assert "echo d3Jvbmc= | base64 -d" in hunt.summary
-    assert str(hunt.folder) not in hunt.summary
+    assert re.search(r"input.*wrong", hunt.summary)
+    assert "many words" not in hunt.summary
+    assert hunt.summary.splitlines()[2].startswith("**1 new bug; 1 open bug")
+    exports = [(hunt.farm / f"reports/crashes.{form}").read_text() for form in ("sarif", "md")]
+    for text in (hunt.summary, *exports):
+        assert ("fuzz replay" in text, str(hunt.folder) in text) == (True, False)
 
 
 @pytest.mark.integration
@@ -85,6 +93,27 @@ def test_minimizing_does_not_cost_a_confirmed_crash_its_issue(tmp_path, capsys):
     Triage(inputs, Privacy(inputs, {})).minimize([crash.id])
     assert "was not minimized" in capsys.readouterr().err
     assert store.load(home, crash.id) == crash
+
+
+def test_a_further_id_of_a_known_bug_does_not_count_as_new(tmp_path):
+    inputs = read({"RUNNER_TEMP": str(tmp_path)})
+    home = open_home(inputs.home)
+    member(home, "get")
+    triage = Triage(inputs, Privacy(inputs, {}))
+    member(home, "hget")
+    other = member(home, "set", cause="the key is missing")
+    assert triage.further_crashes() == (other.id,)
+
+
+@pytest.mark.integration
+def test_a_new_crash_that_the_run_did_not_replay_is_replayed_before_filing(tmp_path):
+    inputs = read({"RUNNER_TEMP": str(tmp_path)})
+    home = open_home(inputs.home)
+    seen = occurrence(subject="reference", subject_version=None, failed=0, tries=0)
+    crash, _ = store.record(home, seen)
+    run = RunFinished("budget", 1, (crash.id,), (), (), 1.0)
+    Triage(inputs, Privacy(inputs, {})).verify_fixes(run)
+    assert store.load(home, crash.id).trials
 
 
 @pytest.mark.integration
@@ -147,6 +176,11 @@ def test_merge_shows_the_jobs_that_arrived(words, hunt, tmp_path, *, name, jobs,
     assert (merge.outputs["code"], merge.summary.splitlines()[0]) == ("1", f"## {total}")
     assert f"| {name} | FAILED" in merge.summary
     assert ("the input `jobs`" in merge.summary) == has_advice
+    news = merge.summary.splitlines()[2]
+    assert news.startswith("**1 new bug, 1 not tested;" if jobs else "**1 new bug;")
+    assert "an ordinary bug" in (merge.farm / "reports/crashes.sarif").read_text()
+    junit = (merge.farm / "reports/junit.xml").read_text()
+    assert (junit.count("<failure"), junit.count("<error")) == (1, 1 if jobs else 0)
     assert imported(upload(merge, tmp_path / "artifact"), tmp_path / "home") == [b"wrong"]
 
 
@@ -189,6 +223,21 @@ def test_an_issue_waits_for_max_issues_and_stays_deleted(words, hunt, tmp_path):
 
 
 @pytest.mark.integration
+def test_a_job_that_left_the_matrix_differs_from_one_that_did_not_report(words, hunt, tmp_path):
+    crash = store.of(occurrence())
+    text = f"{markers.owner(crash.id)}\n- run: https://a/b/c/actions/runs/1\n"
+    inputs = {"mode": "publish", "repository_private": "true", "GITHUB_RUN_ID": "2"}
+    with serving(private=True) as server:
+        inputs |= {"GITHUB_API_URL": server.url, "GITHUB_REPOSITORY": server.repo}
+        issue = server.issues[server.create("an earlier crash", "octo")]
+        issue.update(body=text, labels=[server.label("fuzz-crash")])
+        for jobs, action in (("word other", "skip"), ("word", "comment")):
+            upload(hunt, tmp_path / action / "fuzzfarm" / "arrived" / "fuzzfarm-word")
+            step = start(words, tmp_path / action, jobs=jobs, GITHUB_TOKEN=TOKEN, **inputs).wait()
+            assert f"{action:<8}  {crash.id}  #1" in step.log
+
+
+@pytest.mark.integration
 def test_lost_state_fails_one_run_and_its_crash_is_later_fixed_and_regressed(hunt, tmp_path):
     def verdict(step):
         states = [crash.state for crash in artifacts.crashes(step.wait().farm)]
@@ -205,6 +254,8 @@ def test_lost_state_fails_one_run_and_its_crash_is_later_fixed_and_regressed(hun
     (project / "words.py").write_text(WORDS)
     back = start(project, tmp_path / "back", recovered, **inputs)
     assert verdict(back) == ("1", "restored", ["regressed"])
+    assert "**1 bug fixed; 0 open bugs" in recovered.summary
+    assert "**1 bug returned; 1 open bug" in back.summary
 
 
 @pytest.mark.integration
@@ -221,6 +272,6 @@ def test_a_plan_passes_on_the_scale_and_what_only_reports(tmp_path):
 
 @pytest.mark.parametrize("code", [3, 4, 70])
 def test_the_heading_of_a_failed_job_does_not_count_crashes(tmp_path, code):
-    outcome = Outcome(code, "new", "", RunFinished("budget", code, (), (), (), 1.0))
+    outcome = ActionOutcome(code, "new", "", RunFinished("budget", code, (), (), (), 1.0))
     page = workflow_output.page(read({"RUNNER_TEMP": str(tmp_path)}), outcome)
     assert page.startswith(f"### fuzzfarm, hunt: failed with exit code {code}\n")

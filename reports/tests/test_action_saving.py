@@ -13,11 +13,11 @@ from collections.abc import Iterator
 
 import pytest
 
-from fuzzfarm.harness.archive.bucket import LOGIN, ROLES, Bucket, require_credentials
-from fuzzfarm.harness.archive.errors import NoCredentialsError, UnreachableError
-from fuzzfarm.harness.archive.pull import pull
-from fuzzfarm.harness.archive.remote import Folder
-from fuzzfarm.harness.home import open_home
+from fuzzfarm.harness.corpora.archive.bucket import LOGIN, ROLES, Bucket, require_credentials
+from fuzzfarm.harness.corpora.archive.errors import NoCredentialsError, UnreachableError
+from fuzzfarm.harness.corpora.archive.pull import pull
+from fuzzfarm.harness.corpora.archive.remote import Folder
+from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.reports.action.public_corpus import inputs
 from fuzzfarm.reports.tests.action_steps import start, write_project
 

@@ -89,7 +89,7 @@ def test_the_build_cache_follows_the_dependencies_and_not_the_sources(server):
 
 
 def test_a_native_job_has_time_for_its_build(server):
-    job, *_ = jobs.plan(discover(), jobs.Settings(minutes=10))
+    job, *_ = jobs.plan(discover(), jobs.NightlySettings(minutes=10))
     assert job.timeout_minutes == 10 + 15 + 60
     inputs = read({"FUZZFARM_MINUTES": "300"})
     assert within_job_limit(inputs, {}, print, builds=True).minutes == 360 - 15 - 60

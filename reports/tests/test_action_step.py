@@ -3,7 +3,7 @@
 import pytest
 import yaml
 
-from fuzzfarm.harness.home import open_home
+from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.reports.action.action_inputs import ActionInputs
 from fuzzfarm.reports.action.step import keep
 from fuzzfarm.reports.tests.player import ROOT, Github, Machine

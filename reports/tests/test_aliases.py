@@ -5,18 +5,18 @@ import json
 
 import pytest
 
-from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.crashes import store
 from fuzzfarm.harness.crashes.rulings import NONE, Merged, Rulings, Split
 from fuzzfarm.harness.crashes.tests.test_older_crashes import hang
 from fuzzfarm.harness.events import events
 from fuzzfarm.harness.events.event_log import Journal
-from fuzzfarm.harness.home import open_home
+from fuzzfarm.harness.support import exit_status
+from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.harness.tests.older import make_older
 from fuzzfarm.reports.cli import reports
-from fuzzfarm.reports.nightly.jobs import Job
+from fuzzfarm.reports.nightly.jobs import NightlyJob
 from fuzzfarm.reports.nightly.results import result
-from fuzzfarm.reports.pages.facts import Facts
+from fuzzfarm.reports.pages.facts import PageFacts
 from fuzzfarm.reports.tests import homes
 
 RUN = "run-000"
@@ -70,10 +70,10 @@ def test_a_chain_of_merges_counts_once(home, build):
     record = json.loads(build("json"))
     assert record["crashes"].keys() == record["stored"].keys() == {last.id, other.id}
     assert record["renamed"] == {first.id: last.id, second.id: last.id}
-    (run,) = Facts(home).runs()
+    (run,) = PageFacts(home).runs()
     assert run.jobs[homes.JOB].totals.crashes == 2
     assert run.jobs[homes.JOB].tests["t"].failures == (merged.fingerprint, other.fingerprint)
-    assert result(Job("resp", ("resp",), 1.0), run).crashes == (last.id, other.id)
+    assert result(NightlyJob("resp", ("resp",), 1.0), run).crashes == (last.id, other.id)
 
 
 def test_a_split_leads_to_the_part_that_the_run_saw(home, build):

@@ -7,8 +7,8 @@ import pathlib
 
 import pytest
 
-from fuzzfarm.harness.protocol.spec import read
 from fuzzfarm.harness.tests.farm import Farm
+from fuzzfarm.harness.workers.protocol.spec import read
 from fuzzfarm.reports.bench import keepgoing, overhead, start, wire
 from fuzzfarm.reports.bench.commands.start import USUAL
 from fuzzfarm.reports.bench.planted.parser import BUGS

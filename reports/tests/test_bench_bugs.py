@@ -11,7 +11,7 @@ import pytest
 from packaging.version import Version
 
 from fuzzfarm.harness.failures.failure import Failure, Frame, from_exception
-from fuzzfarm.harness.home import open_home
+from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.harness.tests.farm import Farm, download_settings
 from fuzzfarm.reports.bench import bugs_ours, bugs_rivals
 from fuzzfarm.reports.bench.bugs_verdict import judging
@@ -136,8 +136,16 @@ def test_the_farm_and_its_baselines_find_an_easy_bug(tmp_path: pathlib.Path) -> 
     farm = Farm(home=tmp_path / "home", project=tmp_path, variables=download_settings())
     output = tmp_path / "results.json"
     done = farm.fuzz(
-        *("bench", "bugs", "--only", SEGV.id, "--seconds", "12", "--output", str(output)),
-        *("--against", "atheris,hypothesis"),
+        "bench",
+        "bugs",
+        "--only",
+        SEGV.id,
+        "--seconds",
+        "12",
+        "--output",
+        str(output),
+        "--against",
+        "atheris,hypothesis",
     )
     assert done.code == 0, done.stdout + done.stderr
     assert LABEL in done.stdout
@@ -145,5 +153,7 @@ def test_the_farm_and_its_baselines_find_an_easy_bug(tmp_path: pathlib.Path) -> 
     assert (record["set"], record["rule"]) == ("regression", RULE)
     (row,) = record["rows"]
     assert {side for side, (result,) in row["sides"].items() if result["seconds"] is not None} == {
-        *("fuzzfarm", "atheris", "hypothesis")
+        "fuzzfarm",
+        "atheris",
+        "hypothesis",
     }

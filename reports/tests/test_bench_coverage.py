@@ -7,7 +7,7 @@ import re
 
 import pytest
 
-from fuzzfarm.harness import exit_status
+from fuzzfarm.harness.support import exit_status
 from fuzzfarm.harness.tests.farm import Farm
 from fuzzfarm.reports.bench.commands import coverage
 

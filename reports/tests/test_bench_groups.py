@@ -4,9 +4,9 @@ import dataclasses
 
 import pytest
 
-from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.crashes.store import record
-from fuzzfarm.harness.home import open_home
+from fuzzfarm.harness.support import exit_status
+from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.reports.bench import groups
 from fuzzfarm.reports.bench.commands.groups import command
 from fuzzfarm.triage.tests.stores import seen

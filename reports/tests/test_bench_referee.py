@@ -6,14 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from fuzzfarm.reports.bench.harnesses import (
-    trials,
-)
-from fuzzfarm.reports.bench.harnesses.results import (
-    Finding,
-    Output,
-    Side,
-)
+from fuzzfarm.reports.bench.harnesses import trials
+from fuzzfarm.reports.bench.harnesses.results import Output, ReportedInput, Side
 from fuzzfarm.reports.tests.sample_harnesses import HARNESS, apart, files, harness
 from fuzzfarm.targets.toolkit import input_sequences, large_growth
 
@@ -66,7 +60,9 @@ atheris.Fuzz()
 
 def judge(folder: Path, text: str, *reported: tuple[str, bytes]) -> Side:
     paths = files(folder / "findings", *(data for _, data in reported))
-    findings = [Finding(kind, "", path) for (kind, _), path in zip(reported, paths, strict=True)]
+    findings = [
+        ReportedInput(kind, "", path) for (kind, _), path in zip(reported, paths, strict=True)
+    ]
     output = Output(Side(executions=1), [], findings)
     return apart(trials.judged, harness(folder, text), output, [], folder / "referee")
 
@@ -74,7 +70,7 @@ def judge(folder: Path, text: str, *reported: tuple[str, bytes]) -> Side:
 def test_the_referee_counts_branches_and_groups_crashes(tmp_path: Path) -> None:
     path = harness(tmp_path)
     crashes = files(tmp_path / "crashes", b"index", b"key1", b"key2", b"abort", b"passes")
-    findings = [Finding("crash", "", crash) for crash in crashes]
+    findings = [ReportedInput("crash", "", crash) for crash in crashes]
     full = Output(Side(executions=1), files(tmp_path / "corpus", b"fine"), findings)
     judged = apart(trials.judged, path, full, [], tmp_path / "full")
     bare = apart(trials.judged, path, Output(Side(executions=1)), [], tmp_path / "bare")

@@ -10,14 +10,14 @@ import pytest
 from click.testing import CliRunner
 
 from fuzzfarm.harness.crashes import store
+from fuzzfarm.harness.crashes.cause_groups import groups, traces
+from fuzzfarm.harness.crashes.cause_groups.fixes import contradict
+from fuzzfarm.harness.crashes.cause_groups.groups import groups_of
+from fuzzfarm.harness.crashes.cause_groups.tests.test_grouping import raised, refusal
 from fuzzfarm.harness.crashes.crash import Bisection
 from fuzzfarm.harness.crashes.rulings import Accepted, Rulings, Ungrouped
-from fuzzfarm.harness.grouping import groups, traces
-from fuzzfarm.harness.grouping.fixes import contradict
-from fuzzfarm.harness.grouping.groups import groups_of
-from fuzzfarm.harness.grouping.tests.test_grouping import raised, refusal
-from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.output.group_description import of_run
+from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.reports import journals
 from fuzzfarm.reports.aliases import Aliases
 from fuzzfarm.reports.bench import size_data
@@ -78,7 +78,7 @@ def test_removed_crashes_cost_one_search_at_the_end_of_a_run(homes):
 def test_errors_in_many_lines_of_one_function_take_linear_work(homes):
     def work(size):
         crashes = [raised("IndexError", line + 1) for line in range(size)]
-        return lines_executed(lambda: groups_of(homes[size], crashes), "grouping/locations")
+        return lines_executed(lambda: groups_of(homes[size], crashes), "cause_groups/locations")
 
     assert_linear(work)
 
@@ -138,14 +138,14 @@ def test_triage_groups_only_the_targets_whose_groups_it_prints(homes):
     home = homes[SIZES[0]]
     crashes = list(store.crashes(home))
     one = next(it for it in crashes if it.target == "resp")
-    each = lines_executed(lambda: traces.load(home, one), "grouping/traces")
+    each = lines_executed(lambda: traces.load(home, one), "cause_groups/traces")
 
     def spectra_read(command, *arguments):
         def invoke():
             words = [*arguments, "--home", str(home.root)]
             assert "resp:parse" in CliRunner().invoke(command, words, catch_exceptions=False).stdout
 
-        return lines_executed(invoke, "grouping/traces") / each
+        return lines_executed(invoke, "cause_groups/traces") / each
 
     own = sum(it.target == "resp" for it in crashes)
     assert spectra_read(list_command.command, "--all") == 0

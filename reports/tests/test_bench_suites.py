@@ -16,7 +16,8 @@ from click.testing import CliRunner
 
 from fuzzfarm.reports.bench.commands.suites import command
 from fuzzfarm.reports.bench.suites import table
-from fuzzfarm.reports.bench.suites.cases import CASES, HPACK, PYRSISTENT, SUITES
+from fuzzfarm.reports.bench.suites.cases import CASES, HPACK, PYRSISTENT, SUITES, Suite
+from fuzzfarm.reports.bench.suites.faults import survivors
 from fuzzfarm.reports.bench.suites.installing import prepare
 from fuzzfarm.reports.bench.suites.mutations import faults_in
 from fuzzfarm.reports.bench.suites.results import Key, Results, Run
@@ -135,10 +136,27 @@ def test_the_table_compares_only_seeds_that_every_tool_ran() -> None:
     }
     left_out, _, row, _, *misses = table.lines(runs, 30.0)
     assert left_out == "rows, seed 2: left out, without a result of pytest"
-    assert row.split() == ["rows", "3", "1", *("1", "2", "11"), *("2", "2", "7")]
+    assert row.split() == ["rows", "3", "1", "1", "2", "11", "2", "2", "7"]
     assert misses == [
         "ours missed in rows: c (found by pytest 1/1)",
         "pytest missed in rows: b (found by ours 1/1)",
+    ]
+
+
+def test_the_table_of_a_set_has_every_find_and_the_speeds() -> None:
+    runs = {
+        key("ours"): Run({"a": 2.0}, [], {"a": 300}, 30.0),
+        key("ours", 2): Run({"a": 4.0, "b": 9.0}, [], {"a": 900}, 30.0),
+        key("other"): Run({}, [], {"a": 30}, 30.0),
+        key("other", 2): Run({"a": 7.0}, [], {"a": 30}, 30.0),
+    }
+    assert [" ".join(line.split()) for line in table.lines(runs, 30.0, lists_finds=True)][2:] == [
+        "total 1.5 1.5 1.5 600 0.5 0.5 30",
+        "",
+        "rows ours other",
+        "a 2/2 at 3 s 1/2 at 7 s",
+        "b 1/2 at 9 s -",
+        "test cases per CPU second 20 1",
     ]
 
 
@@ -158,6 +176,10 @@ def test_two_commands_share_a_file_but_no_run(tmp_path: pathlib.Path) -> None:
         (["--only", "nosuch"], "choose from hpack_septet"),
         (["--seconds", "1"], "--seconds must be at least 5"),
         (["--faults", "3"], "add --suite"),
+        (["--set", "tuning", "--faults", "3"], "without --faults"),
+        (["--tool", "other"], "add --programs"),
+        (["--programs", "."], "it has no `fuzz`"),
+        (["--set", "report", "--set", "structures", "--only", "x"], "from report, cachetools=="),
         (["--suite", "rows==1"], "write FILE=REQUIREMENT"),
         (["--suite", "absent.py=rows"], "cannot read absent.py"),
         (["--suite", "other.json=rows=1"], "rows=1"),
@@ -187,6 +209,19 @@ def test_two_faults_behind_one_assertion_are_found_and_a_real_bug_is_not_counted
     assert list(run["cases"]) == ["test_suite.py::test_rare"]
     assert run["cpu_s"] >= 5
     assert bench(tmp_path, *options) == (output, saved), "a saved run is not repeated"
+
+
+@pytest.mark.nightly
+def test_a_deep_fault_survives_five_runs(
+    tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Only the fourth and fifth runs show the faults of `is_low` and `is_high`."""
+    write_wheel(tmp_path, "1.0+bench", LIBRARY)
+    monkeypatch.setenv("UV_FIND_LINKS", str(tmp_path))
+    source = (HEAD + RARE.replace("else 12", "else 10")).encode()
+    deep = Suite("fizz==1.0+bench", "test_suite.py", source=source, needs_deep_faults=True)
+    found = survivors(prepare(deep, tmp_path / "envs"), 9, 1, tmp_path)
+    assert [fault.function for fault in found.faults] == ["is_missing"]
 
 
 @pytest.mark.nightly

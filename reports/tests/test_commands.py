@@ -5,10 +5,10 @@ from pathlib import Path
 
 import pytest
 
-from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.events.event_log import Journal
 from fuzzfarm.harness.events.events import Envelope, RunFinished, RunStarted
-from fuzzfarm.harness.home import Home, open_home
+from fuzzfarm.harness.support import exit_status
+from fuzzfarm.harness.support.home import Home, open_home
 from fuzzfarm.reports.cli import reports
 
 

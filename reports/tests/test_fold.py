@@ -41,7 +41,7 @@ from fuzzfarm.harness.events.events import (
 )
 from fuzzfarm.harness.failures.failure import Failure, Frame
 from fuzzfarm.harness.planning.obligations import not_tested
-from fuzzfarm.reports.fold import Run, fold
+from fuzzfarm.reports.fold import LoggedRun, fold
 from fuzzfarm.reports.markdown import markdown
 
 A, B, C = "resp:parse@redis-py", "resp:parse@reference", "sql:split@sqlparse"
@@ -96,7 +96,7 @@ def journal(events: list[tuple[str | None, Event]]) -> list[bytes]:
     ]
 
 
-def page(run: Run, stored: dict[str, Crash] | None = None, option: str = "") -> str:
+def page(run: LoggedRun, stored: dict[str, Crash] | None = None, option: str = "") -> str:
     """Return the run's report as Markdown."""
     return markdown(run, stored if stored is not None else {CRASH.id: CRASH}, option)
 

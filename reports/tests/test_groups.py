@@ -5,13 +5,13 @@ import re
 
 import pytest
 
-from fuzzfarm.harness import exit_status
+from fuzzfarm.harness.crashes.cause_groups.groups import Group, SuspiciousLine
 from fuzzfarm.harness.events import events
-from fuzzfarm.harness.grouping.groups import Group, SuspiciousLine
-from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.output import findings, group_description
 from fuzzfarm.harness.output.run_record import RunRecord
 from fuzzfarm.harness.output.tests.descriptions import description_of
+from fuzzfarm.harness.support import exit_status
+from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.harness.tests import leaky
 from fuzzfarm.reports.action import public_events
 from fuzzfarm.reports.cli import reports
@@ -51,7 +51,9 @@ def summarized(run, groups, **options):
         record.note(JOB, description_of(name))
     for group in groups:
         record.note("", group)
-    return "\n".join(findings.crashes(record, run, findings.Layout(is_verbose=True, **options)))
+    return "\n".join(
+        findings.crashes(record, run, findings.SummaryLayout(is_verbose=True, **options))
+    )
 
 
 def test_a_summary_shows_the_simplest_crash_of_each_group(home, ids):

@@ -14,10 +14,10 @@ from collections.abc import Callable, Iterator
 import click
 import pytest
 
-from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.commands import fuzz
 from fuzzfarm.harness.crashes import store
-from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.support import exit_status
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.tests.farm import Example, write_project
 from fuzzfarm.harness.tests.leaky import (
     TOKEN,

@@ -8,7 +8,7 @@ import shlex
 import pytest
 import yaml
 
-from fuzzfarm.harness import exit_status
+from fuzzfarm.harness.support import exit_status
 from fuzzfarm.harness.tests.farm import git
 from fuzzfarm.reports.tests.runner.projects import HARNESS, PACKAGE, PROPERTY
 from fuzzfarm.reports.tests.runner.workflows import shown_in
@@ -39,6 +39,31 @@ def test_the_workflow_is_that_of_the_guide_and_is_written_once(init):
     assert WORKFLOW.read_text() == shown_in("docs/guides/fuzz-every-night.md")[0]
     code, out, _ = init()
     assert (code, "is up to date" in out, IGNORE.read_text()) == (0, True, ".fuzz/\n")
+
+
+def test_the_limits_of_a_selection_and_of_a_private_action_are_printed(init):
+    _, out, _ = init("fuzz/")
+    assert "remove `select`" in out
+    assert "if OWNER/fuzzfarm is private" in out
+
+
+def test_uncommitted_settings_get_a_reminder(init):
+    assert "commit pyproject.toml" in init()[1]
+    git(pathlib.Path.cwd(), "add", "pyproject.toml")
+    git(pathlib.Path.cwd(), "commit", "-qm", "Add the settings")
+    assert "commit pyproject.toml" not in init()[1]
+
+
+def test_a_placeholder_in_the_address_gets_a_warning(init):
+    for action in (ACTION, "acme/fuzzfarm@COMMIT", "OWNER/fuzzfarm@v1"):
+        assert f"{action} is a placeholder" in init("--print", "--action", action)[2]
+    assert "placeholder" not in init("--print", "--action", "acme/fuzzfarm@v1")[2]
+
+
+def test_each_job_of_the_matrix_has_a_timeout_and_can_be_cancelled():
+    for job in yaml.safe_load(templates.workflow(ACTION, is_matrix=True))["jobs"].values():
+        assert "timeout-minutes" in job
+        assert "always()" not in job.get("if", "")
 
 
 def test_another_workflow_is_not_overwritten(init):

@@ -13,14 +13,14 @@ from fuzzfarm.harness.events import events
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.reports import benchmark
 from fuzzfarm.reports.action import workflow_output
-from fuzzfarm.reports.action.step import Outcome
+from fuzzfarm.reports.action.step import ActionOutcome
 from fuzzfarm.reports.fold import fold
 from fuzzfarm.reports.markdown import markdown
 from fuzzfarm.reports.nightly import table
-from fuzzfarm.reports.nightly.jobs import Job
-from fuzzfarm.reports.nightly.results import FAILED, Result, Row
+from fuzzfarm.reports.nightly.jobs import NightlyJob
+from fuzzfarm.reports.nightly.results import FAILED, JobResult, ThresholdRow
 from fuzzfarm.reports.tests.test_fold import journal
-from fuzzfarm.triage.crash_entry import Entry
+from fuzzfarm.triage.crash_entry import CrashEntry
 from fuzzfarm.triage.export.markdown import document
 from fuzzfarm.triage.github import body, occurrences, roster
 from fuzzfarm.triage.tests.filing import occurrence
@@ -64,13 +64,13 @@ WRITERS = {
     "private report": lambda it: body.private(crash_with(it), body.TargetContent(), it),
     "group": lambda it: roster.section([crash_with(it)]),
     "comments": comments,
-    "export": lambda it: document([Entry(crash_with(it), None, it, it)]),
+    "export": lambda it: document([CrashEntry(crash_with(it), None, it, it)]),
     "run report": run_report,
     "job summary": lambda it: workflow_output.page(
-        types.SimpleNamespace(mode="run"), Outcome(1, "new", it)
+        types.SimpleNamespace(mode="run"), ActionOutcome(1, "new", it)
     ),
     "nightly table": lambda it: table.markdown(
-        [Result(Job(it, (it,), 1.0), FAILED, it, 1.0, (Row(it, it, it),), (it,))]
+        [JobResult(NightlyJob(it, (it,), 1.0), FAILED, it, 1.0, (ThresholdRow(it, it, it),), (it,))]
     ),
     "benchmarks": benchmarks,
 }

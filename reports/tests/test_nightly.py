@@ -20,15 +20,17 @@ from fuzzfarm.harness.events.events import (
 from fuzzfarm.harness.tests.farm import Example, Farm, write_project
 from fuzzfarm.reports.fold import fold
 from fuzzfarm.reports.nightly import table
-from fuzzfarm.reports.nightly.jobs import Job, Settings, plan, settings
+from fuzzfarm.reports.nightly.jobs import NightlyJob, NightlySettings, plan, settings
 from fuzzfarm.reports.nightly.night import shared
 from fuzzfarm.reports.nightly.results import FAILED, MISSING, PASSED, result
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError
 
 RUN = RunStarted(("kv",), ("kv:x",), 60.0, 1, 1, "fuzz run kv")
-HUNT = Job("kv", ("kv",), 5.0)
-STORM = Job("kv-stress", ("kv:stress",), None, thresholds=(("storm", "every key is read back"),))
+HUNT = NightlyJob("kv", ("kv",), 5.0)
+STORM = NightlyJob(
+    "kv-stress", ("kv:stress",), None, thresholds=(("storm", "every key is read back"),)
+)
 
 
 def ended(code: int, *new: str, reason: str = "budget") -> RunFinished:
@@ -86,7 +88,7 @@ def test_a_page_shows_what_failed_first_and_nothing_in_it_is_live() -> None:
 
 
 def test_new_targets_are_jobs_by_themselves() -> None:
-    jobs = {job.name: job for job in plan(discover(), Settings(("*",)), 0.5)}
+    jobs = {job.name: job for job in plan(discover(), NightlySettings(("*",)), 0.5)}
     assert {"resp", "kv", "kv-stress", "release-build"} <= jobs.keys()
     assert "canary" not in jobs
     assert (jobs["resp"].minutes, jobs["kv-stress"].minutes) == (2.5, None)
@@ -94,7 +96,7 @@ def test_new_targets_are_jobs_by_themselves() -> None:
         dict(jobs["kv-stress"].thresholds)["ends"]
         == "keys expire at most 50 ms early and 200 ms late"
     )
-    (one,) = plan(discover(), Settings(("resp:parse@redis-py",)))
+    (one,) = plan(discover(), NightlySettings(("resp:parse@redis-py",)))
     assert (one.name, one.select) == ("resp-parse-redis-py", ("resp:parse@redis-py",))
 
 
@@ -150,7 +152,8 @@ def test_a_nightly_run_is_executed_and_reported(
     page = tmp_path / "page.md"
     farm = Farm(tmp_path / "home", project)
     done = farm.fuzz("nightly", "--job", "calm-play", "--summary", str(page))
-    row = done.stdout.splitlines()[1]
+    news, _, _, row, *_ = done.stdout.splitlines()
+    assert news == "Nothing changed; 0 open bugs."
     assert re.match(r"calm-play  passed  \d+ s +storm  no drop +0 drops", row)
     assert "1 of 1 job passed" in page.read_text(encoding="utf-8")
 
@@ -188,6 +191,6 @@ def test_each_cluster_of_the_project_has_its_own_jobs(tmp_path, monkeypatch) -> 
         'client = "resp://{address}:6379"\npromises = ["durable"]\n'
     )
     monkeypatch.chdir(tmp_path)
-    jobs = {job.select: job.minutes for job in plan(discover(), Settings())}
+    jobs = {job.select: job.minutes for job in plan(discover(), NightlySettings())}
     assert jobs["cluster@store",] == 5.0
     assert jobs["cluster:scenarios@cluster://store",] is None

@@ -14,11 +14,11 @@ from fuzzfarm.harness.crashes import store
 from fuzzfarm.harness.events import events
 from fuzzfarm.harness.failures.case_report import CaseReport
 from fuzzfarm.harness.failures.failure import Failure, Frame
-from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.output import findings, fitting
 from fuzzfarm.harness.output.presentation import layout, presenting
 from fuzzfarm.harness.output.run_record import RunRecord
 from fuzzfarm.harness.output.tests.descriptions import event_of
+from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.reports.command_group import reports
 from fuzzfarm.targets.toolkit import notes, oracles
 from fuzzfarm.targets.toolkit.trial_evidence import Evidence
@@ -121,7 +121,7 @@ def summary(home, crash):
     for line in lines:
         record.note(job, events.from_json(line).event)
     return "\n".join(
-        fitting.fitted(findings.crashes(record, end, findings.Layout(terminal=80)), 80)
+        fitting.fitted(findings.crashes(record, end, findings.SummaryLayout(terminal=80)), 80)
     )
 
 

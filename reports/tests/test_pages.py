@@ -10,10 +10,10 @@ import shutil
 import pytest
 from selenium_axe_python import Axe
 
-from fuzzfarm.harness import exit_status
 from fuzzfarm.harness.crashes import store
 from fuzzfarm.harness.failures.failure import from_exception
-from fuzzfarm.harness.home import open_home
+from fuzzfarm.harness.support import exit_status
+from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.harness.tests.farm import Farm
 from fuzzfarm.reports.cli import reports
 from fuzzfarm.reports.tests import homes
@@ -59,6 +59,7 @@ def usual(tmp_path_factory):
     crashes.append(homes.crash(home, 31, data=b'{"send": "GET a"}\n{"close": "", "connection": 2}'))
     homes.run(home, 0)
     homes.measurement(home)
+    homes.replayed(home, crashes[0], homes.BEGIN_S + 3 * 86400, "2.0", fails=False)
     homes.run(home, 3, fixed=(crashes[0].id,))
     return built(home).as_uri(), [crash.id for crash in crashes]
 
@@ -107,7 +108,7 @@ def test_all_parts_fit_and_are_accessible(browser, usual, width, scheme):
     assert 'if magic == b"RIFF":' in browser.one("#coverage details").text
     assert "50 ms early and 200 ms late" in browser.one("#suites").get_property("textContent")
     assert browser.one("#history tbody td:last-child a").get_property("hash") == f"#{ids[0]}"
-    assert browser.value("document.querySelectorAll('svg').length") == 5
+    assert browser.value("document.querySelectorAll('svg').length") == 6
     assert browser.value("document.documentElement.scrollWidth") <= width
     axe = Axe(browser)
     axe.inject()

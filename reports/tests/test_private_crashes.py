@@ -17,11 +17,11 @@ from cryptography.hazmat.primitives.serialization import (
     PublicFormat,
 )
 
-from fuzzfarm.harness.archive.push import Push
-from fuzzfarm.harness.archive.remote import Folder
+from fuzzfarm.harness.corpora.archive.push import Push
+from fuzzfarm.harness.corpora.archive.remote import Folder
 from fuzzfarm.harness.events import events
-from fuzzfarm.harness.home import Home
 from fuzzfarm.harness.planning.obligations import not_tested
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.tests.farm import Farm
 from fuzzfarm.reports.action import public_events
 from fuzzfarm.reports.action.encryption import PublicKeys
@@ -206,6 +206,7 @@ def test_a_private_crash_fails_each_night_until_it_is_accepted(night, tmp_path) 
     later = start(project, tmp_path / "later", night, select=SELECT, public_key=KEY).wait()
     assert (later.outputs["code"], later.outputs["new-crashes"]) == ("1", "1")
     assert f"{ids['decode']} new" in later.summary
+    assert [step.summary.count("It was seen before") for step in (night, later)] == [0, 1]
     assert f"{ids['serve']} accepted" in later.summary
     assert leaks(later.published(), *MARKERS) == set()
 

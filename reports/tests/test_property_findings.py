@@ -15,15 +15,15 @@ from fuzzfarm.harness.crashes.crash import of
 from fuzzfarm.harness.events import events
 from fuzzfarm.harness.failures.case_report import CaseReport, Cause, SuspectedLine
 from fuzzfarm.harness.failures.failure import Failure
-from fuzzfarm.harness.home import find_home
 from fuzzfarm.harness.output.console import Console
 from fuzzfarm.harness.output.crash_description import early_title
 from fuzzfarm.harness.output.presentation import layout, presenting, stacks, suspects
 from fuzzfarm.harness.output.tests.descriptions import event_of
+from fuzzfarm.harness.support.home import find_home
 from fuzzfarm.harness.tests.farm import Farm
 from fuzzfarm.triage.commands import list as list_command
 from fuzzfarm.triage.commands import show
-from fuzzfarm.triage.crash_entry import Entry
+from fuzzfarm.triage.crash_entry import CrashEntry
 from fuzzfarm.triage.export import junit, markdown
 from fuzzfarm.triage.github import body
 
@@ -93,8 +93,8 @@ def test_each_output_has_the_report_and_the_further_example(ran):
         "JUnit of the run": (farm.project / "run.xml").read_text(),
         "show": invoked(show.command, farm, crash.id),
         "issue": re.sub(r"(?s)<details>.*?</details>|<!--.*?-->", "", issue),
-        "Markdown": markdown.document([Entry(crash)]),
-        "JUnit": junit.document([Entry(crash)]),
+        "Markdown": markdown.document([CrashEntry(crash)]),
+        "JUnit": junit.document([CrashEntry(crash)]),
         "SARIF": farm.triage("export", "--format", "sarif").stdout.split('"message"')[1],
         "report": built(farm, "markdown"),
         "page": unpacked(built(farm, "html")),

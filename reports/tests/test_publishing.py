@@ -13,14 +13,14 @@ from fuzzfarm.harness.events.events import CrashTold, from_json
 from fuzzfarm.harness.failures import masked
 from fuzzfarm.harness.failures.failure import Failure, Frame
 from fuzzfarm.harness.failures.fingerprint import fingerprint
-from fuzzfarm.harness.home import Home, find_home, open_home
-from fuzzfarm.harness.jobs.replay import Outcome
+from fuzzfarm.harness.jobs.replay import ReplayOutcome
+from fuzzfarm.harness.support.home import Home, find_home, open_home
 from fuzzfarm.harness.tests.leaky import TOKEN, environment, leaking_files, leaks
 from fuzzfarm.reports.action import artifacts
 from fuzzfarm.targets.support.secrets.publishing import published
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-PUBLISHERS = ("reports", "triage", "harness/output", "harness/archive", "harness/commands")
+PUBLISHERS = ("reports", "triage", "harness/output", "harness/corpora/archive", "harness/commands")
 LOCAL = ("tests", "bench", "minimize", "importing", "bisect", "workflows", "project")
 """The folders whose modules write only to this machine."""
 WRITES = re.compile(
@@ -28,7 +28,7 @@ WRITES = re.compile(
     r"|create_(?:issue|comment)\(|github\.(?:send|upload)\(| in packed\("
 )
 INDIRECT = {
-    "harness/commands/coverage.py": "harness/gaps/measurement.py",
+    "harness/commands/coverage.py": "harness/measurement/gaps/measurement.py",
     "reports/action/differences.py": "triage/markup.py",
     "reports/action/encryption.py": "reports/action/privacy.py",
     "reports/action/history.py": "reports/pages/page.py",
@@ -42,9 +42,10 @@ INDIRECT = {
 }
 """The modules that write a finished document, each with one that has screened its content."""
 UNPUBLISHED = {
-    "harness/archive/imported_packs.py",
-    "harness/archive/measuring.py",
-    "harness/archive/remote.py",
+    "harness/commands/scaffold.py",
+    "harness/corpora/archive/imported_packs.py",
+    "harness/corpora/archive/measuring.py",
+    "harness/corpora/archive/remote.py",
     "harness/output/blocked.py",
     "reports/action/dispatch.py",
     "reports/action/earlier_artifacts.py",
@@ -60,7 +61,7 @@ UNPUBLISHED = {
 def sources():
     paths = (path.relative_to(ROOT) for name in PUBLISHERS for path in (ROOT / name).rglob("*.py"))
     chosen = [path for path in paths if set(LOCAL).isdisjoint(path.parts)]
-    chosen.append(pathlib.Path("harness/gaps/measurement.py"))
+    chosen.append(pathlib.Path("harness/measurement/gaps/measurement.py"))
     return {str(path): (ROOT / path).read_text(encoding="utf-8") for path in chosen}
 
 
@@ -100,7 +101,7 @@ def test_a_field_in_the_fingerprint_keeps_the_id_and_matches_a_replay(monkeypatc
     assert crash.id == crash.scope.id_of(line)
     monkeypatch.setattr(masked, "_seen", {})  # a later command
     assert exact_fingerprint(crash) != line
-    assert Outcome(seen.failure, line).fingerprint == exact_fingerprint(crash)
+    assert ReplayOutcome(seen.failure, line).fingerprint == exact_fingerprint(crash)
 
 
 def test_an_event_that_was_stored_unmasked_is_hidden_when_it_is_read():

@@ -16,25 +16,25 @@ from hypothesis import strategies as st
 
 from fuzzfarm.harness.crashes import folder, rulings, store
 from fuzzfarm.harness.crashes.crash import Crash, Seen, merge, named
-from fuzzfarm.harness.crashes.needs import Need, Rule
+from fuzzfarm.harness.crashes.needs import Need, NeedRule
 from fuzzfarm.harness.distributed.results import parcel, untrusted
 from fuzzfarm.harness.events import event_log, events
 from fuzzfarm.harness.events.events import KINDS, Envelope, RunFinished, RunStarted
 from fuzzfarm.harness.failures import fingerprint
 from fuzzfarm.harness.failures.failure import Failure, from_record, to_record
-from fuzzfarm.harness.home import open_home
 from fuzzfarm.harness.output.console import Console
 from fuzzfarm.harness.output.junit import Junit
-from fuzzfarm.harness.protocol import messages
 from fuzzfarm.harness.revisions.gate.console import GateConsole
+from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.harness.tests.typed_values import CRASH_IDS, TEXTS, values_of
+from fuzzfarm.harness.workers.protocol import messages
 from fuzzfarm.reports import journals
 from fuzzfarm.reports.action import public_events
 from fuzzfarm.reports.command_group import reports
 from fuzzfarm.reports.fold import fold
 from fuzzfarm.triage.export.records import document
 from fuzzfarm.triage.importing import stored
-from fuzzfarm.triage.importing.entry import Entry
+from fuzzfarm.triage.importing.entry import ImportedFile
 
 QUICK = settings(max_examples=10)
 """A few examples suffice, because each of them sets every field."""
@@ -70,8 +70,10 @@ def with_its_id(crash):
 
 
 NEEDS = st.one_of(
-    st.builds(Need, TEXTS, st.sampled_from([Rule.ON, Rule.SAME]), TEXTS),
-    st.builds(Need, TEXTS, st.sampled_from([Rule.AT_MOST, Rule.AT_LEAST]), values_of(float)),
+    st.builds(Need, TEXTS, st.sampled_from([NeedRule.ON, NeedRule.SAME]), TEXTS),
+    st.builds(
+        Need, TEXTS, st.sampled_from([NeedRule.AT_MOST, NeedRule.AT_LEAST]), values_of(float)
+    ),
 )
 CRASHES = values_of(
     Crash,
@@ -183,7 +185,7 @@ def test_each_reader_reads_a_crash_as_it_was(new_home, crash):
 
 
 def entry_of(path):
-    return Entry(str(path), path, str(path), 0.0)
+    return ImportedFile(str(path), path, str(path), 0.0)
 
 
 @QUICK
@@ -191,6 +193,7 @@ def entry_of(path):
 def test_rulings_are_read_as_they_were(new_home, data):
     kinds = [typing.get_args(it)[0] for it in typing.get_type_hints(rulings.Rulings).values()]
     ids = {f"{kind.__name__}.{name}": CRASH_IDS for kind in kinds for name in ("crash", "into")}
+    ids["AcceptedCause.group"] = CRASH_IDS
     ids["Dismissed.time"] = st.datetimes().map(str)
     decided, place = data.draw(values_of(rulings.Rulings, ids)), new_home().root
     rulings.write(place, decided)

@@ -29,6 +29,11 @@ def checked(address: str) -> str:
     return address
 
 
+def is_placeholder(address: str) -> bool:
+    """Return whether an address still has a part of the manual's `OWNER/fuzzfarm@COMMIT`."""
+    return address.startswith("OWNER/") or address.endswith("@COMMIT")
+
+
 def installed(project: pathlib.Path) -> str:
     """Return the address of the installed fuzzfarm. Raise FarmError if GitHub does not have it."""
     try:

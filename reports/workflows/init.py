@@ -11,10 +11,10 @@ from typing import Final
 
 import click
 
-from fuzzfarm.harness import completion
-from fuzzfarm.harness.home import DEFAULT
+from fuzzfarm.harness.commands.options import completion
 from fuzzfarm.harness.planning.planning import selected
-from fuzzfarm.harness.subcommands import python_option
+from fuzzfarm.harness.support.home import DEFAULT
+from fuzzfarm.harness.support.subcommands import python_option
 from fuzzfarm.reports.nightly.commands import matrix_jobs
 from fuzzfarm.reports.workflows import address, skill, templates
 from fuzzfarm.targets.discovery.own_code import short_form
@@ -30,6 +30,10 @@ from fuzzfarm.targets.support.user_code import project_root
 WORKFLOW: Final = pathlib.Path(".github", "workflows", "fuzz.yml")
 IGNORE: Final = pathlib.Path(".gitignore")
 _NAMESPACES: Final = "sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0"
+_FIXED_SELECTION: Final = (
+    "the workflow fuzzes only this selection, and does not compare pull requests with their base: "
+    "remove `select` from it to cover the whole project"
+)
 
 
 @click.command("init")
@@ -93,7 +97,15 @@ def _workflow(
     click.echo("\n  ".join([heading, *lines]), err=prints)
     for line in _tested_code(items):
         click.echo(line, err=prints)
+    if selections:
+        click.echo(_FIXED_SELECTION, err=prints)
     action = address.installed(root) if action is None else address.checked(action)
+    if address.is_placeholder(action):
+        click.echo(
+            f"warning: {action} is a placeholder, so the workflow cannot run yet: replace it there "
+            "with the repository that hosts fuzzfarm and a full commit hash",
+            err=True,
+        )
     setup = []
     if any(clusters.entry_of(item.subject) for item in items):
         setup.append(_NAMESPACES)
@@ -191,6 +203,13 @@ def _advise(items: Sequence[Selected], action: str) -> None:
         click.echo(
             f"if the runner lacks {', '.join(sorted(programs))}, add a step that installs it"
         )
+    if not action.startswith("./"):
+        click.echo(
+            f"if {action.partition('@')[0]} is private, only private repositories can use it, once "
+            "it grants access under Settings, Actions, General"
+        )
+    if git.output_or_empty(pathlib.Path.cwd(), "status", "--porcelain", "--", "pyproject.toml"):
+        click.echo("commit pyproject.toml too, because the workflow reads its settings from there")
     uses = f"uses: {action.partition('@')[0]}".encode()
     for path in sorted(WORKFLOW.parent.glob("*.y*ml")):
         if path != WORKFLOW and path.is_file() and uses in path.read_bytes():

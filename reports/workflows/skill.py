@@ -16,12 +16,12 @@ FOLDER: Final = ".agents/skills"
 
 def text() -> str:
     """Return the content of the skill's file."""
-    templates = importlib.resources.files("fuzzfarm.harness") / "templates"
+    templates = importlib.resources.files("fuzzfarm.harness.commands") / "templates"
     return (templates / NAME / "SKILL.md").read_text(encoding="utf-8")
 
 
 def install(folder: pathlib.Path) -> str:
-    """Write the skill below a folder, and return a line about it. Raise FarmError if that fails."""
+    """Write the skill below a folder, and return a message. Raise FarmError if that fails."""
     file = folder / NAME / "SKILL.md"
     try:
         if file.is_file() and file.read_text("utf-8-sig", errors="replace") == text():
@@ -37,4 +37,7 @@ def install(folder: pathlib.Path) -> str:
         raise FarmError(
             f"{file} cannot be written: {error.strerror}; name another folder after --skill"
         ) from error
-    return f"wrote {file}\nnext: ask your coding agent to write properties for your package"
+    lines = [f"wrote {file}", "next: ask your coding agent to write properties for your package"]
+    if folder.match(FOLDER):
+        lines.insert(1, "if your agent reads another folder, name it, as in --skill .claude/skills")
+    return "\n".join(lines)

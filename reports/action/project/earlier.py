@@ -14,8 +14,8 @@ from typing import Final
 
 from packaging.utils import canonicalize_name
 
-from fuzzfarm.harness.project_python.interpreter import PROBE_LIMIT_S
-from fuzzfarm.harness.project_python.layout import Layout
+from fuzzfarm.harness.planning.project_python.interpreter import PROBE_LIMIT_S
+from fuzzfarm.harness.planning.project_python.layout import ProjectLayout
 from fuzzfarm.reports.action.project import versions
 
 _SEEDS: Final = frozenset(("pip", "setuptools", "wheel"))
@@ -34,7 +34,7 @@ print(json.dumps([sys.executable, "%d.%d.%d" % sys.version_info[:3], sys.prefix,
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Contents:
+class InstalledPackages:
     """An interpreter and the distributions that are installed for it."""
 
     python: str
@@ -48,7 +48,7 @@ class Contents:
     """Whether one of them is the project at the root of the checkout."""
 
 
-def contents(python: str, layout: Layout) -> Contents | None:
+def contents(python: str, layout: ProjectLayout) -> InstalledPackages | None:
     """Return what is installed for an interpreter, or None if it does not run."""
     try:
         python, version, prefix, found = json.loads(_output([python, "-E", "-c", _LIST], layout))
@@ -65,10 +65,12 @@ def contents(python: str, layout: Layout) -> Contents | None:
     # A wheel is the project if it has its name, or if the name is unknown and it was built here.
     is_built = any(paths[name].parent == root / "dist" for name in local)
     has_root = root in paths.values() or (layout.name in paths if layout.name else is_built)
-    return Contents(python, version, prefix, packages, local, has_root)
+    return InstalledPackages(python, version, prefix, packages, local, has_root)
 
 
-def find(layout: Layout, request: str, environment: Mapping[str, str]) -> Contents | None:
+def find(
+    layout: ProjectLayout, request: str, environment: Mapping[str, str]
+) -> InstalledPackages | None:
     """Return the first environment that is prepared for the project and has the wanted Python."""
     for python, is_dedicated in _candidates(layout, environment):
         found = contents(python, layout)
@@ -80,7 +82,9 @@ def find(layout: Layout, request: str, environment: Mapping[str, str]) -> Conten
     return None
 
 
-def _candidates(layout: Layout, environment: Mapping[str, str]) -> Iterator[tuple[str, bool]]:
+def _candidates(
+    layout: ProjectLayout, environment: Mapping[str, str]
+) -> Iterator[tuple[str, bool]]:
     """Yield each interpreter to consider, and whether someone made it for this job's project."""
     is_conda = environment.get("CONDA_DEFAULT_ENV") not in (None, "base")
     names = ("VIRTUAL_ENV", *["CONDA_PREFIX"] * is_conda, "UV_PROJECT_ENVIRONMENT")
@@ -94,7 +98,7 @@ def _candidates(layout: Layout, environment: Mapping[str, str]) -> Iterator[tupl
         yield python, False
 
 
-def _is_prepared(found: Contents, layout: Layout, is_dedicated: bool) -> bool:
+def _is_prepared(found: InstalledPackages, layout: ProjectLayout, is_dedicated: bool) -> bool:
     """Return whether the project or all its dependencies were installed there.
 
     An environment may also be empty, or hold only tools such as Poetry and their dependencies.
@@ -118,7 +122,7 @@ def _path(url: str) -> pathlib.Path:
     return pathlib.Path(urllib.parse.unquote(urllib.parse.urlsplit(url).path)).resolve()
 
 
-def _output(command: list[str], layout: Layout) -> str:
+def _output(command: list[str], layout: ProjectLayout) -> str:
     """Return the last line that a command prints; an empty string if it fails."""
     try:
         done = subprocess.run(

@@ -10,11 +10,11 @@ import sys
 from collections.abc import Mapping
 from typing import Final
 
-from fuzzfarm.harness.project_python.installer import Installer
-from fuzzfarm.harness.project_python.layout import Layout, read
+from fuzzfarm.harness.planning.project_python.installer import Installer
+from fuzzfarm.harness.planning.project_python.layout import ProjectLayout, read
 from fuzzfarm.reports.action.action_inputs import ActionInputs
 from fuzzfarm.reports.action.github import warn
-from fuzzfarm.reports.action.native import Contents
+from fuzzfarm.reports.action.native import SelectedCode
 from fuzzfarm.reports.action.project import earlier, versions
 from fuzzfarm.targets.support.errors import FarmError
 
@@ -26,7 +26,7 @@ _NO_PYTHON: Final = (
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class Project:
+class ProjectInterpreter:
     """The interpreter for the project's code."""
 
     python: str
@@ -34,12 +34,14 @@ class Project:
     """The folders to put on `PYTHONPATH`, if the project is not installed as a package."""
 
 
-def prepare(inputs: ActionInputs, environment: Mapping[str, str], selected: Contents) -> Project:
+def prepare(
+    inputs: ActionInputs, environment: Mapping[str, str], selected: SelectedCode
+) -> ProjectInterpreter:
     """Return the project's environment, or the farm's own if the selection has no Python code.
 
     Raise FarmError if the project cannot be installed, or needs a Python that is too old.
     """
-    project = Project(sys.executable, ())
+    project = ProjectInterpreter(sys.executable, ())
     if selected.has_python or inputs.install or inputs.requirements or inputs.python:
         project = _installed(inputs, environment)
     elif selected.has_commands:
@@ -51,7 +53,7 @@ def prepare(inputs: ActionInputs, environment: Mapping[str, str], selected: Cont
     return project
 
 
-def _installed(inputs: ActionInputs, environment: Mapping[str, str]) -> Project:
+def _installed(inputs: ActionInputs, environment: Mapping[str, str]) -> ProjectInterpreter:
     """Return the environment of an earlier step, or else a new one with the project installed."""
     layout = read(pathlib.Path.cwd())
     versions.specifier(inputs.python)
@@ -74,16 +76,16 @@ def _installed(inputs: ActionInputs, environment: Mapping[str, str]) -> Project:
     if inputs.requirements:
         installer.add(inputs.requirements, "see the log above, and correct the input `with`")
     is_automatic = found is None and not inputs.install
-    return Project(python, _sources(installer, is_automatic))
+    return ProjectInterpreter(python, _sources(installer, is_automatic))
 
 
-def prepared(inputs: ActionInputs) -> Project:
+def prepared(inputs: ActionInputs) -> ProjectInterpreter:
     """Return the environment that `prepare` chose in an earlier step of the action."""
     python, sources = json.loads((inputs.folder / RECORD).read_bytes())
-    return Project(python, tuple(sources))
+    return ProjectInterpreter(python, tuple(sources))
 
 
-def _usual(layout: Layout, environment: Mapping[str, str]) -> str:
+def _usual(layout: ProjectLayout, environment: Mapping[str, str]) -> str:
     """Return the version of the Python on PATH, which actions/setup-python may have chosen."""
     python = shutil.which("python3", path=environment.get("PATH"))
     found = earlier.contents(python, layout) if python else None

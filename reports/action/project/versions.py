@@ -7,8 +7,8 @@ from typing import Final
 
 from packaging.specifiers import InvalidSpecifier, SpecifierSet
 
-from fuzzfarm.harness.project_python.interpreter import OLDEST
-from fuzzfarm.harness.project_python.layout import Layout
+from fuzzfarm.harness.planning.project_python.interpreter import OLDEST
+from fuzzfarm.harness.planning.project_python.layout import ProjectLayout
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 
 SUPPORTED: Final = ("3.11", "3.12", "3.13", "3.14")
@@ -32,7 +32,7 @@ def satisfies(version: str, request: str) -> bool:
     return specifier(request).contains(version)
 
 
-def choose(layout: Layout, request: str, usual: str) -> str:
+def choose(layout: ProjectLayout, request: str, usual: str) -> str:
     """Return the Python to request from uv for a new environment.
 
     `request` is the input `python-version`, and `usual` is the version of the Python on PATH.

@@ -148,11 +148,12 @@ def module_of(case: Case) -> Any:
 def test_of(case: Case, **terms: Any) -> Any:
     """Return the case as a Hypothesis test without parameters, with `terms` as its settings."""
     from hypothesis import settings
-    from hypothesis.stateful import get_state_machine_test
+
+    from fuzzfarm.targets.support.libraries.hypothesis_internals import inspection
 
     module, chosen = module_of(case), settings(**terms)
     if hasattr(module, "Machine"):
-        return get_state_machine_test(module.Machine, settings=chosen)
+        return inspection.machine_test(module.Machine, settings=chosen)
     return chosen(module.test)
 
 

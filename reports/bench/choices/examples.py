@@ -63,9 +63,14 @@ STEPS: dict[str, list[tuple[str, dict[str, Any]]]] = {
         ("nothing_is_made", {}),
     ],
     "h11_cycles": [
-        *(("request", {"method": b"GET"}), ("pull", {}), ("pull", {})),
-        *(("respond", {"status": 200, "length": 0}), ("finish", {}), ("again", {})),
-        *(("request", {"method": b"GET"}), ("pull", {})),
+        ("request", {"method": b"GET"}),
+        ("pull", {}),
+        ("pull", {}),
+        ("respond", {"status": 200, "length": 0}),
+        ("finish", {}),
+        ("again", {}),
+        ("request", {"method": b"GET"}),
+        ("pull", {}),
     ],
     "intervaltree_tree": [
         *(

@@ -40,7 +40,8 @@ def planted_named(name: str) -> Case:
 def test_of_fault(case: Case, **terms: Any) -> Any:
     """Inject the case's bug in this process, and return the state machine as a Hypothesis test."""
     from hypothesis import settings
-    from hypothesis.stateful import get_state_machine_test
+
+    from fuzzfarm.targets.support.libraries.hypothesis_internals import inspection
 
     target, _, fault = case.name.partition(SIGN)
     found = discover().found[target]
@@ -50,7 +51,7 @@ def test_of_fault(case: Case, **terms: Any) -> Any:
     make = cast("Any", load(check.machine, target))
     machine = make(adapter(found, next(iter(found.target.subjects)))())
     chosen = settings(stateful_step_count=check.steps, **terms)
-    return get_state_machine_test(machine, settings=chosen)
+    return inspection.machine_test(machine, settings=chosen)
 
 
 def _machine(found: Found) -> Machine | None:

@@ -18,7 +18,7 @@ from typing import Any, Final
 from hypothesis import strategies as st
 from hypothesis.configuration import set_hypothesis_home_dir
 
-from fuzzfarm.harness.instrumentation import code_cache
+from fuzzfarm.harness.workers.instrumentation import code_cache
 from fuzzfarm.reports.bench.choices.cases import Case, case_named, test_of
 from fuzzfarm.reports.bench.choices.planted import SIGN, planted_named, test_of_fault
 

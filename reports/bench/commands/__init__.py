@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import click
 
-from fuzzfarm.harness.subcommands import Verbs
+from fuzzfarm.harness.support.subcommands import Verbs
 
 VERBS = (
-    *("keepgoing", "overhead", "proxy", "start", "bugs", "choices", "suites"),
-    *("coverage", "fingerprint", "harnesses", "minimize", "sandbox", "wire"),
-    *("distributed", "estimate", "groups", "size"),
-)
+    "keepgoing", "overhead", "proxy", "start", "bugs", "choices", "suites",
+    "coverage", "fingerprint", "harnesses", "minimize", "sandbox", "wire",
+    "distributed", "estimate", "groups", "nights", "size",
+)  # fmt: skip
 
 
 @click.group("bench", cls=Verbs, package=__name__, verbs=VERBS, aliases={"cluster": "distributed"})

@@ -13,8 +13,8 @@ from collections.abc import Iterator, Sequence
 
 import click
 
-from fuzzfarm.harness.durations import SECONDS
-from fuzzfarm.harness.home import Home, default_root, open_home, write_atomic
+from fuzzfarm.harness.commands.options.durations import SECONDS
+from fuzzfarm.harness.support.home import Home, default_root, open_home, write_atomic
 from fuzzfarm.reports.bench import bugs_ours, bugs_rivals
 from fuzzfarm.reports.bench.bugs_ours import Result
 from fuzzfarm.reports.bench.bugs_verdict import judging

@@ -11,8 +11,8 @@ from collections.abc import Sequence
 
 import click
 
-from fuzzfarm.harness.durations import SECONDS
-from fuzzfarm.harness.home import default_root, open_home, write_atomic
+from fuzzfarm.harness.commands.options.durations import SECONDS
+from fuzzfarm.harness.support.home import default_root, open_home, write_atomic
 from fuzzfarm.reports.bench.choices import race, verdicts
 from fuzzfarm.reports.bench.choices.cases import CASES, Case
 from fuzzfarm.reports.bench.choices.planted import SIGN, planted

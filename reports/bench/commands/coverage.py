@@ -16,11 +16,11 @@ from collections.abc import Iterator, Sequence
 
 import click
 
-from fuzzfarm.harness import line_coverage
-from fuzzfarm.harness.durations import SECONDS
-from fuzzfarm.harness.home import open_home
+from fuzzfarm.harness.commands.options.durations import SECONDS
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
-from fuzzfarm.harness.line_coverage import Part
+from fuzzfarm.harness.measurement import line_coverage
+from fuzzfarm.harness.measurement.line_coverage import CoverageCounts
+from fuzzfarm.harness.support.home import open_home
 from fuzzfarm.reports.bench.bugs_rivals import Attempt, run_rival
 from fuzzfarm.reports.command import fuzz
 from fuzzfarm.targets.discovery.registry import discover
@@ -137,7 +137,7 @@ def _branches(
     for number, (job, paths) in enumerate(zip(jobs, inputs, strict=True)):
         folders.append(folder / str(number))
         line_coverage.trace(job, paths, folders[-1])
-    files: list[Part] = [
+    files: list[CoverageCounts] = [
         part for part in line_coverage.combine(folders, None)[:-1] if f"/{case.files}" in part.name
     ]
     return sum(part.branches for part in files), sum(part.all_branches for part in files)

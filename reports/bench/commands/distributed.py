@@ -10,9 +10,9 @@ import tempfile
 
 import click
 
-from fuzzfarm.harness import extras
-from fuzzfarm.harness.durations import SECONDS
-from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.commands.options.durations import SECONDS
+from fuzzfarm.harness.support import extras
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.reports.bench.distributed import recording, table
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 

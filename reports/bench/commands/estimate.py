@@ -9,7 +9,7 @@ from collections.abc import Iterator, Mapping
 
 import click
 
-from fuzzfarm.harness.durations import SECONDS
+from fuzzfarm.harness.commands.options.durations import SECONDS
 from fuzzfarm.reports.bench.estimate import chains, checks, fitting, pairs, table
 from fuzzfarm.targets.support import install_advice
 from fuzzfarm.targets.support.errors import FarmError, MissingError, one_line

@@ -15,8 +15,8 @@ from typing import Any
 
 import click
 
-from fuzzfarm.harness.durations import SECONDS
-from fuzzfarm.harness.home import default_root, open_home
+from fuzzfarm.harness.commands.options.durations import SECONDS
+from fuzzfarm.harness.support.home import default_root, open_home
 from fuzzfarm.reports.bench.harnesses import results, summary, table, trials, variants
 from fuzzfarm.reports.bench.harnesses.results import ATHERIS, FARM, Run, Settings, Side
 from fuzzfarm.reports.bench.harnesses.variants import Variant

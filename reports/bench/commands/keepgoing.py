@@ -7,7 +7,7 @@ import tempfile
 
 import click
 
-from fuzzfarm.harness.durations import SECONDS
+from fuzzfarm.harness.commands.options.durations import SECONDS
 from fuzzfarm.reports.bench import keepgoing
 from fuzzfarm.reports.bench.planted.parser import BUGS
 from fuzzfarm.targets.support.errors import FarmError

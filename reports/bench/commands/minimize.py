@@ -16,7 +16,7 @@ from collections.abc import Iterator, Sequence
 
 import click
 
-from fuzzfarm.harness.durations import SECONDS
+from fuzzfarm.harness.commands.options.durations import SECONDS
 from fuzzfarm.reports.bench.minimize_libfuzzer import Running, Usual
 from fuzzfarm.reports.bench.minimize_ours import Ours, minimize
 from fuzzfarm.reports.bench.minimize_references import Reduced, ddmin, hypothesis, run

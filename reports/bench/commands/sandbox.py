@@ -9,7 +9,7 @@ import tempfile
 
 import click
 
-from fuzzfarm.harness import scaffold
+from fuzzfarm.harness.commands import scaffold
 from fuzzfarm.harness.jobs import confinement
 from fuzzfarm.reports.bench import overhead
 from fuzzfarm.targets.discovery.registry import discover

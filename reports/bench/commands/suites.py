@@ -11,8 +11,8 @@ from typing import Any, NamedTuple
 
 import click
 
-from fuzzfarm.harness.durations import SECONDS
-from fuzzfarm.harness.home import Home, default_root, open_home
+from fuzzfarm.harness.commands.options.durations import SECONDS
+from fuzzfarm.harness.support.home import Home, default_root, open_home
 from fuzzfarm.reports.bench.choices import verdicts
 from fuzzfarm.reports.bench.choices.race import Result
 from fuzzfarm.reports.bench.suites import faults, measuring, table
@@ -20,6 +20,7 @@ from fuzzfarm.reports.bench.suites.cases import CASES, Suite
 from fuzzfarm.reports.bench.suites.installing import PYTHON, prepare
 from fuzzfarm.reports.bench.suites.measuring import Subject
 from fuzzfarm.reports.bench.suites.results import Key, Results, Run, Tool
+from fuzzfarm.reports.bench.suites.sets import catalog
 from fuzzfarm.targets.discovery import requirements
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.escaping import for_terminal
@@ -45,6 +46,13 @@ class _Options(NamedTuple):
     fault_seed: int
     again: bool
     prepare: bool
+    sets: tuple[str, ...]
+    programs: pathlib.Path | None
+
+    @property
+    def counts_finds(self) -> bool:
+        """Whether suites or sets replace the built-in cases."""
+        return bool(self.suites or self.sets)
 
 
 @click.command("suites")
@@ -84,6 +92,20 @@ class _Options(NamedTuple):
     help="Run the tests in FILE on this library, instead of the built-in cases. Can be repeated.",
 )
 @click.option(
+    "--set",
+    "sets",
+    multiple=True,
+    type=click.Choice(catalog.NAMES),
+    help="Run this set instead of the built-in cases: tuning and report have 12 deep bugs each, "
+    "and structures has three libraries for --faults. Can be repeated.",
+)
+@click.option(
+    "--programs",
+    type=pathlib.Path,
+    metavar="DIR",
+    help="Also measure the installation of fuzzfarm whose `fuzz` is in DIR, as the tool `other`.",
+)
+@click.option(
     "--with",
     "extras",
     multiple=True,
@@ -102,7 +124,8 @@ class _Options(NamedTuple):
     "--faults",
     type=click.IntRange(min=1),
     metavar="N",
-    help="Inject up to N one-line faults that survive one pytest run into each --suite's library.",
+    help="Inject up to N one-line faults that survive one pytest run into each --suite's library. "
+    "Those of --set structures survive five runs.",
 )
 @click.option("--fault-seed", default=1, show_default=True, help="Draw the faults with this seed.")
 @click.option("--again", is_flag=True, help="Repeat the selected runs that --output already has.")
@@ -114,6 +137,7 @@ def command(**values: Any) -> int:
     Examples:
       fuzz bench suites --seconds 5                    # find the built-in bugs
       fuzz bench suites --suite test_rows.py=rows==1.2 # count the tests that fail
+      fuzz bench suites --set tuning --seeds 3         # count the deep bugs found
 
     Use --python to measure another Python. Commands with the same --output and --home share the
     work.
@@ -122,10 +146,7 @@ def command(**values: Any) -> int:
     fails or ends early on an unchanged suite, or is faster than pytest on fewer than five bugs.
     """
     options = _Options(**values)
-    if options.seconds < 5 or options.seeds < 1:
-        raise FarmError("--seconds must be at least 5 and --seeds at least 1")
-    if (options.faults or options.extras) and not options.suites:
-        raise FarmError("--faults and --with need a suite: add --suite FILE=REQUIREMENT")
+    _check(options)
     suites = _selected(options)
     home = open_home(options.home or default_root())
     name = time.strftime("suites-%Y%m%d-%H%M%S.json", time.gmtime())
@@ -142,24 +163,42 @@ def command(**values: Any) -> int:
     saved = results.read()
     runs = {key: saved[key] for key in plan if key in saved}
     click.echo(f"results: {path}", err=True)
-    if options.suites:
+    if options.counts_finds:
         counted = "Faults found" if options.faults else "Tests made to fail"
         click.echo(f"{counted} on Python {PYTHON}, as means over the seeds:")
-        for line in table.lines(runs, options.seconds):
+        for line in table.lines(runs, options.seconds, lists_finds=bool(options.sets)):
             click.echo(for_terminal(line))
-    is_reached = bool(options.suites) or _judge_cases(plan, runs, results, options.seconds)
+    is_reached = options.counts_finds or _judge_cases(plan, runs, results, options.seconds)
     if any(run.error for key, run in runs.items() if key.tool in options.tools):
         return MissingError.exit_code
     return 0 if is_reached else 1
 
 
+def _check(options: _Options) -> None:
+    """Raise FarmError if the options do not fit together."""
+    if options.seconds < 5 or options.seeds < 1:
+        raise FarmError("--seconds must be at least 5 and --seeds at least 1")
+    if (options.extras or (options.faults and not options.sets)) and not options.suites:
+        raise FarmError("--faults and --with need a suite: add --suite FILE=REQUIREMENT")
+    if options.faults and catalog.BUGS.keys() & options.sets:
+        raise FarmError("the sets tuning and report have their own bugs: run them without --faults")
+    if options.programs is None:
+        if Tool.OTHER in options.tools and set(options.tools) != set(Tool):
+            raise FarmError("--tool other needs an installation: add --programs DIR")
+    elif not (options.programs / "fuzz").is_file():
+        raise FarmError(
+            f"--programs {options.programs}: it has no `fuzz`; name an installation's bin/"
+        )
+
+
 def _selected(options: _Options) -> dict[str, Suite]:
     """Return the suite of each selected built-in case or file, by the name of that."""
     suites = {case.name: case.suite for case in CASES}
-    if options.suites:
+    if options.counts_finds:
         suites = dict(_read_suite(text, options.extras) for text in options.suites)
     if len(suites) < len(options.suites):
         raise FarmError("two suites have the same file name and requirement: rename one file")
+    suites |= {suite.package: suite for name in options.sets for suite in catalog.suites(name)}
     globs = options.only.split(",")
     chosen = {
         name: suite
@@ -188,7 +227,7 @@ def _read_suite(text: str, extras: tuple[str, ...]) -> tuple[str, Suite]:
 
 
 def _subjects(suites: Mapping[str, Suite], options: _Options, home: Home) -> Iterator[Subject]:
-    if not options.suites:
+    if not options.counts_finds:
         for suite in dict.fromkeys(suites.values()):
             yield Subject(f"{suite.package}, unchanged", prepare(suite, home.envs))
         for case in CASES:
@@ -203,8 +242,8 @@ def _subjects(suites: Mapping[str, Suite], options: _Options, home: Home) -> Ite
             continue
         found = faults.survivors(unchanged, options.faults, options.fault_seed, home.root / "bench")
         click.echo(
-            f"{name}: {len(found.faults)} of {found.tried} faults survive one pytest run of the "
-            f"{len(found.tests)} passing tests"
+            f"{name}: {len(found.faults)} of {found.tried} faults survive "
+            f"{faults.screening(suite)} of the {len(found.tests)} passing tests"
         )
         changed = prepare(suite, home.envs, faults=found.faults)
         changed = dataclasses.replace(changed, tests=found.tests)
@@ -213,12 +252,15 @@ def _subjects(suites: Mapping[str, Suite], options: _Options, home: Home) -> Ite
 
 def _plan(subjects: Sequence[Subject], options: _Options) -> dict[Key, Subject]:
     """Return the runs of all tools. Only fuzzfarm runs an unchanged built-in suite, and once."""
+    programs = options.programs and options.programs.resolve()
+    subjects = [dataclasses.replace(subject, programs=programs) for subject in subjects]
     return {
         subject.key(tool, options.seconds, seed): subject
         for seed in range(1, options.seeds + 1)
         for subject in subjects
         for tool in Tool
-        if options.suites or subject.has_one_bug or (tool, seed) == (Tool.OURS, 1)
+        if programs or tool is not Tool.OTHER
+        if options.counts_finds or subject.has_one_bug or (tool, seed) == (Tool.OURS, 1)
     }
 
 

@@ -8,7 +8,7 @@ import tempfile
 
 import click
 
-from fuzzfarm.harness.durations import SECONDS
+from fuzzfarm.harness.commands.options.durations import SECONDS
 from fuzzfarm.reports.bench import wire
 from fuzzfarm.targets.discovery.requirements import is_met
 from fuzzfarm.targets.support import install_advice

@@ -20,9 +20,9 @@ from typing import NamedTuple, cast
 
 from fuzzfarm.harness.distributed.coordinator import local_cluster
 from fuzzfarm.harness.distributed.coordinator.dask_nodes import DaskNodes
-from fuzzfarm.harness.distributed.coordinator.loop import Coordinator, Parts
-from fuzzfarm.harness.distributed.coordinator.nodes import Member, Nodes
-from fuzzfarm.harness.distributed.messages import Call
+from fuzzfarm.harness.distributed.coordinator.loop import Coordinator, LoopParts
+from fuzzfarm.harness.distributed.coordinator.nodes import ClusterMember, Nodes
+from fuzzfarm.harness.distributed.messages import NodeCall
 from fuzzfarm.harness.distributed.project.shipment import Delivery, Shipment
 from fuzzfarm.harness.distributed.results.exchange import Hub
 from fuzzfarm.harness.distributed.results.merging import Merger
@@ -41,10 +41,10 @@ class _Delivered(NamedTuple):
     plan: Plan
     request: RunRequest
 
-    def survey(self, _call: Call) -> Delivery:
+    def survey(self, _call: NodeCall) -> Delivery:
         return Delivery("simulated", {})
 
-    def deliver(self, call: Call) -> Delivery:
+    def deliver(self, call: NodeCall) -> Delivery:
         return self.survey(call)
 
 
@@ -57,7 +57,7 @@ class _Metered:
         self.received: collections.Counter[str] = collections.Counter()
         self.calls = 0
 
-    def members(self) -> Sequence[Member]:
+    def members(self) -> Sequence[ClusterMember]:
         return self._nodes.members()
 
     def submit(self, address: str, handler: str, message: bytes, timeout_s: float) -> Future[bytes]:
@@ -93,7 +93,7 @@ def _run(shipment: Shipment, nodes: _Metered, count: int) -> Load:
     def events(stop: Stop) -> Iterator[Envelope]:
         with contextlib.closing(Hub(plan)) as hub:
             for envelope in Coordinator(
-                Parts(nodes, shipment, hub, Merger(plan, hub)), stop
+                LoopParts(nodes, shipment, hub, Merger(plan, hub)), stop
             ).events():
                 kinds[type(envelope.event).__name__] += 1
                 yield envelope

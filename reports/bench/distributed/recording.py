@@ -7,13 +7,13 @@ import pathlib
 from collections.abc import Sequence
 
 import fuzzfarm
-from fuzzfarm.harness.archive import local_corpus
-from fuzzfarm.harness.archive.pack import Item
+from fuzzfarm.harness.corpora.archive import local_corpus
+from fuzzfarm.harness.corpora.archive.pack import PackedInput
 from fuzzfarm.harness.crashes import store
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.events.event_log import NAME
 from fuzzfarm.harness.events.events import Envelope, from_json
-from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.support.home import Home
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -22,7 +22,7 @@ class Recording:
 
     events: Sequence[Envelope]
     """The events, with times in seconds since the start of the run."""
-    inputs: dict[str, Item]
+    inputs: dict[str, PackedInput]
     crashes: dict[str, Crash]
 
     @property

@@ -15,15 +15,15 @@ import struct
 from collections.abc import Iterator
 from typing import Final
 
-from fuzzfarm.harness.archive import pack
-from fuzzfarm.harness.archive.pack import CLAIMED_LETTER, Item
-from fuzzfarm.harness.distributed.messages import Order, Report
+from fuzzfarm.harness.corpora.archive import pack
+from fuzzfarm.harness.corpora.archive.pack import CLAIMED_LETTER, PackedInput
+from fuzzfarm.harness.distributed.messages import NodeReport, Order
 from fuzzfarm.harness.distributed.results import parcel
 from fuzzfarm.harness.distributed.results.node_exchange import LAST_QUOTAS
 from fuzzfarm.harness.distributed.results.parcel import CrashNews, Parcel
 from fuzzfarm.harness.events import events
 from fuzzfarm.harness.events.events import Envelope, to_json
-from fuzzfarm.harness.protocol.corpus_index import IDLE, NEEDED
+from fuzzfarm.harness.workers.protocol.corpus_index import IDLE, NEEDED
 from fuzzfarm.reports.bench.distributed.recording import Recording
 
 REPEATED: Final = 1 / 3
@@ -43,10 +43,10 @@ class SimulatedNode:
         self._age_s = 0.0
         self._covered: set[int] = set()
         self._redundant: set[str] = set()
-        self._unsent: list[Item] = []
+        self._unsent: list[PackedInput] = []
         self._quota = parcel.MAX_INPUTS
 
-    def answer(self, order: Order) -> Report:
+    def answer(self, order: Order) -> NodeReport:
         """Return the report for an order, without waiting for its slice to pass."""
         received = parcel.unwrap(order.findings)
         self._quota = received.quota or self._quota
@@ -65,7 +65,7 @@ class SimulatedNode:
         count = self._quota * (LAST_QUOTAS if order.is_last else 1)
         items += [self._unsent.pop() for _ in range(min(count, len(self._unsent)))]
         findings = parcel.wrap(Parcel(pack.single(items), crashes))
-        return Report(order.number, lines, (), order.is_last, findings)
+        return NodeReport(order.number, lines, (), order.is_last, findings)
 
     def _replayed(self) -> Iterator[tuple[int, Envelope]]:
         """Yield the events for ever, each with the number of its repetition."""
@@ -96,14 +96,14 @@ class SimulatedNode:
                 name = hashlib.sha256(data).hexdigest()
                 self._unsent.append(dataclasses.replace(item, name=name, data=data))
 
-    def _verdicts(self, packed: bytes) -> Iterator[Item]:
+    def _verdicts(self, packed: bytes) -> Iterator[PackedInput]:
         for item in pack.items_of(packed, pack.read_index(packed)):
             if item.data is not None and not self._is_new(item.data):
                 self._redundant.add(item.name)
             verdict = IDLE if item.name in self._redundant else NEEDED
             asked = [index for index, it in item.verdicts.items() if it == CLAIMED_LETTER]
             if asked:
-                yield Item(item.key, item.name, None, 0, dict.fromkeys(asked, verdict))
+                yield PackedInput(item.key, item.name, None, 0, dict.fromkeys(asked, verdict))
 
     def _crash(self, name: str) -> CrashNews:
         crash = self._recording.crashes[name]

@@ -19,8 +19,8 @@ import tomllib
 from collections.abc import Mapping
 from typing import Any
 
-from fuzzfarm.harness import early_start
 from fuzzfarm.harness.failures.failure import from_death, to_record
+from fuzzfarm.harness.support import early_start
 from fuzzfarm.reports.bench.fingerprints import commits
 from fuzzfarm.reports.bench.fingerprints.labelled import Occurrence, live_file, text_file
 from fuzzfarm.reports.bench.fingerprints.planted import Bug, Package, planted

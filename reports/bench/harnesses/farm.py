@@ -12,9 +12,9 @@ from typing import Final
 
 from fuzzfarm.harness.crashes import store
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.harness.home import Home
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.reports.bench.harnesses import metering
-from fuzzfarm.reports.bench.harnesses.results import Finding, Output, Settings, Side
+from fuzzfarm.reports.bench.harnesses.results import Output, ReportedInput, Settings, Side
 from fuzzfarm.reports.bench.harnesses.variants import Variant
 from fuzzfarm.reports.command import fuzz
 from fuzzfarm.targets.toolkit import large_growth
@@ -129,7 +129,7 @@ def _time_of(line: bytes) -> float | None:
         return None
 
 
-def _findings(home: Home, folder: pathlib.Path) -> Iterator[Finding]:
+def _findings(home: Home, folder: pathlib.Path) -> Iterator[ReportedInput]:
     """Write each input that the farm has reported to a file in `folder`, and yield it."""
     for crash in store.crashes(home):
         if not isinstance(crash, Crash):
@@ -138,4 +138,4 @@ def _findings(home: Home, folder: pathlib.Path) -> Iterator[Finding]:
         for number, data in enumerate((crash.data, *(it.data for it in crash.other_samples))):
             path = folder / f"crash-{crash.id}-{number}"
             path.write_bytes(data)
-            yield Finding("slow" if large_growth.requested(data) else kind, crash.title, path)
+            yield ReportedInput("slow" if large_growth.requested(data) else kind, crash.title, path)

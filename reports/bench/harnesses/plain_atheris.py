@@ -15,7 +15,7 @@ from typing import Final
 from fuzzfarm.reports.bench.harnesses import forking_atheris, metering
 from fuzzfarm.reports.bench.harnesses.forking_atheris import ARTIFACTS, CORPUS, FAILED, FORKED
 from fuzzfarm.reports.bench.harnesses.replays import HANG_S
-from fuzzfarm.reports.bench.harnesses.results import Finding, Output, Settings, Side
+from fuzzfarm.reports.bench.harnesses.results import Output, ReportedInput, Settings, Side
 
 TIMEOUT_S: Final = 2 * HANG_S
 """libFuzzer's `-timeout`. It counts wall time, so it leaves room for a busy machine."""
@@ -74,7 +74,7 @@ def run(
         restarts=0 if has_failed else log.restarts,
     )
     findings = [
-        Finding("hang" if path.name.startswith("timeout-") else "crash", path.name, path)
+        ReportedInput("hang" if path.name.startswith("timeout-") else "crash", path.name, path)
         for name in (FAILED, ARTIFACTS)
         for path in sorted((folder / name).iterdir())
         if not path.name.startswith("slow-unit-")
@@ -86,8 +86,13 @@ def _command(command: Sequence[str], seed: int, folder: pathlib.Path) -> meterin
     harness, *flags = command
     # The last of two equal flags wins, so the harness's options can change the timeout.
     arguments = [
-        *(sys.executable, "-P", forking_atheris.__file__, str(seed)),
-        *(harness, f"-timeout={TIMEOUT_S}", *flags),
+        sys.executable,
+        "-P",
+        forking_atheris.__file__,
+        str(seed),
+        harness,
+        f"-timeout={TIMEOUT_S}",
+        *flags,
     ]
     variables = {**os.environ, "PYTHONHASHSEED": "0", "TMPDIR": str(folder / "tmp")}
     return metering.Command(arguments, folder, variables, _READY, _STOP)

@@ -22,7 +22,13 @@ from typing import Any, Final, NoReturn
 from fuzzfarm.harness.failures.failure import Hang
 from fuzzfarm.harness.workers import limits
 from fuzzfarm.reports.bench.harnesses import replays
-from fuzzfarm.reports.bench.harnesses.replays import HANG_S, SLEEP_S, Callback, Outcome, limit_time
+from fuzzfarm.reports.bench.harnesses.replays import (
+    HANG_S,
+    SLEEP_S,
+    Callback,
+    HarnessOutcome,
+    limit_time,
+)
 from fuzzfarm.targets.toolkit import input_sequences, large_growth
 
 MEMORY_MIB: Final = 2048
@@ -69,7 +75,7 @@ def _judge(callback: Callback, folder: pathlib.Path) -> NoReturn:
     os._exit(0)  # atheris.Fuzz does not return either
 
 
-def _check(callback: Callback, kind: str, data: bytes) -> Outcome:
+def _check(callback: Callback, kind: str, data: bytes) -> HarnessOutcome:
     """Check a finding. The farm's code only decodes the stored input, and measures nothing."""
     if kind == "slow" and (pattern := large_growth.requested(data)):
         return replays.time_growth(callback, pattern.at)

@@ -41,7 +41,7 @@ _TIMED_OUT: Final = (-signal.SIGPROF, -signal.SIGALRM)
 Callback = Callable[[bytes], object]
 
 
-class Outcome(NamedTuple):
+class HarnessOutcome(NamedTuple):
     """The result of a check. Its `kind` is `crash`, `hang`, `slow`, `leak` or `passed`."""
 
     kind: str
@@ -49,10 +49,10 @@ class Outcome(NamedTuple):
     fingerprint: str = ""
 
 
-def replay(callback: Callback, inputs: Sequence[bytes]) -> Outcome:
+def replay(callback: Callback, inputs: Sequence[bytes]) -> HarnessOutcome:
     """Run inputs in order, and return the way in which the last one fails."""
 
-    def run() -> Outcome:
+    def run() -> HarnessOutcome:
         for data in inputs[:-1]:
             _call(callback, data)
         limit_time(HANG_S, SLEEP_S)
@@ -62,18 +62,18 @@ def replay(callback: Callback, inputs: Sequence[bytes]) -> Outcome:
             limit_time(0, 0)
             limits.lift_memory_limit()
             return _crash(error)
-        return Outcome("passed", "it passes")
+        return HarnessOutcome("passed", "it passes")
 
     code, result = _in_fork(run)
     if code in _TIMED_OUT:
-        return Outcome("hang", f"it takes more than {HANG_S} seconds")
+        return HarnessOutcome("hang", f"it takes more than {HANG_S} seconds")
     if result is None:
         cause = signal.strsignal(-code) if code < 0 else f"exit code {code}"
-        return Outcome("crash", str(cause), f"death|{code}")
-    return Outcome(*result)
+        return HarnessOutcome("crash", str(cause), f"death|{code}")
+    return HarnessOutcome(*result)
 
 
-def _crash(error: BaseException) -> Outcome:
+def _crash(error: BaseException) -> HarnessOutcome:
     """Identify an exception by its type and its innermost file and line."""
     frames = [(it.f_code.co_filename, line) for it, line in traceback.walk_tb(error.__traceback__)]
     file, line = frames[-1]
@@ -86,10 +86,10 @@ def _crash(error: BaseException) -> Outcome:
     location = f"{file.removeprefix(max(roots, key=len, default=''))}:{line}"
     kind = type(error)
     name = f"{kind.__module__}.{kind.__qualname__}".removeprefix("builtins.")
-    return Outcome("crash", f"{name} at {location}", f"{name}|{location}")
+    return HarnessOutcome("crash", f"{name} at {location}", f"{name}|{location}")
 
 
-def time_growth(callback: Callback, grown: Callable[[int], bytes]) -> Outcome:
+def time_growth(callback: Callback, grown: Callable[[int], bytes]) -> HarnessOutcome:
     """Return whether the time grows superlinearly for the inputs that `grown` makes for a size."""
 
     def timed(size: int) -> float:
@@ -108,15 +108,15 @@ def time_growth(callback: Callback, grown: Callable[[int], bytes]) -> Outcome:
         if times[size] >= ENOUGH_S:
             break
     if times[size] >= HANG_S:
-        return Outcome("slow", f"{size:,} bytes take more than {HANG_S} seconds")
+        return HarnessOutcome("slow", f"{size:,} bytes take more than {HANG_S} seconds")
     # Noise only adds time, so the shorter of two measurements is the better one.
     small_s, large_s = (min(times.get(it, HANG_S), timed(it)) for it in (size // 8, size))
     is_steep = large_s >= max(SLOW_S, STEEP * small_s)
     text = f"{size // 8:,} bytes take {small_s:.3f} s, and {size:,} bytes take {large_s:.3f} s"
-    return Outcome("slow" if is_steep else "passed", text)
+    return HarnessOutcome("slow" if is_steep else "passed", text)
 
 
-def watch_leak(callback: Callback, inputs: Sequence[bytes], resource: str) -> Outcome:
+def watch_leak(callback: Callback, inputs: Sequence[bytes], resource: str) -> HarnessOutcome:
     """Return whether a resource keeps growing while the inputs, or variations of them, repeat."""
 
     def run(stream: Iterator[bytes]) -> bool:
@@ -124,8 +124,8 @@ def watch_leak(callback: Callback, inputs: Sequence[bytes], resource: str) -> Ou
 
     # A table that remembers each input grows only while the inputs differ.
     if run(itertools.cycle(inputs)) or run(_variations(inputs)):
-        return Outcome("leak", f"the use of {resource} keeps growing")
-    return Outcome("passed", f"the use of {resource} does not keep growing")
+        return HarnessOutcome("leak", f"the use of {resource} keeps growing")
+    return HarnessOutcome("passed", f"the use of {resource} does not keep growing")
 
 
 def _keeps_growing(callback: Callback, stream: Iterator[bytes], resource: str) -> bool:

@@ -8,7 +8,7 @@ import pathlib
 from collections.abc import Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
-from fuzzfarm.harness.home import write_atomic
+from fuzzfarm.harness.support.home import write_atomic
 from fuzzfarm.targets.support.errors import FarmError
 
 BENCH: Final = "harnesses"
@@ -127,7 +127,7 @@ class Run(NamedTuple):
     tool: str
 
 
-class Finding(NamedTuple):
+class ReportedInput(NamedTuple):
     """A file with an input that a tool has reported. `kind` is `crash` or one of `REPORTS`."""
 
     kind: str
@@ -141,7 +141,7 @@ class Output:
 
     side: Side
     corpus: Sequence[pathlib.Path] = ()
-    findings: Sequence[Finding] = ()
+    findings: Sequence[ReportedInput] = ()
 
 
 def trials_of(measured: Mapping[Run, Side], farm: str) -> list[Trial]:

@@ -11,8 +11,12 @@ from typing import Any, Final
 from fuzzfarm.reports.bench.harnesses.results import REPORTS, Report, Side, Trial
 
 RATIOS: Final = (
-    *("executions", "rate", "running_rate"),
-    *("branches", "branches_with_stdlib", "distinct_crashes"),
+    "executions",
+    "rate",
+    "running_rate",
+    "branches",
+    "branches_with_stdlib",
+    "distinct_crashes",
 )
 """The attributes of a `Side` for which the farm's value is divided by that of atheris."""
 FIGURES: Final = (*RATIOS, "cpu_s", "start_s", "cold_start_s", "restarts", "supervisor_share")

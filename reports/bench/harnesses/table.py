@@ -10,8 +10,18 @@ from fuzzfarm.reports.bench.harnesses.summary import MIN_BRANCHES, Row, Summary,
 from fuzzfarm.targets.support.escaping import for_terminal
 
 _HEADS: Final = (
-    *("harness", "tool", "branches", "ratio", "exec/CPU s", "ratio", "crashes", "missed"),
-    *("confirmed", "false", "supervisor", "start-up, s"),
+    "harness",
+    "tool",
+    "branches",
+    "ratio",
+    "exec/CPU s",
+    "ratio",
+    "crashes",
+    "missed",
+    "confirmed",
+    "false",
+    "supervisor",
+    "start-up, s",
 )
 _MEDIANS: Final = {
     "branches": "branches outside the standard library",
@@ -58,10 +68,14 @@ def _cells(tool: Tool, row: Row | None) -> list[str]:
     """Return the figures of a tool. With a row, they include the comparison with atheris."""
     figures, confirmed = tool.medians, sum(report.confirmed for report in tool.reports)
     return [
-        *(_number(figures["branches"]), _number(row.ratios["branches"], 2) if row else ""),
-        *(_number(figures["rate"]), _number(row.ratios["rate"], 2) if row else ""),
-        *(str(len(tool.crashes)), str(len(row.only_atheris)) if row else ""),
-        *(str(confirmed), str(len(tool.reports) - confirmed)),
+        _number(figures["branches"]),
+        _number(row.ratios["branches"], 2) if row else "",
+        _number(figures["rate"]),
+        _number(row.ratios["rate"], 2) if row else "",
+        str(len(tool.crashes)),
+        str(len(row.only_atheris)) if row else "",
+        str(confirmed),
+        str(len(tool.reports) - confirmed),
         _percent(figures["supervisor_share"]) if row else "",
         _number(figures["start_s"], 1),
     ]

@@ -15,7 +15,7 @@ from typing import Final
 
 from fuzzfarm.harness.workers import limits
 from fuzzfarm.reports.bench.harnesses import farm, metering, plain_atheris, referee
-from fuzzfarm.reports.bench.harnesses.replays import Outcome
+from fuzzfarm.reports.bench.harnesses.replays import HarnessOutcome
 from fuzzfarm.reports.bench.harnesses.results import REPORTS, Output, Report, Run, Settings, Side
 from fuzzfarm.reports.bench.harnesses.variants import Variant
 from fuzzfarm.targets.frontends.pyharness.describing import describe
@@ -117,14 +117,14 @@ def judged(
     ran = metering.run(metering.Command(arguments, folder, variables), lambda _: REFEREE_S, read)
     if (folder / referee.OUTCOMES).exists():
         lines = (folder / referee.OUTCOMES).read_bytes().splitlines()
-        side = _with_outcomes(output, [Outcome(*json.loads(line)) for line in lines])
+        side = _with_outcomes(output, [HarnessOutcome(*json.loads(line)) for line in lines])
     if (folder / referee.BRANCHES).exists():
         return dataclasses.replace(side, **json.loads((folder / referee.BRANCHES).read_bytes()))
     reason = last[0].decode(errors="replace") or f"it exited with code {ran.exit_code}"
     return dataclasses.replace(side, referee_error="it took too long" if ran.stopped else reason)
 
 
-def _with_outcomes(output: Output, outcomes: Sequence[Outcome]) -> Side:
+def _with_outcomes(output: Output, outcomes: Sequence[HarnessOutcome]) -> Side:
     """Return a tool's figures with the outcomes, which may end early if the referee failed."""
     crashes, reports, unconfirmed = {}, [], 0
     for finding, outcome in zip(output.findings, outcomes, strict=False):

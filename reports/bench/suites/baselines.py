@@ -16,8 +16,13 @@ PYTEST_OPTIONS: Final = ("-q", "--tb=no", "-p", "no:cacheprovider", "-p", "no:fa
 _PROGRAMS: Final = {
     Tool.PYTEST: ("-m", "pytest", "-m", "hypothesis"),
     Tool.HYPOFUZZ: (
-        *("-c", "from hypothesis.extra.cli import main; main()"),
-        *("fuzz", "--no-dashboard", "-n", "1", "--"),
+        "-c",
+        "from hypothesis.extra.cli import main; main()",
+        "fuzz",
+        "--no-dashboard",
+        "-n",
+        "1",
+        "--",
     ),
 }
 

@@ -28,6 +28,10 @@ class Suite:
     """The content of the file `tests`, for a suite that the user has named."""
     extras: tuple[str, ...] = ()
     """Further requirements."""
+    modules: tuple[tuple[str, bytes], ...] = ()
+    """The paths and contents of the project's own code. With them, `package` is not installed."""
+    needs_deep_faults: bool = False
+    """Whether a fault must survive repeated pytest, instead of one run."""
 
     @property
     def library(self) -> str:

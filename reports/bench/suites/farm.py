@@ -11,9 +11,9 @@ from typing import Any, Final
 
 from fuzzfarm.harness.crashes import folder
 from fuzzfarm.harness.crashes.crash import Crash
-from fuzzfarm.harness.home import Home
-from fuzzfarm.harness.project_python import switch
-from fuzzfarm.harness.project_python.interpreter import probe
+from fuzzfarm.harness.planning.project_python import switch
+from fuzzfarm.harness.planning.project_python.interpreter import probe
+from fuzzfarm.harness.support.home import Home
 from fuzzfarm.reports.bench.harnesses import metering
 from fuzzfarm.reports.bench.harnesses.farm import Events
 from fuzzfarm.reports.bench.suites.baselines import Orders
@@ -30,7 +30,9 @@ _WALL_FACTOR: Final = 50
 class Farm:
     """One run of fuzzfarm. A crash that it confirms after the budget does not count."""
 
-    def __init__(self, installed: Installed, orders: Orders) -> None:
+    def __init__(self, installed: Installed, orders: Orders, programs: pathlib.Path | None) -> None:
+        self._programs = programs
+        """The folder with the commands of another installation, or None for this one."""
         self._installed, self._orders = installed, orders
         self._events = Events()
         self._tests: dict[str, dict[str, Any]] = {}
@@ -64,11 +66,16 @@ class Farm:
         installed, orders = self._installed, self._orders
         options = ["--json", "--jobs", "1", "--seed", str(orders.seed), "--home", str(home.root)]
         options += ["--seconds", f"{orders.seconds * _WALL_FACTOR:.0f}"]
-        lent = switch.variables_for(probe(installed.python)).items()
         variables = installed.variables(scratch)
-        variables |= {name: value for name, value in lent if os.environ.get(name) != value}
+        if self._programs:
+            start = [str(self._programs / "fuzz"), "run", "--python", installed.python]
+            variables = switch.without_farm(variables)
+        else:
+            start = fuzz("run", python=installed.python)
+            lent = switch.variables_for(probe(installed.python)).items()
+            variables |= {name: value for name, value in lent if os.environ.get(name) != value}
         return metering.Command(
-            fuzz("run", "--pytest", shlex.join(installed.tests), *options, python=installed.python),
+            [*start, "--pytest", shlex.join(installed.tests), *options],
             installed.sources,
             variables,
             stop=((signal.SIGINT, 60.0),),

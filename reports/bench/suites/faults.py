@@ -1,4 +1,4 @@
-"""Finds the faults that survive one pytest run, and attributes failing examples to them."""
+"""Finds the faults that survive pytest, and attributes failing examples to them."""
 
 from __future__ import annotations
 
@@ -11,9 +11,10 @@ import random
 from collections.abc import Sequence
 from typing import Any, Final
 
-from fuzzfarm.harness.home import write_atomic
+from fuzzfarm.harness.support.home import write_atomic
 from fuzzfarm.reports.bench.harnesses import metering
 from fuzzfarm.reports.bench.suites.baselines import PYTEST_OPTIONS, Baseline, Orders, Output
+from fuzzfarm.reports.bench.suites.cases import Suite
 from fuzzfarm.reports.bench.suites.installing import Installed, digest
 from fuzzfarm.reports.bench.suites.mutations import Fault, faults_in
 from fuzzfarm.reports.bench.suites.results import Example, Tool
@@ -21,6 +22,8 @@ from fuzzfarm.targets.support.errors import MissingError
 
 ROUNDS: Final = 3
 """The number of pytest runs that a test must pass on the unchanged library."""
+DEEP_ROUNDS: Final = 5
+"""The number of pytest runs that a deep fault must survive."""
 SCREENING_SEED: Final = 0
 """The seed of those runs, which no measurement uses."""
 LONGEST_S: Final = 3600.0
@@ -36,6 +39,11 @@ class Survivors:
     tried: int
 
 
+def screening(suite: Suite) -> str:
+    """Describe the runs that a suite's faults must survive."""
+    return f"{DEEP_ROUNDS} pytest runs" if suite.needs_deep_faults else "one pytest run"
+
+
 def survivors(unchanged: Installed, wanted: int, seed: int, cache: pathlib.Path) -> Survivors:
     """Return up to `wanted` faults. The cache gives every version of Python the same ones.
 
@@ -43,7 +51,8 @@ def survivors(unchanged: Installed, wanted: int, seed: int, cache: pathlib.Path)
     """
     suite, modules = unchanged.suite, _modules(unchanged)
     key = digest(suite.source, suite.tests, modules, wanted, seed)
-    path = cache / f"faults-{suite.library}-{key}.json"
+    kind = "deep-faults" if suite.needs_deep_faults else "faults"
+    path = cache / f"{kind}-{suite.library}-{key}.json"
     if not path.exists():
         candidates: list[Fault] = []
         for file, source in modules.items():
@@ -55,7 +64,7 @@ def survivors(unchanged: Installed, wanted: int, seed: int, cache: pathlib.Path)
     if not saved["faults"]:
         raise MissingError(
             f"none of {saved['tried']} faults in the executed lines of {suite.library} survives "
-            "one pytest run: choose another suite"
+            f"{screening(suite)}: choose another suite"
         )
     faults = tuple(Fault(**fields) for fields in saved["faults"])
     return Survivors(tuple(saved["tests"]), faults, saved["tried"])
@@ -85,7 +94,9 @@ def _modules(installed: Installed) -> dict[str, bytes]:
 
 
 def _screen(unchanged: Installed, candidates: Sequence[Fault], wanted: int) -> dict[str, Any]:
-    orders = Orders(LONGEST_S, SCREENING_SEED, rounds=ROUNDS, records_cases=True)
+    is_deep = unchanged.suite.needs_deep_faults
+    rounds = DEEP_ROUNDS if is_deep else ROUNDS
+    orders = Orders(LONGEST_S, SCREENING_SEED, rounds=rounds, records_cases=True)
     baseline = Baseline(Tool.PYTEST, unchanged, orders)
     with unchanged.scratch() as scratch:
         observed = baseline.run(scratch)
@@ -96,8 +107,10 @@ def _screen(unchanged: Installed, candidates: Sequence[Fault], wanted: int) -> d
         raise MissingError(f"{unchanged.suite.package}: pytest {problem}: correct the suite")
     examples = [example for example in baseline.recorded if example.test in tests]
     examples.sort(key=lambda example: not example.is_of_first_run)
-    first_run = sum(example.is_of_first_run for example in examples)
-    answer = _ask(unchanged, candidates, examples, wanted=wanted, first_run=first_run)
+    must_pass = sum(is_deep or example.is_of_first_run for example in examples)
+    answer = _ask(
+        unchanged, candidates, examples, wanted=wanted, must_pass=must_pass, is_deep=is_deep
+    )
     return {"tests": tests, **answer}
 
 

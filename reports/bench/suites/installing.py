@@ -15,8 +15,8 @@ from typing import Final
 
 import hypothesis
 
-from fuzzfarm.harness.home import write_atomic
 from fuzzfarm.harness.jobs import environments
+from fuzzfarm.harness.support.home import write_atomic
 from fuzzfarm.reports.bench import rivals
 from fuzzfarm.reports.bench.choices.cases import Plant
 from fuzzfarm.reports.bench.choices.race import change
@@ -96,7 +96,8 @@ def prepare(
     # pytest searches parent folders for settings. This file keeps it out of an enclosing project.
     (folder / "pytest.ini").touch()
     sources = _sources(suite, folder) if suite.source is None else _project(suite, folder)
-    wanted = (suite.package, *suite.extras, *_NEEDS, *_FOR_HYPOFUZZ)
+    library = None if suite.modules else suite.library
+    wanted = (*([suite.package] if library else []), *suite.extras, *_NEEDS, *_FOR_HYPOFUZZ)
 
     def finish(site_packages: pathlib.Path) -> None:
         mutations.inject(faults, site_packages)
@@ -104,7 +105,7 @@ def prepare(
             change(suite.package, plant, site_packages)
 
     environment = folder / f"suite-{suite.library}-{PYTHON}-{digest(wanted, plant, *faults)}"
-    environments.keep(environment, environments.Recipe(wanted, wanted, suite.library, finish), ())
+    environments.keep(environment, environments.Recipe(wanted, wanted, library, finish), ())
     installed = Installed(suite, sources, environment, (suite.tests,))
     for plugin in _PLUGINS.glob("bench_*.py"):
         _update(installed.site_packages / plugin.name, plugin.read_bytes())
@@ -112,9 +113,12 @@ def prepare(
 
 
 def _project(suite: Suite, folder: pathlib.Path) -> pathlib.Path:
-    """Return a project that has only the suite's file of tests."""
-    project = folder / f"{suite.library}-{digest(suite.source)}-sources"
+    """Return a project that has only the suite's file of tests and its modules."""
+    project = folder / f"{suite.library}-{digest(suite.source, *suite.modules)}-sources"
     project.mkdir(exist_ok=True)
+    for path, source in suite.modules:
+        (project / path).parent.mkdir(exist_ok=True)
+        _update(project / path, source)
     _update(project / suite.tests, suite.source or b"")
     _update(project / "pytest.ini", b"")
     _update(project / "pyproject.toml", b'[project]\nname = "properties"\nversion = "1"\n')

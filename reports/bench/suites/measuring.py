@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import pathlib
 from typing import Final
 
 from fuzzfarm.reports.bench.suites import faults
@@ -14,6 +15,7 @@ from fuzzfarm.reports.bench.suites.results import Example, Key, Observed, Run, T
 
 WARM_UP_S: Final = 30.0
 """The most CPU seconds of a run that fills the caches."""
+_FARMS: Final = (Tool.OURS, Tool.OTHER)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -27,11 +29,15 @@ class Subject:
     faults: tuple[Fault, ...] = ()
     unchanged: Installed | None = None
     """The suite without `faults`, if there are any."""
+    programs: pathlib.Path | None = None
+    """The folder with the commands of `Tool.OTHER`."""
 
     def key(self, tool: Tool, seconds: float, seed: int) -> Key:
         """Return the key of a run."""
         installed = self.installed
         content = digest(installed.sources.name, installed.environment.name, installed.tests)
+        if tool is Tool.OTHER:
+            content = digest(content, str(self.programs))
         return Key(self.name, content, PYTHON, seconds, seed, tool.value)
 
 
@@ -40,16 +46,16 @@ def warm_up(subject: Subject, tool: Tool) -> None:
     installed = subject.installed
     for step in dict.fromkeys((Tool.PYTEST, tool)):
         mark = installed.environment / f"warm-{step}-{installed.sources.name}"
-        if step is Tool.OURS or not mark.exists():  # fuzzfarm's own code may have changed
+        if step in _FARMS or not mark.exists():  # fuzzfarm's own code may have changed
             orders = Orders(WARM_UP_S, 0, rounds=1, only_starts=step is not Tool.PYTEST)
-            if not _observe(installed, step, orders).error:
+            if not _observe(subject, step, orders).error:
                 mark.touch()
 
 
 def measure(subject: Subject, tool: Tool, seconds: float, seed: int) -> Run:
     """Run a tool for `seconds` of CPU time, and return what it has found."""
     orders = Orders(seconds, seed, subject.has_one_bug, hides_failures=bool(subject.faults))
-    observed = _observe(subject.installed, tool, orders)
+    observed = _observe(subject, tool, orders)
     first: dict[str, Example] = {}
     if subject.unchanged is None:
         for example in observed.failures:
@@ -68,7 +74,10 @@ def measure(subject: Subject, tool: Tool, seconds: float, seed: int) -> Run:
     )
 
 
-def _observe(installed: Installed, tool: Tool, orders: Orders) -> Observed:
-    runner = Farm(installed, orders) if tool is Tool.OURS else Baseline(tool, installed, orders)
+def _observe(subject: Subject, tool: Tool, orders: Orders) -> Observed:
+    installed, programs = subject.installed, subject.programs if tool is Tool.OTHER else None
+    runner = (
+        Farm(installed, orders, programs) if tool in _FARMS else Baseline(tool, installed, orders)
+    )
     with installed.scratch() as scratch:
         return runner.run(scratch)

@@ -9,7 +9,7 @@ import pathlib
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.harness.home import write_atomic
+from fuzzfarm.harness.support.home import write_atomic
 
 _COMPARISONS: Final[dict[type[ast.cmpop], tuple[ast.cmpop, ...]]] = {
     ast.Lt: (ast.LtE(),),

@@ -10,7 +10,7 @@ import pathlib
 from collections.abc import Iterator, Mapping
 from typing import Any, Final, NamedTuple
 
-from fuzzfarm.harness import locks
+from fuzzfarm.harness.support import locks
 from fuzzfarm.reports.bench.harnesses.results import save
 from fuzzfarm.reports.bench.suites.installing import digest
 from fuzzfarm.targets.support.errors import FarmError
@@ -23,6 +23,8 @@ class Tool(enum.StrEnum):
     """A way to run a suite."""
 
     OURS = "ours"
+    OTHER = "other"
+    """Another installation of fuzzfarm."""
     PYTEST = "pytest"
     HYPOFUZZ = "hypofuzz"
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import collections
+import statistics
 from collections.abc import Iterator, Mapping
 from typing import Final
 
@@ -15,8 +16,11 @@ Trial = dict[str, Run]
 """The run of each tool on one subject with one seed."""
 
 
-def lines(runs: Mapping[Key, Run], seconds: float) -> Iterator[str]:
-    """Yield the means over the seeds, and the misses. A seed counts only if every tool ran it."""
+def lines(runs: Mapping[Key, Run], seconds: float, *, lists_finds: bool = False) -> Iterator[str]:
+    """Yield the means over the seeds, and then either the misses or all finds.
+
+    A seed counts only if every tool ran it.
+    """
     tools = [tool.value for tool in Tool if any(key.tool == tool for key in runs)]
     trials: dict[tuple[str, int], Trial] = collections.defaultdict(dict)
     for key, run in runs.items():
@@ -42,6 +46,11 @@ def lines(runs: Mapping[Key, Run], seconds: float) -> Iterator[str]:
         for name, values in (*rows.items(), ("total", total))
     ]
     yield from aligned([head, *cells], 1)
+    if lists_finds:
+        for subject, complete in subjects.items():
+            yield ""
+            yield from aligned([[subject, *tools], *_finds(complete)], 1)
+        return
     for tool in tools:
         for subject, complete in subjects.items():
             yield from (f"{tool} missed in {subject}: {miss}" for miss in _misses(tool, complete))
@@ -63,6 +72,23 @@ def _counts(trial: Trial, seconds: float) -> Iterator[int]:
 
 def _found(trial: Trial) -> set[str]:
     return {name for run in trial.values() for name in run.found}
+
+
+def _finds(trials: list[Trial]) -> Iterator[list[str]]:
+    """Yield a row for each find, with each tool's seeds and median time, and a row of speeds."""
+    columns = [[trial[tool] for trial in trials] for tool in trials[0]]
+    for name in sorted({name for trial in trials for name in _found(trial)}):
+        row = [name]
+        for runs in columns:
+            times = [run.found[name] for run in runs if name in run.found]
+            row.append(
+                f"{len(times)}/{len(runs)} at {statistics.median(times):.0f} s" if times else "-"
+            )
+        yield row
+    speeds = (
+        statistics.mean(sum(run.cases.values()) / run.cpu_s for run in runs) for runs in columns
+    )
+    yield ["test cases per CPU second", *(f"{speed:,.0f}" for speed in speeds)]
 
 
 def _misses(tool: str, trials: list[Trial]) -> Iterator[str]:

@@ -61,7 +61,7 @@ function show(most = limit) {
 
 function unfold(row) {
   const body = byId(row.ids[0]);
-  const cell = Object.assign(body.insertRow().insertCell(), { colSpan: 5 });
+  const cell = Object.assign(body.insertRow().insertCell(), { colSpan: 6 });
   if (folds?.[row.at]) cell.innerHTML = `<div class="fold">${folds[row.at]}</div>`;
   else cell.textContent = `The details exceed this page's size limit. To see them, run: triage show ${body.id}`;
   body.querySelector(".title").ariaExpanded = "true";
@@ -86,7 +86,7 @@ async function followLink() {
 }
 
 function sortBy(button) {
-  sign = key === button.dataset.sort ? -sign : ["since", "seen"].includes(button.dataset.sort) ? -1 : 1;
+  sign = key === button.dataset.sort ? -sign : ["since", "last", "seen"].includes(button.dataset.sort) ? -1 : 1;
   key = button.dataset.sort;
   for (const head of table.tHead.rows[0].cells) head.removeAttribute("aria-sort");
   button.parentNode.ariaSort = sign > 0 ? "ascending" : "descending";

@@ -16,8 +16,8 @@ import xml.etree.ElementTree as ET
 import pytest
 
 from fuzzfarm.harness.crashes import store
-from fuzzfarm.harness.home import find_home
 from fuzzfarm.harness.output.presentation import layout, presenting
+from fuzzfarm.harness.support.home import find_home
 from fuzzfarm.harness.tests.farm import git
 from fuzzfarm.harness.tests.local_redis import local_redis
 from fuzzfarm.reports.tests.journey.advice import advice_in, readable

@@ -27,13 +27,21 @@ Files = Mapping[str, str | bytes | None]
 """The content of each path, or None to delete the file."""
 _RUN = f"{INSIDE}/run"
 _ACT_OPTIONS = (
-    *("--json", "--rm", "--action-offline-mode", "--no-skip-checkout"),
-    *("--platform=ubuntu-latest=-self-hosted", "--platform=ubuntu-24.04=-self-hosted"),
-    *("--container-daemon-socket=-", f"--secret=GITHUB_TOKEN={TOKEN}"),
-    *(f"--workflows={_RUN}/workflow.yml", f"--eventpath={_RUN}/event.json"),
-    *("--artifact-server-addr=127.0.0.1", "--cache-server-addr=127.0.0.1"),
+    "--json",
+    "--rm",
+    "--action-offline-mode",
+    "--no-skip-checkout",
+    "--platform=ubuntu-latest=-self-hosted",
+    "--platform=ubuntu-24.04=-self-hosted",
+    "--container-daemon-socket=-",
+    f"--secret=GITHUB_TOKEN={TOKEN}",
+    f"--workflows={_RUN}/workflow.yml",
+    f"--eventpath={_RUN}/event.json",
+    "--artifact-server-addr=127.0.0.1",
+    "--cache-server-addr=127.0.0.1",
     "--artifact-server-port=7999",  # the default is in the range of the GitHub server's port
-    *(f"--artifact-server-path={_RUN}/artifacts", f"--action-cache-path={_RUN}/jobs"),
+    f"--artifact-server-path={_RUN}/artifacts",
+    f"--action-cache-path={_RUN}/jobs",
 )
 _ACT_VARIABLES = {
     "ACT_DISABLE_VERSION_CHECK": "1",

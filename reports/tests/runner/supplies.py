@@ -11,7 +11,7 @@ import subprocess
 import sys
 import tomllib
 
-from fuzzfarm.harness import locks
+from fuzzfarm.harness.support import locks
 
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[2]

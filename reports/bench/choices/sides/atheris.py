@@ -8,8 +8,8 @@ from __future__ import annotations
 
 import sys
 
-from fuzzfarm.harness.instrumentation import import_hook
 from fuzzfarm.harness.workers import limits
+from fuzzfarm.harness.workers.instrumentation import import_hook
 from fuzzfarm.reports.bench.choices import referee
 
 

@@ -8,12 +8,12 @@ import sys
 
 from fuzzfarm.harness.engines.choices.cases import of_test
 from fuzzfarm.harness.engines.choices.worker import ChoicesWorker
-from fuzzfarm.harness.instrumentation import code_words, import_hook, string_hooks
-from fuzzfarm.harness.protocol.channel import Channel
-from fuzzfarm.harness.protocol.spec import Spec
 from fuzzfarm.harness.workers import lifecycle, limits
 from fuzzfarm.harness.workers.context import WorkerContext
+from fuzzfarm.harness.workers.instrumentation import code_words, import_hook, string_hooks
 from fuzzfarm.harness.workers.loading import Loaded
+from fuzzfarm.harness.workers.protocol.channel import Channel
+from fuzzfarm.harness.workers.protocol.spec import Spec
 from fuzzfarm.reports.bench.choices import referee
 from fuzzfarm.targets.toolkit import vocabulary
 from fuzzfarm.targets.toolkit.kinds import Inputs, Machine, Subject

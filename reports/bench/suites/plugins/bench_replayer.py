@@ -33,6 +33,8 @@ HANG_S: Final = 2.0
 MEMORY_BYTES: Final = 2 << 30
 PER_FUNCTION: Final = 3
 """The most faults in one function, where they are likeliest to mask each other."""
+SAMPLE: Final = 5
+"""The number of test cases that a deep fault passes alone. It passes the others in a group."""
 
 Fault = dict[str, Any]
 """The fields of `mutations.Fault`."""
@@ -114,35 +116,54 @@ class Replayer:
         return {"first": [self._first_failure(self._cases(fault), [fault]) for fault in faults]}
 
     def _screen(self) -> dict[str, Any]:
-        """Return the first faults that pass the first run's test cases, alone and together."""
+        """Return the first faults that pass the required test cases, alone and together."""
+        wanted, is_deep = self._task["wanted"], self._task["is_deep"]
         survivors: list[Fault] = []
         tried = 0
         for fault in self._task["faults"]:
-            if len(survivors) == self._task["wanted"]:
+            if len(survivors) == (2 * wanted if is_deep else wanted):
                 break
             # A fork cannot repeat an import with the fault.
             is_imported = not self._lines.isdisjoint(_statement(fault))
             if is_imported or not self._cases(fault) or not _has_room(fault, survivors):
                 continue
             tried += 1
-            if self._first_failure(self._of_first_run([fault]), [fault]) is None:
+            cases = self._required([fault])
+            if is_deep:
+                cases = cases[:: -max(len(cases) // SAMPLE, 1)][:SAMPLE]
+            if self._first_failure(cases, [fault]) is None:
                 survivors.append(fault)
-        while (
-            failing := self._first_failure(self._of_first_run(survivors), survivors)
-        ) is not None:
-            count = 1
-            while count < len(survivors) and self._replay([failing], survivors[:count]):
-                count += 1
-            del survivors[count - 1]
+        if is_deep:
+            self._drop_failing(survivors, resumes=True)
+            del survivors[wanted:]
+        while self._drop_failing(survivors, resumes=is_deep) and is_deep:
+            pass  # a dropped fault may have masked another in an earlier test case
         return {"tried": tried, "faults": survivors}
+
+    def _drop_failing(self, faults: list[Fault], *, resumes: bool) -> bool:
+        """Remove a fault for each failure of the group, and return whether there was any.
+
+        With `resumes`, continue at the failing test case instead of the first.
+        """
+        before, start = len(faults), 0
+        while (failing := self._first_failure(self._required(faults, start), faults)) is not None:
+            low, high = 0, len(faults)  # the first `low` faults pass, and the first `high` fail
+            while high - low > 1:
+                count = (low + high) // 2 if resumes else low + 1
+                low, high = (
+                    (count, high) if self._replay([failing], faults[:count]) else (low, count)
+                )
+            del faults[low]
+            start = failing if resumes else 0
+        return len(faults) < before
 
     def _cases(self, fault: Fault) -> list[int]:
         reaching = (self._reaching.get(line, ()) for line in _statement(fault))
         return sorted(set(itertools.chain.from_iterable(reaching)))
 
-    def _of_first_run(self, faults: Sequence[Fault]) -> list[int]:
+    def _required(self, faults: Sequence[Fault], start: int = 0) -> list[int]:
         indexes = {index for fault in faults for index in self._cases(fault)}
-        return sorted(index for index in indexes if index < self._task["first_run"])
+        return sorted(index for index in indexes if start <= index < self._task["must_pass"])
 
     def _first_failure(self, indexes: Sequence[int], faults: Sequence[Fault]) -> int | None:
         if not indexes:

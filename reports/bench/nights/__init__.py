@@ -1,0 +1,1 @@
+"""Measures how nightly runs build on each other."""

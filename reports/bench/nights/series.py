@@ -1,0 +1,63 @@
+"""Runs a selection night after night as CI does: each night starts in an empty state directory."""
+
+from __future__ import annotations
+
+import dataclasses
+import json
+import os
+import pathlib
+import subprocess
+from collections.abc import Iterator
+from typing import Any, Final
+
+from fuzzfarm.harness.planning.project_python import switch
+from fuzzfarm.reports.command import command_line
+from fuzzfarm.targets.support.errors import FarmError
+
+SPARE_S: Final = 900.0
+"""The time that a command may take beyond the budget of a night."""
+Night = list[dict[str, Any]]
+"""The events of one run as JSON, which any version of fuzzfarm can have written."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Series:
+    """Nights of one installation, whose state directories and remote are in `folder`."""
+
+    programs: pathlib.Path | None
+    """The folder with the commands of another installation, or None for this one."""
+    selections: tuple[str, ...]
+    seconds: float
+    folder: pathlib.Path
+
+    def nights(self, count: int, seed: int) -> Iterator[Night]:
+        """Run the nights. Raise FarmError if a command is rejected."""
+        remote = str(self.folder / "remote")
+        for number in range(count):
+            if number:
+                self._command(number, "triage", "import", str(self._home(number - 1)))
+                self._command(number, "fuzz", "corpus", "pull", remote)
+            options = ("--seconds", f"{self.seconds:g}", "--seed", str(seed + number))
+            output = self._command(
+                number, "fuzz", "run", *self.selections, *options, "--jobs", "1", "--json"
+            )
+            self._command(number, "fuzz", "corpus", "push", remote)
+            yield [json.loads(line) for line in output.splitlines()]
+
+    def _home(self, number: int) -> pathlib.Path:
+        return self.folder / f"night-{number + 1}"
+
+    def _command(self, number: int, program: str, *arguments: str) -> str:
+        command = [str(self.programs / program)] if self.programs else command_line(program)
+        command += [*arguments, "--home", str(self._home(number))]
+        done = subprocess.run(
+            command,
+            env=switch.without_farm(os.environ) if self.programs else None,
+            capture_output=True,
+            text=True,
+            check=False,
+            timeout=self.seconds + SPARE_S,
+        )
+        if done.returncode == FarmError.exit_code:
+            raise FarmError(done.stderr.strip().rpartition("\n")[2])
+        return done.stdout

@@ -1,0 +1,215 @@
+"""Compares each night with the one before it."""
+
+from __future__ import annotations
+
+import bisect
+import collections
+import contextlib
+import itertools
+from collections.abc import Collection, Iterator, Sequence
+from typing import Final
+
+from fuzzfarm.harness.crashes import store
+from fuzzfarm.harness.crashes.cause_groups.groups import Group, groups_of
+from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.events.events import PRIVATE
+from fuzzfarm.harness.output import trends
+from fuzzfarm.harness.output.job_names import full_name
+from fuzzfarm.harness.support.home import Home
+from fuzzfarm.harness.workers.protocol.evidence import Owed
+from fuzzfarm.reports.aliases import Aliases
+from fuzzfarm.reports.changes.lifetimes import Lifetimes
+from fuzzfarm.reports.changes.nights import Night, divided, finished_lanes, without_lane
+from fuzzfarm.reports.changes.records import BugChange, ChangeKind, JobTrend, NightChanges, Tonight
+from fuzzfarm.reports.fold import LoggedRun
+from fuzzfarm.reports.journals import folded, journals
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.triage.decisions import accepted_of
+
+TRIAGE_S: Final = 15 * 60
+"""The time after a night in which the results of verifying and minimizing still belong to it."""
+_TICK_S: Final = 0.001
+"""The precision of the times in an event log."""
+
+
+def latest(
+    home: Home, tonight: Tonight, crashes: Sequence[Crash] | None = None
+) -> NightChanges | None:
+    """Return the changes of one night, or None if it has no readable run and misses no job.
+
+    `crashes` are those of the state directory, if the caller has read them already.
+    """
+    if crashes is None:
+        crashes = [crash for crash in store.crashes(home) if isinstance(crash, Crash)]
+    aliases = Aliases(crashes)
+    runs = [aliases.follow(folded(path, 1)) for path in journals(home).values()]
+    accepted: Collection[str] = ()
+    with contextlib.suppress(FarmError):  # the commands that apply decisions report this
+        accepted = accepted_of(crashes) if crashes else ()
+    nights = by_night(runs, groups_of(home, crashes), accepted, tonight)
+    return nights[-1] if nights else None
+
+
+def by_night(
+    runs: Sequence[LoggedRun],
+    groups: Sequence[Group],
+    accepted: Collection[str],
+    tonight: Tonight,
+    *,
+    is_public: bool = False,
+) -> list[NightChanges]:
+    """Return the changes of each night up to `tonight`, oldest first.
+
+    With `is_public`, they reveal nothing about crashes outside `groups`.
+    """
+    nights = divided(runs, tonight.runs)
+    changes = [NightChanges(night, trends=[*_trends(night)]) for night in nights]
+    if nights:
+        lifetimes = Lifetimes(run for night in nights for run in night.runs)
+        borders_s = _borders_s(nights)
+        for group in groups:
+            _add_group(changes, group, _states(group, lifetimes, nights, borders_s), accepted)
+    if not is_public:
+        _add_private(changes)
+    before: set[str] = set()
+    for count, current in enumerate(changes, 1):
+        night = current.night
+        for run in night.runs:
+            current.not_tested |= _not_tested(run, before, is_public=is_public)
+        if night.runs[0].name in tonight.runs:
+            current.not_tested |= tonight.missing
+            return changes[:count]
+        jobs = set(map(full_name, night.jobs))
+        for job in sorted(before - jobs):
+            current.not_tested.setdefault(job, "ran in the previous night, but not in this one")
+        before = jobs
+    if tonight.missing:
+        open_bugs = changes[-1].open_bugs if changes else 0
+        return [NightChanges(Night([]), open_bugs=open_bugs, not_tested={**tonight.missing})]
+    return [] if tonight.runs else changes
+
+
+def _borders_s(nights: Sequence[Night]) -> list[float]:
+    """Return the time after which events belong to each night. The last night has no end."""
+    borders_s = [nights[0].start_s - _TICK_S]
+    for earlier, night in itertools.pairwise(nights):
+        borders_s.append(min(earlier.end_s + TRIAGE_S, night.start_s - _TICK_S))
+    # Another run may have begun in the middle of a known night, which keeps its events.
+    return [*itertools.accumulate(reversed(borders_s), min)][::-1]
+
+
+def _states(
+    group: Group, lifetimes: Lifetimes, nights: Sequence[Night], borders_s: Sequence[float]
+) -> dict[int, dict[str, bool]]:
+    """Return whether members were open after each night with evidence. Night -1 is the past."""
+    states = collections.defaultdict[int, dict[str, bool]](dict)
+    for crash in group.members:
+        marks = lifetimes.marks(crash)
+        indexes = [bisect.bisect_left(borders_s, mark.time_s) - 1 for mark in marks]
+        after = {index: mark.is_open for index, mark in zip(indexes, marks, strict=True)}
+        for index, mark in zip(indexes, marks, strict=True):
+            # A fix that was verified by day must not cancel out the bug's return in the night.
+            is_by_day = index > indexes[0] and mark.time_s < nights[index].start_s
+            if is_by_day and not mark.is_open and after[index]:
+                after[index - 1] = False
+        for index, is_open in after.items():
+            states[index][crash.id] = is_open
+    return states
+
+
+def _add_group(
+    changes: Sequence[NightChanges],
+    group: Group,
+    states: dict[int, dict[str, bool]],
+    accepted: Collection[str],
+) -> None:
+    likely = [crash.id for crash in group.members if not (crash.doubt or crash.id in accepted)]
+    is_open = states.get(-1, {})
+    for index, night in enumerate(changes):
+        if index in states:
+            night.bugs += _group_changes(group, is_open, states[index], accepted)
+            is_open = is_open | states[index]
+        night.open_bugs += any(map(is_open.get, likely))
+
+
+def _group_changes(
+    group: Group, before: dict[str, bool], after: dict[str, bool], accepted: Collection[str]
+) -> Iterator[BugChange]:
+    """Yield the changes of a group, given whether its members were open before and after."""
+    known = next((crash.id for crash in group.members if before.get(crash.id)), "")
+
+    def change(kind: ChangeKind, crashes: Sequence[Crash]) -> BugChange:
+        ids, first = tuple(crash.id for crash in crashes), crashes[0]
+        return BugChange(kind, ids, first.title, first.example.witness.selection, known)
+
+    new, returned, fixed = [], [], []
+    for crash in group.members:
+        if crash.id not in after or before.get(crash.id) == after[crash.id]:
+            continue
+        if not after[crash.id] and crash.state != "allowed":
+            fixed.append(crash)
+        if crash.id in accepted:
+            continue
+        if crash.id not in before:
+            new.append(crash)
+        elif after[crash.id]:
+            returned.append(crash)
+    if returned:
+        yield change(ChangeKind.RETURNED, returned + new)
+    elif new:
+        yield change(ChangeKind.JOINED if known else _kind_of_new(new), new)
+    if fixed:
+        yield change(ChangeKind.FIXED, fixed)
+
+
+def _kind_of_new(crashes: Sequence[Crash]) -> ChangeKind:
+    if all(crash.doubt for crash in crashes):
+        return ChangeKind.POSSIBLE
+    if all(crash.example.tries and not crash.example.failed for crash in crashes):
+        return ChangeKind.FLAKY
+    return ChangeKind.NEW
+
+
+def _add_private(changes: Sequence[NightChanges]) -> None:
+    """Add the crashes of which a public repository keeps only the IDs in its event logs."""
+    known: set[str] = set()
+    for current in changes:
+        jobs = {
+            crash: without_lane(next(iter(run.crash_jobs[crash]), ""))
+            for run in current.night.runs
+            for crash, found in run.crashes.items()
+            if found.kind == PRIVATE and not found.accepted
+        }
+        current.private_crashes = len(jobs)
+        for crash in sorted(jobs.keys() - known):
+            title = "a possible security bug, whose details are withheld"
+            current.bugs.append(BugChange(ChangeKind.PRIVATE, (crash,), title, jobs[crash]))
+        known.update(jobs)
+
+
+def _trends(night: Night) -> Iterator[JobTrend]:
+    for run in night.runs:
+        for job, lanes in finished_lanes(run).items():
+            if trend := trends.of_lanes(lanes):
+                yield JobTrend(job, max(lane.edges for lane in lanes), trend)
+
+
+def _not_tested(run: LoggedRun, ran_before: Collection[str], *, is_public: bool) -> dict[str, str]:
+    """Return the reason for each gap in a run. `ran_before` has the previous night's jobs."""
+    reasons = {}
+    for item in run.items:
+        name, is_job = full_name(item["name"]), item["kind"] == Owed.JOB
+        # A job that nobody requested, and that has never run, is no news.
+        is_expected = item["exit_code"] or (is_job and (item["job"] or name in ran_before))
+        # The account may name a sensitive crash, or quote its output.
+        if is_expected and not item["tested"] and (is_job or not is_public):
+            reasons[name] = "see the run's summary" if is_public else item["detail"]
+    for name, job in run.jobs.items():
+        if reason := job.not_tested or job.refused:
+            reasons[full_name(without_lane(name))] = reason
+    if run.finished is None:
+        for name in run.jobs or [run.name]:
+            reasons.setdefault(full_name(without_lane(name)), "the run is active or was killed")
+    elif run.finished.exit_code not in (0, 1) and not reasons:
+        reasons[f"a part of run {run.name}"] = f"it exited with code {run.finished.exit_code}"
+    return reasons

@@ -1,0 +1,100 @@
+"""Divides runs into nights. A night is one round of the jobs, whatever the dates of its runs."""
+
+from __future__ import annotations
+
+import dataclasses
+import re
+from collections.abc import Collection, Iterable, Sequence
+from typing import Final
+
+from fuzzfarm.harness.events.events import JobFinished
+from fuzzfarm.reports.fold import LoggedRun
+
+PAUSE_S: Final = 8 * 3600
+"""The time without any run after which another night begins."""
+_LANE: Final = re.compile(r"#\d+$")
+
+
+@dataclasses.dataclass(slots=True)
+class Night:
+    """The runs of one night, oldest first."""
+
+    runs: list[LoggedRun]
+
+    @property
+    def start_s(self) -> float:
+        """The Unix time of the first event."""
+        return min(run.first_s or 0.0 for run in self.runs)
+
+    @property
+    def end_s(self) -> float:
+        """The Unix time of the last event."""
+        return max(run.last_s or 0.0 for run in self.runs)
+
+    @property
+    def jobs(self) -> set[str]:
+        """The names of the jobs, without lanes."""
+        return {job for run in self.runs for job in jobs_of(run)}
+
+    @property
+    def executions(self) -> int:
+        """The executions of all jobs."""
+        totals = (job.totals for run in self.runs for job in run.jobs.values())
+        return sum(total.executions for total in totals if total)
+
+
+def without_lane(job: str) -> str:
+    """Return the name that all workers of a job share."""
+    return _LANE.sub("", job)
+
+
+def jobs_of(run: LoggedRun) -> set[str]:
+    """Return the names of a run's jobs, without lanes."""
+    return set(map(without_lane, run.jobs))
+
+
+def finished_lanes(run: LoggedRun) -> dict[str, list[JobFinished]]:
+    """Return the final events of each job that has finished."""
+    lanes: dict[str, list[JobFinished]] = {}
+    for name, job in run.jobs.items():
+        if job.finished:
+            lanes.setdefault(without_lane(name), []).append(job.finished)
+    return lanes
+
+
+def divided(runs: Iterable[LoggedRun], together: Collection[str] = ()) -> list[Night]:
+    """Return the nights, oldest first. The runs named in `together` are known to be one."""
+    dated = [run for run in runs if run.first_s is not None]
+    dated.sort(key=lambda run: (run.first_s, run.name))
+    known = Night([run for run in dated if run.name in together])
+    if not known.runs:
+        return _inferred(dated)
+    others = [run for run in dated if run.name not in together]
+    earlier = sum((run.first_s or 0.0) <= known.end_s for run in others)
+    return [*_inferred(others[:earlier]), known, *_inferred(others[earlier:])]
+
+
+def _inferred(runs: Sequence[LoggedRun]) -> list[Night]:
+    nights: list[Night] = []
+    for run in runs:
+        is_soon = nights and (run.first_s or 0.0) - nights[-1].end_s < PAUSE_S
+        if is_soon and not any(_repeats(run, earlier) for earlier in nights[-1].runs):
+            nights[-1].runs.append(run)
+        else:
+            nights.append(Night([run]))
+    return nights
+
+
+def _repeats(run: LoggedRun, earlier: LoggedRun) -> bool:
+    """Return whether a run does the work of an earlier one again."""
+    if (run.first_s or 0.0) < (earlier.last_s or 0.0):
+        return False  # a matrix may run one selection on several machines at once
+    if (
+        run.started
+        and earlier.started
+        and {*run.started.selections} & {*earlier.started.selections}
+    ):
+        return True
+    # Different selections of one night may have some of their jobs in common.
+    jobs, earlier_jobs = jobs_of(run), jobs_of(earlier)
+    return bool(jobs and earlier_jobs) and (jobs <= earlier_jobs or earlier_jobs <= jobs)

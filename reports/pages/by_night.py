@@ -1,0 +1,122 @@
+"""Prepares the charts of the HTML report that have one value for each night."""
+
+from __future__ import annotations
+
+import collections
+import dataclasses
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Final, NamedTuple
+
+from markupsafe import Markup
+
+from fuzzfarm.harness.corpora.history import History
+from fuzzfarm.harness.output import trends
+from fuzzfarm.reports.changes.nights import Night, divided, finished_lanes
+from fuzzfarm.reports.changes.records import ChangeKind, NightChanges
+from fuzzfarm.reports.fold import LoggedJob, LoggedRun
+from fuzzfarm.reports.pages import charts
+from fuzzfarm.triage.text import moment
+
+MOST_NIGHTS: Final = 90
+COUNTED: Final = (ChangeKind.NEW, ChangeKind.RETURNED, ChangeKind.FIXED)
+"""The kinds of changes that the history counts."""
+
+
+class NightPoint(NamedTuple):
+    """The branches of a job in one run, and its executions per CPU second if they are known."""
+
+    edges: int
+    speed: float | None
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Series:
+    """The label of each night, and its point for each job that ran."""
+
+    labels: list[str]
+    nights: list[dict[str, NightPoint]]
+
+    def edges(self, job: str) -> list[int | None]:
+        """Return the branches of a job in each night."""
+        return [night[job].edges if job in night else None for night in self.nights]
+
+    def speeds(self, job: str) -> list[float | None]:
+        """Return the speed of a job in each night."""
+        return [night[job].speed if job in night else None for night in self.nights]
+
+
+def series(logged: Sequence[Night], histories: Mapping[str, History], until_s: float) -> Series:
+    """Return the latest nights, from the jobs' histories and from the logs of other runs."""
+    runs = {run.name: run for night in logged for run in night.runs}
+    points = collections.defaultdict[str, dict[str, NightPoint]](dict)
+    for run in runs.values():
+        for job, lanes in finished_lanes(run).items():
+            if any(lane.executions for lane in lanes) and lanes[0].unit == "execution":
+                trend, edges = trends.of_lanes(lanes), max(lane.edges for lane in lanes)
+                points[run.name][job] = NightPoint(edges, (trend and trend["speed"]) or None)
+    unlogged: dict[str, LoggedRun] = {}
+    for job, history in histories.items():
+        for entry in history.runs:
+            speed = entry.executions / entry.cpu_s if entry.cpu_s else None
+            points[entry.run][job] = NightPoint(entry.edges, speed)
+            if entry.run not in runs and entry.time_s <= until_s:
+                outline = LoggedRun(entry.run, first_s=entry.time_s, last_s=entry.time_s)
+                unlogged.setdefault(entry.run, outline).jobs[job] = LoggedJob(job)
+    tonight = {run.name for night in logged[-1:] for run in night.runs}
+    nights = divided((runs | unlogged).values(), tonight)[-MOST_NIGHTS:]
+    merged = [
+        {job: point for run in night.runs for job, point in points[run.name].items()}
+        for night in nights
+    ]
+    return Series(_labels(nights), merged)
+
+
+def overview(nights: Sequence[NightChanges], jobs: Series) -> Iterator[tuple[str, Markup]]:
+    """Yield the caption and SVG of each chart about the whole project."""
+    labels = _labels([changes.night for changes in nights])
+    if len(nights) > 1:
+        caption = "Open bugs, by night"
+        yield caption, charts.lines(labels, [[changes.open_bugs for changes in nights]], caption)
+    totals = [sum(point.edges for point in night.values()) or None for night in jobs.nights]
+    yield from _chart("Branches of all jobs together, by night", jobs.labels, [totals])
+    # All branches of a job's first run are new, and would dwarf the later discoveries.
+    new = [
+        sum(job.trend["new_edges"] for job in changes.trends if job.trend["earlier_runs"])
+        for changes in nights
+    ]
+    if len(nights) > 1 and any(new):
+        caption = "New branches after a job's first run, by night"
+        yield caption, charts.columns(labels, {"new": new}, caption)
+
+
+def of_jobs(names: Sequence[str], jobs: Series) -> Iterator[tuple[str, Markup]]:
+    """Yield the caption and SVG of each chart that has a line for each of these jobs."""
+    yield from _chart("Branches, by night", jobs.labels, [*map(jobs.edges, names)])
+    yield from _chart(
+        "Executions per CPU second, by night", jobs.labels, [*map(jobs.speeds, names)]
+    )
+
+
+def history(nights: Sequence[NightChanges]) -> Iterator[tuple[str, Markup]]:
+    """Yield the caption and SVG of each chart above the table of nights."""
+    labels = _labels([changes.night for changes in nights])
+    bugs = {str(kind): [len(changes.of_kind(kind)) for changes in nights] for kind in COUNTED}
+    work = {"executions": [changes.night.executions for changes in nights]}
+    for subject, parts in (("New, returned and fixed bugs", bugs), ("Executions", work)):
+        if len(nights) > 1 and any(map(any, parts.values())):
+            caption = f"{subject}, by night"
+            yield caption, charts.columns(labels, parts, f"{caption}; the table shows the values")
+
+
+def _chart(
+    caption: str, labels: Sequence[str], lines: Sequence[charts.Values]
+) -> Iterator[tuple[str, Markup]]:
+    if any(map(charts.has_course, lines)):
+        yield caption, charts.lines(labels, lines, caption)
+
+
+def _labels(nights: Sequence[Night]) -> list[str]:
+    """Return the day on which each night began, or the time if all began on one day."""
+    starts = [moment(night.start_s) for night in nights]
+    is_one_day = len({start[:10] for start in starts}) == 1
+    return [start[11:16] if is_one_day else start[5:10] for start in starts]

@@ -1,0 +1,209 @@
+"""Reports start with the changes of the latest night, and chart the earlier ones."""
+
+import re
+import shutil
+
+import pytest
+
+from fuzzfarm.harness.corpora.history import History, RunEntry
+from fuzzfarm.harness.events import events
+from fuzzfarm.harness.events.records import Trend
+from fuzzfarm.harness.output.findings import SummaryLayout
+from fuzzfarm.harness.output.run_record import RunRecord
+from fuzzfarm.harness.output.summary import summary
+from fuzzfarm.harness.support import exit_status
+from fuzzfarm.harness.support.home import open_home
+from fuzzfarm.reports.action import history
+from fuzzfarm.reports.changes import comparing, layout
+from fuzzfarm.reports.changes.nights import divided
+from fuzzfarm.reports.changes.records import Tonight
+from fuzzfarm.reports.cli import reports
+from fuzzfarm.reports.pages import by_night
+from fuzzfarm.reports.pages.facts import PageFacts
+from fuzzfarm.reports.tests import homes
+from fuzzfarm.reports.tests.homes import JOB
+from fuzzfarm.reports.tests.test_pages import built
+from fuzzfarm.triage.tests.grouped_crashes import member
+
+OTHER = "resp:chunks@redis-py"
+USUAL = Trend(
+    earlier_runs=3,
+    new_edges=0,
+    usual_edges=32,
+    speed=900.0,
+    usual_speed=900.0,
+    lost_coverage=False,
+    lost_speed=False,
+    saturated=False,
+    quiet_runs=3,
+    quiet_s=600.0,
+)
+
+
+@pytest.fixture
+def home(tmp_path):
+    return open_home(tmp_path / "home")
+
+
+def at(hour):
+    return homes.BEGIN_S + 3600 * hour
+
+
+def finished(edges=32, **trend):
+    return events.JobFinished(900, edges, edges, 5, 0, 9, 1, 0, None, 1, 9, trend=USUAL | trend)
+
+
+def found(crash, kind="exception"):
+    return events.CrashFound(crash.id, True, "confirmed", "1/1", kind, "", 1, "")
+
+
+def run(home, hour, *logged, job=JOB, **ending):
+    """Write the event log of a run that takes a minute, and return its name."""
+    name = f"run-{hour:07.3f}"
+    started = events.RunStarted((job,), (job,), 60, 1, 1, "")
+    ended = events.RunFinished("budget", 0, (), (), (), 60)._replace(**ending)
+    entries = [(0, None, started), *((1, job, event) for event in logged), (60, None, ended)]
+    lines = (events.Envelope(name, at(hour) + after_s, *rest) for after_s, *rest in entries)
+    home.run(name).mkdir()
+    (home.run(name) / "events.jsonl").write_text("\n".join(map(events.to_json, lines)) + "\n")
+    return name
+
+
+def news(home, *names, **missing):
+    return layout.text(comparing.latest(home, Tonight(names, missing)))
+
+
+@pytest.mark.parametrize(
+    ("starts", "sizes"),
+    [
+        ("a:9 b:10 a:33 b:34", [2, 2]),  # midnight is between the hours 9 and 10
+        ("a:0 b:0.1 b:0.2 a:0.3", [2, 2]),
+        ("a:0 b:24", [1, 1]),
+        ("a:0 a:0.01 a:24", [2, 1]),
+    ],
+)
+def test_a_night_is_one_round_of_the_jobs(home, starts, sizes):
+    for job, hour in (start.split(":") for start in starts.split()):
+        run(home, float(hour), job=job)
+    assert [len(night.runs) for night in divided(PageFacts(home).runs())] == sizes
+
+
+@pytest.mark.parametrize("hours", [0.1, 24])
+def test_each_change_of_a_bug_is_reported_once(home, hours):
+    crash, names, headlines = homes.crash(home, 0), [], []
+    for night, state in enumerate(["new", "known", "fixed", "", "regressed", "regressed", "fixed"]):
+        fails = state not in ("fixed", "")
+        homes.replayed(home, crash, at(night * hours) + 1, f"1.{night}", fails=fails)
+        ending = {f"{state}_crashes": (crash.id,)} if state else {}
+        names.append(run(home, night * hours, *[found(crash)] * fails, **ending))
+        headlines.append(news(home).splitlines()[0])
+    assert headlines == [
+        "1 new bug; 1 open bug.",
+        "Nothing changed; 1 open bug.",
+        "1 bug fixed; 0 open bugs.",
+        "Nothing changed; 0 open bugs.",
+        "1 bug returned; 1 open bug.",
+        "Nothing changed; 1 open bug.",
+        "1 bug fixed; 0 open bugs.",
+    ]
+    assert [news(home, name).splitlines()[0] for name in names] == headlines
+
+
+def test_fixes_that_no_event_log_has(home):
+    stays, returns = homes.crash(home, 0), homes.crash(home, 1)
+    names = [run(home, 0, found(stays), found(returns))]
+    for crash in (stays, returns):
+        homes.replayed(home, crash, at(12), "2.0", fails=False)
+    homes.replayed(home, returns, at(24) + 1, "3.0", fails=True)
+    names.append(run(home, 24, found(returns), regressed_crashes=(returns.id,)))
+    assert news(home).startswith("1 bug returned, 1 bug fixed; 1 open bug.")
+    homes.replayed(home, stays, at(48) + 1, "4.0", fails=False)
+    run(home, 48, found(returns), regressed_crashes=(returns.id,))
+    assert news(home) == "Nothing changed; 1 open bug."
+    for name in names:
+        shutil.rmtree(home.run(name))
+    assert news(home) == "Nothing changed; 1 open bug."
+
+
+def test_bugs_are_counted_as_groups(home):
+    first, _ = (member(home, name, time_s=at(0)) for name in ("get", "hget"))
+    run(home, 0)
+    assert news(home).startswith("1 new bug; 1 open bug.")
+    later = member(home, "zscore", time_s=at(24))
+    run(home, 24)
+    headline, line = news(home).splitlines()
+    assert headline == "1 known bug with a new crash; 1 open bug."
+    assert re.search(f"{later.id}.*1 new crash of the known bug {first.id}", line)
+    page = built(home).read_text()
+    for text in ("Open bugs</dt><dd>1<", "new crash tonight", '"last">2026-09-22'):
+        assert text in page
+
+
+def test_a_night_with_untested_jobs_is_not_quiet(home):
+    both = run(home, 0, finished(new_edges=2)), run(home, 1, finished(new_edges=3), job=OTHER)
+    assert news(home) == "Nothing changed; 0 open bugs, 5 new branches."
+    for names in (both, ()):
+        assert "not tested: kv: no results" in news(home, *names, kv="no results")
+    run(home, 24)
+    assert f"not tested: {OTHER}: ran in the previous night" in news(home)
+    run(home, 48, events.JobRefused("redis is missing", 3), exit_code=3)
+    assert f"not tested: {JOB}: redis is missing" in news(home)
+    log = home.run(run(home, 72)) / "events.jsonl"
+    log.write_text(log.read_text().splitlines()[0])
+    assert "was killed" in news(home)
+
+
+def test_every_output_names_collapsed_and_saturated_jobs(home, capsys):
+    ends = {
+        JOB: finished(3, lost_coverage=True, lost_speed=True, speed=0.5, saturated=True),
+        OTHER: finished(saturated=True),
+    }
+    record = RunRecord()
+    for hour, (job, end) in enumerate(ends.items()):
+        run(home, hour, end, job=job)
+        record.note(job, end)
+    terminal = "\n".join(
+        summary(record, events.RunFinished("budget", 1, (), (), (), 1), SummaryLayout())
+    )
+    assert exit_status.run(reports, ["build", "--home", str(home.root)]) == 0
+    history.announce(home, Tonight())
+    report, annotation = capsys.readouterr()
+    page = built(home).read_text()
+    for text in (terminal, report.partition("## This run")[0], annotation, page):
+        assert "branches fell from 32 to 3, and speed fell from 900 to 0.5 executions" in text
+    assert annotation.startswith(f"::warning::collapsed: {JOB}")
+    assert f"saturated (nothing new for a long time): {OTHER}\n" in terminal
+    for text in (report, page):
+        assert text.count("no new branch or crash in 10 min of fuzzing over 3 runs") == 1
+        assert f"fuzz coverage {OTHER}" in text
+
+
+@pytest.mark.parametrize("is_stored", [True, False])
+def test_a_public_page_neither_shows_a_private_crash_nor_reads_as_quiet(home, is_stored):
+    secret = homes.crash(home, 0, check="functions:rows")
+    if not is_stored:
+        shutil.rmtree(home.crash(secret.id))
+    run(home, 0, found(secret, "exception" if is_stored else events.PRIVATE), exit_code=1)
+    assert news(home).startswith("1 new bug;" if is_stored else "1 new private crash;")
+    page = built(home, "--public").read_text()
+    assert "No change to show, but 1 run failed; 0 open bugs." in page
+    assert (secret.id[6:12] in page, "read_0" in page) == (False, False)
+
+
+def test_reloading_the_corpus_is_not_charted_as_growth(home):
+    homes.run(home, 0)
+    assert "Branches covered, by seconds" in built(home).read_text()
+    homes.run(home, 1)
+    page = built(home).read_text()
+    assert ("by seconds" in page, "Branches, by night" in page) == (False, True)
+    homes.run(home, 2, points=25)
+    assert "New branches in the latest run" in built(home).read_text()
+
+
+def test_the_history_and_the_logs_complete_each_other(home):
+    run(home, 24, finished(20))
+    logged = run(home, 48, finished(30))
+    expired = RunEntry("expired", at(0), 9, 9, 900, 10, 10, 0, 0)
+    histories = {JOB: History(runs=[expired, expired._replace(run=logged, edges=30)])}
+    series = by_night.series(divided(PageFacts(home).runs()), histories, at(99))
+    assert (series.labels, series.edges(JOB)) == (["09-21", "09-22", "09-23"], [10, 20, 30])
