@@ -11,12 +11,14 @@ import contextlib
 import dataclasses
 import itertools
 import random
+import re
 import sys
 from collections.abc import Callable, Hashable, Iterator, Mapping
 from typing import Any, Final
 
 from fuzzfarm.harness.workers.injection.evidence import SEVEN_BITS, as_bytes
 from fuzzfarm.harness.workers.injection.sinks import DangerousCall
+from fuzzfarm.targets.support.machine_folders import without_machine_folders
 
 Values = tuple[Any, ...]
 """An input: its bytes alone, or the choices of a Hypothesis test case."""
@@ -35,6 +37,9 @@ _NUMBERS: Final = b" " * 4
 """Padding for the numbers that `FuzzedDataProvider` takes from the end of an input."""
 _FRAGMENTS: Final = 2
 """The number of matching parts of an input that are replaced, longest first."""
+_MIN_WITHIN_WORD: Final = 5
+"""The length from which a match may begin or end within a word, such as a temporary file's name."""
+_WORD_CHARACTER: Final = re.compile(rb"\w")
 
 
 @dataclasses.dataclass(slots=True)
@@ -164,7 +169,7 @@ def _alone(values: Values, canaries: tuple[bytes, ...]) -> Iterator[Values]:
 
 def _received(values: Values, sink: DangerousCall) -> list[_Span]:
     """Return the longest parts of the input that the sink has received."""
-    text = as_bytes(sink.text[:_MAX_TEXT]).translate(SEVEN_BITS).lower()
+    text = without_machine_folders(as_bytes(sink.text[:_MAX_TEXT])).translate(SEVEN_BITS).lower()
     found = [(at, *span) for at, data in _strings(values) for span in _fragments(data, text)]
     return sorted(found, key=lambda it: it[1] - it[2])[:_FRAGMENTS]
 
@@ -193,9 +198,22 @@ def _fragments(data: bytes, text: bytes) -> Iterator[tuple[int, int]]:
         end = start
         while end < len(data) and data[start : end + 1] in text:
             end += 1
-        if end - start > 1:  # a single character often matches by chance
+        if _is_coincidence(data[start:end], text):
+            start += 1
+        else:
             yield start, end
-        start = max(end, start + 1)
+            start = end
+
+
+def _is_coincidence(part: bytes, text: bytes) -> bool:
+    """Return whether a part is one character, or is short and only a piece of the text's words."""
+    if len(part) < 2:
+        return True
+    if len(part) >= _MIN_WITHIN_WORD:
+        return False
+    before = rb"\b" if _WORD_CHARACTER.match(part[:1]) else b""
+    after = rb"\b" if _WORD_CHARACTER.match(part[-1:]) else b""
+    return re.search(before + re.escape(part) + after, text) is None
 
 
 def _with(values: Values, index: int, data: bytes) -> Values:

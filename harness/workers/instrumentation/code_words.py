@@ -13,12 +13,14 @@ import functools
 import importlib
 import inspect
 import os
+import pathlib
 import re
 import sys
 import types
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
+from fuzzfarm.targets.support.machine_folders import without_machine_folders
 from fuzzfarm.targets.support.secrets import subject_environment, subject_files
 
 _parser: Any = importlib.import_module("re._parser")
@@ -68,8 +70,23 @@ def words_in(modules: Iterable[str]) -> set[bytes]:
                     continue
                 # Words are a bonus: deep nesting, or a table that a thread changes, loses a few.
                 with contextlib.suppress(Exception):
-                    found.update(filter(None, map(_word, _of_value(value, name))))
+                    words = filter(None, map(_word, _of_value(value, name)))
+                    found.update(word for word in words if not _is_computed_path(word, name))
     return found
+
+
+def _is_computed_path(word: bytes, module: str) -> bool:
+    """Return whether a word names a folder of this machine, and is not in the module's source.
+
+    With such a word, as from `__file__`, the same seed would give other inputs in each checkout.
+    """
+    if without_machine_folders(word) == word:
+        return False
+    source = pathlib.Path(file_of(namespace_of(sys.modules.get(module))))
+    try:
+        return word not in source.read_bytes()
+    except OSError:
+        return True
 
 
 def words_of_code(code: types.CodeType) -> set[bytes]:

@@ -124,3 +124,14 @@ def test_odd_objects_are_read_without_running_their_code(monkeypatch: Any) -> No
     assert {b"guarded", b"cyclic", b"key", b"cell", b"text", b"deepest", b"last"} <= words
     assert module.touched == []
     vars(module).clear()  # other tests inspect this process's classes
+
+
+def test_a_path_in_the_checkout_is_a_word_only_if_the_source_has_it(monkeypatch, tmp_path):
+    source = tmp_path / "routes.py"
+    source.write_text('ROUTE = "/app/login"\nDATA = ROOT + "/data"\n')
+    module = types.ModuleType("routes")
+    module.__file__ = str(source)
+    exec(source.read_text(), {"ROOT": "/app"}, vars(module))
+    monkeypatch.setitem(sys.modules, "routes", module)
+    monkeypatch.syspath_prepend("/app")
+    assert words_of(["routes"]) == (b"/app/login",)
