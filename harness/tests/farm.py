@@ -232,7 +232,8 @@ class Farm:
 
     def events(self) -> list[dict[str, Any]]:
         """Return the parsed events of the last run."""
-        lines = self.journals()[-1].read_text(encoding="utf-8").splitlines()
+        # A run that is being polled may be in the middle of a line.
+        *lines, _unfinished = self.journals()[-1].read_bytes().split(b"\n")
         return [json.loads(line) for line in lines]
 
     def said(self, kind: str) -> list[dict[str, Any]]:

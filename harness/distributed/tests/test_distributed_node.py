@@ -23,10 +23,12 @@ from fuzzfarm.harness.tests.examples import CLEAN, SLOW
 from fuzzfarm.harness.tests.farm import LIMIT_S, Example, Farm, check_journal, pause, write_project
 from fuzzfarm.targets.support.platform.guardian import status
 
-FAILS = """
+FAILS_ON_REQUEST = """
+    import os
+
     def make():
         def subject(data):
-            if data[:1] == b"K":
+            if os.path.exists(os.path.join(os.environ["FUZZ_HOME"], "fail")):
                 raise KeyError("fails")
         return subject
 """
@@ -37,7 +39,7 @@ A, B = "many0:read@own", "many1:read@own"
 @pytest.fixture(scope="module")
 def project(tmp_path_factory):
     examples = {name: Example(CLEAN, read=SLOW) for name in MANY}
-    examples["fails"] = Example(FAILS, read=SLOW, seeds=(b"K",))
+    examples["fails"] = Example(FAILS_ON_REQUEST, read=SLOW)
     examples["unloadable"] = Example("import no_such_module")
     return write_project(tmp_path_factory.mktemp("project"), examples)
 
@@ -192,10 +194,14 @@ def test_a_job_whose_program_is_missing_does_not_stop_the_others(new_node, tmp_p
 
 @pytest.mark.nightly
 def test_a_crash_that_another_node_confirmed_is_not_replayed(new_node):
-    first, second, job = new_node("fails"), new_node("fails", "many0"), "fails:read@own"
+    first, second, job = new_node("fails"), new_node("fails"), "fails:read@own"
+    first.work_until({job: 1}, lambda: first.has_fuzzed(job))
+    (first.farm.home / "fail").touch()
     first.work_until({job: 1}, lambda: first.said("CrashFound"))
-    second.work_until({A: 1}, lambda: second.said("RunStarted"))
+    # A job replays the open crashes at its start, so this one must arrive afterwards.
+    second.work_until({job: 1}, lambda: second.has_fuzzed(job))
     shutil.copytree(first.farm.home / "crashes", second.farm.home / "crashes", dirs_exist_ok=True)
+    (second.farm.home / "fail").touch()
     second.work_until({job: 1}, lambda: second.said("CrashFound"))
     (found,) = second.said("CrashFound")
     assert (found["new"], found["state"]) == (False, "confirmed")
