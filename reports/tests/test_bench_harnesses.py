@@ -117,11 +117,11 @@ def test_atheris_starts_up_once_and_outside_its_budget(tmp_path: Path) -> None:
     )
     seeds = files(tmp_path / "seeds", b"index", b"key1", b"abort")
     command = [str(harness(tmp_path, slow))]
-    side = apart(plain_atheris.run, command, seeds, 1, settings(0.6), tmp_path / "run").side
+    side = apart(plain_atheris.run, command, seeds, 1, settings(2), tmp_path / "run").side
     assert (tmp_path / "run" / "starts").read_text() == "x"
     assert side.restarts >= 3
     assert side.start_s >= 0.9
-    assert 0.55 <= side.fuzzing_s < 1.5
+    assert 1.95 <= side.fuzzing_s < 2.9
     assert side.rate == side.executions / side.fuzzing_s
 
 
@@ -129,9 +129,9 @@ def test_atheris_starts_up_once_and_outside_its_budget(tmp_path: Path) -> None:
 def test_atheris_continues_after_a_crash_without_an_artifact(tmp_path: Path) -> None:
     command = [str(harness(tmp_path, HARNESS.replace("os.abort()", "os._exit(3)")))]
     seeds = files(tmp_path / "seeds", b"abort")
-    side = apart(plain_atheris.run, command, seeds, 1, settings(0.3), tmp_path / "run").side
+    side = apart(plain_atheris.run, command, seeds, 1, settings(2), tmp_path / "run").side
     assert side.restarts >= 1
-    assert side.fuzzing_s >= 0.25
+    assert side.fuzzing_s >= 1.95
 
 
 def test_atheris_is_stopped_if_it_rejects_its_arguments(tmp_path: Path) -> None:

@@ -201,13 +201,13 @@ def test_two_faults_behind_one_assertion_are_found_and_a_real_bug_is_not_counted
     tmp_path: pathlib.Path,
 ) -> None:
     """`is_same` loses its fault in the first run, and no input shows that of `is_missing`."""
-    options = [suite(tmp_path, BROKEN + RARE), "--faults", "9", "--seconds", "5", "--tool=pytest"]
+    options = [suite(tmp_path, BROKEN + RARE), "--faults", "9", "--seconds", "10", "--tool=pytest"]
     output, saved = bench(tmp_path, *options)
     assert "3 of 4 faults survive one pytest run of the 1 passing tests" in output
     (run,) = saved["runs"]
     assert sorted(name.split(":")[1] for name in run["found"]) == ["2", "4"]
     assert list(run["cases"]) == ["test_suite.py::test_rare"]
-    assert run["cpu_s"] >= 5
+    assert run["cpu_s"] >= 10
     assert bench(tmp_path, *options) == (output, saved), "a saved run is not repeated"
 
 

@@ -339,7 +339,8 @@ def test_a_silent_child_gets_escalating_signals(
     worker.nudge_if_silent(-1.0)
     assert texts(worker) == ["awake"]
     while not worker.wait(0.02):  # it sends nothing more
-        worker.nudge_if_silent(-1.0)
+        if not worker._hung:  # SIGKILL could overtake the abort signal
+            worker.nudge_if_silent(-1.0)
     code = worker.ended()
     assert code == -signal.SIGABRT
     assert worker.death(code).kind == "hang"

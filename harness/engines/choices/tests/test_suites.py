@@ -15,6 +15,7 @@ from hypothesis import strategies as st
 from hypothesis.configuration import storage_directory
 
 from fuzzfarm.harness.support import early_start
+from fuzzfarm.harness.tests import farm as farms
 from fuzzfarm.harness.tests.farm import LIMIT_S, PATIENCE_S, Done, Farm
 
 pytestmark = pytest.mark.integration
@@ -23,6 +24,11 @@ DEATHS = 5
 """The number of process crashes that one test may cause."""
 MANY = 220
 """The number of test cases after which a test is reported as testing nothing."""
+PATIENT_END = f"""
+from fuzzfarm.harness.runs.confirmation import overtime
+overtime.RESERVE_S = {PATIENCE_S}
+"""
+"""Code that gives an interrupted run the time to confirm the failure of its last teardown."""
 SUITE = pathlib.Path(__file__).parent / "suite"
 FAILING = {
     "test_deep": "RuntimeError in code_of_suite.opens: open",
@@ -100,7 +106,9 @@ def fuzzed(tmp_path_factory: pytest.TempPathFactory) -> tuple[Farm, Done]:
         had_turns = last in pids("falling.txt") and idle_pids.count(last) > MANY
         return had_turns and len(others) == len(FAILING) - 1
 
-    done = farm.hunt(*arguments, deaths=2 * DEATHS, until=is_enough)
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(farms, "COMMAND", PATIENT_END + farms.COMMAND)
+        done = farm.hunt(*arguments, deaths=2 * DEATHS, until=is_enough)
     assert farm.wait_until_alone(PATIENCE_S) == []
     return farm, done
 

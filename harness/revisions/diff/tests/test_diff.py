@@ -22,11 +22,18 @@ from fuzzfarm.harness.tests.farm import LIMIT_S, git
 pytestmark = pytest.mark.integration
 
 SOURCE = "src/shop/__init__.py"
+# The package uses a clock and random numbers, so its search differs in each run.
+RARE_CALLS = """
+def test_rare_calls():
+    shop.stamped("tea ")
+    shop.initials("Ada\\tLovelace")
+"""
 
 
 @pytest.fixture(scope="module")
 def run(tmp_path_factory):
-    farm = repository(tmp_path_factory.mktemp("diff"), FILES)
+    files = FILES | {"tests/test_shop.py": FILES["tests/test_shop.py"] + RARE_CALLS}
+    farm = repository(tmp_path_factory.mktemp("diff"), files)
     edit(farm, SOURCE, HARMLESS | VISIBLE)
     edit(farm, "src/shop/rates.json", {"20": "21"})
     edit(farm, "tests/test_shop.py", {"hello-world": "hello_world"})
