@@ -15,6 +15,7 @@ from fuzzfarm.reports.bench.commands import nights
 from fuzzfarm.reports.bench.nights.figures import Figures, figures_of
 from fuzzfarm.reports.bench.nights.series import Series
 from fuzzfarm.reports.nightly.commands import matrix_jobs
+from fuzzfarm.targets.support.errors import FarmError
 
 OLD, YOUNG = "resp:parse@reference", "path:total@reference"
 
@@ -82,6 +83,14 @@ def test_the_benchmark_runs_each_night_in_a_new_state_directory(tmp_path):
     result = CliRunner().invoke(nights.command, [YOUNG, *options], catch_exceptions=False)
     assert [line.split()[0] for line in result.output.splitlines()] == ["night", "1", "2"]
     assert len([*tmp_path.glob("kept/night-2/runs/*/events.jsonl")]) == 2
+
+
+@pytest.mark.integration
+def test_the_benchmark_reports_why_a_job_was_rejected(tmp_path, monkeypatch):
+    (tmp_path / "test_rows.py").write_text("import hypothesis, no_such_module\n")
+    monkeypatch.chdir(tmp_path)
+    with pytest.raises(FarmError, match="no_such_module"):
+        next(Series(None, ("test_rows.py",), 60, tmp_path).nights(1, seed=1))
 
 
 def test_another_installation_does_not_import_this_one(tmp_path, monkeypatch):

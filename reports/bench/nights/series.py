@@ -59,5 +59,13 @@ class Series:
             timeout=self.seconds + SPARE_S,
         )
         if done.returncode == FarmError.exit_code:
-            raise FarmError(done.stderr.strip().rpartition("\n")[2])
+            raise FarmError(_cause(done))
         return done.stdout
+
+
+def _cause(done: subprocess.CompletedProcess[str]) -> str:
+    """Return why a command was rejected. A run reports a rejected job only as an event."""
+    for line in done.stdout.splitlines():
+        if '"event": "JobRefused"' in line:
+            return str(json.loads(line)["message"])
+    return done.stderr.strip().rpartition("\n")[2].removeprefix("fuzz: ")
