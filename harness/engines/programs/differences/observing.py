@@ -35,10 +35,21 @@ class ComparingSession(ProgramSession):
         self.knowledge.overrides_methods = True
         self._observer = Observer(calls.runner, calls.settings.own)
         self._costly: dict[str, float] = collections.defaultdict(float)
+        self._was_quick = False
         self.latest: Executed | None = None
         self.raised: BaseException | None = None
         """The error of the latest program, unless that was a rejection."""
         self.queue: Callable[[Executed], object] = lambda _: None
+
+    def _attempt(self, data: bytes) -> BaseException | None:
+        began_s = time.thread_time()
+        self._was_quick = False
+        error = super()._attempt(data)
+        # The timer can also interrupt the noting of a slow call, which may never be made again.
+        if isinstance(error, Interrupted) and self.latest is None and not self._was_quick:
+            self.raised = error
+            self._note(data, time.thread_time() - began_s)
+        return error
 
     def _observed(self, data: bytes) -> None:
         began_s, self.latest, self.raised = time.thread_time(), None, None
@@ -49,16 +60,24 @@ class ComparingSession(ProgramSession):
             self.raised = error
             raise
         finally:
-            if (program := self._runner.program) is not None:
-                cpu_s = time.thread_time() - began_s
-                if isinstance(self.raised, Interrupted | Hang):  # it may have been asleep
-                    cpu_s = max(cpu_s, SLOW_S)
-                outcome = self._observer.outcome(self.raised, cpu_s)
-                if outcome.status != outcomes.UNFIT:
-                    self.latest = Executed(data, program.steps[outcome.step].name, outcome)
-                    self.queue(self.latest)
-                if cpu_s > outcomes.SLOW_S and len(data) < SMALL_BYTES and self.raised is None:
-                    self._costly[program.steps[outcome.step].name] += cpu_s
+            # Copying a result runs the package's code, so the timer must still be able to end it.
+            self._note(data, time.thread_time() - began_s)
+
+    def _note(self, data: bytes, cpu_s: float) -> None:
+        """Queue the outcome of the program that has just run."""
+        program = self._runner.program
+        if program is None:
+            return
+        if isinstance(self.raised, Interrupted | Hang):  # it may have been asleep
+            cpu_s = max(cpu_s, SLOW_S)
+        self._was_quick = cpu_s <= outcomes.SLOW_S
+        outcome = self._observer.outcome(self.raised, cpu_s)
+        if outcome.status != outcomes.UNFIT:
+            executed = Executed(data, program.steps[outcome.step].name, outcome)
+            self.queue(executed)
+            self.latest = executed
+        if not self._was_quick and len(data) < SMALL_BYTES and self.raised is None:
+            self._costly[program.steps[outcome.step].name] += cpu_s
 
     def ration(self) -> None:
         """Pause the callables that are slow by design, such as a password hash, or resume them."""
