@@ -11,7 +11,7 @@ import os
 import pathlib
 from typing import Final, NamedTuple
 
-from fuzzfarm.targets.support import farm_packages
+from fuzzfarm.targets.support import farm_packages, hypothesis_setup
 from fuzzfarm.targets.support.errors import ChangedLibraryError
 from fuzzfarm.targets.support.libraries.mismatches import reason_of
 
@@ -89,6 +89,7 @@ def main(arguments: list[str]) -> int:
     """Print the verdict on the library."""
     library, folder = arguments
     os.chdir(folder)  # the libraries write caches into the working directory
+    hypothesis_setup.share_unicode_tables()
     try:
         verdict = _SELF_TESTS[library]()
     except ChangedLibraryError as error:

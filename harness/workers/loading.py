@@ -18,7 +18,7 @@ from fuzzfarm.harness.workers.protocol.channel import Channel, send_environment
 from fuzzfarm.harness.workers.protocol.messages import Limits
 from fuzzfarm.harness.workers.protocol.spec import Spec
 from fuzzfarm.harness.workers.protocol.subjects import check_and_subject
-from fuzzfarm.targets.support import farm_packages, old_names
+from fuzzfarm.targets.support import farm_packages, old_names, user_cache
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.secrets import subject_environment
 from fuzzfarm.targets.toolkit import awaiting, faults, resource
@@ -127,7 +127,7 @@ def load_job(
     sys.path.extend(path for path in spec.sys_path if path not in sys.path)
     store = code_cache.folder()
     if store is not None and spec.package != PYTEST:  # a suite uses the directory that pytest reads
-        os.environ.setdefault("HYPOTHESIS_STORAGE_DIRECTORY", str(store / code_cache.HYPOTHESIS))
+        os.environ.setdefault("HYPOTHESIS_STORAGE_DIRECTORY", str(store / user_cache.HYPOTHESIS))
 
     # The import path, the injected bug and the import hook must precede the subject's import.
     chosen = spelled(spec.subject)

@@ -14,6 +14,8 @@ SEEDS: Final = "seeds"
 """The name of the subfolder with the seeds that were collected for functions."""
 LISTINGS: Final = "listings"
 """The name of the subfolder with the test files that pytest has selected in a project."""
+HYPOTHESIS: Final = "hypothesis"
+"""The name of the subfolder that stands in for a project's `.hypothesis`."""
 PORTABLE: Final = "FUZZ_CODE_CACHE"
 """The environment variable that moves `portable_folder` out of `folder`."""
 

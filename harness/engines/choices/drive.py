@@ -6,12 +6,13 @@ import pathlib
 import sys
 from collections.abc import Callable
 
-from fuzzfarm.harness.engines.choices import compatibility, guidance, unicode_tables
+from fuzzfarm.harness.engines.choices import compatibility, guidance
 from fuzzfarm.harness.engines.choices.feedback import Feedback
 from fuzzfarm.harness.workers import lifecycle
 from fuzzfarm.harness.workers.context import WorkerContext
 from fuzzfarm.harness.workers.instrumentation import omissions, string_hooks
 from fuzzfarm.harness.workers.protocol.spec import Spec
+from fuzzfarm.targets.support import hypothesis_setup
 
 
 class _Guided:
@@ -42,7 +43,7 @@ class _Guided:
 
 def _make(context: WorkerContext) -> lifecycle.FuzzingLoop:
     spec, loaded = context.spec, context.loaded
-    unicode_tables.share()
+    hypothesis_setup.share_unicode_tables()
     reason = compatibility.problem(of_suite=loaded.suite is not None)
     reason = reason or guidance.earlier_problem(pathlib.Path(spec.folder))
     if not reason:

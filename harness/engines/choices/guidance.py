@@ -8,14 +8,12 @@ from __future__ import annotations
 import os
 import pathlib
 import re
-import sys
 import traceback
 from typing import Final, NoReturn
 
 from fuzzfarm.harness.workers.protocol import last_input
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.support.libraries import mismatches
-from fuzzfarm.targets.support.libraries.hypothesis_internals import process
 from fuzzfarm.targets.support.stored_choices import bound_of
 from fuzzfarm.targets.support.unpatched import unpatched
 
@@ -34,12 +32,6 @@ _SYMPTOMS: Final = (AttributeError, TypeError, LookupError, ImportError, NotImpl
 _OUR_METHOD: Final = re.compile(
     r"(GuidedProvider|ChoiceRecorder|RuleLog|Outliner|_Seeding)\.\w+\(\) "
 )
-_OWN: Final = re.compile(
-    r"fuzzfarm(\.harness.*|\.reports(?!\.bench\.choices).*|\.triage.*"
-    r"|\.targets\.(support|frontends\.pytest)\..+"
-    r"|\.targets(\.\w+|\.(toolkit|support|discovery|frontends)\.\w+)?)?"
-)
-"""A pattern for the farm's own modules. It does not match the modules inside a target's package."""
 
 
 def version() -> str:
@@ -133,11 +125,3 @@ def require_choices(stored: bytes) -> None:
             f"this test case was stored by Hypothesis {bound.version} without guidance, and "
             "cannot be replayed with guidance; use the installation that found it"
         )
-
-
-def pass_over_own_modules() -> None:
-    """Stop Hypothesis from drawing constants from the farm's code, which it mistakes for user code
-    in a source checkout.
-    """
-    modules = list(sys.modules.items())
-    process.ignore_constants_of(module for name, module in modules if _OWN.fullmatch(name))

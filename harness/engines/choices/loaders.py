@@ -5,10 +5,11 @@ from __future__ import annotations
 import dataclasses
 from typing import TYPE_CHECKING, cast
 
-from fuzzfarm.harness.engines.choices import compatibility, guidance, unicode_tables
+from fuzzfarm.harness.engines.choices import compatibility, guidance
 from fuzzfarm.harness.failures import ownership
-from fuzzfarm.harness.workers.instrumentation import import_hook, stale_bytecode
+from fuzzfarm.harness.workers.instrumentation import import_hook
 from fuzzfarm.harness.workers.loading import Describer, Loaded, LoadRequest
+from fuzzfarm.targets.support import hypothesis_setup
 
 if TYPE_CHECKING:
     from fuzzfarm.targets.frontends.pytest.suite import TestSuite
@@ -17,7 +18,7 @@ if TYPE_CHECKING:
 
 def load_test(loaded: Loaded, request: LoadRequest) -> Loaded:
     """Add the Hypothesis test of a `Property` or `Machine`."""
-    unicode_tables.share()
+    hypothesis_setup.share_unicode_tables()
     check = cast("Property | Machine", loaded.check)
     case: Describer
     if compatibility.problem(of_suite=False):
@@ -37,13 +38,12 @@ def load_suite(loaded: Loaded, request: LoadRequest) -> Loaded:
     """Collect a suite, and instrument the modules that it imports from its project."""
     suite: TestSuite = loaded.adapter
     compatibility.import_engine()
-    unicode_tables.share()
+    hypothesis_setup.share_unicode_tables()
     if request.instrumented:
         compatibility.import_worker("suites.suite_worker")
     suite.collect_with(request.test_files)
 
     def ready() -> None:
-        stale_bytecode.reject_in_pytest()
         ownership.current = ownership.SuiteProject(str(suite.root), suite.installed())
         # Hypothesis warns about test cases that run before its pytest plugin is loaded.
         if compatibility.problem(of_suite=True):
@@ -56,7 +56,6 @@ def load_suite(loaded: Loaded, request: LoadRequest) -> Loaded:
             )
 
     suite.configure(ready)
-    guidance.pass_over_own_modules()  # Hypothesis's plugin gathers constants during collection
     suite.collect()
 
     def adopt_libraries() -> None:

@@ -23,7 +23,6 @@ from fuzzfarm.harness.engines.choices.failures.examples import (
 )
 from fuzzfarm.harness.engines.choices.failures.study import Study
 from fuzzfarm.harness.engines.choices.feedback import Feedback, branch_of
-from fuzzfarm.harness.engines.choices.guidance import pass_over_own_modules
 from fuzzfarm.harness.engines.choices.provider import ChoiceRecorder
 from fuzzfarm.harness.engines.choices.shrink import Shrunk
 from fuzzfarm.harness.engines.choices.trees import Value
@@ -34,6 +33,7 @@ from fuzzfarm.harness.workers.failure_recorder import FailureRecorder, let_go
 from fuzzfarm.harness.workers.instrumentation.jumps import JumpTracer
 from fuzzfarm.harness.workers.lifecycle import INTERNAL_ERROR, refuse
 from fuzzfarm.harness.workers.protocol.messages import InternalError
+from fuzzfarm.targets.support.hypothesis_setup import pass_over_own_modules
 from fuzzfarm.targets.support.libraries.hypothesis_internals.guided import (
     ConjectureData,
     choices_to_bytes,

@@ -145,7 +145,7 @@ def _run_pytest(file: str, options: ExportRunOptions) -> ExportResult:
     """Run a file with the project's configuration, as if pytest had found it there."""
     import pytest
 
-    from fuzzfarm.targets.frontends.pytest import plugin_options, plugins
+    from fuzzfarm.targets.frontends.pytest import plugin_options, starting
     from fuzzfarm.targets.frontends.pytest.watcher import keep_quiet
 
     results: list[ExportResult] = []
@@ -183,10 +183,9 @@ def _run_pytest(file: str, options: ExportRunOptions) -> ExportResult:
     arguments = [
         "--tb=no",
         options.original,
-        *plugins.unwanted(),
         f"--override-ini=cache_dir={pathlib.Path(file).with_name('cache')}",
         "-Wignore:Module already imported:pytest.PytestAssertRewriteWarning",
     ]
-    code = pytest.main(arguments, [Observer()])
+    code = pytest.main(*starting.prepare(arguments, [Observer()]))
     nothing = ExportResult(Ending.UNKNOWN, f"pytest ran no test, and exited with code {int(code)}")
     return min(results, key=lambda result: list(Ending).index(result.ending), default=nothing)

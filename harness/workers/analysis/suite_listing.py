@@ -14,7 +14,6 @@ import sys
 from typing import Final
 
 from fuzzfarm.harness.workers import confinement, limits
-from fuzzfarm.harness.workers.instrumentation import stale_bytecode
 from fuzzfarm.harness.workers.protocol import answers
 from fuzzfarm.harness.workers.protocol.spec import read
 from fuzzfarm.targets.frontends.pytest import listing
@@ -40,7 +39,7 @@ def main(arguments: list[str]) -> int:
     os.chdir(arguments[1])
     result: dict[str, object] | FarmError
     try:
-        result = listing.collect(irrelevant, stale_bytecode.reject_in_pytest)._asdict()
+        result = listing.collect(irrelevant)._asdict()
     except FarmError as error:
         result = error
     answers.write(pathlib.Path(spec.folder), result)

@@ -12,7 +12,7 @@ from typing import Any
 
 from fuzzfarm.harness.sandbox import audit
 from fuzzfarm.harness.workers.in_server.own_code import OwnCode
-from fuzzfarm.harness.workers.instrumentation import stale_bytecode
+from fuzzfarm.targets.support import stale_bytecode
 from fuzzfarm.targets.toolkit.servers.coverage.python_channel import Channel
 from fuzzfarm.targets.toolkit.servers.coverage.shared_memory import SEGMENT
 from fuzzfarm.targets.toolkit.servers.python_probe import VARIABLE

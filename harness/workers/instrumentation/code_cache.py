@@ -24,7 +24,7 @@ import types
 from collections.abc import Callable, Iterator
 from typing import Any, Final
 
-from fuzzfarm.harness.workers.instrumentation import stale_bytecode
+from fuzzfarm.targets.support import stale_bytecode
 from fuzzfarm.targets.support.user_cache import LISTINGS, SEEDS
 from fuzzfarm.targets.support.user_cache import folder as folder  # noqa: PLC0414 - a re-export
 from fuzzfarm.targets.support.user_cache import (
@@ -40,8 +40,6 @@ COMPILED: Final = "compiled"
 """The name of the subfolder with the code of modules, by their content."""
 METHODS: Final = "methods"
 """The name of the subfolder that `dataclass_cache` uses."""
-HYPOTHESIS: Final = "hypothesis"
-"""The name of the subfolder that stands in for a project's `.hypothesis`."""
 BRING: Final = "bring"
 """The name of the folder, in a pinned environment, with links to the packages that the farm
 supplies.

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import pathlib
-from collections.abc import Callable, Collection
+from collections.abc import Collection
 from typing import Any, NamedTuple
 
 from fuzzfarm.targets.frontends.pytest.suite import DESELECTED, TestSuite
@@ -43,10 +43,10 @@ class _Narrowing:
         self.visited.add(collector.path)
 
 
-def collect(irrelevant: Collection[str], ready: Callable[[], None]) -> Listing:
+def collect(irrelevant: Collection[str]) -> Listing:
     """Collect as `pytest` without arguments does, apart from the `irrelevant` files.
 
-    For `ready`, see `TestSuite.configure`. Raise FarmError if pytest fails as a whole.
+    Raise FarmError if pytest fails as a whole.
     """
     start = pathlib.Path.cwd()
     narrowing = _Narrowing({start / name for name in irrelevant})
@@ -56,7 +56,7 @@ def collect(irrelevant: Collection[str], ready: Callable[[], None]) -> Listing:
         return os.path.relpath(suite.root / node_id.partition("::")[0], start)
 
     try:
-        suite.configure(ready)
+        suite.configure()
         suite.gather()
     except ChangedLibraryError:
         raise

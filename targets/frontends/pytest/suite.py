@@ -16,7 +16,7 @@ import traceback
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Final
 
-from fuzzfarm.targets.frontends.pytest import plugin_options, plugins, xfail
+from fuzzfarm.targets.frontends.pytest import plugin_options, starting, xfail
 from fuzzfarm.targets.frontends.pytest.calls import Body, Calls, Interceptor
 from fuzzfarm.targets.frontends.pytest.detect import Detector, imports_hypothesis, is_decorated
 from fuzzfarm.targets.frontends.pytest.distribution import (
@@ -101,7 +101,7 @@ class TestSuite:
         if files:
             self._arguments, self._is_shared = tuple(map(relocated, files)), True
 
-    def configure(self, ready: Callable[[], None]) -> None:
+    def configure(self, ready: Callable[[], None] = lambda: None) -> None:
         """Load the project's pytest configuration. Raise FarmError if pytest rejects it.
 
         `ready` is called once `root` is known, before any conftest.py is imported.
@@ -126,9 +126,9 @@ class TestSuite:
         try:
             with self.patches.applied():
                 # An option comes first, or a `--cov` at the end of addopts would take the path.
-                arguments = ["-s", *plugins.unwanted(), *self._arguments, *_ALWAYS]
+                arguments = ["-s", *self._arguments, *_ALWAYS]
                 ours = [self._watcher, *self._observers]
-                self._config = pytest_internals.read_config(arguments, ours)
+                self._config = pytest_internals.read_config(*starting.prepare(arguments, ours))
         # Conftest.py may raise anything.
         except (pytest.UsageError, SystemExit, Exception) as error:
             given = shlex.join(self._arguments)

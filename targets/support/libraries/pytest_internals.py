@@ -109,7 +109,10 @@ def execute_modules_with(execute: Callable[[types.CodeType, dict[str, Any]], Non
 
 def reject_cached_bytecode(is_stale: Callable[[str, str], bool]) -> None:
     """Make pytest rewrite a module again if `is_stale(bytecode_file, source_file)`."""
-    usual = _rewriting()._read_pyc
+    try:
+        usual = _rewriting()._read_pyc
+    except (ImportError, AttributeError):  # recording calls works with any release of pytest
+        return
 
     def read(source: pathlib.Path, bytecode: pathlib.Path, *more: Any, **named: Any) -> Any:
         if is_stale(str(bytecode), str(source)):

@@ -18,7 +18,6 @@ import zlib
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Final, cast
 
-from fuzzfarm.harness.engines.choices import guidance
 from fuzzfarm.harness.failures import ownership
 from fuzzfarm.harness.workers import confinement, limits
 from fuzzfarm.harness.workers.analysis import suite_log, time_limit
@@ -33,6 +32,7 @@ from fuzzfarm.targets.frontends.pytest.distribution import TOOLS, is_local_sourc
 from fuzzfarm.targets.frontends.pytest.stored import label_of, test_of
 from fuzzfarm.targets.frontends.pytest.suite import TestSuite
 from fuzzfarm.targets.frontends.pytest.watcher import Ended
+from fuzzfarm.targets.support import hypothesis_setup
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import input_sequences
 
@@ -192,7 +192,7 @@ class _Tests:
         time_limit.stop()
         self._tracer.test = test
         if self._begin(test, f"sample {call.label}"):
-            guidance.pass_over_own_modules()
+            hypothesis_setup.pass_over_own_modules()
             sampler = Sampler(
                 self._suite.patches,
                 functools.partial(self._before_case, self._limit_s),

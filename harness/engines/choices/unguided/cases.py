@@ -25,6 +25,7 @@ from fuzzfarm.harness.engines.choices.unguided.calls import GIVEN, GivenCall
 from fuzzfarm.harness.workers import uncaught_errors
 from fuzzfarm.harness.workers.instrumentation.changed_statements import Watching
 from fuzzfarm.targets.frontends.pytest.watcher import first_line
+from fuzzfarm.targets.support import hypothesis_setup
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.support.libraries.hypothesis_internals import inspection
 from fuzzfarm.targets.support.stored_choices import (
@@ -92,7 +93,7 @@ def has_usual_format() -> bool:
     """Return whether Hypothesis's database holds the choices that the guided engine stores."""
     if guidance.is_old():
         return False
-    guidance.pass_over_own_modules()
+    hypothesis_setup.pass_over_own_modules()
     values = st.tuples(st.integers(300, 999), st.floats(1, 2), st.binary(min_size=1), st.booleans())
 
     seen: list[object] = []
@@ -268,7 +269,7 @@ def replay(call: GivenCall, body: Body, value: bytes, emit: Emit | None = None) 
 
 def rebuild(call: GivenCall, body: Body, emit: Emit) -> None:
     """Run any test case, whose values a recorder replaces, and raise its failure."""
-    guidance.pass_over_own_modules()
+    hypothesis_setup.pass_over_own_modules()
     once = _Replay(call, body, 1, emit)
     once.shows_arguments = False
     with contextlib.suppress(HypothesisException):  # the caveat below reports it
@@ -285,7 +286,7 @@ def replay_stored(call: GivenCall, body: Body, stored: bytes, emit: Emit | None)
     Raise MissingError if it cannot be replayed, so that its crash does not count as fixed.
     """
     value = value_of(stored)
-    guidance.pass_over_own_modules()
+    hypothesis_setup.pass_over_own_modules()
     if isinstance(value, Seeded):
         once = _Replay(call, body, value.position, emit)
         with contextlib.suppress(HypothesisException):

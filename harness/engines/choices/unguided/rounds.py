@@ -15,7 +15,6 @@ from typing import Any, Final
 from hypothesis import Verbosity
 from hypothesis.errors import Flaky, HypothesisException, Unsatisfiable
 
-from fuzzfarm.harness.engines.choices import guidance
 from fuzzfarm.harness.engines.choices.unguided import cases
 from fuzzfarm.harness.engines.choices.unguided.calls import GivenCall
 from fuzzfarm.harness.engines.choices.unguided.cases import Body, Database, Seeded, StopEngine
@@ -28,6 +27,7 @@ from fuzzfarm.harness.workers.protocol.messages import Progress
 from fuzzfarm.harness.workers.protocol.spec import NO_DATABASE
 from fuzzfarm.harness.workers.timing.clock import now_s
 from fuzzfarm.harness.workers.timing.watchdog import Watchdog
+from fuzzfarm.targets.support import hypothesis_setup
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.support.libraries.hypothesis_internals.process import unicode_table_builders
 from fuzzfarm.targets.support.unpatched import Patches, unpatched
@@ -80,7 +80,7 @@ class WorkerState:
 
     def begin(self) -> None:
         """Start the watchdog, apply the memory limit, and report that the worker is ready."""
-        guidance.pass_over_own_modules()
+        hypothesis_setup.pass_over_own_modules()
         cases.has_usual_format()  # this runs a test, which must not happen inside another
         self._watch.start()
         limits.limit_memory(self.loaded.check.memory_mib)

@@ -11,7 +11,8 @@ import time
 import pytest
 
 from fuzzfarm.harness.tests.farm import ROOT, Farm
-from fuzzfarm.harness.workers.instrumentation import code_cache, stale_bytecode
+from fuzzfarm.harness.workers.instrumentation import code_cache
+from fuzzfarm.targets.support import stale_bytecode
 
 SCRIPT = """
 import sys

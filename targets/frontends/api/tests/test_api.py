@@ -21,7 +21,7 @@ from fuzzfarm.targets.discovery import registry, requirements
 from fuzzfarm.targets.discovery.selection import select
 from fuzzfarm.targets.frontends.api import reference, steps, transport
 from fuzzfarm.targets.frontends.api.steps import Step
-from fuzzfarm.targets.frontends.pytest import plugins
+from fuzzfarm.targets.frontends.pytest import starting
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.toolkit import faults, remarks
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -290,9 +290,9 @@ def test_a_target_of_the_project_replaces_the_built_in_one(tmp_path):
 def test_the_plugin_is_off_unless_the_project_asks_for_it(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     (tmp_path / "pyproject.toml").touch()
-    assert plugins.unwanted() == ("-p", "no:schemathesis")
+    assert starting.unwanted_plugins() == ("-p", "no:schemathesis")
     (tmp_path / "requirements-dev.txt").write_text("Schemathesis\n")
-    assert plugins.unwanted() == ()
+    assert starting.unwanted_plugins() == ()
 
 
 @pytest.mark.integration

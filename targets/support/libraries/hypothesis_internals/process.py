@@ -35,6 +35,11 @@ def ignore_constants_of(modules: Iterable[object]) -> None:
             seen.update((module, id(module)))
 
 
+def has_unicode_module() -> bool:
+    """Return whether Hypothesis has been imported far enough for `store_unicode_tables_in`."""
+    return hasattr(sys.modules.get("hypothesis.internal.charmap"), "storage_directory")
+
+
 def store_unicode_tables_in(folder: pathlib.Path) -> None:
     """Keep the Unicode tables in a folder, without moving the example database."""
     try:

@@ -20,7 +20,7 @@ from fuzzfarm.targets.frontends.pyfunction.programs.recording import load_errors
 from fuzzfarm.targets.frontends.pyfunction.programs.recording.time_limit import Overdue, limited
 from fuzzfarm.targets.frontends.pyfunction.programs.recording.wrappers import Recorder
 from fuzzfarm.targets.frontends.pyfunction.seeds.files import text_in
-from fuzzfarm.targets.frontends.pytest import detect
+from fuzzfarm.targets.frontends.pytest import detect, starting
 from fuzzfarm.targets.support.libraries.hypothesis_internals.process import force_seed
 from fuzzfarm.targets.support.processes import own_time
 from fuzzfarm.targets.support.source import locating
@@ -170,7 +170,7 @@ class Suite:
             self._deadline_plugin(pytest),
         ]
         try:
-            pytest.main([*options, *map(str, files)], plugins=plugins)
+            pytest.main(*starting.prepare([*options, *map(str, files)], plugins))
         except BaseException as error:  # plugins and `conftest.py` are arbitrary code
             fatal.append(error)
         if self._ran or not fatal:

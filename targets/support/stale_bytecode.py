@@ -50,10 +50,3 @@ def reject_on_import() -> None:
         return data
 
     loader.get_data = get_data
-
-
-def reject_in_pytest() -> None:
-    """Make pytest rewrite a test module again if the bytecode that it has cached is stale."""
-    from fuzzfarm.targets.support.libraries import pytest_internals
-
-    pytest_internals.reject_cached_bytecode(is_stale)
