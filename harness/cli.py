@@ -33,15 +33,11 @@ def _run_command() -> int:
         return code
     from fuzzfarm.harness.support import early_start
 
-    try:
-        if sys.argv[1:2] == ["run"] and not early_start.names_program(sys.argv[2:3]):
-            early_start.begin()
-        from fuzzfarm.harness.workers import startup
+    early_start.use_template(at_once=sys.argv[1:2] == ["run"])
+    from fuzzfarm.harness.workers import startup
 
-        startup.begin()
-        from fuzzfarm.harness.commands import fuzz
-        from fuzzfarm.harness.support import exit_status
+    startup.begin()
+    from fuzzfarm.harness.commands import fuzz
+    from fuzzfarm.harness.support import exit_status
 
-        return exit_status.run(fuzz)
-    finally:
-        early_start.end()
+    return exit_status.run(fuzz)

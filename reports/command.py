@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import contextlib
+import io
 import os
 import signal
 import subprocess
@@ -12,6 +14,7 @@ from typing import Final
 
 from fuzzfarm.harness.support import signals
 from fuzzfarm.targets.support import descriptors
+from fuzzfarm.targets.support.processes import python_children
 
 CODE: Final = "import sys; from fuzzfarm.{}.cli import main; sys.exit(main())"
 _PACKAGES: Final = {"fuzz": "harness", "triage": "triage", "reports": "reports"}
@@ -44,8 +47,11 @@ def follow(
     after `limit_s`. `variables` are added to its environment.
     """
     last = ""
-    with _start(command, arguments, variables or {}) as process:
-        assert process.stdout is not None, "stdout is a pipe"
+    process = _start(command, arguments, variables or {})
+    assert process.stdout is not None, "stdout is a pipe"
+    with contextlib.ExitStack() as stack:
+        stack.callback(process.wait)
+        lines = stack.enter_context(io.TextIOWrapper(process.stdout, "utf-8", "replace"))
         deadline = threading.Timer(STOP_S, process.kill)
         deadline.daemon = True
 
@@ -59,30 +65,27 @@ def follow(
             limit.start()
         signals.notify(stop)
         try:
-            for line in process.stdout:
+            for line in lines:
                 (show or _show)(line)
                 last = line.strip() or last
         finally:
             signals.notify(None)
             limit.cancel()
             deadline.cancel()
-    return process.returncode, last.removeprefix(f"{command}: ")
+    return process.wait(), last.removeprefix(f"{command}: ")
 
 
 def _start(
     command: str, arguments: tuple[str, ...], variables: Mapping[str, str]
-) -> subprocess.Popen[str]:
+) -> python_children.Child:
     """Start a command with termination signals blocked. It unblocks them once it has handlers."""
     before = signal.pthread_sigmask(signal.SIG_BLOCK, signals.ENDING)
     try:
-        return subprocess.Popen(
+        return python_children.start(
             [*command_line(command), *arguments],
             env={**os.environ, **variables},
-            stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
-            encoding="utf-8",
-            errors="replace",
         )
     finally:
         signal.pthread_sigmask(signal.SIG_SETMASK, before)

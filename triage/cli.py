@@ -17,9 +17,10 @@ def _main() -> int:
     from fuzzfarm.harness.workers import startup
 
     startup.begin()
-    from fuzzfarm.harness.support import exit_status
+    from fuzzfarm.harness.support import early_start, exit_status
     from fuzzfarm.triage.command_group import triage
 
+    early_start.use_template()
     return exit_status.run(triage)
 
 

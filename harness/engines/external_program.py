@@ -12,7 +12,7 @@ from collections.abc import Iterable, Sequence
 from typing import Final
 
 from fuzzfarm.harness.engines.interface import Command, Setting
-from fuzzfarm.harness.support.early_start import CODE, variables
+from fuzzfarm.harness.support import early_start
 from fuzzfarm.harness.workers.protocol.messages import Message
 from fuzzfarm.harness.workers.protocol.spec import Spec
 from fuzzfarm.targets.support.secrets import masking
@@ -51,9 +51,11 @@ class ExternalProgram(abc.ABC):
 
     def command(self, spec: Spec, spec_file: pathlib.Path) -> Command:
         """Return a command that applies the limits and the sandbox, and then runs the program."""
-        launcher = [sys.executable, "-P", "-c", CODE, _LAUNCHER, str(spec_file)]
+        launcher = early_start.command(_LAUNCHER, str(spec_file))
         memory_mib = str(self.setting.selected.check.memory_mib)
-        return Command([*launcher, memory_mib, *self.arguments(spec)], variables(sys.executable))
+        return Command(
+            [*launcher, memory_mib, *self.arguments(spec)], early_start.variables(sys.executable)
+        )
 
     def parse(self, spec: Spec, line: bytes) -> Iterable[Message]:
         """Keep and log one line, and return its messages."""

@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING
 
 from fuzzfarm.harness.engines.interface import Command, MakeProgram
-from fuzzfarm.harness.support.early_start import CODE, variables
+from fuzzfarm.harness.support import early_start
 from fuzzfarm.harness.workers.protocol import last_input
 from fuzzfarm.targets.toolkit.kinds import OBJECT
 
@@ -37,8 +37,8 @@ class PythonProgram:
 
     def command(self, spec: Spec, spec_file: pathlib.Path) -> Command:
         """Return the command that runs the module in the job's interpreter."""
-        arguments = [self._python, "-P", "-c", CODE, self._module, str(spec_file)]
-        return Command(arguments, variables(self._python) | spec.variables)
+        arguments = early_start.command(self._module, str(spec_file), python=self._python)
+        return Command(arguments, early_start.variables(self._python) | spec.variables)
 
     def parse(self, spec: Spec, line: bytes) -> Iterable[Message]:
         """Return the messages for a line of the embedded fuzzer."""

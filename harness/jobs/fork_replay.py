@@ -54,6 +54,9 @@ class ForkReplayer(Replayer):
 
     It handles one input at a time: call `run`, or call `submit` and then `poll` until there is an
     outcome. Its files are in `folder`, and those of an execution are removed when the next starts.
+
+    A fork may wait forever for something that only its parent has, such as a lock or a child. A
+    hang that uses no CPU therefore counts only once a new interpreter has shown it without a fork.
     """
 
     def __init__(
@@ -103,6 +106,13 @@ class ForkReplayer(Replayer):
         self._is_loading = self._used_too_much = False
         self._loaded_s = 0.0
         """CPU seconds that the execution had used when it last imported or compiled code."""
+        self._may_fork = True
+        """Whether forks are trusted. That ends for good once a fork alone has hung."""
+        self._is_waiting = False
+        """Whether the execution has run out of wall-clock time before it ran out of CPU time."""
+        self._doubted_hang: str | None = None
+        """The fingerprint of a fork's hang, while a new interpreter runs the same input."""
+        self._real_hangs: set[str | None] = set()
 
     @property
     def is_starting(self) -> bool:
@@ -117,6 +127,7 @@ class ForkReplayer(Replayer):
         self._adopt(self._computed or messages.Limits(check.timeout_s, check.memory_mib))
 
     def _adopt(self, limits: messages.Limits) -> None:
+        self._timeout_s = limits.timeout_s
         self._limit_s = limits.timeout_s + GRACE_S
         self._watchdog_limit_s = (SWALLOWED + 1) * limits.timeout_s
         """The CPU seconds after which the child's own watchdog has stopped trying to end a hang."""
@@ -142,7 +153,8 @@ class ForkReplayer(Replayer):
             # A child that could not fork ran the last input itself, and is about to exit.
             self.close()
             program = self._job.usual_engine.replay(self._job.setting)
-            worker = self._worker = Worker(program, self._spec, requests=True)
+            worker = Worker(program, self._spec, requests=True, may_fork=self._may_fork)
+            self._worker = worker
         return worker
 
     def submit(self, data: bytes) -> None:
@@ -174,15 +186,17 @@ class ForkReplayer(Replayer):
         if data.startswith(large_growth.LARGE):
             self._extra_s = large_growth.LONGEST_S
         self._is_single = len(input_sequences.split(data)) == 1 and not self._extra_s
-        self._busy, self._death_within_limit = True, None
+        self._death_within_limit = None
         self._ask(worker, limited=True)
 
     def _ask(self, worker: Worker, *, limited: bool) -> None:
         request = {"input": str(self._input), "folder": str(self._folder), "limited": limited}
         job = {"job": self._spec.job, "check": self._spec.check}
-        worker.request({**request, **job, "spare": self._spare})
+        worker.request({**request, **job, "spare": self._spare, "may_fork": self._may_fork})
+        self._busy = True
         self._pid, self._outcome, self._used_too_much = None, None, False
         self._is_loading, self._loaded_s = False, 0.0
+        self._is_waiting = False
         self._began_s, self._usage = time.monotonic(), own_time.Usage(worker.pid)
 
     def poll(self) -> ReplayOutcome | None:
@@ -195,17 +209,11 @@ class ForkReplayer(Replayer):
             self._take(message, self._folder)
             # A fork exits after it reports `Refused`, and that exit must not be attributed to the
             # next input.
-            over = isinstance(message, Ended if self._pid is not None else Ended | Refused)
-            if (
-                over
-                and self._outcome is not None
-                and not self._retries_without_limit(worker, self._outcome)
-            ):
-                self._busy = False
-                if self._pid is None:  # the child cannot load the check, and is about to exit
-                    self.close()
-                    return dataclasses.replace(self._outcome, is_unloadable=True)
-                return self._by_meaning(self._final_outcome(self._outcome))
+            if isinstance(message, Ended if self._pid is not None else Ended | Refused):
+                return self._finish()
+        if code is not None and self._pid == worker.pid:  # without a fork, nobody reports a death
+            self._take(Ended(code), self._folder)
+            return self._finish()
         if code is not None:
             self._busy = False
             log = worker.folder / "log.txt"
@@ -213,6 +221,38 @@ class ForkReplayer(Replayer):
             return ReplayOutcome(refused=text, is_unloadable=self._pid is None)
         self._enforce_limits(worker)
         return None
+
+    def _finish(self) -> ReplayOutcome | None:
+        """Return the outcome of an execution that has ended, or None if the input runs again."""
+        outcome = self._outcome
+        assert outcome is not None, "every end of an execution gives an outcome"
+        self._busy = False
+        if self._pid is None:  # the child cannot load the check, and is about to exit
+            self.close()
+            return dataclasses.replace(outcome, is_unloadable=True)
+        if self._retries_in_new_interpreter(outcome) or self._retries_without_limit(outcome):
+            return None
+        return self._by_meaning(self._final_outcome(outcome))
+
+    def _retries_in_new_interpreter(self, outcome: ReplayOutcome) -> bool:
+        """Run an input again if a fork may have caused its hang, and return whether it runs."""
+        is_hang = outcome.failure is not None and outcome.failure.kind == "hang"
+        if self._doubted_hang is not None:
+            self._may_fork = outcome.fingerprint == self._doubted_hang
+            if self._may_fork:
+                self._real_hangs.add(outcome.fingerprint)
+            self._doubted_hang = None
+            return False
+        is_suspicious = is_hang and self._is_waiting and self._may_fork
+        if not is_suspicious or outcome.fingerprint in self._real_hangs:
+            return False
+        self._doubted_hang = outcome.fingerprint
+        self._may_fork = False
+        of_choices = self._of_choices
+        self.close()
+        self._start(self._data, self._request)
+        self._of_choices = of_choices
+        return True
 
     def outline(self, data: bytes, *, spare: bool) -> outlines.Outline:
         """Run `data` once and return the outline of its test case, with or without spare steps.
@@ -226,7 +266,7 @@ class ForkReplayer(Replayer):
             self._spare = False
         return outlines.read(self._folder)
 
-    def _retries_without_limit(self, worker: Worker, outcome: ReplayOutcome) -> bool:
+    def _retries_without_limit(self, outcome: ReplayOutcome) -> bool:
         """Run an input that crashed its process again without a memory limit, and return True.
 
         C code that does not check its allocations crashes when it reaches the memory limit. The
@@ -237,10 +277,10 @@ class ForkReplayer(Replayer):
             return False
         if self._spec.memory_limit == "resident":  # no allocation fails because of that limit
             return False
-        if failure.type in EXTERNAL or self._pid == worker.pid:  # without a fork, the child is gone
+        if failure.type in EXTERNAL:
             return False
         self._death_within_limit = failure
-        self._ask(worker, limited=False)
+        self._ask(self.prepare(), limited=False)
         return True
 
     def _by_meaning(self, outcome: ReplayOutcome) -> ReplayOutcome | None:
@@ -302,6 +342,8 @@ class ForkReplayer(Replayer):
                 raise RuntimeError(f"the replay process hit an internal error:\n{text}")
             case Begun(pid=pid):
                 self._pid, self._began_s, self._usage = pid, time.monotonic(), own_time.Usage(pid)
+                if self._worker is not None and pid == self._worker.pid:
+                    self._loaded_s = running.user_s(pid)  # it has imported the subject itself
                 self._nudges = [*_NUDGES]
             case messages.Limits():
                 self._computed = message
@@ -351,6 +393,8 @@ class ForkReplayer(Replayer):
         if self._pid is None:
             worker.kill()
         elif self._nudges:
+            if signal.SIGUSR1 in self._nudges:
+                self._is_waiting = self._used_s(self._pid) < self._timeout_s
             self._began_s, self._usage = time.monotonic(), own_time.Usage(self._pid)
             if (
                 self._nudges[0] == signal.SIGUSR1

@@ -1,8 +1,4 @@
-"""Controls fork servers: processes that import a subject once and fork a worker for each job.
-
-The first fork server is started before the command line is parsed (see `early_start`), so that it
-does its imports while the run is being planned.
-"""
+"""Controls fork servers: processes that import a subject once and fork a worker for each job."""
 
 from __future__ import annotations
 
@@ -14,7 +10,6 @@ import pathlib
 import signal
 import socket
 import subprocess
-import sys
 from collections.abc import Hashable, Iterable
 from typing import TYPE_CHECKING, Any
 
@@ -24,7 +19,7 @@ from fuzzfarm.harness.workers.protocol.channel import SIZE_BYTES
 from fuzzfarm.harness.workers.protocol.messages import Apart, Begun, Ended, Message
 from fuzzfarm.harness.workers.protocol.spec import read
 from fuzzfarm.targets.support.platform import host
-from fuzzfarm.targets.support.processes import running
+from fuzzfarm.targets.support.processes import python_children, running
 from fuzzfarm.targets.support.secrets import masking
 
 if TYPE_CHECKING:
@@ -32,27 +27,31 @@ if TYPE_CHECKING:
     from fuzzfarm.harness.jobs.worker import Begin
     from fuzzfarm.targets.support.platform.interface import Exit
 
+_MODULE = "fuzzfarm.harness.workers.fork_server"
+
 
 class ForkServerProcess:
-    """A fork server. It takes over the process `started` if given, or else starts a new one."""
+    """A fork server, which starts without a job. `variables` are added to its environment."""
 
-    def __init__(self, python: str, started: early_start.Started | None = None) -> None:
-        self.pid, control, log_fd = started or early_start.start(python)
-        strays.watch(self.pid)
-        self._control = socket.socket(fileno=control.detach())
-        self._log_fd: int | None = log_fd
+    def __init__(self, python: str, variables: dict[str, str] | None = None) -> None:
+        self._control, theirs = socket.socketpair()
+        self._log_fd: int | None = host.memory_file("log")
         self._number = 0
-        self._code: int | None = None
+        with theirs:
+            self._process = python_children.start(
+                early_start.command(_MODULE, str(theirs.fileno()), python=python),
+                tag=strays.tag(),
+                env=early_start.variables(python) | (variables or {}),
+                stdout=self._log_fd,
+                stderr=self._log_fd,
+                pass_fds=[theirs.fileno()],
+                process_group=0,
+            )
+        self.pid = self._process.pid
 
     def poll(self) -> int | None:
         """Return the exit code as `subprocess.Popen` does, or None while the process is running."""
-        return self._reap(os.WNOHANG)
-
-    def _reap(self, how: int) -> int | None:
-        if self._code is None:
-            pid, status = os.waitpid(self.pid, how)
-            self._code = os.waitstatus_to_exitcode(status) if pid else None
-        return self._code
+        return self._process.poll()
 
     def fork(self, module: str, spec: pathlib.Path, fds: tuple[int, int, int]) -> Fork:
         """Fork a worker for the job in the file `spec`, with descriptors for events, stats and log.
@@ -80,7 +79,7 @@ class ForkServerProcess:
     def close(self) -> None:
         """Kill the fork server and all of its forks."""
         running.send_group(self.pid, signal.SIGKILL)
-        self._reap(0)
+        self._process.wait()
         confinement.remove_folders(self.pid)
         self._control.close()
         if self._log_fd is not None:
@@ -215,21 +214,13 @@ class ForkServers:
             return start(subject, spec, fds)
 
         def start(key: Hashable, spec: pathlib.Path, fds: tuple[int, int, int]) -> Fork:
-            prepared = self._of[key] = self._new(python, job.variables)
+            prepared = self._of[key] = ForkServerProcess(python, job.variables)
+            self._all.append(prepared)
             return prepared.fork(module, spec, fds)
 
         return begin
 
-    def _new(self, python: str, variables: dict[str, str]) -> ForkServerProcess:
-        # The early fork server has no sanitizer, and remains available for another subject.
-        fits = python == sys.executable and not variables and early_start.first
-        started = early_start.first.pop() if fits else early_start.start(python, variables)
-        self._all.append(ForkServerProcess(python, started))
-        return self._all[-1]
-
     def close(self) -> None:
-        """Kill all fork servers, including one that was started early and never used."""
-        unused = [ForkServerProcess(sys.executable, started) for started in early_start.first]
-        early_start.first.clear()
-        for prepared in (*self._all, *unused):
+        """Kill all fork servers."""
+        for prepared in self._all:
             prepared.close()

@@ -21,10 +21,11 @@ from fuzzfarm.harness.engines.programs.recordings import (
 )
 from fuzzfarm.harness.jobs import confinement, strays
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.support.early_start import variables
+from fuzzfarm.harness.support import early_start
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.support import progress
 from fuzzfarm.targets.support.platform import host
+from fuzzfarm.targets.support.processes import python_children
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 
 GRACE_S: Final = 10.0
@@ -71,14 +72,13 @@ def _record(job: Job, task: dict[str, Any]) -> RecorderOutput:
         spec.write(scratch / "spec.json")
         (scratch / "task.json").write_text(json.dumps(task), encoding="utf-8")
         python = str(job.environment.python)
-        command = [python, "-P", "-m", "fuzzfarm.harness.workers", call_recorder.__name__]
+        files = (str(scratch / "spec.json"), str(scratch / "task.json"))
         strays.expect()
-        child = subprocess.Popen(
-            [*command, str(scratch / "spec.json"), str(scratch / "task.json")],
-            stdin=subprocess.DEVNULL,
+        child = python_children.start(
+            early_start.command(call_recorder.__name__, *files, python=python),
             stdout=subprocess.DEVNULL,
             stderr=subprocess.DEVNULL,
-            env=variables(python) | spec.variables,
+            env=early_start.variables(python) | spec.variables,
             cwd=None if spec.sandbox else scratch,
             process_group=0,
         )
@@ -98,7 +98,7 @@ def _record(job: Job, task: dict[str, Any]) -> RecorderOutput:
         return RecorderOutput(file.read_bytes(), problem)
 
 
-def _ends_within(recorder: subprocess.Popen[bytes], limit_s: float) -> bool:
+def _ends_within(recorder: python_children.Child, limit_s: float) -> bool:
     """Wait for the recorder. The time for which it or its forks wait for a CPU does not count."""
     end_s = time.monotonic() + limit_s
     while recorder.poll() is None:

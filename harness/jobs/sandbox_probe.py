@@ -11,6 +11,7 @@ from fuzzfarm.harness.jobs.prerequisites import Prerequisite
 from fuzzfarm.harness.sandbox import landlock
 from fuzzfarm.harness.support.early_start import variables
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.processes import python_children
 
 _TIMEOUT_S: Final = 60.0
 
@@ -44,13 +45,8 @@ def protections() -> list[Prerequisite]:
 def _succeeds(program: str) -> bool:
     """Return whether a Python program succeeds in a child process, which it may alter freely."""
     try:
-        done = subprocess.run(
-            [sys.executable, "-P", "-c", program],
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            env=variables(sys.executable),
-            timeout=_TIMEOUT_S,
-            check=False,
+        done = python_children.run(
+            [sys.executable, "-P", "-c", program], _TIMEOUT_S, env=variables(sys.executable)
         )
     except subprocess.TimeoutExpired:
         return False

@@ -6,15 +6,14 @@ import dataclasses
 import pathlib
 import subprocess
 from collections.abc import Sequence
-from typing import Any, Final
+from typing import Any
 
 from fuzzfarm.harness.failures.exit_cause import EXTERNAL, cause_of
 from fuzzfarm.harness.jobs import strays
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.support.early_start import variables
+from fuzzfarm.harness.support import early_start
 from fuzzfarm.harness.workers.protocol import answers
-
-_PACKAGE: Final = "fuzzfarm.harness.workers"
+from fuzzfarm.targets.support.processes import python_children
 
 
 def run(
@@ -32,28 +31,26 @@ def run(
     paths = tuple(str(path.absolute()) for path in inputs)
     spec = dataclasses.replace(job.spec(scratch.absolute()), inputs=paths)
     spec.write(scratch / "spec.json")
-    command = [str(job.environment.python), "-P", "-m", _PACKAGE, task[0]]
+    python = str(job.environment.python)
+    command = early_start.command(task[0], str(scratch / "spec.json"), *task[1:], python=python)
     # A sandboxed child creates its own scratch folder, and test paths are relative to the working
     # directory. Both kinds of child therefore stay in the working directory.
     stays = spec.sandbox or spec.tests_project
     strays.expect()
     try:
-        ended = subprocess.run(
-            [*command, str(scratch / "spec.json"), *task[1:]],
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            env=variables(command[0]) | spec.variables,
+        ended = python_children.run(
+            command,
+            limit_s,
+            env=early_start.variables(python) | spec.variables,
             cwd=None if stays else scratch,
-            timeout=limit_s,
             process_group=0,
-            check=False,
         )
     except subprocess.TimeoutExpired:  # a CPU timer cannot stop a sleeping input
         return None
     if ended.returncode < 0 and cause_of(ended.returncode) not in EXTERNAL:
         return None
     answer = answers.read(scratch)
-    text = ended.stderr.decode(errors="replace").strip()
+    text = ended.stderr.strip()
     if answer is None and (ended.returncode < 0 or "Traceback" in text):  # and not `os._exit`
         raise RuntimeError(
             f"{job.name}: the process of {task[0]} ended unexpectedly: {text[-2000:]}"

@@ -41,9 +41,9 @@ class _Sweeper:
 _sweeper = functools.cache(_Sweeper)
 
 
-def watch(pid: int) -> None:
-    """Make a new child and all that it starts end with this command."""
-    host.tag(pid, _sweeper().tag)
+def tag() -> int:
+    """Return the tag with which a new child, and all that it starts, ends with this command."""
+    return _sweeper().tag
 
 
 def expect() -> None:
@@ -54,7 +54,7 @@ def expect() -> None:
 
 @atexit.register
 def end() -> None:
-    """Kill all watched processes that are left."""
+    """Kill all tagged processes that are left."""
     if _sweeper.cache_info().currsize:
         _sweeper().close()
         _sweeper.cache_clear()

@@ -29,7 +29,7 @@ from fuzzfarm.harness.workers.protocol.messages import (
 )
 from fuzzfarm.harness.workers.protocol.spec import Spec
 from fuzzfarm.targets.support.platform import host
-from fuzzfarm.targets.support.processes import own_time, running
+from fuzzfarm.targets.support.processes import own_time, python_children, running
 from fuzzfarm.targets.support.secrets import masking
 
 if TYPE_CHECKING:
@@ -74,12 +74,16 @@ Begin = Callable[[pathlib.Path, tuple[int, int, int]], WorkerProcess]
 
 
 class _Started:
-    """A process that was started from an engine's command, and not forked."""
+    """A process that was started from an engine's command, and not by a fork server."""
 
-    def __init__(self, command: Command, fds: tuple[int, int, int], requests: bool) -> None:
+    def __init__(
+        self, command: Command, fds: tuple[int, int, int], requests: bool, may_fork: bool
+    ) -> None:
         *ours, log = fds
-        self._process = subprocess.Popen(
+        self._process = python_children.start(
             command.arguments,
+            tag=strays.tag(),
+            may_fork=may_fork,
             stdin=subprocess.PIPE if requests else subprocess.DEVNULL,
             stdout=log,
             stderr=log,
@@ -88,7 +92,6 @@ class _Started:
             env=command.variables,
         )
         self.pid = self._process.pid
-        strays.watch(self.pid)
         self.poll, self.wait = self._process.poll, self._process.wait
 
     def request(self, line: bytes) -> None:
@@ -100,7 +103,7 @@ class _Started:
             stdin.flush()
 
     def receive(self, message: Message) -> None:
-        """Ignore the message, because `subprocess.Popen` already tracks this process."""
+        """Ignore the message, because this process is our own child."""
 
     def close(self) -> None:
         if self._process.stdin is not None:
@@ -119,7 +122,9 @@ class Worker:
         *,
         requests: bool = False,
         begin: Begin | None = None,
+        may_fork: bool = True,
     ) -> None:
+        """Start the program. Without `may_fork`, its command runs in a new interpreter."""
         self.folder = pathlib.Path(spec.folder)
         self.folder.mkdir(parents=True, exist_ok=True)
         self._messages, self._stats = Pipe(), Pipe()
@@ -139,7 +144,7 @@ class Worker:
             self._process = (
                 begin(path, all_fds)
                 if begin
-                else _Started(program.command(spec, path), all_fds, requests)
+                else _Started(program.command(spec, path), all_fds, requests, may_fork)
             )
             undo.pop_all()
         self.paused = False

@@ -27,6 +27,7 @@ from fuzzfarm.harness.support.exit_status import InternalError
 from fuzzfarm.targets.support import temporary_folders
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.platform import host
+from fuzzfarm.targets.support.processes import python_children
 
 __all__ = ["Run", "RunRequest", "run"]
 
@@ -126,10 +127,9 @@ class SupervisorProcess:
             stack.enter_context(self._control)
             with theirs:
                 passed = (theirs.fileno(), self._events)
-                self._child = subprocess.Popen(
+                self._child = python_children.start(
                     [python, "-P", "-c", _PROGRAM.format(module), root, *map(str, passed)],
                     env=variables,
-                    stdin=subprocess.DEVNULL,
                     stdout=self._log,
                     stderr=self._log,
                     pass_fds=passed,

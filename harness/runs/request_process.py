@@ -55,7 +55,7 @@ def main(execute: Callable[[RunRequest, EventFile], int] | None = None) -> int:
 def _serve(control: int, output: EventFile, execute: Callable[[RunRequest, EventFile], int]) -> int:
     try:
         farm_packages.prefer_own_libraries()
-        early_start.begin()
+        early_start.use_template(at_once=True)
         from fuzzfarm.harness.workers import startup
 
         startup.begin()
@@ -67,8 +67,6 @@ def _serve(control: int, output: EventFile, execute: Callable[[RunRequest, Event
             return execute(_receive(control), output)
     except Exception as error:  # the caller raises it again
         return _report(error, output)
-    finally:
-        early_start.end()
 
 
 def _receive(control: int) -> RunRequest:

@@ -10,7 +10,6 @@ import os
 import pathlib
 import re
 import sys
-import threading
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 
@@ -19,6 +18,7 @@ from fuzzfarm.harness.workers import servers
 from fuzzfarm.harness.workers.instrumentation import code_cache
 from fuzzfarm.harness.workers.protocol import last_input
 from fuzzfarm.harness.workers.protocol.spec import Spec
+from fuzzfarm.targets.support.processes import threads
 from fuzzfarm.targets.toolkit import blocked_calls
 
 if TYPE_CHECKING:
@@ -73,7 +73,7 @@ def can_fork() -> bool:
     """Return whether forks of this process would lack no thread, and share no database."""
     if not servers.can_fork():
         return False
-    return threading.active_count() == 1 and (_sandbox is None or _sandbox.copies.can_fork())
+    return threads.is_single_threaded() and (_sandbox is None or _sandbox.copies.can_fork())
 
 
 def forget_writes() -> None:

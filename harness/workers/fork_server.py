@@ -1,8 +1,7 @@
 """The fork server: a process that imports a subject once and forks a worker for each job on it.
 
-The server starts without a subject, and imports the engine while the supervisor is still planning.
-Its first job determines the subject. A request on its socket is a size followed by JSON, with the
-`number` of a job and one of these:
+The server's first job determines its subject. A request on its socket is a size followed by JSON,
+with the `number` of a job and one of these:
 
 - `spec`, the path of the job's specification, and `engine`, its worker module, with descriptors for
   events, statistics and the log. The server loads the job and forks a worker.

@@ -23,7 +23,7 @@ import traceback
 from collections.abc import Callable
 
 from fuzzfarm.harness.failures.failure import Failure, as_hang
-from fuzzfarm.harness.support.early_start import CODE
+from fuzzfarm.harness.support import early_start
 from fuzzfarm.harness.workers import (
     confinement,
     limits,
@@ -383,7 +383,7 @@ def main(arguments: list[str]) -> int:
         if not confinement.can_fork():
             confinement.forget_writes()
             os.dup2(orders, 0)
-            command = [sys.executable, "-P", "-c", CODE, __spec__.name, *arguments, LATE]
+            command = early_start.command(__spec__.name, *arguments, LATE)
             os.execve(sys.executable, command, os.environ | sanitizer.variables)
     startup.loaded()
     warden = Warden(loaded, spec, channel, orders)

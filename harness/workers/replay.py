@@ -2,9 +2,9 @@
 
 This process imports the subject and forks once per request. The fork runs one input and exits.
 Requests are JSON lines on stdin with the fields `job`, `check`, `input`, `folder`, `limited`
-(whether to limit memory) and `spare` (whether the outline should include spare steps). Replies go
-to the channel: `Begun` with the fork's PID, `Replayed` unless the fork died, and `Ended` with its
-exit code.
+(whether to limit memory), `spare` (whether the outline should include spare steps) and `may_fork`.
+Replies go to the channel: `Begun` with the fork's PID, `Replayed` unless the fork died, and `Ended`
+with its exit code.
 
 If the subject starts threads or opens a database on import, this process cannot be forked, so it
 runs one input itself and exits. If `Spec.probe` is set, the subject is instrumented; see `probe`.
@@ -257,7 +257,7 @@ def serve(spec: Spec, channel: Channel, orders: int) -> None:
     for line in os.fdopen(orders, encoding="utf-8"):
         request = json.loads(line)
         loaded = load(request["check"])
-        forks = confinement.can_fork()
+        forks = request["may_fork"] and confinement.can_fork()
         pid = os.fork() if forks else 0
         if pid == 0:
             doubts.begin(pathlib.Path(request["folder"]), loaded.own)

@@ -7,7 +7,6 @@ import http.client
 import os
 import secrets
 import select
-import sys
 from collections.abc import Iterator
 from typing import Final
 
@@ -16,12 +15,12 @@ from fuzzfarm.targets.functions import tokens
 from fuzzfarm.targets.functions.runtime import Runtime
 from fuzzfarm.targets.support.errors import FarmError, ServerGoneError
 from fuzzfarm.targets.support.platform import host
+from fuzzfarm.targets.support.processes.python_children import module_command, python_variables
 from fuzzfarm.targets.toolkit import faults
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.servers import liveness
 from fuzzfarm.targets.toolkit.servers.launcher import Launched
 from fuzzfarm.targets.toolkit.servers.settings import TABLE, ServerSettings
-from fuzzfarm.targets.toolkit.world.process import python_variables
 
 _KEY_SOURCES: Final = (
     f'${tokens.KEY}, or in the variable that password = "…" of [{TABLE}.NAME] names'
@@ -159,7 +158,7 @@ def greet(address: str, key: str, fix: str) -> None:
 def program(*words: str) -> Iterator[Remote]:
     """Run the reference runtime as a process with these arguments and any injected bug."""
     key = secrets.token_hex(16)
-    command = (sys.executable, "-P", "-m", f"{__package__}.server", "--folder", "{dir}", *words)
+    command = module_command(f"{__package__}.server", "--folder", "{dir}", *words)
     server = Launched(
         ServerSettings(
             "reference",

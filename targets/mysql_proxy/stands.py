@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import dataclasses
-import sys
 from collections.abc import Callable
 from typing import Final
 
@@ -16,10 +15,10 @@ from fuzzfarm.targets.mysql_proxy.line import HOST, UTF8, Address, Login, dial
 from fuzzfarm.targets.mysql_proxy.reference.proxy import Proxy
 from fuzzfarm.targets.mysql_proxy.reference.settings import Settings
 from fuzzfarm.targets.mysql_proxy.tap import Tap
+from fuzzfarm.targets.support.processes.python_children import module_command, python_variables
 from fuzzfarm.targets.toolkit.servers.launcher import Launched
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
 from fuzzfarm.targets.toolkit.world.hang_detection import DISTURBED, Undecided
-from fuzzfarm.targets.toolkit.world.process import python_variables
 
 _HAPROXY: Final = """global
   maxconn 200
@@ -212,7 +211,7 @@ def served(servers: Backends, *words: str) -> Launched:
 
     `words` are additional arguments.
     """
-    command = [sys.executable, "-P", "-m", f"{__package__}.server", str(servers.ports[0]), *words]
-    command += ["--user", servers.name, "--schema", servers.name, "--port", "{port}"]
+    command = module_command(f"{__package__}.server", str(servers.ports[0]), *words)
+    command += ("--user", servers.name, "--schema", servers.name, "--port", "{port}")
     variables = {**python_variables(), "MYSQL_PWD": servers.password}
-    return Launched(ServerSettings("reference", command=tuple(command), environment=variables))
+    return Launched(ServerSettings("reference", command=command, environment=variables))

@@ -5,7 +5,6 @@ from __future__ import annotations
 import dataclasses
 import functools
 import pathlib
-import subprocess
 from collections.abc import Sequence
 
 from packaging.specifiers import SpecifierSet
@@ -13,6 +12,7 @@ from packaging.specifiers import SpecifierSet
 from fuzzfarm.targets.release.project import Project
 from fuzzfarm.targets.release.steps import run
 from fuzzfarm.targets.support.errors import MissingError
+from fuzzfarm.targets.support.processes import python_children
 from fuzzfarm.targets.support.uv_program import find_uv, uv
 
 
@@ -79,9 +79,7 @@ def _python(wanted: str) -> pathlib.Path | None:
 def _version(python: pathlib.Path) -> str:
     """Return an interpreter's version, such as `3.11.2`, or an empty string if it does not run."""
     code = "import platform; print(platform.python_version())"
-    found = subprocess.run(
-        [python, "-I", "-c", code], capture_output=True, text=True, check=False, timeout=60
-    )
+    found = python_children.run([str(python), "-I", "-c", code], 60)
     return found.stdout.strip()
 
 

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import dataclasses
-import sys
 from collections.abc import Callable
 from typing import Any
 
 from fuzzfarm.targets.sqlite_cluster.reference.node import Node
+from fuzzfarm.targets.support.processes.python_children import module_command
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -25,4 +25,4 @@ class Implementation:
 
 def reference() -> Implementation:
     """Return the adapter for the reference node."""
-    return Implementation(Node, (sys.executable, "-P", "-m", f"{__package__}.server"))
+    return Implementation(Node, module_command(f"{__package__}.server"))

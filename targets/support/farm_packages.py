@@ -152,6 +152,8 @@ class _Finder:
                 frame = frame.f_back
         names = {} if frame is None else frame.f_globals
         module = str(names.get("__name__"))
+        if module == "__main__":  # a module that runs with `-m`, such as a reference server
+            module = getattr(names.get("__spec__"), "name", module)
         if module.startswith("fuzzfarm."):
             return _FARM
         is_ours = self.holds(names.get("__file__"))

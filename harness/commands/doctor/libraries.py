@@ -5,7 +5,6 @@ from __future__ import annotations
 import concurrent.futures
 import json
 import subprocess
-import sys
 from collections.abc import Collection
 from typing import Final
 
@@ -17,7 +16,7 @@ from fuzzfarm.harness.workers.instrumentation import sys_monitoring
 from fuzzfarm.targets.discovery import requirements
 from fuzzfarm.targets.support import farm_packages, install_advice, progress
 from fuzzfarm.targets.support.platform import host
-from fuzzfarm.targets.support.processes import running
+from fuzzfarm.targets.support.processes import python_children
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 
 _SLOW: Final = ("hypothesis", "pytest", "coverage", "schemathesis")
@@ -87,10 +86,10 @@ def _version(name: str) -> str | None:
 
 def _self_test(name: str) -> LibraryVerdict:
     """Run a self-test in a child process, because it loads native code or patches its library."""
-    command = [sys.executable, "-P", "-c", early_start.CODE, library_check.__name__, name]
+    command = early_start.command(library_check.__name__, name)
     try:
         with temporary_folder("fuzzfarm-doctor-") as folder:
-            done = running.run([*command, str(folder)], TIMEOUT_S, own_group=True)
+            done = python_children.run([*command, str(folder)], TIMEOUT_S, process_group=0)
     except subprocess.TimeoutExpired:
         raise _NoVerdictError(f"its self-test took more than {TIMEOUT_S:.0f} s") from None
     try:

@@ -6,13 +6,13 @@ import contextlib
 import json
 import select
 import subprocess
-import sys
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Final
 
 from fuzzfarm.harness.distributed.coordinator.address import Address, parse
 from fuzzfarm.harness.support import extras
 from fuzzfarm.targets.support.errors import MissingError
+from fuzzfarm.targets.support.processes import python_children
 
 if TYPE_CHECKING:
     from distributed import Security
@@ -29,8 +29,8 @@ def started(count: int, program: Sequence[str] = _KEEPER) -> Iterator[tuple[Addr
     The keeper ends the cluster when its stdin closes, which also happens if this process is killed.
     `program` is the keeper's module and its first arguments.
     """
-    keeper = subprocess.Popen(
-        [sys.executable, "-P", "-m", *program, str(count)],
+    keeper = python_children.start(
+        python_children.module_command(*program, str(count)),
         stdin=subprocess.PIPE,
         stdout=subprocess.PIPE,
         stderr=subprocess.DEVNULL,

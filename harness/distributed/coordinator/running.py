@@ -16,7 +16,7 @@ from fuzzfarm.harness.output.listeners import Sink
 from fuzzfarm.harness.planning.options import Stop
 from fuzzfarm.harness.planning.request import RunRequest
 from fuzzfarm.harness.runs.execution import execute_elsewhere
-from fuzzfarm.harness.support import early_start
+from fuzzfarm.targets.support.processes import templates
 
 
 def execute_on_cluster(
@@ -31,7 +31,7 @@ def execute_on_cluster(
     `sinks` is called once the run is planned and the cluster is reached. The lines that are in
     `warnings` at that time become the first events of the run.
     """
-    early_start.end()  # no worker runs on this machine
+    templates.close()  # no worker runs on this machine
     with connect(request) as nodes, shipped(request, command, warn) as shipment:
         plan = shipment.plan
 

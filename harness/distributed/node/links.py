@@ -18,6 +18,7 @@ from fuzzfarm.harness.distributed.messages import NodeError, Order, decode, deco
 from fuzzfarm.harness.distributed.node import frames, isolation, lease
 from fuzzfarm.harness.support import early_start
 from fuzzfarm.targets.support.platform import host
+from fuzzfarm.targets.support.processes import python_children
 
 REPLY_S: Final = 60.0
 """The time that a session may take for a report, in addition to the slice."""
@@ -71,10 +72,9 @@ class _Link:
         self._socket, theirs = socket.socketpair()
         with theirs:
             arguments = (early_start.ROOT, theirs.fileno(), os.getpid(), folder, workspace, cores)
-            self.process = subprocess.Popen(
+            self.process = python_children.start(
                 [sys.executable, "-P", "-c", _PROGRAM, *map(str, arguments), guarded],
                 env={name: it for name, it in os.environ.items() if not name.startswith("DASK_")},
-                stdin=subprocess.DEVNULL,
                 stdout=self._log,
                 stderr=self._log,
                 pass_fds=[theirs.fileno()],

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import pathlib
-import subprocess
 import sys
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
@@ -13,6 +12,7 @@ from fuzzfarm.harness.planning.project_python.interpreter import PROBE_LIMIT_S, 
 from fuzzfarm.harness.planning.project_python.switch import variables_for
 from fuzzfarm.targets.discovery import requirements
 from fuzzfarm.targets.support.errors import MissingError
+from fuzzfarm.targets.support.processes import python_children
 
 Question = Mapping[str, Sequence[str]]
 """The `requirements` to check, and the `packages` whose versions are wanted."""
@@ -37,16 +37,12 @@ def answer_in(python: str | None, question: Question, cwd: pathlib.Path) -> dict
     found = None if python is None else probe(python)
     if found is None or found.is_current:
         return answer(question)
-    done = subprocess.run(
+    done = python_children.run(
         [found.executable, "-P", "-c", _PROGRAM],
-        input=json.dumps(question),
+        PROBE_LIMIT_S,
+        json.dumps(question).encode(),
         env=variables_for(found),
         cwd=cwd,
-        capture_output=True,
-        text=True,
-        errors="replace",
-        timeout=PROBE_LIMIT_S,
-        check=False,
     )
     if done.returncode != 0:
         cause = done.stderr.strip().rpartition("\n")[2]

@@ -14,7 +14,6 @@ import os
 import pathlib
 import re
 import shutil
-import subprocess
 import sys
 import urllib.parse
 from typing import Final
@@ -27,6 +26,7 @@ from fuzzfarm.harness.planning.project_python import installer, layout
 from fuzzfarm.harness.planning.project_python.interpreter import PROBE_LIMIT_S, probe
 from fuzzfarm.harness.support import locks
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.processes import python_children
 from fuzzfarm.targets.support.removal import remove_tree
 from fuzzfarm.targets.support.uv_program import uv
 
@@ -97,9 +97,8 @@ def provide(manifest: Manifest, workspace: pathlib.Path) -> str | None:
 def _extend(commands: installer.Installer, project: layout.ProjectLayout, python: str) -> None:
     """Create an environment that has the project's sources first, and then another's packages."""
     commands.create(python, FIX)
-    listed = subprocess.run(
-        [python, "-I", "-c", _SITE_FOLDERS], capture_output=True, timeout=PROBE_LIMIT_S, check=True
-    )
+    listed = python_children.run([python, "-I", "-c", _SITE_FOLDERS], PROBE_LIMIT_S)
+    listed.check_returncode(python)
     others = json.loads(listed.stdout.splitlines()[-1])
     lines = [f"import site; site.addsitedir({folder!r})" for folder in others]
     _add_path(commands.prefix, (*project.source_folders, *lines))

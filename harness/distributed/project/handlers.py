@@ -8,7 +8,6 @@ import json
 import os
 import pathlib
 import signal
-import subprocess
 import sys
 import threading
 import time
@@ -23,6 +22,7 @@ from fuzzfarm.harness.distributed.project.workspace import READY, folder_of
 from fuzzfarm.harness.support import early_start
 from fuzzfarm.harness.support.home import write_atomic
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.processes import python_children
 from fuzzfarm.targets.support.removal import remove_tree
 
 WAIT_S: Final = 1.0
@@ -98,10 +98,9 @@ def _start(workspace: pathlib.Path, task: Mapping[str, Any]) -> None:
     _sweep(workspace.parent)
     (workspace / preparation.TASK).write_text(json.dumps(task), encoding="utf-8")
     with (workspace / preparation.LOG).open("wb") as log:
-        child = subprocess.Popen(
+        child = python_children.start(
             [sys.executable, "-P", "-c", _PROGRAM, early_start.ROOT, str(workspace)],
             cwd="/",
-            stdin=subprocess.DEVNULL,
             stdout=log,
             stderr=log,
             start_new_session=True,
@@ -110,7 +109,7 @@ def _start(workspace: pathlib.Path, task: Mapping[str, Any]) -> None:
     _preparing[workspace].start()
 
 
-def _reap(child: subprocess.Popen[bytes]) -> None:
+def _reap(child: python_children.Child) -> None:
     """Wait for a preparation, and end any process that its installers left."""
     with contextlib.suppress(ChildProcessError, ProcessLookupError):
         os.waitid(os.P_PID, child.pid, os.WEXITED | os.WNOWAIT)  # this keeps the group's ID in use

@@ -48,7 +48,7 @@ _SEED: Final = re.compile(r"failure while testing seed corpus entry: \S+/(\S+)")
 
 def _python(module: str) -> list[str]:
     """Return the command that runs a module of this package."""
-    return [sys.executable, "-P", "-c", early_start.CODE, f"{__package__}.{module}"]
+    return early_start.command(f"{__package__}.{module}")
 
 
 class _GoProgram(ExternalProgram):

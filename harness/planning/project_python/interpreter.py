@@ -9,6 +9,7 @@ import sys
 from typing import Final, NamedTuple
 
 from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.support.processes import python_children
 
 OLDEST: Final = (3, 11)
 PROBE_LIMIT_S: Final = 60.0
@@ -50,15 +51,8 @@ def probe(given: str) -> Interpreter:
     """
     executable = _executable(given)
     try:
-        done = subprocess.run(
-            [executable, "-I", "-c", _PROBE],
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            text=True,
-            errors="replace",
-            timeout=PROBE_LIMIT_S,
-            check=True,
-        )
+        done = python_children.run([executable, "-I", "-c", _PROBE], PROBE_LIMIT_S)
+        done.check_returncode(executable)
         *_, path, description = ["", *done.stdout.splitlines()]
         name, version, abi, prefix = description.split(" ", 3)
         numbers = tuple(map(int, version.split(".")))

@@ -28,6 +28,7 @@ from fuzzfarm.targets.support import git, renames
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.inventory.file_kinds import Kind, kind_of
 from fuzzfarm.targets.support.inventory.roles import is_collected
+from fuzzfarm.targets.support.processes import python_children
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 from fuzzfarm.targets.support.user_code import portable, project_root
 from fuzzfarm.targets.toolkit import front_ends
@@ -179,15 +180,12 @@ def run_python(change: Changes, code: str, *arguments: str) -> str:
     """Run Python code in the base's copy of the working directory, and return its output."""
     try:
         checkout = checkout_of(change)
-        done = subprocess.run(
+        done = python_children.run(
             [sys.executable, "-P", "-c", code, *arguments],
+            LIMIT_S,
             cwd=checkout.counterpart(pathlib.Path.cwd()),
             env=base_environment.variables(checkout),
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            timeout=LIMIT_S,
-            check=False,
         )
     except (OSError, FarmError, subprocess.TimeoutExpired):
         return ""
-    return os.fsdecode(done.stdout)
+    return os.fsdecode(done.raw_stdout)

@@ -15,7 +15,6 @@ import pathlib
 import pickle
 import signal
 import subprocess
-import sys
 import time
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
@@ -29,18 +28,17 @@ from fuzzfarm.harness.revisions.attempts import VersionAttempt, VersionVerdict, 
 from fuzzfarm.harness.revisions.gate import same_errors, widening
 from fuzzfarm.harness.revisions.gate.working_tree import WorkingTree
 from fuzzfarm.harness.revisions.project_revisions import Builder
-from fuzzfarm.harness.support import signals
+from fuzzfarm.harness.support import early_start, signals
 from fuzzfarm.targets.discovery.selection import Selected
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.platform import host
-from fuzzfarm.targets.support.processes import running
+from fuzzfarm.targets.support.processes import python_children, running
 from fuzzfarm.targets.toolkit import front_ends
 from fuzzfarm.targets.toolkit.binaries.builds import BuildError
 
 GRACE_S: Final = 5.0
 """The time that the process has to end its builds and servers, after it was asked to stop."""
 _POLL_S: Final = 0.05
-_MAIN: Final = f"import sys; from {__name__} import main; sys.exit(main(sys.argv[1]))"
 _LOG: Final = "base"
 
 
@@ -98,22 +96,22 @@ def ask(
     file.write_bytes(pickle.dumps(request))
     answers = file.with_name("answers")
     answers.write_bytes(b"")
-    with subprocess.Popen(
-        [sys.executable, "-P", "-c", _MAIN, str(file)],
+    process = python_children.start(
+        early_start.command(__name__, str(file)),
+        may_fork=False,  # it is a command with a template of its own
         cwd=request.copy / request.tree.project.relative_to(request.tree.top),
         env=variables,
-        stdin=subprocess.DEVNULL,
         # The output may describe a private crash.
         stdout=subprocess.DEVNULL,
         stderr=subprocess.DEVNULL,
-    ) as process:
-        try:
-            while process.poll() is None and time.monotonic() < deadline_s:
-                if signals.received():
-                    break
-                time.sleep(_POLL_S)
-        finally:
-            _end(process)
+    )
+    try:
+        while process.poll() is None and time.monotonic() < deadline_s:
+            if signals.received():
+                break
+            time.sleep(_POLL_S)
+    finally:
+        _end(process)
     for line in answers.read_text("utf-8").split("\n")[:-1]:
         number, outcome, note, passing = json.loads(line)
         # The name of the temporary folder would make the output differ each time.
@@ -125,17 +123,19 @@ def ask(
         )
 
 
-def _end(process: subprocess.Popen[bytes]) -> None:
+def _end(process: python_children.Child) -> None:
     process.terminate()
     try:
         process.wait(GRACE_S)
     except subprocess.TimeoutExpired:
         running.send([process.pid, *host.descendants(process.pid)], signal.SIGKILL)
+        process.wait()
 
 
-def main(file: str) -> int:
+def main(arguments: list[str]) -> int:
     """Answer the request in a file, and append each verdict to the file `answers` next to it."""
-    path = pathlib.Path(file)
+    path = pathlib.Path(arguments[0])
+    early_start.use_template()
 
     def answer() -> int:
         request: BaseRequest = pickle.loads(path.read_bytes())

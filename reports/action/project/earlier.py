@@ -17,6 +17,7 @@ from packaging.utils import canonicalize_name
 from fuzzfarm.harness.planning.project_python.interpreter import PROBE_LIMIT_S
 from fuzzfarm.harness.planning.project_python.layout import ProjectLayout
 from fuzzfarm.reports.action.project import versions
+from fuzzfarm.targets.support.processes import python_children
 
 _SEEDS: Final = frozenset(("pip", "setuptools", "wheel"))
 """The packages of an environment into which nothing has been installed."""
@@ -125,16 +126,8 @@ def _path(url: str) -> pathlib.Path:
 def _output(command: list[str], layout: ProjectLayout) -> str:
     """Return the last line that a command prints; an empty string if it fails."""
     try:
-        done = subprocess.run(
-            command,
-            cwd=layout.root,
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            text=True,
-            errors="replace",
-            timeout=PROBE_LIMIT_S,
-            check=True,
-        )
+        done = python_children.run(command, PROBE_LIMIT_S, cwd=layout.root)
+        done.check_returncode(command[0])
     except (OSError, subprocess.SubprocessError):
         return ""
     return done.stdout.strip().rpartition("\n")[2]

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import contextlib
 import functools
-import sys
 from typing import Final
 
 from fuzzfarm.targets.frontends.cluster.clients import access
@@ -14,9 +13,9 @@ from fuzzfarm.targets.frontends.cluster.settings import ClusterSettings
 from fuzzfarm.targets.frontends.cluster.suite import registry, spreading, views
 from fuzzfarm.targets.frontends.cluster.suite.waiting import Goal, wait
 from fuzzfarm.targets.gossip.checks.wording import ENTRIES_STAY, too_slow, violation
+from fuzzfarm.targets.support.processes.python_children import module_command, python_variables
 from fuzzfarm.targets.toolkit import faults
 from fuzzfarm.targets.toolkit.oracles import Violation
-from fuzzfarm.targets.toolkit.world.process import python_variables
 
 PROGRAM: Final = "fuzzfarm.targets.gossip.reference.program"
 ENTRY_COPIED: Final = Goal("a key does not reach all nodes in time", "convergence", 15.0)
@@ -36,7 +35,7 @@ def settings() -> ClusterSettings:
     """Return the settings of a cluster of reference nodes, which have the active injected bug."""
     return ClusterSettings(
         "gossip",
-        command=(sys.executable, "-m", PROGRAM, "{name}", "{address}", "{others}", faults.name()),
+        command=module_command(PROGRAM, "{name}", "{address}", "{others}", faults.name()),
         environment=python_variables(),
         client=f"{PROGRAM}:NodeClient",
         promises=("membership", "convergence"),

@@ -3,17 +3,16 @@
 from __future__ import annotations
 
 import json
-import sys
 from collections.abc import Mapping
 from typing import Any
 
 from fuzzfarm.targets.kv.subjects.adapters import judge
 from fuzzfarm.targets.kv.subjects.reference_in_process import Embedded
 from fuzzfarm.targets.kv.subjects.servers import Pair, Private, answers
+from fuzzfarm.targets.support.processes.python_children import module_command, python_variables
 from fuzzfarm.targets.toolkit import faults
 from fuzzfarm.targets.toolkit.servers.launcher import Launched
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
-from fuzzfarm.targets.toolkit.world.process import python_variables
 
 
 def reference() -> Pair:
@@ -28,12 +27,8 @@ def configured(settings: Mapping[str, Any]) -> Private:
     bug."""
 
     def make() -> Launched:
-        program = (
-            sys.executable,
-            "-P",
-            "-m",
-            "fuzzfarm.targets.kv.reference.program",
-            json.dumps(dict(settings)),
+        program = module_command(
+            "fuzzfarm.targets.kv.reference.program", json.dumps(dict(settings))
         )
         command = (*program, "--port", "{port}", "--fault", faults.name())
         entry = ServerSettings(

@@ -9,14 +9,14 @@ import os
 import socket
 import struct
 import subprocess
-import sys
 import time
 from collections.abc import Sequence
 from typing import Final
 
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.support.platform import require_linux
-from fuzzfarm.targets.toolkit.world.process import python_variables
+from fuzzfarm.targets.support.processes import python_children
+from fuzzfarm.targets.support.processes.python_children import module_command, python_variables
 
 OWNER: Final = "FUZZ_COMMAND_PID"
 """The environment variable that gives child processes the PID of the fuzzfarm command."""
@@ -89,14 +89,12 @@ def _start(name: str, owner: str) -> None:
         listener.listen()
         # The keeper outlives this worker, so it must not depend on the worker's private folders.
         shared = {"TMPDIR": folder} if (folder := os.environ.get(SHARED_TMP)) else {}
-        subprocess.run(
-            [sys.executable, "-P", "-m", str(__package__), str(listener.fileno()), owner],
-            stdin=subprocess.DEVNULL,
+        python_children.start(
+            module_command(str(__package__), str(listener.fileno()), owner),
             stdout=subprocess.DEVNULL,
             stderr=subprocess.DEVNULL,
             env={**os.environ, **python_variables(), **shared},
             cwd="/",
             pass_fds=[listener.fileno()],
             start_new_session=True,
-            check=False,
-        )
+        ).wait()

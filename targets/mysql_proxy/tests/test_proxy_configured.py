@@ -15,10 +15,10 @@ from fuzzfarm.targets.mysql_proxy import own_statistics, statistics, subjects
 from fuzzfarm.targets.mysql_proxy.tests.conftest import need
 from fuzzfarm.targets.mysql_proxy.tests.test_proxy_servers import play
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.processes.python_children import python_variables
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings
-from fuzzfarm.targets.toolkit.world.process import python_variables
 
 
 def rig_of(**fields):

@@ -15,9 +15,10 @@ from fuzzfarm.targets.frontends.cluster.suite.replicas import ONE_LEADER, Scenar
 from fuzzfarm.targets.frontends.cluster.suite.waiting import Goal, Pending, wait
 from fuzzfarm.targets.sqlite_cluster.failover import changes
 from fuzzfarm.targets.sqlite_cluster.subjects import Implementation
+from fuzzfarm.targets.support.processes.python_children import python_variables
 from fuzzfarm.targets.toolkit import faults
 from fuzzfarm.targets.toolkit.oracles import Violation
-from fuzzfarm.targets.toolkit.world.process import free_port, python_variables
+from fuzzfarm.targets.toolkit.world.process import free_port
 
 ANSWER_S: Final = 20.0
 """The timeout of `connect`. It exceeds the 8 seconds after which a node gives up on a write."""

@@ -28,6 +28,7 @@ import select
 import signal
 import sys
 import time
+from collections.abc import Iterator
 
 START, STARTED, FAILED, KILL, CLEAN, EXITED, TOO_BIG = range(7)
 MESSAGE_BYTES = 1 << 18
@@ -36,6 +37,7 @@ KEPT_LOG_BYTES = 1 << 22
 TICK_S = 0.25
 KILL_S = 5.0
 _PR_SET_PDEATHSIG, _PR_SET_CHILD_SUBREAPER = 1, 36
+_PR_GET_CHILD_SUBREAPER = 37
 _PUNCH_HOLE = 3
 SWEEP = "--sweep"
 _RLIMIT_LOCKS = 10
@@ -107,6 +109,20 @@ def _scanned_descendants(root: int) -> list[int]:
 def adopt_orphans() -> None:
     """Make this process a subreaper, so that even a daemon remains one of its descendants."""
     _prctl(_PR_SET_CHILD_SUBREAPER, 1)
+
+
+@contextlib.contextmanager
+def adopting_orphans() -> Iterator[None]:
+    """Make this process a subreaper for the duration of a block."""
+    import ctypes
+
+    before = ctypes.c_int()
+    ctypes.CDLL(None).prctl(_PR_GET_CHILD_SUBREAPER, ctypes.byref(before), 0, 0, 0)
+    adopt_orphans()
+    try:
+        yield
+    finally:
+        _prctl(_PR_SET_CHILD_SUBREAPER, before.value)
 
 
 def end_descendants(grace_s: float = 0.0, *, terminate: bool = False) -> None:

@@ -124,6 +124,9 @@ class Platform(Protocol):
     def threads(self) -> set[int]:
         """Return the IDs of this process's threads."""
 
+    def thread_count(self) -> int:
+        """Return the number of this process's threads, including those of native code."""
+
     def umask(self) -> int:
         """Return the umask."""
 

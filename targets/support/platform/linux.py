@@ -24,6 +24,7 @@ _CLOSE_ON_EXEC = _PR_SET_PDEATHSIG = 1
 _SIGKILL, _OWNER = 9, 0o700
 _IPPROTO_TCP, _TCP_QUICKACK = 6, 12
 _mallinfo: list[Any] = []
+_list_folder = os.listdir  # the code under test may replace it with a fake file system
 
 
 def cores() -> list[int]:
@@ -229,6 +230,10 @@ def malloc_bytes() -> int:
 
 def threads() -> set[int]:
     return set(map(int, os.listdir("/proc/self/task")))
+
+
+def thread_count() -> int:
+    return len(_list_folder("/proc/self/task"))
 
 
 def umask() -> int:

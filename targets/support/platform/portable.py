@@ -289,6 +289,10 @@ def threads() -> set[int]:
     return set(sys._current_frames())
 
 
+def thread_count() -> int:
+    return int(psutil.Process().num_threads())
+
+
 @functools.cache
 def umask() -> int:
     found = os.umask(0o077)  # a file that another thread creates meanwhile is merely private

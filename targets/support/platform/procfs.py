@@ -96,6 +96,17 @@ def status_value(pid: int | str, name: str) -> str:
     return words[0].decode() if words else ""
 
 
+def inherited_state() -> tuple[object, ...]:
+    """Return the identity, limits and restrictions that a child of this thread would inherit."""
+    names = (b"Umask", b"Uid", b"Gid", b"SigBlk", b"SigIgn", b"NoNewPrivs", b"Seccomp", b"Cpus")
+    status = [
+        line for line in _read("thread-self", "status").split(b"\n") if line.startswith(names)
+    ]
+    links = [pathlib.Path("/proc/thread-self/ns", kind) for kind in ("mnt", "net", "user")]
+    namespaces = [link.readlink() for link in links if link.is_symlink()]
+    return (*status, *namespaces, _read("self", "limits"), os.nice(0))
+
+
 def mappings(pid: int) -> list[str]:
     """Return the lines that describe the memory mappings of a process."""
     return os.fsdecode(_read(pid, "maps")).splitlines()

@@ -18,6 +18,11 @@ class Finished:
         self.returncode = returncode
         self.raw_stdout, self.raw_stderr = stdout, stderr
 
+    def check_returncode(self, program: str) -> None:
+        """Raise subprocess.CalledProcessError if the command has failed."""
+        if self.returncode:
+            raise subprocess.CalledProcessError(self.returncode, program, self.stdout, self.stderr)
+
     @property
     def stdout(self) -> str:
         """The standard output as text."""

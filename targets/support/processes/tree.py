@@ -19,7 +19,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from fuzzfarm.targets.support.platform import guardian, host, require_linux
-from fuzzfarm.targets.support.processes import waits
+from fuzzfarm.targets.support.processes import python_children, waits
 from fuzzfarm.targets.support.processes.log import Log
 
 MEMORY_MIB: Final = 4096
@@ -51,7 +51,7 @@ class ProcessTree:
         self.log = Log(output)
         self._socket, theirs = socket.socketpair(type=socket.SOCK_SEQPACKET)
         with theirs:
-            self._guardian = subprocess.Popen(
+            self._guardian = python_children.start(
                 [sys.executable, "-I", "-S", guardian.__file__, str(grace_s), *temporary],
                 stdin=theirs.fileno(),
                 stdout=output,
@@ -144,7 +144,7 @@ class ProcessTree:
                 return
 
 
-def _close(owner: int, channel: socket.socket, child: subprocess.Popen[bytes], log: int) -> None:
+def _close(owner: int, channel: socket.socket, child: python_children.Child, log: int) -> None:
     if os.getpid() == owner:  # a fork must not end its parent's server
         with contextlib.suppress(OSError, subprocess.TimeoutExpired):
             channel.shutdown(socket.SHUT_RDWR)

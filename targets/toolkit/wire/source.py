@@ -11,8 +11,9 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.support.processes import python_children
+from fuzzfarm.targets.support.processes.python_children import module_command, python_variables
 from fuzzfarm.targets.toolkit import remarks
-from fuzzfarm.targets.toolkit.world.process import python_variables
 
 _READ_BYTES: Final = 1 << 16
 
@@ -32,9 +33,8 @@ class Source:
         """
         python, *path = farm or (sys.executable,)
         self._graph = graph
-        self._process = subprocess.Popen(
-            [python, "-P", "-m", __package__, graph, str(seed), str(most_bytes)],
-            stdin=subprocess.DEVNULL,
+        self._process = python_children.start(
+            module_command(__package__, graph, str(seed), str(most_bytes), python=python),
             stdout=subprocess.PIPE,
             env={**os.environ, **python_variables(path)},
         )
@@ -78,7 +78,7 @@ class Source:
             remarks.remark("graph callbacks ignored, because boofuzz never sees the replies")
 
 
-def _end(process: subprocess.Popen[bytes]) -> None:
+def _end(process: python_children.Child) -> None:
     process.kill()
     process.wait()
     if process.stdout is not None:

@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-import os
 import resource
 import signal
 import socket
-import sys
 from collections.abc import Callable, Sequence
 from typing import Final
 
@@ -43,15 +41,3 @@ def allow_many_files() -> None:
     """Raise this process's limit on open files from the usual 1,024 to 8,192, if allowed."""
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (max(soft, min(hard, 8192)), hard))
-
-
-def python_variables(path: Sequence[str] = ()) -> dict[str, str]:
-    """Return environment variables that let a child Python process import from `path`.
-
-    `path` defaults to this process's `sys.path`. The child also shares this process's bytecode
-    cache.
-    """
-    found = {"PYTHONPATH": os.pathsep.join(folder for folder in path or sys.path if folder)}
-    if sys.pycache_prefix is not None and not sys.dont_write_bytecode:
-        found |= {"PYTHONPYCACHEPREFIX": sys.pycache_prefix, "PYTHONDONTWRITEBYTECODE": ""}
-    return found

@@ -153,8 +153,8 @@ def main(arguments: list[str]) -> int:
         return getattr(sys.modules[__name__], request[0])(request[1])
 
     def begin() -> None:
-        limits.die_with_parent()
         limits.limit_unwatched_memory(MEMORY_MIB)
 
-    other_version.serve(lambda: confinement.begin_loading(spec), answer, begin)
+    confinement.begin_loading(spec)
+    other_version.serve(answer, begin=begin)
     os._exit(0)

@@ -22,7 +22,7 @@ from typing import Any, Final
 
 from fuzzfarm.harness.engines.programs.differences.comparisons import Side
 from fuzzfarm.harness.sandbox import policy
-from fuzzfarm.harness.support.early_start import CODE
+from fuzzfarm.harness.support import early_start
 from fuzzfarm.harness.workers import confinement, limits, startup
 from fuzzfarm.harness.workers.protocol.spec import Spec, read
 from fuzzfarm.harness.workers.protocol.subjects import check_and_subject
@@ -58,7 +58,7 @@ def start(
     side: Side, variables: Mapping[str, str], program: str = __name__, **options: Any
 ) -> OtherVersion:
     """Start the process of a version. `program` is the module that serves it."""
-    command = [side.python, "-P", "-c", CODE, program, json.dumps(side)]
+    command = early_start.command(program, json.dumps(side), python=side.python)
     return OtherVersion(command, other_version.variables_for(side.python, variables), **options)
 
 
@@ -192,10 +192,5 @@ def main(arguments: list[str]) -> int:
     limits.die_with_parent()
     limits.no_core_file()
     version = _Version(Side(*json.loads(arguments[0])))
-
-    def begin() -> None:
-        limits.die_with_parent()
-        version.begin()
-
-    other_version.serve(version.load, version.answer, begin)
+    other_version.serve(version.answer, load=version.load, begin=version.begin)
     os._exit(0)  # the package's threads must not delay the exit

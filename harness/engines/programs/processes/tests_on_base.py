@@ -52,5 +52,6 @@ def main(arguments: list[str]) -> int:
         # The base is imported first, because pytest puts the working tree on the search path.
         return _passing(Api(settings.own[0], settings.own, is_whole=True), *request)
 
-    other_version.serve(lambda: confinement.begin_loading(spec), answer)
+    confinement.begin_loading(spec)
+    other_version.serve(answer)
     os._exit(0)  # the package's threads must not delay the exit

@@ -10,10 +10,11 @@ import dataclasses
 from collections.abc import Callable, Sequence
 from typing import Final
 
-from fuzzfarm.targets.frontends.cluster import running
+from fuzzfarm.targets.frontends.cluster import forks, running
 from fuzzfarm.targets.frontends.cluster.clients import access
 from fuzzfarm.targets.frontends.cluster.interfaces import Cluster, Node
 from fuzzfarm.targets.frontends.cluster.promises import leaders
+from fuzzfarm.targets.frontends.cluster.running import LONGEST_S
 from fuzzfarm.targets.frontends.cluster.settings import ClusterSettings
 from fuzzfarm.targets.frontends.cluster.suite.needs import Scenario
 from fuzzfarm.targets.frontends.cluster.suite.replicas import (
@@ -180,7 +181,12 @@ def _allows(settings: ClusterSettings, fault: str) -> bool:
 def _lacks_for_failover(settings: ClusterSettings) -> str:
     if settings.nodes < FEWEST_NODES:
         return f"at least {FEWEST_NODES} nodes"
-    return "" if access.supports(settings, "is_leader") else "the command leader, or is_leader()"
+    try:
+        # Importing the user's client may start threads, and this process has yet to fork the trial.
+        has_leader = forks.call(lambda: access.supports(settings, "is_leader"), LONGEST_S)
+    except forks.NoResult:
+        return ""  # the scenario reports why the import fails
+    return "" if has_leader else "the command leader, or is_leader()"
 
 
 def _lacks_for_split(settings: ClusterSettings) -> str:

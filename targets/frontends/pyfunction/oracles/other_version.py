@@ -2,12 +2,14 @@
 
 Two versions of one package cannot share a process. The child imports its version once, and answers
 requests in a fork, which it replaces after a hang or a crash. It ends when its pipe is closed.
+If the import starts threads, the importer answers by itself, and its replacement imports again.
 """
 
 from __future__ import annotations
 
 import contextlib
 import marshal
+import mmap
 import os
 import select
 import signal
@@ -18,10 +20,12 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.support.platform import host
+from fuzzfarm.targets.support.processes import python_children, threads
 
 START_S, GRACE_S = 60, 10
 """The wall-clock seconds for the child's imports, and those beyond the limit of a request."""
-_REPLY, _REFUSAL, _END = range(3)
+_GREETING, _REPLY, _REFUSAL, _END = range(4)
 _CLOSED, _DONE, _BROKEN = 97, 98, 99
 """The exit codes of a fork that the code under test has not ended."""
 
@@ -43,15 +47,17 @@ class OtherVersion:
     def __init__(
         self, command: Sequence[str], variables: Mapping[str, str], **options: Any
     ) -> None:
-        """Start the child. `answer` first returns its greeting, once it has imported the code."""
+        """Start the child. `answer` first returns None, once the child has imported the code."""
         pipe = subprocess.PIPE
-        self._child = subprocess.Popen(
-            command, stdin=pipe, stdout=pipe, env=variables, bufsize=0, **options
+        self._child = python_children.start(
+            command, stdin=pipe, stdout=pipe, env=variables, **options
         )
         assert self._child.stdin is not None, "it is a pipe"
         assert self._child.stdout is not None, "it is a pipe"
         self._requests, self._replies = self._child.stdin.fileno(), self._child.stdout.fileno()
         self._limit_s = float(START_S)
+        self._import_s = 0.0
+        """The further time for each answer of a child that may have to import the code again."""
         self.pid = self._child.pid
 
     def ask(self, request: Any, limit_s: float, *, is_last: bool = False) -> None:
@@ -67,12 +73,15 @@ class OtherVersion:
     def answer(self) -> Any:
         """Return the answer or `Ended`. Raise FarmError if the child cannot go on."""
         # Counting short waits ignores the time for which this process is paused.
-        waits = range(int(self._limit_s) + GRACE_S)
+        waits = range(int(self._limit_s + self._import_s) + GRACE_S)
         is_ready = any(select.select([self._replies], [], [], 1)[0] for _ in waits)
         message = _receive(self._replies) if is_ready else None
         if message is None:
             raise MissingError("its process has stopped answering")
         kind, content = message
+        if kind == _GREETING:
+            self._import_s = 0.0 if content else START_S
+            return None
         if kind == _REFUSAL:
             raise (MissingError if content[1] == MissingError.exit_code else FarmError)(content[0])
         return Ended(content) if kind == _END else content
@@ -92,35 +101,72 @@ def variables_for(python: str, inherited: Mapping[str, str]) -> dict[str, str]:
 
 
 def serve(
-    load: Callable[[], Any],
     answer: Callable[[Any], Any],
-    after_fork: Callable[[], object] = int,
+    *,
+    load: Callable[[], object] = lambda: None,
+    begin: Callable[[], object] = lambda: None,
 ) -> None:
-    """Send the result of `load` as the greeting, and answer requests until their pipe is closed."""
+    """Send a greeting, and answer requests until their pipe is closed.
+
+    `load` imports the code under test. It is called in a fork, so that a process without threads
+    always remains. `begin` is called in each process that answers.
+    """
     # The code under test must neither read the requests nor print between the answers.
     requests, replies = os.dup(0), os.dup(1)
     os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
     os.dup2(2, 1)
-    try:
-        _send(replies, (_REPLY, load()))
-    except FarmError as error:
-        _send(replies, (_REFUSAL, (str(error), error.exit_code)))
-        return
+    is_first = True
+    is_loaded = mmap.mmap(-1, 1)  # an import that ends its process must not be repeated forever
+
+    def answer_all() -> int:
+        begin()
+        return _answer_all(requests, replies, answer)
+
+    def load_and_answer() -> int:
+        try:
+            load()
+        except FarmError as error:
+            _send(replies, (_REFUSAL, (str(error), error.exit_code)))
+            return _CLOSED
+        is_loaded[0] = True
+        can_fork = threads.is_single_threaded()
+        if is_first:
+            _send(replies, (_GREETING, can_fork))
+        if not can_fork:
+            return answer_all()
+        while _report_end(replies, _run_in_fork(answer_all)):
+            pass
+        return _CLOSED
+
     while True:
-        if (pid := os.fork()) == 0:
-            try:
-                after_fork()
-                os._exit(_answer_all(requests, replies, answer))
-            except BrokenPipeError:
-                os._exit(_CLOSED)
-            except BaseException:  # a fork must never return into this loop
-                traceback.print_exc()
-                os._exit(_BROKEN)
-        code = os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])
-        if code in (_CLOSED, _BROKEN):
+        is_loaded[0] = False
+        code = _run_in_fork(load_and_answer)
+        if not is_loaded[0] or not _report_end(replies, code):
             return
-        if code != _DONE:
-            _send(replies, (_END, signal.Signals(-code).name if code < 0 else f"exit code {code}"))
+        is_first = False
+
+
+def _run_in_fork(function: Callable[[], int]) -> int:
+    """Call a function in a fork that exits with its result, and return the exit code."""
+    if (pid := os.fork()) == 0:
+        try:
+            host.die_with_parent()
+            os._exit(function())
+        except BrokenPipeError:
+            os._exit(_CLOSED)
+        except BaseException:  # a fork must never return into its parent's loop
+            traceback.print_exc()
+            os._exit(_BROKEN)
+    return os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])
+
+
+def _report_end(replies: int, code: int) -> bool:
+    """Report a fork that the code under test has ended, and return whether another is needed."""
+    if code in (_CLOSED, _BROKEN):
+        return False
+    if code != _DONE:
+        _send(replies, (_END, signal.Signals(-code).name if code < 0 else f"exit code {code}"))
+    return True
 
 
 def _answer_all(requests: int, replies: int, answer: Callable[[Any], Any]) -> int:

@@ -20,6 +20,7 @@ from fuzzfarm.targets.frontends.pyfunction.oracles.other_version import Ended, O
 from fuzzfarm.targets.frontends.pyfunction.oracles.snapshots import snapshot
 from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
 from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.processes import python_children
 from fuzzfarm.targets.toolkit.oracles import shown
 
 ANSWER_S: Final = 4.0
@@ -57,7 +58,9 @@ class Remote:
             other.close()
 
     def _start(self) -> OtherVersion:
-        command = [self._python, "-P", "-m", __name__, json.dumps(self._task)]
+        command = python_children.module_command(
+            __name__, json.dumps(self._task), python=self._python
+        )
         self._other = OtherVersion(command, other_version.variables_for(self._python, os.environ))
         self._reply(self._other)
         return self._other
@@ -87,7 +90,9 @@ def main() -> None:
         return tuple(found._replace(value=snapshot(found.value), text=shown(found.value)))
 
     settings = FunctionSettings(own=own)
-    other_version.serve(lambda: loaded.append(Counterpart(names.required(name), settings)), answer)
+    other_version.serve(
+        answer, load=lambda: loaded.append(Counterpart(names.required(name), settings))
+    )
 
 
 if __name__ == "__main__":
