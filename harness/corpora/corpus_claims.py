@@ -12,6 +12,7 @@ from collections.abc import Callable, Collection, Iterator, Mapping
 from fuzzfarm.harness.support import locks
 from fuzzfarm.harness.support.home import write_atomic
 from fuzzfarm.harness.workers.protocol.corpus_index import CLAIMED, IDLE, CorpusIndex, lines_of
+from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.errors import FarmError
 
 LONGEST_NAME = 80
@@ -20,7 +21,7 @@ FEW_LINES = 10_000
 """The number of lines below which a corpus index is not worth compacting."""
 BRIEF_S = 1.0
 """Seconds that a run waits for the lock before it goes on without it."""
-LOCK_TIMEOUT_S = 30.0
+LOCK_TIMEOUT_S = deadlines.scaled(30.0)
 """Seconds that a command waits for the lock if it cannot work without it."""
 _UNSAFE = re.compile(r"[^A-Za-z0-9_.+=-]+")
 OLD_COUNT = ".needed"

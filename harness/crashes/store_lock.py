@@ -8,10 +8,11 @@ from collections.abc import Iterator
 
 from fuzzfarm.harness.support import locks
 from fuzzfarm.harness.support.home import Home
+from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.errors import FarmError
 
 NAME = ".lock"
-TIMEOUT_S = 30.0
+TIMEOUT_S = deadlines.scaled(30.0)
 """The seconds that a command waits for the lock if it cannot work without it."""
 BRIEF_S = 1.5
 """The seconds that runs and readers wait for the lock before they continue without it."""

@@ -10,8 +10,9 @@ from collections.abc import Iterator
 from typing import Final
 
 from fuzzfarm.harness.support import locks
+from fuzzfarm.targets.support import deadlines
 
-WAIT_S: Final = 15.0
+WAIT_S: Final = deadlines.scaled(15.0)
 """Seconds to wait for another process that builds or removes an environment."""
 
 _held: dict[tuple[int, int], int] = {}

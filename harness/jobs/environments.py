@@ -32,6 +32,7 @@ from fuzzfarm.harness.jobs.interpreter import Environment
 from fuzzfarm.harness.workers.instrumentation.code_cache import BRING
 from fuzzfarm.targets.discovery import requirements
 from fuzzfarm.targets.discovery.selection import same_package
+from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.platform import IS_LINUX
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
@@ -50,8 +51,8 @@ BROUGHT = (
 )
 """The top-level packages and modules that are linked into each environment, if they are
 installed."""
-VENV_TIMEOUT_S = 60.0
-INSTALL_TIMEOUT_S = 600.0
+VENV_TIMEOUT_S = deadlines.scaled(60.0)
+INSTALL_TIMEOUT_S = deadlines.scaled(600.0)
 """The time limit for an installation. It is long because a release without a wheel is compiled."""
 MAKING = ".making-"
 """The name prefix of the folders in which environments are built."""

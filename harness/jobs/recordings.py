@@ -23,12 +23,12 @@ from fuzzfarm.harness.jobs import confinement, strays
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.support import early_start
 from fuzzfarm.harness.support.home import Home
-from fuzzfarm.targets.support import progress
+from fuzzfarm.targets.support import deadlines, progress
 from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.support.processes import python_children
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 
-GRACE_S: Final = 10.0
+GRACE_S: Final = deadlines.scaled(10.0)
 """The time beyond the limit of the tests, for starting and for importing them."""
 
 

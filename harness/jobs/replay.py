@@ -16,10 +16,11 @@ from fuzzfarm.harness.sandbox.attempts import UNFINISHED
 from fuzzfarm.harness.support.exit_status import BrokenCheckError
 from fuzzfarm.harness.workers.protocol.case_log import CaseLog
 from fuzzfarm.harness.workers.protocol.outlines import Outline
+from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.toolkit.caveats import Caveat
 
-START_LIMIT_S = 60.0
+START_LIMIT_S = deadlines.scaled(60.0)
 """The time that a replay process has for its imports, in wall-clock seconds."""
 GRACE_S = 3.0
 """The wall-clock seconds beyond a check's timeout after which a silent replay is a hang."""

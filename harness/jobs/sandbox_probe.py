@@ -10,10 +10,11 @@ from fuzzfarm.harness.jobs import permissions
 from fuzzfarm.harness.jobs.prerequisites import Prerequisite
 from fuzzfarm.harness.sandbox import landlock
 from fuzzfarm.harness.support.early_start import variables
+from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.processes import python_children
 
-_TIMEOUT_S: Final = 60.0
+_TIMEOUT_S: Final = deadlines.scaled(60.0)
 
 
 def protections() -> list[Prerequisite]:

@@ -25,12 +25,12 @@ from fuzzfarm.targets.discovery.selection import Selected, select
 from fuzzfarm.targets.frontends.pytest.listing import Listing
 from fuzzfarm.targets.frontends.pytest.stored import test_of
 from fuzzfarm.targets.frontends.pytest.suite import DESELECTED
-from fuzzfarm.targets.support import progress, user_cache
+from fuzzfarm.targets.support import deadlines, progress, user_cache
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.inventory.roles import is_collected
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 
-LIMIT_S: Final = 120.0
+LIMIT_S: Final = deadlines.scaled(120.0)
 """The time limit for one collection, in wall-clock seconds."""
 _TASK: Final = "fuzzfarm.harness.workers.analysis.suite_listing"
 _VARIABLES: Final = ("PYTEST_", "HYPOTHESIS_", "DJANGO_", "PYTHONPATH")
@@ -171,7 +171,7 @@ def _collect(start: pathlib.Path, irrelevant: tuple[str, ...]) -> Listing:
     if answer is None:
         raise FarmError(
             f"the collection crashes, or takes more than {LIMIT_S:.0f} s; "
-            "name the files in `tests` under [tool.fuzzfarm]"
+            f"name the files in `tests` under [tool.fuzzfarm], or raise {deadlines.VARIABLE}"
         )
     listing = Listing(**answer)
     if any("site-packages" in pathlib.PurePath(name).parts for name in listing.selected):

@@ -27,13 +27,14 @@ from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.workers import failing_inputs
 from fuzzfarm.harness.workers.analysis import arc_log, line_tracer
 from fuzzfarm.harness.workers.analysis.time_limit import HANG_S
+from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 
 if TYPE_CHECKING:
     from coverage import Coverage, CoverageData
 
 _TRACER = "fuzzfarm.harness.workers.analysis.line_tracer"
-LIMIT_S = 1800.0
+LIMIT_S = deadlines.scaled(1800.0)
 """The time limit for one batch of inputs, in wall-clock seconds."""
 BATCH = 500
 """The number of inputs for each process."""

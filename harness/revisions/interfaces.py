@@ -20,12 +20,12 @@ from fuzzfarm.harness.runs.run_status import FAILED
 from fuzzfarm.harness.workers.protocol.evidence import Owed
 from fuzzfarm.targets.frontends.pyfunction.oracles.other_version import Ended
 from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
-from fuzzfarm.targets.support import progress
+from fuzzfarm.targets.support import deadlines, progress
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.support.inventory.package_files import MOST_MODULES, Package
 from fuzzfarm.targets.support.inventory.roles import Role
 
-LIMIT_S: Final = 120.0
+LIMIT_S: Final = deadlines.scaled(120.0)
 """The time for one request, in wall-clock seconds."""
 MOST_ALONE: Final = 5
 """The number of changed modules that also get a process of their own, which shows a cycle."""

@@ -24,7 +24,7 @@ from fuzzfarm.harness.planning.project_python.switch import variables_for
 from fuzzfarm.harness.planning.request import RunRequest
 from fuzzfarm.harness.support import early_start
 from fuzzfarm.harness.support.exit_status import InternalError
-from fuzzfarm.targets.support import temporary_folders
+from fuzzfarm.targets.support import deadlines, temporary_folders
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.support.processes import python_children
@@ -33,7 +33,7 @@ __all__ = ["Run", "RunRequest", "run"]
 
 POLL_S: Final = 0.02
 """Interval between two checks for new events."""
-CLOSE_S: Final = 30.0
+CLOSE_S: Final = deadlines.scaled(30.0)
 """The time that a stopped run has to shut down gracefully before it is killed."""
 _NO_SIGPIPE: Final = getattr(socket, "MSG_NOSIGNAL", 0)
 _CHUNK_BYTES: Final = 1 << 16

@@ -43,6 +43,7 @@ from fuzzfarm.harness.workers.protocol.messages import (
     Test,
 )
 from fuzzfarm.harness.workers.timing.import_time import SILENCE_S
+from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.platform import IS_LINUX
 
 if TYPE_CHECKING:
@@ -55,7 +56,7 @@ MAX_STARTUP_CRASHES = 3
 MAX_STARTUP_KILLS = 30
 """The higher limit that applies if the worker was killed from outside, which is not its fault."""
 MAX_LOG_BYTES = 16 << 20
-START_LIMIT_S = 120.0
+START_LIMIT_S = deadlines.scaled(120.0)
 """The time that a worker has to import and instrument its subject, in wall-clock seconds."""
 
 

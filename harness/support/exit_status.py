@@ -14,7 +14,7 @@ from collections.abc import Sequence
 
 import click
 
-from fuzzfarm.targets.support import descriptors, output_streams
+from fuzzfarm.targets.support import deadlines, descriptors, output_streams
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.secrets import masking
 
@@ -94,6 +94,7 @@ def _exit_code(command: click.Command, args: Sequence[str] | None) -> int:
     name, stdout = command.name or "fuzz", sys.stdout
     try:
         masking.begin()
+        _require_valid_deadline_factor()
         code = command.main(
             args=None if args is None else list(args), prog_name=name, standalone_mode=False
         )
@@ -122,6 +123,11 @@ def _exit_code(command: click.Command, args: Sequence[str] | None) -> int:
             return FarmError.exit_code
         return _report_internal_error(name)
     return code if isinstance(code, int) else 0
+
+
+def _require_valid_deadline_factor() -> None:
+    if problem := deadlines.problem():
+        raise FarmError(problem)
 
 
 def _in_users_terms(message: str, args: Sequence[str] | None) -> str:

@@ -42,11 +42,26 @@ PRELOADED = (
     "packaging.requirements",
 )
 """The modules that many commands import only once they run."""
-_READ_AT_START = ("PYTHON", "LD_", "LC_", "LANG", "TZ", "ASAN_", "FUZZ_P", "FUZZ_C")
+_READ_AT_START = (
+    "PYTHON",
+    "LD_",
+    "LC_",
+    "LANG",
+    "TZ",
+    "ASAN_",
+    "FUZZ_P",
+    "FUZZ_C",
+    "FUZZ_DEADLINE_FACTOR",
+)
 """The prefixes of the environment variables that a process reads before its imports are done."""
 _LOCATE_CACHE = ("HOME", "XDG_", "TMP")
 """The prefixes of those that locate the code cache, unless PYTHONPYCACHEPREFIX does."""
-_SAME_IN_ALL_TESTS = ("PYTHONPYCACHEPREFIX", "PYTHONDONTWRITEBYTECODE", "PYTHONHASHSEED")
+_SAME_IN_ALL_TESTS = (
+    "PYTHONPYCACHEPREFIX",
+    "PYTHONDONTWRITEBYTECODE",
+    "PYTHONHASHSEED",
+    "FUZZ_DEADLINE_FACTOR",
+)
 _LIMITS = (resource.RLIMIT_NOFILE, resource.RLIMIT_AS, resource.RLIMIT_FSIZE, resource.RLIMIT_NPROC)
 _MAX_REQUEST_BYTES = 1 << 20
 

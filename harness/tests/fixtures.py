@@ -11,6 +11,8 @@ import pytest
 from fuzzfarm.harness.jobs import confinement
 from fuzzfarm.harness.tests.examples import EXAMPLES
 from fuzzfarm.harness.tests.farm import PATIENCE_S, Farm, write_project
+from fuzzfarm.harness.tests.lean import FEW_PLUGINS
+from fuzzfarm.targets.support import deadlines
 
 
 @pytest.fixture(scope="session")
@@ -25,6 +27,13 @@ def farm(tmp_path: pathlib.Path, project: pathlib.Path) -> Iterator[Farm]:
     farm = Farm(tmp_path / "home", project)
     yield farm
     assert farm.wait_until_alone(PATIENCE_S) == []
+
+
+@pytest.fixture
+def unscaled_deadlines(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Start child processes with a factor of 1, for a test that waits for a deadline to expire."""
+    monkeypatch.setenv(deadlines.VARIABLE, "1")
+    monkeypatch.setitem(FEW_PLUGINS, deadlines.VARIABLE, "1")
 
 
 @pytest.fixture(autouse=True)

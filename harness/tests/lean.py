@@ -16,10 +16,13 @@ FEW_PLUGINS = {
     "PYTEST_ADDOPTS": "-p no:faker -p no:valkey -p no:detangle -p no:schemathesis",
     "HYPOTHESIS_NO_PLUGINS": "1",
     "FUZZ_NO_PROGRESS": "1",
+    "FUZZ_DEADLINE_FACTOR": os.environ.get("FUZZ_DEADLINE_FACTOR", "3"),
 }
 """Environment variables with which pytest and Hypothesis leave those plugins out.
 
-The last one removes the lines whose number depends on the speed of the machine.
+The last two keep the speed of the machine from deciding a test: they remove the progress lines, and
+extend the farm's deadlines. A module scales its deadlines when it is imported, so neither this
+plugin nor an earlier one may import such a module.
 """
 
 

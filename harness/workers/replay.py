@@ -54,6 +54,7 @@ from fuzzfarm.harness.workers.protocol.messages import (
 from fuzzfarm.harness.workers.protocol.spec import Spec, read
 from fuzzfarm.harness.workers.timing import import_time
 from fuzzfarm.harness.workers.timing.watchdog import Watchdog
+from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.platform import end_own_group
 from fuzzfarm.targets.toolkit import caveats, input_sequences, notes, remarks, resource
@@ -70,7 +71,7 @@ SMALLER = "smaller"
 
 It is empty if none was found.
 """
-PROBE_LIMIT_S = 150.0
+PROBE_LIMIT_S = deadlines.scaled(150.0)
 """The wall-clock seconds that confirming a leak may take, in addition to one execution's limit."""
 
 

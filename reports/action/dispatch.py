@@ -34,6 +34,7 @@ from fuzzfarm.reports.action.merge import merge
 from fuzzfarm.reports.action.privacy import Privacy
 from fuzzfarm.reports.action.project import environment
 from fuzzfarm.reports.action.publish import publish, publish_own
+from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.processes.running import run
 from fuzzfarm.targets.support.secrets import masking
@@ -41,7 +42,7 @@ from fuzzfarm.targets.support.secrets import masking
 SWITCHED: Final = "--in-project"
 """The argument that marks a step which has been restarted in the project's interpreter."""
 _EXTRAS: Final = "extras.txt"
-_SELECTING_S: Final = 300.0
+_SELECTING_S: Final = deadlines.scaled(300.0)
 
 
 def main(arguments: list[str]) -> int:

@@ -17,11 +17,12 @@ import urllib.request
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
+from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.escaping import for_terminal
 from fuzzfarm.targets.support.output_streams import unguarded
 from fuzzfarm.targets.support.secrets.publishing import published
 
-TIMEOUT_S: Final = 20.0
+TIMEOUT_S: Final = deadlines.scaled(20.0)
 """Timeout of one API request, in seconds."""
 MOST_PAGES: Final = 30
 PROCESSING_WAITS_S: Final = (0, 1, 2, 4, 8)

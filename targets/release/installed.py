@@ -11,6 +11,7 @@ from packaging.specifiers import SpecifierSet
 
 from fuzzfarm.targets.release.project import Project
 from fuzzfarm.targets.release.steps import run
+from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.support.processes import python_children
 from fuzzfarm.targets.support.uv_program import find_uv, uv
@@ -79,7 +80,7 @@ def _python(wanted: str) -> pathlib.Path | None:
 def _version(python: pathlib.Path) -> str:
     """Return an interpreter's version, such as `3.11.2`, or an empty string if it does not run."""
     code = "import platform; print(platform.python_version())"
-    found = python_children.run([str(python), "-I", "-c", code], 60)
+    found = python_children.run([str(python), "-I", "-c", code], deadlines.scaled(60.0))
     return found.stdout.strip()
 
 

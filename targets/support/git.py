@@ -10,9 +10,10 @@ import subprocess
 from collections.abc import Iterable, Mapping
 from typing import Final
 
+from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.processes.running import run
 
-LIMIT_S: Final = 120.0
+LIMIT_S: Final = deadlines.scaled(120.0)
 """The time limit for one git command, in wall-clock seconds."""
 _SETTINGS: Final = (
     "core.hooksPath=/dev/null",

@@ -13,13 +13,14 @@ from packaging.version import Version
 
 from fuzzfarm.harness.jobs import indexes
 from fuzzfarm.harness.support.extras import needed
+from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.support.uv_program import uv
 
 if TYPE_CHECKING:
     import httpx2
 
-ASK_TIMEOUT_S = 60.0
+ASK_TIMEOUT_S = deadlines.scaled(60.0)
 
 
 def released(package: str) -> tuple[Version, ...]:

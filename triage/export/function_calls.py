@@ -15,6 +15,7 @@ from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.frontends.pyfunction import django_settings
 from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
+from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 from fuzzfarm.targets.support.user_code import portable
@@ -22,7 +23,7 @@ from fuzzfarm.targets.toolkit import input_sequences
 from fuzzfarm.targets.toolkit.kinds import Described
 
 _WRITER = "fuzzfarm.harness.workers.analysis.script_writer"
-LIMIT_S: Final = 120.0
+LIMIT_S: Final = deadlines.scaled(120.0)
 """The time limit for importing the function, in wall-clock seconds."""
 _SEARCH: Final = """\
 import pathlib

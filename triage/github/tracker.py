@@ -21,6 +21,7 @@ from github.Label import Label
 from github.PaginatedList import PaginatedList
 from github.Repository import Repository
 
+from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.triage.github import body
 from fuzzfarm.triage.github.retries import RejectedRequest, RetryPolicy
@@ -28,6 +29,7 @@ from fuzzfarm.triage.github.threads import DUPLICATE, LABEL, Comment, Thread
 
 GITHUB = "https://api.github.com"
 PER_PAGE = 100
+TIMEOUT_S = deadlines.scaled(20.0)
 COLOUR = "ededed"
 
 _Item = TypeVar("_Item", Issue, IssueComment, Label)
@@ -50,7 +52,7 @@ class Access:
 
     api: str
     token: str = dataclasses.field(repr=False)
-    timeout_s: float = 20.0
+    timeout_s: float = TIMEOUT_S
     pace_s: float = 1.0
 
 

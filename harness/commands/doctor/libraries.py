@@ -14,7 +14,7 @@ from fuzzfarm.harness.jobs.prerequisites import Prerequisite
 from fuzzfarm.harness.support import early_start
 from fuzzfarm.harness.workers.instrumentation import sys_monitoring
 from fuzzfarm.targets.discovery import requirements
-from fuzzfarm.targets.support import farm_packages, install_advice, progress
+from fuzzfarm.targets.support import deadlines, farm_packages, install_advice, progress
 from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.support.processes import python_children
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
@@ -23,7 +23,7 @@ _SLOW: Final = ("hypothesis", "pytest", "coverage", "schemathesis")
 """The libraries whose import is too slow to check them in every project."""
 _WITHOUT_FALLBACK: Final = ("pytest", "schemathesis")
 """The libraries whose jobs do not start after a failed self-test."""
-TIMEOUT_S: Final = 60.0
+TIMEOUT_S: Final = deadlines.scaled(60.0)
 
 
 class _NoVerdictError(Exception):

@@ -23,7 +23,7 @@ from fuzzfarm.targets.discovery.registry import Registry
 from fuzzfarm.targets.discovery.selection import Selected, select
 from fuzzfarm.targets.frontends.cluster import describing as clusters
 from fuzzfarm.targets.frontends.project_parts import Parts
-from fuzzfarm.targets.support import install_advice, progress
+from fuzzfarm.targets.support import deadlines, install_advice, progress
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.support.project import find_project
@@ -33,7 +33,7 @@ from fuzzfarm.targets.toolkit import front_ends
 from fuzzfarm.targets.toolkit.references import load
 
 _LOAD_CHECK = "fuzzfarm.harness.workers.load_check"
-LOAD_LIMIT_S: Final = 60.0
+LOAD_LIMIT_S: Final = deadlines.scaled(60.0)
 LISTED_CHARACTERS: Final = 36
 """The room for names in a line that sums up several targets."""
 SEPARATE_TESTS: Final = 8

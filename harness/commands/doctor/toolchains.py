@@ -13,11 +13,12 @@ from typing import Final
 from fuzzfarm.harness.failures.native import symbolizer
 from fuzzfarm.harness.jobs.prerequisites import Prerequisite
 from fuzzfarm.targets.discovery.selection import Selected
+from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.processes import running
 from fuzzfarm.targets.toolkit import front_ends
 from fuzzfarm.targets.toolkit.front_ends import CommonSettings
 
-VERSION_TIMEOUT_S: Final = 60.0
+VERSION_TIMEOUT_S: Final = deadlines.scaled(60.0)
 _OTHER_COMPILER: Final = re.compile(r"clang(\+\+)?-\d|/clang|\b(cargo|zig|bazel|docker|afl-)")
 """The signs of a build command that does not use the `clang` on PATH."""
 

@@ -16,12 +16,13 @@ from fuzzfarm.harness.support.exit_status import InternalError as BrokeError
 from fuzzfarm.harness.workers.protocol.corpus_index import NEEDED, REACHED, SPENT, lines_of
 from fuzzfarm.harness.workers.protocol.messages import InternalError, Measured, Ready, Refused
 from fuzzfarm.harness.workers.protocol.spec import Spec
+from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 
 MOST_DEATHS: Final = 30
 """The number of inputs that may crash the process before the measurement is abandoned."""
-START_LIMIT_S: Final = 120.0
+START_LIMIT_S: Final = deadlines.scaled(120.0)
 """The time limit for importing the subject, in wall-clock seconds."""
 POLL_S: Final = 1.0
 

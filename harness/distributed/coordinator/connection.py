@@ -19,17 +19,18 @@ from fuzzfarm.harness.distributed.coordinator.address import LOCAL, Address, par
 from fuzzfarm.harness.distributed.coordinator.nodes import Nodes
 from fuzzfarm.harness.planning.request import RunRequest
 from fuzzfarm.harness.support import extras
+from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.errors import FarmError, MissingError, one_line
 from fuzzfarm.targets.support.platform import host, require_linux
 
 if TYPE_CHECKING:
     from distributed import Security
 
-NODES_S: Final = 6.0
+NODES_S: Final = deadlines.scaled(6.0)
 """The time to wait for the first node of a cluster, which may have been started just now."""
 MANAGED_NODES_S: Final = 600.0
 """The further time for a cluster manager, which may have to boot a machine or wait in a queue."""
-PROBE_S: Final = 2.0
+PROBE_S: Final = deadlines.scaled(2.0)
 _TLS_OPTIONS: Final = "--tls-ca-file, --tls-cert and --tls-key"
 
 

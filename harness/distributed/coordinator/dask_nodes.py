@@ -18,14 +18,15 @@ from fuzzfarm.harness.distributed.coordinator.nodes import (
     SchedulerLostError,
 )
 from fuzzfarm.harness.distributed.messages import NodeError, decode
+from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.output_streams import printable
 
-CONNECT_S: Final = 5.0
+CONNECT_S: Final = deadlines.scaled(5.0)
 LIST_S: Final = 1.0
 """The interval between two requests for the list of nodes, which also test the scheduler."""
-SILENCE_S: Final = 15.0
+SILENCE_S: Final = deadlines.scaled(15.0)
 """The time without an answer after which the scheduler counts as lost."""
-CLOSE_S: Final = 1.0
+CLOSE_S: Final = deadlines.scaled(1.0)
 MAX_TEXT: Final = 1000
 """The most characters of a node's error message that are shown."""
 _MANAGER: Final = "cluster-manager-info"

@@ -11,14 +11,15 @@ from typing import TYPE_CHECKING, Final
 
 from fuzzfarm.harness.distributed.coordinator.address import Address, parse
 from fuzzfarm.harness.support import extras
+from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.support.processes import python_children
 
 if TYPE_CHECKING:
     from distributed import Security
 
-START_S: Final = 60.0
-STOP_S: Final = 10.0
+START_S: Final = deadlines.scaled(60.0)
+STOP_S: Final = deadlines.scaled(10.0)
 _KEEPER: Final = (f"{__package__}.local_keeper",)
 
 

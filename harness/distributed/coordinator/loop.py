@@ -48,6 +48,7 @@ from fuzzfarm.harness.planning.options import Stop
 from fuzzfarm.harness.runs.results import run_started
 from fuzzfarm.harness.runs.run_status import cause_of
 from fuzzfarm.targets.discovery.requirements import EVERYTHING
+from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.errors import MissingError
 
 if TYPE_CHECKING:
@@ -56,7 +57,7 @@ if TYPE_CHECKING:
     from fuzzfarm.harness.distributed.results.merging import Merger
 
 LOOK_S: Final = 0.2
-GRACE_S: Final = 12.0
+GRACE_S: Final = deadlines.scaled(12.0)
 """The time by which a report may be late before its node counts as lost."""
 SLOWEST_BYTES_PER_S: Final = 200_000
 """The speed of the slowest link, from which a large order gets more time."""

@@ -17,12 +17,13 @@ from typing import Final
 from fuzzfarm.harness.distributed.messages import NodeError, Order, decode, decode_order
 from fuzzfarm.harness.distributed.node import frames, isolation, lease
 from fuzzfarm.harness.support import early_start
+from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.support.processes import python_children
 
-REPLY_S: Final = 60.0
+REPLY_S: Final = deadlines.scaled(60.0)
 """The time that a session may take for a report, in addition to the slice."""
-REMEMBER_S: Final = 60.0
+REMEMBER_S: Final = deadlines.scaled(60.0)
 """The time after the end of a session in which its last report can be requested again."""
 CANCEL_CHECK_MS: Final = 200
 _PROGRAM: Final = """\
@@ -123,7 +124,7 @@ class _Link:
     def _cause(self) -> str:
         """Return the reason why the session takes no more orders."""
         with contextlib.suppress(subprocess.TimeoutExpired):
-            self.process.wait(1.0)
+            self.process.wait(deadlines.scaled(1.0))
         if not (code := self.process.returncode):
             return (
                 "it has left the run, which happens after the last order or after "

@@ -24,6 +24,7 @@ from fuzzfarm.harness.distributed.project.workspace import mirrored
 from fuzzfarm.harness.jobs.environments import essence
 from fuzzfarm.harness.planning import assignment
 from fuzzfarm.harness.support.home import open_home, write_atomic
+from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.errors import FarmError, one_line
 from fuzzfarm.targets.support.removal import remove_tree
 from fuzzfarm.targets.support.user_code import MIRROR
@@ -33,7 +34,7 @@ TASK: Final = "task.json"
 RESULT: Final = "result.json"
 LOG: Final = "preparation.log"
 ASSIGNMENT: Final = "assignment.json"
-LEASE_S: Final = 10.0
+LEASE_S: Final = deadlines.scaled(10.0)
 
 
 def main() -> None:

@@ -24,9 +24,10 @@ from fuzzfarm.harness.planning.planning import Plan, planned
 from fuzzfarm.harness.planning.project_python.installer import LIMIT_S
 from fuzzfarm.harness.planning.request import RunRequest
 from fuzzfarm.targets.discovery.own_code import short_form
+from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.errors import FarmError
 
-CALL_S: Final = 60.0
+CALL_S: Final = deadlines.scaled(60.0)
 """The time limit of one call. A slow step, such as an installation, consists of many calls."""
 BATCH_BYTES: Final = 4 << 20
 BATCH_PIECES: Final = 2000

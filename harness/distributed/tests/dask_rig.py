@@ -15,6 +15,8 @@ import psutil
 
 from fuzzfarm.harness.tests import machines
 from fuzzfarm.harness.tests.farm import LIMIT_S, ROOT, Farm, finish, pause
+from fuzzfarm.harness.tests.lean import FEW_PLUGINS
+from fuzzfarm.targets.support import deadlines
 
 PAGES = (ROOT / "docs/reference/distributed.md", ROOT / "harness/distributed/DEPLOYMENT.md")
 DASK = (sys.executable, "-m", "dask")
@@ -90,6 +92,7 @@ class Rig:
         machine = self.add_machine(name)
         (machine.folder / "traces").mkdir()
         machine.variables["TRACES"] = str(machine.folder / "traces")
+        machine.variables[deadlines.VARIABLE] = FEW_PLUGINS[deadlines.VARIABLE]
         (machine.folder / "tls").mkdir()
         for file in ("ca.pem", f"{role}.pem", f"{role}.key"):
             shutil.copy(self._certificates / file, machine.folder / "tls")

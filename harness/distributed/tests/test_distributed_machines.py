@@ -149,6 +149,7 @@ def test_a_run_without_findings_ends_with_its_budget(rig):
 
 @pytest.mark.nightly
 @pytest.mark.parametrize("failure", ["kill", "freeze", "cut_off"])
+@pytest.mark.usefixtures("unscaled_deadlines")
 def test_the_other_nodes_continue_after_a_failure(rig, failure):
     victim, survivor = fuzzing(rig, "victim", "survivor")
     finds(rig, victim, KEYS[0])
@@ -167,6 +168,7 @@ def test_the_other_nodes_continue_after_a_failure(rig, failure):
 
 
 @pytest.mark.nightly
+@pytest.mark.usefixtures("unscaled_deadlines")
 def test_a_node_that_thaws_is_used_again(rig):
     victim, survivor = fuzzing(rig, "victim", "survivor")
     victim.freeze()
@@ -210,6 +212,7 @@ def test_a_run_that_loses_all_nodes_does_not_pass(rig):
 
 
 @pytest.mark.parametrize("failure", ["kill", pytest.param("freeze", marks=pytest.mark.nightly)])
+@pytest.mark.usefixtures("unscaled_deadlines")
 def test_nodes_stop_without_the_scheduler(rig, failure):
     (only,) = fuzzing(rig, "only")
     finds(rig, only, KEYS[0])
@@ -222,6 +225,7 @@ def test_nodes_stop_without_the_scheduler(rig, failure):
 
 
 @pytest.mark.nightly
+@pytest.mark.usefixtures("unscaled_deadlines")
 def test_nodes_stop_without_the_users_command(rig):
     first, second = fuzzing(rig, "first", "second")
     finds(rig, first, KEYS[0])
@@ -239,6 +243,7 @@ def test_nodes_stop_without_the_users_command(rig):
 
 
 @pytest.mark.nightly
+@pytest.mark.usefixtures("unscaled_deadlines")
 def test_nodes_stop_when_their_dask_worker_is_killed(rig):
     victim, _ = fuzzing(rig, "victim", "survivor")
     assert fuzzing_processes(victim)

@@ -211,6 +211,7 @@ def test_a_crash_that_another_node_confirmed_is_not_replayed(new_node):
 
 
 @pytest.mark.integration
+@pytest.mark.usefixtures("unscaled_deadlines")
 def test_the_lease_pauses_then_stops_then_expires(new_node):
     node = new_node("many0")
     node.work_until({A: 1}, lambda: node.has_fuzzed(A))
@@ -256,6 +257,7 @@ node.work_until({{"{A}": 1}}, lambda: False)
 
 @pytest.mark.integration
 @pytest.mark.parametrize("number", [signal.SIGKILL, signal.SIGSTOP])
+@pytest.mark.usefixtures("unscaled_deadlines")
 def test_nothing_outlives_a_killed_or_frozen_worker(tmp_path, project, number):
     temporary, home = tmp_path / "tmp", tmp_path / "workspaces" / "copy" / "home"
     temporary.mkdir()

@@ -324,6 +324,7 @@ def test_a_failed_build_names_its_cause(project, node):
 
 
 @pytest.mark.nightly
+@pytest.mark.usefixtures("unscaled_deadlines")
 def test_an_installation_ends_when_the_coordinator_is_gone(project, node, tmp_path):
     os.mkfifo(pipe := tmp_path / "pipe")
     backend = f"import time\npipe = open({str(pipe)!r}, 'w')\nprint(file=pipe, flush=True)\n"

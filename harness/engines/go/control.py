@@ -17,12 +17,13 @@ from typing import Final
 
 from fuzzfarm.harness.engines.go import launching
 from fuzzfarm.harness.engines.libfuzzer.process import BinaryProcess, Stopwatch
+from fuzzfarm.targets.support import deadlines
 
 ROUNDS: Final = 8
 """The number of times that the runs must differ, so that no flaky failure looks like ours."""
 HANG_S: Final = 0.5
 """The time after which the input of a hang is taken to hang again."""
-SET_UP_S: Final = 60.0
+SET_UP_S: Final = deadlines.scaled(60.0)
 """The time that the binary has to reach the input."""
 OVERFLOW: Final = "fatal error: stack overflow"
 _HANG: Final = "fuzzfarm: hang"

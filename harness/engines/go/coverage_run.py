@@ -20,12 +20,13 @@ from fuzzfarm.harness.workers.protocol.subjects import check_and_subject
 from fuzzfarm.harness.workers.timing.clock import now_s
 from fuzzfarm.targets.frontends.gofuzz import edited_files
 from fuzzfarm.targets.frontends.gofuzz.settings import GoSettings
+from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.kinds import Check
 
 BATCH: Final = 500
 """The number of inputs for each process. Go reads all of them again after each crash."""
-SET_UP_S: Final = 60.0
+SET_UP_S: Final = deadlines.scaled(60.0)
 """The time that the binary has to start, and that the hooks have in addition to their limit."""
 _EVENT: Final = re.compile(
     r"=== RUN +\w+/(?P<started>input\d+|seed#\d+)$|--- FAIL: \w+/(?P<failed>input\d+|seed#\d+) "

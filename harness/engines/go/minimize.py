@@ -21,10 +21,11 @@ from fuzzfarm.harness.workers.protocol.channel import Channel
 from fuzzfarm.harness.workers.protocol.spec import read
 from fuzzfarm.harness.workers.protocol.subjects import check_and_subject
 from fuzzfarm.targets.frontends.gofuzz.settings import GoSettings
+from fuzzfarm.targets.support import deadlines
 
 QUICK_STACK_MIB: Final = 8
 """The stack limit of the quick search, whose result is confirmed with Go's own limit."""
-SET_UP_S: Final = 60.0
+SET_UP_S: Final = deadlines.scaled(60.0)
 """The wall-clock time that the hooks get in addition to their own limit."""
 MOST_OUTPUT_BYTES: Final = 1 << 20
 

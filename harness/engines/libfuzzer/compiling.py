@@ -11,10 +11,11 @@ import subprocess
 from typing import Final
 
 from fuzzfarm.harness.workers.instrumentation import code_cache
+from fuzzfarm.targets.support import deadlines
 
 _FLAGS: Final = ("-O2", "-std=gnu11", "-shared", "-fPIC", "-U_FORTIFY_SOURCE", "-Wl,-z,now")
 _COMPILERS: Final = ("cc", "gcc", "clang")
-_LIMIT_S: Final = 60.0
+_LIMIT_S: Final = deadlines.scaled(60.0)
 
 
 def library(home: pathlib.Path, stem: str = "preload") -> pathlib.Path | None:

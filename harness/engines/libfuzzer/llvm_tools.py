@@ -11,10 +11,11 @@ from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
 from fuzzfarm.harness.engines.hit_counts import FileHits, from_lcov
+from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.binaries.builds import first_error
 
-LIMIT_S: Final = 1800.0
+LIMIT_S: Final = deadlines.scaled(1800.0)
 """The time limit of each tool, in wall-clock seconds."""
 
 

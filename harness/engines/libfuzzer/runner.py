@@ -26,12 +26,13 @@ from fuzzfarm.harness.engines.libfuzzer.reports import Reports, last_words
 from fuzzfarm.harness.failures.exit_cause import cause_of
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.targets.discovery.harness_arguments import HOW_TO_PASS
+from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.platform import procfs
 
-START_LIMIT_S: Final = 60.0
+START_LIMIT_S: Final = deadlines.scaled(60.0)
 """The time that a binary has to initialize itself."""
-REPORT_LIMIT_S: Final = 30.0
+REPORT_LIMIT_S: Final = deadlines.scaled(30.0)
 """The time that a sanitizer has to write its report, or to search for leaks at the exit."""
 LOCATING_S: Final = 1.0
 """The longest time for which a hang runs again with the library, which samples its stack."""

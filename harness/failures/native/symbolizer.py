@@ -16,9 +16,10 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.harness.failures.native.frame_lines import FRAME, CodeAddress, Symbol, line
+from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.processes.waits import polls
 
-LOOKUP_LIMIT_S: Final = 30.0
+LOOKUP_LIMIT_S: Final = deadlines.scaled(30.0)
 _ADDRESS: Final = re.compile(r"^0x([0-9a-f]+)\n", re.MULTILINE)
 _SYMBOL: Final = re.compile(r"(.*)\n((.*?):(\d+|\?)(?::\d+)?)(?: \(discriminator \d+\))?\n")
 

@@ -16,13 +16,14 @@ from fuzzfarm.harness.measurement.blockers import suite_library
 from fuzzfarm.harness.measurement.blockers.results import SuiteTest, Weakness
 from fuzzfarm.harness.workers.analysis import line_tracer, suite_log
 from fuzzfarm.harness.workers.analysis.suite_log import Entries, SuiteEvent
+from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.support.inventory.package_files import Package
 from fuzzfarm.targets.support.secrets.publishing import published
 
 _TRACER: Final = "fuzzfarm.harness.engines.choices.measuring.suite_coverage"
 MAX_PROCESSES: Final = 40
-LIMIT_S: Final = 1800.0
+LIMIT_S: Final = deadlines.scaled(1800.0)
 """The time limit for one process, in wall-clock seconds."""
 
 Parameter = tuple[str, int, str]

@@ -24,12 +24,12 @@ from fuzzfarm.targets.frontends.pyfunction.programs import source
 from fuzzfarm.targets.frontends.pyfunction.programs.program import Program, Property, dumps, loads
 from fuzzfarm.targets.frontends.pyfunction.programs.recording import stored
 from fuzzfarm.targets.frontends.pyfunction.suggesting.packages import Source
-from fuzzfarm.targets.support import progress
+from fuzzfarm.targets.support import deadlines, progress
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.secrets.publishing import published
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 
-LIMIT_S: Final = 300.0
+LIMIT_S: Final = deadlines.scaled(300.0)
 """The time limit for the replay, in wall-clock seconds."""
 MAX_PROGRAM: Final = 2000
 """The number of characters beyond which the name of a test is more useful than its call."""

@@ -17,9 +17,10 @@ from fuzzfarm.harness.measurement.blockers.results import Uncalled
 from fuzzfarm.harness.measurement.blockers.source import short_path
 from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.discovery.selection import Selected
+from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.errors import MissingError
 
-LIMIT_S = 3600.0
+LIMIT_S = deadlines.scaled(3600.0)
 """The time limit for all inputs of one job, in wall-clock seconds."""
 
 

@@ -14,6 +14,7 @@ from typing import Final
 
 from fuzzfarm.harness.planning.project_python.checkout import INSTALLATION, LOCK_FILES, removing_new
 from fuzzfarm.harness.planning.project_python.layout import ProjectLayout
+from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.processes.running import run
 from fuzzfarm.targets.support.uv_program import find_uv
@@ -21,7 +22,7 @@ from fuzzfarm.targets.support.uv_program import find_uv
 POETRY: Final = "poetry>=2,<3"
 TEST_SETS: Final = ("test", "tests", "testing")
 """The usual names of the extras and dependency groups that a project's tests need."""
-LIMIT_S: Final = 3600.0
+LIMIT_S: Final = deadlines.scaled(3600.0)
 """The time limit of one installation command, which may have to compile the project."""
 _UNSET: Final = ("GITHUB_TOKEN", "UV_SYSTEM_PYTHON", "UV_FROZEN", "UV_LOCKED", "UV_NO_SYNC")
 

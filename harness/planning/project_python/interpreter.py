@@ -8,11 +8,12 @@ import subprocess
 import sys
 from typing import Final, NamedTuple
 
+from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.processes import python_children
 
 OLDEST: Final = (3, 11)
-PROBE_LIMIT_S: Final = 60.0
+PROBE_LIMIT_S: Final = deadlines.scaled(60.0)
 _PROBE: Final = (
     "import sys, _imp; print(); print(*sys.path, sep=':'); "
     "print(sys.implementation.name, '%d.%d.%d' % sys.version_info[:3], "

@@ -21,11 +21,11 @@ from packaging.specifiers import SpecifierSet
 from packaging.utils import canonicalize_name
 
 from fuzzfarm.harness.planning.project_python.interpreter import Interpreter
-from fuzzfarm.targets.support import status_line
+from fuzzfarm.targets.support import deadlines, status_line
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 
-INSTALL_LIMIT_S: Final = 600.0
+INSTALL_LIMIT_S: Final = deadlines.scaled(600.0)
 _NO_WHEEL: Final = re.compile(r"No solution found|no usable wheels|distribution or wheel for")
 _OFFLINE: Final = re.compile(r"network|Failed to fetch|provided package locations|in the cache")
 

@@ -24,7 +24,7 @@ from fuzzfarm.targets.discovery.ignored import is_ignored
 from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.discovery.selection import Selected, select
-from fuzzfarm.targets.support import git, renames
+from fuzzfarm.targets.support import deadlines, git, renames
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.inventory.file_kinds import Kind, kind_of
 from fuzzfarm.targets.support.inventory.roles import is_collected
@@ -33,7 +33,7 @@ from fuzzfarm.targets.support.temporary_folders import temporary_folder
 from fuzzfarm.targets.support.user_code import portable, project_root
 from fuzzfarm.targets.toolkit import front_ends
 
-LIMIT_S: Final = 300.0
+LIMIT_S: Final = deadlines.scaled(300.0)
 """The time limit for one command on the base, in wall-clock seconds."""
 _DEFINES_TARGETS: Final = "atheris|hypothesis|fuzzfarm|func Fuzz|cargo-fuzz|^module |tool.fuzz"
 """A pattern for the content of files whose change can remove a target."""

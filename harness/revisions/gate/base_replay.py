@@ -30,13 +30,14 @@ from fuzzfarm.harness.revisions.gate.working_tree import WorkingTree
 from fuzzfarm.harness.revisions.project_revisions import Builder
 from fuzzfarm.harness.support import early_start, signals
 from fuzzfarm.targets.discovery.selection import Selected
+from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.support.processes import python_children, running
 from fuzzfarm.targets.toolkit import front_ends
 from fuzzfarm.targets.toolkit.binaries.builds import BuildError
 
-GRACE_S: Final = 5.0
+GRACE_S: Final = deadlines.scaled(5.0)
 """The time that the process has to end its builds and servers, after it was asked to stop."""
 _POLL_S: Final = 0.05
 _LOG: Final = "base"

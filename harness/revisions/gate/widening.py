@@ -15,6 +15,7 @@ from fuzzfarm.harness.jobs.witness_replays import FailedInput
 from fuzzfarm.harness.runs.confirmation.reproduction import SURE, SURE_HANG
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.workers.analysis import screening
+from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.temporary_folders import temporary_folder
 from fuzzfarm.targets.toolkit import doubts
@@ -26,7 +27,7 @@ MOST_RESTARTS, MOST_HANGS = 8, 2
 """The lower numbers for failures that cost a server's restart, or a whole limit."""
 MOST_PASSING: Final = 8
 """The number of passing inputs that are enough. Some may turn out to be flaky."""
-SCREENING_S: Final = 300.0
+SCREENING_S: Final = deadlines.scaled(300.0)
 
 _Item = TypeVar("_Item")
 

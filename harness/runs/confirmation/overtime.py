@@ -10,6 +10,7 @@ from fuzzfarm.harness.events.events import Noticed
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.harness.runs.confirmation.findings import Findings
+from fuzzfarm.targets.support import deadlines
 
 RESERVE_S: Final = 1.0
 """The time for waiting replays at the end of the budget, and after an interruption."""
@@ -17,7 +18,7 @@ GRACE_S: Final = 0.3
 """The time after the budget for replays that only make a known crash smaller."""
 SHORTENING_S: Final = 2.5
 """The longer time for a crash that is stored with all the inputs that ran before it."""
-OVERTIME_S = 120.0
+OVERTIME_S = deadlines.scaled(120.0)
 """The time after the budget for the replays that decide the result of the run."""
 QUIET_S: Final = 3.0
 """The overtime after which the user learns why the run has not ended."""

@@ -87,7 +87,7 @@ class Application(Server):
         prerequisites = Prerequisites(settings, temporary_folders.own_folder("fuzzfarm-server-"))
         prerequisites.clear()
         try:
-            prerequisites.provide({}, settings.start_seconds)
+            prerequisites.provide({}, settings.start_limit_s())
         except NotStarted as problem:
             prerequisites.stop()
             raise self.not_started(problem) from None

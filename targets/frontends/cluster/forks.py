@@ -16,6 +16,7 @@ import traceback
 from collections.abc import Callable
 from typing import Any, Final, NoReturn, TypeVar
 
+from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.support.processes import waits
@@ -23,7 +24,7 @@ from fuzzfarm.targets.toolkit import remarks
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 T = TypeVar("T")
-CLEAN_UP_S: Final = 10.0
+CLEAN_UP_S: Final = deadlines.scaled(10.0)
 """The seconds that an interrupted fork gets for its `finally` blocks."""
 _STEP_S: Final = 0.1
 _PR_SET_PDEATHSIG: Final = 1

@@ -13,11 +13,12 @@ from fuzzfarm.targets.discovery.patterns import parse
 from fuzzfarm.targets.frontends.gofuzz import values
 from fuzzfarm.targets.frontends.gofuzz.settings import GoSettings
 from fuzzfarm.targets.frontends.gofuzz.source import files_with, skipping_source
+from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.user_code import located, split_options
 from fuzzfarm.targets.toolkit.front_ends import BuildFiles, FailingInput, FrontEnd
 from fuzzfarm.targets.toolkit.kinds import Described
 
-_LIST_TIMEOUT_S: Final = 120.0
+_LIST_TIMEOUT_S: Final = deadlines.scaled(120.0)
 
 
 class GoPackages(FrontEnd):

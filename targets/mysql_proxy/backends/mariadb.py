@@ -13,6 +13,7 @@ from typing import Any, Final
 import pymysql
 
 from fuzzfarm.targets.discovery.requirements import program
+from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.errors import MissingError, one_line
 from fuzzfarm.targets.support.processes.running import run
 from fuzzfarm.targets.toolkit.servers.launcher import Launched
@@ -29,7 +30,7 @@ FULL_BYTES: Final = 8 << 20
 
 On a full disk, MariaDB blocks instead of failing.
 """
-INSTALL_S: Final = 120.0
+INSTALL_S: Final = deadlines.scaled(120.0)
 """Seconds that mariadb-install-db may take."""
 _SMALL: Final = ("--innodb-log-file-size=8M", "--innodb-buffer-pool-size=32M", "--debug-no-sync")
 _OPTIONS: Final = (
@@ -136,7 +137,9 @@ class Servers:
     def _ask(self, port: int, statement: str) -> Any:
         """Run a statement and return its first row as a dict."""
         login = {"user": "keeper", "password": self.password, "ssl_disabled": True}
-        with pymysql.connect(host="127.0.0.1", port=port, read_timeout=30, **login) as connection:
+        with pymysql.connect(
+            host="127.0.0.1", port=port, read_timeout=deadlines.scaled(30.0), **login
+        ) as connection:
             cursor = connection.cursor(pymysql.cursors.DictCursor)
             cursor.execute(statement)
             return cursor.fetchone()
@@ -147,6 +150,8 @@ def _run_installer(words: list[str]) -> None:
     try:
         done = run(words, INSTALL_S, own_group=True)  # the script starts a server
     except subprocess.TimeoutExpired:
-        raise StartError(f"mariadb-install-db took more than {INSTALL_S:.0f} s") from None
+        raise StartError(
+            f"mariadb-install-db took more than {INSTALL_S:.0f} s; raise {deadlines.VARIABLE}"
+        ) from None
     if done.returncode:
         raise StartError(done.stderr or done.stdout)

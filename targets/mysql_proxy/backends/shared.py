@@ -13,6 +13,7 @@ import time
 from collections.abc import Sequence
 from typing import Final
 
+from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.support.platform import require_linux
 from fuzzfarm.targets.support.processes import python_children
@@ -23,7 +24,7 @@ OWNER: Final = "FUZZ_COMMAND_PID"
 SHARED_TMP: Final = "FUZZ_SHARED_TMP"
 """Environment variable that names a folder which all workers of a command may write to."""
 TRIES: Final = 5
-ANSWER_S: Final = 600.0
+ANSWER_S: Final = deadlines.scaled(600.0)
 """The time limit for the keeper's answer, which exceeds the sum of the keeper's own time limits."""
 
 

@@ -18,12 +18,13 @@ import weakref
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
+from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.platform import guardian, host, require_linux
 from fuzzfarm.targets.support.processes import python_children, waits
 from fuzzfarm.targets.support.processes.log import Log
 
 MEMORY_MIB: Final = 4096
-ANSWER_S: Final = 30.0
+ANSWER_S: Final = deadlines.scaled(30.0)
 """The seconds that the guardian may take to start or to end the processes."""
 
 

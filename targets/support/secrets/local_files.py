@@ -17,13 +17,13 @@ import sys
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from fuzzfarm.targets.support import user_cache
+from fuzzfarm.targets.support import deadlines, user_cache
 from fuzzfarm.targets.support.foreign_folders import is_environment
 
 MOST_BYTES: Final = 32 << 20
 """The number of bytes that are read of one file, and of all tracked files."""
 MOST_FILES: Final = 20_000
-GIT_LIMIT_S: Final = 10.0
+GIT_LIMIT_S: Final = deadlines.scaled(10.0)
 _OF_TOOLS: Final = re.compile(
     r"/(?:(?:site|dist)-packages|node_modules|__pycache__|\.hypothesis|\.pytest_cache|zoneinfo"
     r"|[^/]*\.(?:egg|dist)-info)/|^/(?:proc|sys)/|\.(?:so|o|dylib|whl|egg)$"

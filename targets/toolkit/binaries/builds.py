@@ -23,6 +23,7 @@ import time
 from collections.abc import Iterator, Mapping, Sequence
 from typing import IO, Final
 
+from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.secrets import masking
 from fuzzfarm.targets.support.user_code import corpus_name
@@ -30,6 +31,8 @@ from fuzzfarm.targets.support.user_code import corpus_name
 FOLDER: Final = "builds"
 """The folder in the state directory with the logs and locks of builds."""
 TIMEOUT_S: Final = 3600.0
+"""The limit of a build on an ordinary machine. Generated workflows depend on this value."""
+_SCALED_TIMEOUT_S: Final = deadlines.scaled(TIMEOUT_S)
 QUIET_S: Final = 2.0
 """The time after which a build, or the wait for another command's build, is announced."""
 _POLL_S: Final = 0.05
@@ -70,7 +73,7 @@ class Build:
     """Environment variables in addition to those of this process."""
     install: str = "install it, or add it to PATH"
     """The advice if the program is missing."""
-    timeout_s: float = TIMEOUT_S
+    timeout_s: float = _SCALED_TIMEOUT_S
     has_result: bool = False
     """Whether stdout is a result for the caller, and not part of the log."""
 

@@ -247,10 +247,10 @@ class Launched(Server):
 
     def _restart(self) -> Observed:
         slot = self._own()
-        settings = self.settings
+        limit_s = self.settings.start_limit_s()
         if self._has_run:  # it starts in time unless the machine is busy
-            patience_s = RESTART_PATIENCE * settings.start_seconds
-            settings = dataclasses.replace(settings, start_seconds=patience_s)
+            limit_s *= RESTART_PATIENCE
+        settings = dataclasses.replace(self.settings, start_seconds=limit_s)
         try:
             observed = self._start(slot, settings)
         except NotStarted as problem:

@@ -8,6 +8,7 @@ import weakref
 from collections.abc import Sequence
 from typing import Final
 
+from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.platform import procfs
 from fuzzfarm.targets.support.processes import waits
 from fuzzfarm.targets.support.processes.log import Log
@@ -16,7 +17,7 @@ from fuzzfarm.targets.toolkit.servers import failures, reports
 from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
 from fuzzfarm.targets.toolkit.world.hang_detection import FROZEN, HANGS, Undecided, disturbed
 
-REPORT_S: Final = 60.0
+REPORT_S: Final = deadlines.scaled(60.0)
 """The wall-clock seconds that a server may take to finish a report or to become idle."""
 HANG_S: Final = 1.0
 """The CPU seconds for which a server may stay busy after a check has failed."""

@@ -10,6 +10,7 @@ import re
 import shutil
 from typing import Final
 
+from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.processes.tree import ProcessTree
 from fuzzfarm.targets.support.removal import remove_tree
 from fuzzfarm.targets.toolkit.servers import starting
@@ -25,7 +26,7 @@ VARIABLES: Final = {
     "PGDATABASE": "postgres",
 }
 """The variables that clients get, unless the entry's `environment` sets them."""
-GRACE_S: Final = 3.0
+GRACE_S: Final = deadlines.scaled(3.0)
 """The time for a shutdown. PostgreSQL leaves a segment of shared memory behind if it is killed."""
 INSTALL: Final = "install its server, as with `apt install postgresql`, or put initdb on PATH"
 _INSTALLED: Final = ("usr/lib/postgresql/*/bin/initdb", "usr/pgsql-*/bin/initdb")

@@ -8,12 +8,14 @@ import re
 from collections.abc import Mapping
 from typing import Any, Final
 
+from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.settings_tables import COMMAND_LINE
 
 TABLE: Final = "tool.fuzzfarm.servers"
 POSTGRESQL: Final = ("postgresql",)
 """The value of `backend` that stands for a throwaway PostgreSQL."""
+_DEFAULT_START_S: Final = 20.0
 _VARIABLE: Final = re.compile(r"[A-Z]+(?:_[A-Z0-9_]*)?")
 """The usual form of a variable name.
 
@@ -49,7 +51,7 @@ class ServerSettings:
     """The command line that runs once the backend is ready, such as a migration."""
     log: str = ""
     """The file to which the server writes its log, if not to stdout or stderr."""
-    start_seconds: float = 20.0
+    start_seconds: float = _DEFAULT_START_S
     """The time that the server may take to become ready."""
     late_seconds: float = 0.5
     """The time for which a replay waits for an idle server to fail after the input has passed."""
@@ -141,6 +143,14 @@ class ServerSettings:
                 "set it to the server's password"
             )
         return found
+
+    def start_limit_s(self) -> float:
+        """Return `start_seconds`, scaled for this machine if it has its default value.
+
+        The field itself is not scaled, because it is stored with crashes and exported tests.
+        """
+        is_default = self.start_seconds == _DEFAULT_START_S
+        return deadlines.scaled(self.start_seconds) if is_default else self.start_seconds
 
 
 def from_record(record: Mapping[str, Any]) -> ServerSettings:

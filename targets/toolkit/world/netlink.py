@@ -11,6 +11,8 @@ import socket
 import struct
 from typing import Final
 
+from fuzzfarm.targets.support import deadlines
+
 _NEW_LINK, _NEW_ADDRESS, _NEW_ROUTE, _NEW_NEIGHBOUR = 16, 20, 24, 28
 _REQUEST_WITH_ACK, _REPLACE, _CREATE = 0x5, 0x100, 0x400
 _UP, _NO_ARP = 0x1, 0x80
@@ -22,7 +24,7 @@ _ROUTE_TARGET, _ROUTE_LINK, _ROUTE_GATEWAY = 1, 4, 5
 _MAIN_TABLE, _STATIC, _SCOPE_LINK, _UNICAST = 254, 4, 253, 1
 _NEIGHBOUR_ADDRESS, _NEIGHBOUR_MAC, _PERMANENT = 1, 2, 0x80
 _HEADER: Final = struct.Struct("=IHHII")
-ANSWER_S: Final = 10.0
+ANSWER_S: Final = deadlines.scaled(10.0)
 
 
 class Netlink:

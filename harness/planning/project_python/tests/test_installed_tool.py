@@ -128,6 +128,7 @@ def shell(request, tmp_path_factory):
     variables |= {"UV_TOOL_DIR": str(folder / "tools"), "UV_TOOL_BIN_DIR": str(folder / "bin")}
     variables |= {"PATH": f"{folder}/bin:{os.environ['PATH']}", "COLUMNS": "2000"}
     variables["FUZZ_NO_PROGRESS"] = "1"
+    variables["FUZZ_DEADLINE_FACTOR"] = os.environ["FUZZ_DEADLINE_FACTOR"]
     variables["UV_PYTHON"] = python_of(python, folder)
     shell = Shell(folder / "project", variables)
     shell.run(shlex.join(["uv", "tool", "install", source_of(source, shell, folder)]))

@@ -11,6 +11,7 @@ from typing import Final, NamedTuple
 from fuzzfarm.targets.frontends.cluster.interfaces import Unreachable
 from fuzzfarm.targets.frontends.cluster.nodes.programs import Launch, Program
 from fuzzfarm.targets.frontends.cluster.settings import ClusterSettings
+from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.support.processes import waits
 from fuzzfarm.targets.support.processes.log import Log
@@ -63,7 +64,7 @@ class Commands:
         """Interrupt all commands, reject new ones, and return the slots for closing."""
         with self._lock:
             self._is_closed = True
-            self._lock.wait_for(lambda: len(self._idle) == len(self._all), 5.0)
+            self._lock.wait_for(lambda: len(self._idle) == len(self._all), deadlines.scaled(5.0))
             return list(self._all)
 
     def _take(self) -> Program:

@@ -19,11 +19,12 @@ import traceback
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, NamedTuple
 
+from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.platform import host
 from fuzzfarm.targets.support.processes import python_children, threads
 
-START_S, GRACE_S = 60, 10
+START_S, GRACE_S = deadlines.scaled(60.0), deadlines.scaled(10.0)
 """The wall-clock seconds for the child's imports, and those beyond the limit of a request."""
 _GREETING, _REPLY, _REFUSAL, _END = range(4)
 _CLOSED, _DONE, _BROKEN = 97, 98, 99
@@ -55,7 +56,7 @@ class OtherVersion:
         assert self._child.stdin is not None, "it is a pipe"
         assert self._child.stdout is not None, "it is a pipe"
         self._requests, self._replies = self._child.stdin.fileno(), self._child.stdout.fileno()
-        self._limit_s = float(START_S)
+        self._limit_s = START_S
         self._import_s = 0.0
         """The further time for each answer of a child that may have to import the code again."""
         self.pid = self._child.pid
@@ -73,7 +74,7 @@ class OtherVersion:
     def answer(self) -> Any:
         """Return the answer or `Ended`. Raise FarmError if the child cannot go on."""
         # Counting short waits ignores the time for which this process is paused.
-        waits = range(int(self._limit_s + self._import_s) + GRACE_S)
+        waits = range(int(self._limit_s + self._import_s + GRACE_S))
         is_ready = any(select.select([self._replies], [], [], 1)[0] for _ in waits)
         message = _receive(self._replies) if is_ready else None
         if message is None:

@@ -12,7 +12,7 @@ import sysconfig
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.targets.support import git
+from fuzzfarm.targets.support import deadlines, git
 from fuzzfarm.targets.support.foreign_folders import is_foreign
 from fuzzfarm.targets.support.inventory.package_files import Package
 from fuzzfarm.targets.support.inventory.roles import suggests_tests
@@ -20,7 +20,7 @@ from fuzzfarm.targets.support.user_code import ROOT_MARKERS, project_root
 
 MOST_FILES: Final = 20_000
 """The number of files at which the search below one folder stops."""
-GIT_LIMIT_S: Final = 10.0
+GIT_LIMIT_S: Final = deadlines.scaled(10.0)
 _DOCS: Final = (("doc",), ("docs",))
 _DOCUMENTS: Final = (".md", ".rst", ".txt", "")
 _NO_DATA: Final = (".py", ".pyi", ".pyc", ".pyx", ".so", ".pyd", ".sh", ".log", ".lock", ".typed")

@@ -8,9 +8,10 @@ from collections.abc import Callable
 from typing import Final
 
 from fuzzfarm.targets.frontends.wire.recording.transcripts import Recording
+from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.toolkit.wire.dialogs import RECEIVE, SEND
 
-CONNECT_S: Final = 10.0
+CONNECT_S: Final = deadlines.scaled(10.0)
 _READ_BYTES: Final = 1 << 16
 
 

@@ -12,6 +12,7 @@ from typing import Final
 
 from fuzzfarm.targets.frontends.wire.recording.proxy import Proxy
 from fuzzfarm.targets.frontends.wire.recording.transcripts import Recording
+from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.toolkit.servers.failures import ServerFailure
 from fuzzfarm.targets.toolkit.servers.launcher import HOST, Server
@@ -20,7 +21,7 @@ from fuzzfarm.targets.toolkit.world.hang_detection import Undecided
 
 POLL_S: Final = 0.02
 LAST_REPLIES_S: Final = 1.0
-STOP_S: Final = 3.0
+STOP_S: Final = deadlines.scaled(3.0)
 """The seconds that an interrupted client gets to end before it is killed."""
 
 
