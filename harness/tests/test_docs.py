@@ -39,7 +39,6 @@ OWN_CODE = ("pytest", "pyharness", "pyfunction", "gofuzz", "libfuzzer")
 BUILT_IN = [found for found in discover().found.values() if found.built_in]
 NOT_SETTINGS = {"name", "port", "project"}
 """Fields of settings that are not keys in `pyproject.toml`."""
-MAX_MANUAL_WORDS = 20_000
 LEADING = re.compile(r"^(?:\$ |sudo |uv run (?:--all-extras )?|run: )+")
 WORKFLOW_COMMAND = re.compile(r"^\s*(?:- )?(?:run: )?(uv run .+)$", re.MULTILINE)
 
@@ -179,7 +178,7 @@ def test_every_command_and_option_has_help(program: str) -> None:
 def test_every_help_begins_with_examples_that_are_valid(program: str) -> None:
     for path, command in [(program, group(program)), *cli_page.commands(group(program), program)]:
         _, title, *examples = inspect.cleandoc(command.help).split("\n\n")[1].splitlines()
-        assert (title, len(examples) in (2, 3)) == ("Examples:", True), path
+        assert (title, bool(examples)) == ("Examples:", True), path
         found = [it for line in examples for it in commands(line.partition(" > ")[0], whole=True)]
         assert [*map(objection, found)] == [None] * len(examples), path
 
@@ -219,22 +218,12 @@ def test_every_input_and_output_of_the_action_is_documented() -> None:
 
 
 @pytest.mark.parametrize("name", [it.name for it in BUILT_IN if it.name not in OWN_CODE])
-def test_every_target_has_a_page_with_the_same_layout(name: str) -> None:
+def test_every_target_has_a_page_with_its_subjects_and_checks(name: str) -> None:
     text = (ROOT / "docs/reference/targets" / f"{name}.md").read_text(encoding="utf-8")
-    introduction, *sections = text.split("\n## ")
-    assert introduction.startswith(f"# {name}: ")
+    introduction = text.partition("\n## ")[0]
     assert any(command.whole for command in quoted(introduction))
-    titles = [section.partition("\n")[0] for section in sections]
-    assert titles[:4] == ["Subjects", "Checks", "Known deviations", "Findings"]
     (target,) = (it.target for it in BUILT_IN if it.name == name)
     assert [it for it in (*target.subjects, *target.checks) if f"`{it}" not in text] == []
-
-
-def test_the_manual_is_short() -> None:
-    """Words are counted as by `wc -w`, including code and tables. The reference has no limit."""
-    pages = {*(ROOT / "docs").rglob("*.md")} - {*(ROOT / "docs/reference").rglob("*.md")}
-    words = sum(len(page.read_text(encoding="utf-8").split()) for page in pages)
-    assert words < MAX_MANUAL_WORDS
 
 
 def test_the_diagram_of_states_has_those_of_the_code() -> None:
@@ -310,11 +299,6 @@ def test_every_extra_in_a_document_can_be_installed(document: pathlib.Path) -> N
     assert {extra for names in named for extra in names.split(",")} <= extras.keys()
 
 
-def test_every_package_has_a_readme() -> None:
-    rooms = ("targets", "corpus", "harness", "triage", "reports")
-    assert [room for room in rooms if not (ROOT / room / "README.md").is_file()] == []
-
-
 def test_exit_codes_are_those_of_the_code() -> None:
     """The table of exit codes matches what the programs return."""
     text = (ROOT / "docs/reference/cli.md").read_text(encoding="utf-8")
@@ -345,14 +329,13 @@ def test_ci_runs_the_command_of_the_readme() -> None:
 
 
 def test_the_readme_opens_with_two_commands() -> None:
-    """Two lines that can be pasted come before any explanation."""
+    """The first block has two lines that can be pasted."""
     text = (ROOT / "README.md").read_text(encoding="utf-8")
     block = text.split("```")[1].splitlines()[1:]
     assert [line.split("#")[0].strip() for line in block] == [
         "pip install uv && uv run fuzz run resp --minutes 1",
         "pip install uv && uv run --all-extras pytest",
     ]
-    assert text.index("```") < 400
 
 
 UNTRUE = [

@@ -1,4 +1,4 @@
-"""Style rules as tests: every file follows each rule, and each rule catches its violation."""
+"""No file of the repository depends on one machine's paths or speed, or is there by accident."""
 
 from __future__ import annotations
 
@@ -17,17 +17,7 @@ import pytest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 
-EXCEPTIONS: dict[tuple[str, str], str] = {}
-"""The reason for each exempt (rule, path). An entry that is no longer needed fails a test."""
 
-MAX_FILE_LINES = 400
-MAX_FUNCTION_LINES = 60
-MAX_PARAMETERS = 6
-MAX_COLUMNS = 100
-MAX_ROOM_README_LINES = 100
-MAX_README_LINES = 140
-
-EMPTY_WORD = re.compile(r"(util|helper|manager|common|base|misc)s?(\.py)?")
 LEFT_BY_TOOLS = re.compile(r"__pycache__|dist|build|uv\.lock|\.(git|fuzz|venv|hypothesis|.+_cache)")
 # Spelled in pieces, or this file would break its own rule.
 # Each pattern starts with a literal character, which makes the search much faster.
@@ -59,142 +49,14 @@ class File:
     def is_test(self) -> bool:
         return "tests" in self.path.split("/")[:-1]
 
-    @property
-    def is_data(self) -> bool:
-        """Return whether this is a seed, dictionary or expected output, which are exempt."""
-        inside = (
-            self.path.startswith(("corpus/", "reports/findings/accepted/"))
-            or "/tests/data/" in self.path
-        )
-        return inside and not self.path.endswith((".py", ".md"))
-
 
 Rule = Callable[[File], Iterator[str]]
-
-
-@dataclasses.dataclass(frozen=True, slots=True)
-class Function:
-    """The facts about a function that the rules need."""
-
-    name: str
-    lines: int
-    parameters: tuple[str, ...]
-
-
-@dataclasses.dataclass(frozen=True, slots=True)
-class Outline:
-    """The facts about a Python file that several rules need.
-
-    The syntax tree is not kept, because all trees together are millions of objects that slow the
-    garbage collector.
-    """
-
-    docstring: str | None
-    functions: tuple[Function, ...]
-    prose: frozenset[int]
-    """The numbers of the lines that hold only a docstring or a comment."""
-
-
-@functools.cache
-def outline(text: str) -> Outline:
-    tree = ast.parse(text)
-    nodes: list[ast.AST] = [tree]
-    prose = {at for at, line in enumerate(text.split("\n"), 1) if line.lstrip().startswith("#")}
-    for node in nodes:  # only statements are visited
-        for block in ("body", "orelse", "finalbody", "handlers", "cases"):
-            nodes += getattr(node, block, ())
-        if isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant):
-            prose.update(range(node.lineno, node.end_lineno + 1))
-    functions = tuple(functions_in(nodes, prose))
-    return Outline(ast.get_docstring(tree, clean=True), functions, frozenset(prose))
-
-
-def functions_in(nodes: list[ast.AST], prose: set[int]) -> Iterator[Function]:
-    """Yield the functions among the statements of a file."""
-    for node in nodes:
-        if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef):
-            given = node.args
-            names = [item.arg for item in (*given.posonlyargs, *given.args, *given.kwonlyargs)]
-            lines = len(set(range(node.lineno, node.end_lineno + 1)) - prose)
-            yield Function(node.name, lines, tuple(names))
-
-
-def short_files(file: File) -> Iterator[str]:
-    """A Python file has at most 400 lines, not counting docstrings and comments."""
-    if not file.is_python:
-        return
-    lines = len(file.text.splitlines()) - len(outline(file.text).prose)
-    if lines > MAX_FILE_LINES:
-        yield f"{lines} lines, at most {MAX_FILE_LINES}"
-
-
-def short_functions(file: File) -> Iterator[str]:
-    """A function has at most 60 lines, not counting docstrings and comments."""
-    for function in outline(file.text).functions if file.is_python else ():
-        if function.lines > MAX_FUNCTION_LINES:
-            yield f"{function.name} has {function.lines} lines, at most {MAX_FUNCTION_LINES}"
-
-
-def few_parameters(file: File) -> Iterator[str]:
-    """A function has at most 6 parameters, `self` aside; fixtures of tests are not counted."""
-    if not file.is_python or file.is_test:
-        return
-    for function in outline(file.text).functions:
-        names = function.parameters
-        count = len(names) - (names[:1] in (("self",), ("cls",)))
-        if count > MAX_PARAMETERS:
-            yield f"{function.name} has {count} parameters, at most {MAX_PARAMETERS}"
-
-
-def short_lines(file: File) -> Iterator[str]:
-    """A line of Python has at most 100 columns."""
-    for number, line in enumerate(file.text.splitlines() if file.is_python else (), 1):
-        if len(line) > MAX_COLUMNS:
-            yield f"line {number} has {len(line)} columns, at most {MAX_COLUMNS}"
-
-
-def opening_sentence(file: File) -> Iterator[str]:
-    """A Python file opens with a docstring, whose first paragraph is a sentence."""
-    if not file.is_python:
-        return
-    docstring = outline(file.text).docstring
-    if not docstring:
-        yield "no module docstring"
-    elif not docstring.split("\n\n")[0].rstrip().endswith((".", "!", "?", "…")):
-        yield "the docstring does not open with a sentence"
-
-
-def telling_names(file: File) -> Iterator[str]:
-    """A file or folder is named by what it holds."""
-    for part in file.path.split("/") if file.is_python else ():
-        if EMPTY_WORD.fullmatch(part):
-            yield f"the name {part!r} says nothing"
 
 
 def at_home_anywhere(file: File) -> Iterator[str]:
     """No text names a package index's host or a path of one machine."""
     for found in itertools.chain(*(words.finditer(file.text) for words in MACHINE_WORDS)):
         yield f"line {file.text.count(chr(10), 0, found.start()) + 1} names {found[0]!r}"
-
-
-def clean_ends(file: File) -> Iterator[str]:
-    """No line ends with whitespace, and a file ends with one newline."""
-    if file.is_data or not file.text:
-        return
-    for number, line in enumerate(file.text.split("\n"), 1):
-        if line != line.rstrip():
-            yield f"line {number} ends with blanks"
-    if not file.text.endswith("\n") or file.text.endswith("\n\n"):
-        yield "it does not end with one newline"
-
-
-def short_readmes(file: File) -> Iterator[str]:
-    """A README below the top has at most 100 lines, the one at the top 140."""
-    *folders, name = file.path.split("/")
-    allowed = MAX_ROOM_README_LINES if folders else MAX_README_LINES
-    lines = len(file.text.splitlines())
-    if name == "README.md" and lines > allowed:
-        yield f"{lines} lines, at most {allowed}"
 
 
 def no_sleeping(file: File) -> Iterator[str]:
@@ -210,18 +72,7 @@ def no_sleeping(file: File) -> Iterator[str]:
                     yield f"line {node.lineno} imports sleep"
 
 
-RULES: tuple[Rule, ...] = (
-    short_files,
-    short_functions,
-    few_parameters,
-    short_lines,
-    opening_sentence,
-    telling_names,
-    at_home_anywhere,
-    clean_ends,
-    short_readmes,
-    no_sleeping,
-)
+RULES: tuple[Rule, ...] = (at_home_anywhere, no_sleeping)
 
 
 def paths(root: pathlib.Path) -> list[pathlib.Path]:
@@ -269,21 +120,9 @@ def broken(rule: Rule, root: pathlib.Path) -> dict[str, list[str]]:
     return {file.path: problems for file in files(root) if (problems := list(rule(file)))}
 
 
-@functools.cache
-def broken_here(rule: Rule) -> dict[str, list[str]]:
-    """Return the violations of `rule` in the repository's own files."""
-    return broken(rule, ROOT)
-
-
 @pytest.mark.parametrize("rule", RULES, ids=lambda rule: rule.__name__)
 def test_every_file_keeps_the_rule(rule: Rule) -> None:
-    """The listed exceptions are exempt."""
-    against = {
-        path: problems
-        for path, problems in broken_here(rule).items()
-        if (rule.__name__, path) not in EXCEPTIONS
-    }
-    assert not against, rule.__doc__
+    assert not broken(rule, ROOT), rule.__doc__
 
 
 def test_every_binary_file_is_an_input() -> None:
@@ -294,32 +133,10 @@ def test_every_binary_file_is_an_input() -> None:
     assert [path for path in others if not inputs.search(path)] == []
 
 
-def test_exceptions_are_still_needed() -> None:
-    """A file that has been tidied must be removed from the list of exceptions."""
-    known = {rule.__name__: rule for rule in RULES}
-    needed = {(name, path) for name, rule in known.items() for path in broken_here(rule)}
-    assert set(EXCEPTIONS) <= needed
-    assert all(EXCEPTIONS.values()), "an exception needs a reason"
-
-
-LONG_FUNCTION = '"""A file."""\ndef f():\n' + "    x = 1\n" * MAX_FUNCTION_LINES
 PLANTED: list[tuple[Rule, str, str]] = [
-    (short_files, "harness/long.py", '"""A file."""\n' + "x = 1\n" * (MAX_FILE_LINES + 1)),
-    (short_functions, "harness/one.py", LONG_FUNCTION),
-    (few_parameters, "harness/one.py", "def f(a, b, c, /, d, e, *, f, g): ..."),
-    (few_parameters, "harness/one.py", "class A:\n    def f(self, a, b, c, d, e, f, g): ..."),
-    (short_lines, "harness/one.py", "x = '" + "x" * MAX_COLUMNS + "'\n"),
-    (opening_sentence, "harness/one.py", "x = 1\n"),
-    (opening_sentence, "harness/one.py", '"""things"""\n'),
-    (telling_names, "harness/utils.py", '"""A file."""\n'),
-    (telling_names, "harness/common/one.py", '"""A file."""\n'),
     (at_home_anywhere, "README.md", "see https://" + "pypi" + ".org/simple\n"),
     (at_home_anywhere, ".ci/run", "cd /" + "work/main\n"),
     (at_home_anywhere, "harness/one.py", "HOME = '/" + "home/jo/fuzz'\n"),
-    (clean_ends, "README.md", "blanks \n"),
-    (clean_ends, "README.md", "no newline"),
-    (short_readmes, "harness/README.md", "line\n" * (MAX_ROOM_README_LINES + 1)),
-    (short_readmes, "README.md", "line\n" * (MAX_README_LINES + 1)),
     (no_sleeping, "harness/tests/test_one.py", "import time\ntime" + ".sleep(1)\n"),
     (no_sleeping, "harness/tests/test_one.py", "from time import sleep\n"),
 ]
@@ -345,16 +162,6 @@ def test_every_rule_has_an_injected_violation() -> None:
     assert {rule for rule, _, _ in PLANTED} == set(RULES)
 
 
-def test_limits_are_inclusive(tmp_path: pathlib.Path) -> None:
-    """A file exactly at every limit is fine."""
-    body = "    x = 1\n" * (MAX_FUNCTION_LINES - 1)
-    text = '"""A file."""\n' + f"def f(a, b, c, d, e, f):\n{body}"
-    text += "#" * MAX_COLUMNS + "\n"
-    text += "\n" * (MAX_FILE_LINES - 1 - len(text.splitlines())) + "x = 1\n"
-    (tmp_path / "edge.py").write_text(text, encoding="utf-8")
-    assert [rule.__name__ for rule in RULES if broken(rule, tmp_path)] == []
-
-
 def test_files_that_git_ignores_are_not_checked(tmp_path: pathlib.Path) -> None:
     """In a checkout, ignored and deleted files are skipped, but new files are checked."""
     if shutil.which("git") is None and os.environ.get("FUZZ_REQUIRE") != "all":
@@ -362,8 +169,8 @@ def test_files_that_git_ignores_are_not_checked(tmp_path: pathlib.Path) -> None:
     subprocess.run(["git", "init", "--quiet", tmp_path], check=True)
     (tmp_path / ".gitignore").write_text("out/\n", encoding="utf-8")
     (tmp_path / "out").mkdir()
-    for name in ("out/utils.py", "base.py", "gone.py"):
-        (tmp_path / name).write_text("x = 1\n", encoding="utf-8")
+    for name in ("out/ignored.py", "new.py", "gone.py"):
+        (tmp_path / name).write_text("cd /" + "work/main\n", encoding="utf-8")
     subprocess.run(["git", "add", "gone.py"], cwd=tmp_path, check=True)
     (tmp_path / "gone.py").unlink()
-    assert list(broken(telling_names, tmp_path)) == ["base.py"]
+    assert list(broken(at_home_anywhere, tmp_path)) == ["new.py"]

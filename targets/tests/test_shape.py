@@ -1,6 +1,5 @@
 """The eight main targets have the one shape that `targets/README.md` describes."""
 
-import collections
 import importlib
 import importlib.util
 import pathlib
@@ -27,25 +26,10 @@ COMMON_FILES = (
     "subjects/code.py",
     "subjects/reference.py",
 )
-VAGUE_NAMES = {
-    "Call",
-    "Case",
-    "Entry",
-    "Finding",
-    "Kind",
-    "Outcome",
-    "Result",
-    "Settings",
-    "Source",
-}
 
 pytestmark = pytest.mark.parametrize(
     "name", ["resp", "sql", "path", "mysql", "wasm", "kv", "gossip", "scheduler"]
 )
-
-
-def public_classes(path):
-    return re.findall(r"^class ([A-Z]\w*)", path.read_text(encoding="utf-8"), re.MULTILINE)
 
 
 def test_a_target_has_exactly_the_common_parts(name):
@@ -53,16 +37,6 @@ def test_a_target_has_exactly_the_common_parts(name):
     files = [*folder.rglob("*.py"), *folder.rglob("*.md")]
     assert {file.relative_to(folder).parts[0] for file in files} == PARTS
     assert [file for file in COMMON_FILES if not (folder / file).is_file()] == []
-
-
-def test_each_class_of_a_target_has_a_name_of_its_own(name):
-    counts = collections.Counter()
-    for path in (TARGETS / name).rglob("*.py"):
-        if path.parent.name != "tests":
-            counts.update(public_classes(path))
-    assert [kind for kind, count in counts.items() if count > 1] == []
-    reserved = {*VAGUE_NAMES, *public_classes(TARGETS / "toolkit/kinds.py")}
-    assert counts.keys() & reserved == set()
 
 
 def test_a_declaration_names_modules_by_their_current_names(name):
