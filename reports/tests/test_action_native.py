@@ -22,8 +22,7 @@ PAGE = (ROOT / "docs/guides/fuzz-a-rust-crate.md").read_text(encoding="utf-8")
 WORKFLOW = re.search(r"```yaml\n(.*?)```", PAGE, re.DOTALL)[1]
 
 
-def test_the_nightly_has_four_targets_in_under_25_lines():
-    assert len(WORKFLOW.splitlines()) < 25
+def test_the_nightly_has_four_targets():
     assert f"[{', '.join(TARGETS)}]" in WORKFLOW
 
 

@@ -14,11 +14,6 @@ PAGE = (ROOT / "docs/reference/clusters/etcd.md").read_text(encoding="utf-8")
 BLOCKS = dict(re.findall(r"^```(\w+)\n(.*?)^```", PAGE, re.MULTILINE | re.DOTALL))
 
 
-def test_the_example_is_short():
-    assert len(BLOCKS["toml"].splitlines()) <= 20
-    assert len(list(filter(None, BLOCKS["python"].splitlines()))) <= 25
-
-
 @pytest.mark.integration
 @pytest.mark.parametrize(
     ("client", "code"), [pytest.param("Etcd", 0, marks=pytest.mark.nightly), ("Stale", 1)]

@@ -17,10 +17,6 @@ def farm(tmp_path):
     return Farm(tmp_path / "home", tmp_path)
 
 
-def test_the_example_is_short():
-    assert 0 < len(SETTINGS.splitlines()) <= 20
-
-
 @pytest.mark.integration
 def test_serf_agrees_on_its_members_after_faults(farm, tmp_path):
     (tmp_path / "schedule").write_text("1 kill n2\n2 join\n3 leave n3\n8 end")

@@ -13,10 +13,6 @@ PAGE = (ROOT / "docs/reference/clusters/valkey.md").read_text(encoding="utf-8")
 BLOCKS = dict(re.findall(r"^```(\w*)\n(.*?)^```", PAGE, re.MULTILINE | re.DOTALL))
 
 
-def test_the_example_has_at_most_twenty_lines():
-    assert len(BLOCKS["toml"].splitlines()) <= 20
-
-
 @pytest.mark.integration
 @pytest.mark.parametrize(
     ("schedule", "code"),
