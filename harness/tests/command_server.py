@@ -40,6 +40,16 @@ PRELOADED = (
     "fuzzfarm.harness.engines.registry",
     "fuzzfarm.harness.planning.project_python.switch",
     "packaging.requirements",
+    "fuzzfarm.harness.engines.atheris.engine",
+    "fuzzfarm.harness.engines.programs.engine",
+    "fuzzfarm.harness.engines.choices.engine",
+    "fuzzfarm.harness.engines.libfuzzer.engine",
+    "fuzzfarm.harness.engines.go.engine",
+    "fuzzfarm.harness.engines.wire.engine",
+    "fuzzfarm.harness.planning.unmatched_settings",
+    "fuzzfarm.harness.planning.unused_parts",
+    "fuzzfarm.harness.corpora.inheritance",
+    "fuzzfarm.targets.support.secrets.local_secrets",
 )
 """The modules that many commands import only once they run."""
 _READ_AT_START = (

@@ -11,7 +11,7 @@ import pytest
 from fuzzfarm.harness.jobs import confinement
 from fuzzfarm.harness.tests.examples import EXAMPLES
 from fuzzfarm.harness.tests.farm import PATIENCE_S, Farm, write_project
-from fuzzfarm.harness.tests.lean import FEW_PLUGINS
+from fuzzfarm.harness.tests.lean import FEW_PLUGINS, NEVER_NEEDED
 from fuzzfarm.targets.support import deadlines
 
 
@@ -36,7 +36,16 @@ def unscaled_deadlines(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(FEW_PLUGINS, deadlines.VARIABLE, "1")
 
 
-@pytest.fixture(autouse=True)
+@pytest.fixture(scope="module")
+def anyio_and_fakefs() -> Iterator[None]:
+    """Let the sample suites of a file use two plugins that others leave out to start faster."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("PYTEST_ADDOPTS", NEVER_NEEDED)
+        patch.setitem(FEW_PLUGINS, "PYTEST_ADDOPTS", NEVER_NEEDED)
+        yield
+
+
+@pytest.fixture(autouse=True, scope="session")
 def _no_terminal_width():
     """Remove the width that readline exports to the processes of pytest-xdist."""
     os.environ.pop("COLUMNS", None)

@@ -12,8 +12,9 @@ import sys
 
 from fuzzfarm.harness.workers.instrumentation import code_cache
 
+NEVER_NEEDED = "-p no:faker -p no:valkey -p no:detangle -p no:schemathesis"
 FEW_PLUGINS = {
-    "PYTEST_ADDOPTS": "-p no:faker -p no:valkey -p no:detangle -p no:schemathesis",
+    "PYTEST_ADDOPTS": f"{NEVER_NEEDED} -p no:anyio -p no:fakefs",
     "HYPOTHESIS_NO_PLUGINS": "1",
     "FUZZ_NO_PROGRESS": "1",
     "FUZZ_DEADLINE_FACTOR": os.environ.get("FUZZ_DEADLINE_FACTOR", "3"),

@@ -325,7 +325,7 @@ def test_ci_runs_the_command_of_the_readme() -> None:
     command = test_command.split("#")[0].strip()
     _, found, rest = script.partition(f"\nstep {command} $timings\n")
     assert found
-    assert "pytest -m integration" in rest
+    assert 'pytest -m "$tier"' in rest
 
 
 def test_the_readme_opens_with_two_commands() -> None:

@@ -13,9 +13,15 @@ import pytest
 
 def test_fast(): pass
 
+@pytest.mark.core
 @pytest.mark.integration
 @pytest.mark.parametrize("size", ["small", pytest.param("full", marks=pytest.mark.nightly)])
 def test_run(size): pass
+
+@pytest.mark.integration
+@pytest.mark.core_cases("go")
+@pytest.mark.parametrize("engine", ["go", "wire"])
+def test_engine(engine): pass
 """
 
 
@@ -24,9 +30,10 @@ def test_run(size): pass
     ("arguments", "selected"),
     [
         (".", ["fast"]),
-        (". -m integration", ["run[small]"]),
+        (". -m integration", ["run[small]", "engine[go]", "engine[wire]"]),
+        (". -m core", ["run[small]", "engine[go]"]),
         (". -m nightly", ["run[full]"]),
-        ("test_some.py", ["fast", "run[small]"]),
+        ("test_some.py", ["fast", "run[small]", "engine[go]", "engine[wire]"]),
     ],
 )
 def test_a_selection_collects_its_tier(arguments, selected, tmp_path):

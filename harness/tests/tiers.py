@@ -1,5 +1,7 @@
 """A pytest plugin that completes the selection of tiers. It is named in pyproject.toml."""
 
+import collections
+
 import pytest
 
 FAST = "not integration and not nightly"
@@ -12,3 +14,23 @@ def pytest_configure(config: pytest.Config) -> None:
         config.option.markexpr = "not nightly"
     elif selection == "integration":  # a nightly case of an integration test has both markers
         config.option.markexpr = "integration and not nightly"
+    elif selection == "core":
+        config.option.markexpr = "core and integration and not nightly"
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    """Add the cases that `core_cases` names to the core, and reject a name without a case."""
+    named, found = {}, collections.defaultdict(set)
+    for item in items:
+        if marker := item.get_closest_marker("core_cases"):
+            test = item.nodeid.partition("[")[0]
+            named[test] = set(marker.args)
+            found[test].add(item.callspec.id)
+            if item.callspec.id in marker.args:
+                item.add_marker(pytest.mark.core)
+    if any("[" in name for name in config.args):  # the other cases have not been collected
+        return
+    for test, cases in named.items():
+        if unknown := cases - found[test]:
+            raise pytest.UsageError(f"{test} has no case {min(unknown)}: correct its `core_cases`")

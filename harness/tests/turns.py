@@ -1,7 +1,6 @@
 """A pytest plugin that runs tests in parallel, except those marked `alone`.
 
-It uses one process more than there are cores. pytest-xdist has no such marker. The plugin is
-named in pyproject.toml.
+pytest-xdist has no such marker. The plugin is named in pyproject.toml.
 """
 
 from __future__ import annotations
@@ -14,6 +13,7 @@ from collections.abc import Generator, Iterator
 
 import pytest
 
+from fuzzfarm.harness.tests import tiers
 from fuzzfarm.targets.support.platform import host
 
 
@@ -29,8 +29,10 @@ def _locked(path: pathlib.Path, how: int) -> Iterator[None]:
 
 
 @pytest.hookimpl(optionalhook=True, tryfirst=True)
-def pytest_xdist_auto_num_workers() -> int:
-    """Return one worker more than there are cores, because many tests wait for child processes."""
+def pytest_xdist_auto_num_workers(config: pytest.Config) -> int:
+    """Return one worker for each core, and one more for tiers whose tests often wait."""
+    if config.option.markexpr == tiers.FAST:  # each worker pays for collecting all tests
+        return len(host.cores())
     return len(host.cores()) + 1
 
 
@@ -42,7 +44,11 @@ def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, object, object
     """
     alone = item.get_closest_marker("alone") is not None
     folder, door = item.config.rootpath, item.config.inipath
+    if door is None or door.parent != folder:
+        # A test has started this run with our settings. Waiting at the turnstile, after a test that
+        # in turn waits for that test, would be a deadlock.
+        return (yield)
     with contextlib.ExitStack() as turn:
-        with _locked(door or folder / "pyproject.toml", fcntl.LOCK_EX):
+        with _locked(door, fcntl.LOCK_EX):
             turn.enter_context(_locked(folder, fcntl.LOCK_EX if alone else fcntl.LOCK_SH))
         return (yield)

@@ -20,7 +20,7 @@ from fuzzfarm.targets.support.stored_choices import choices_to_bytes
 from fuzzfarm.triage.minimize.causes import with_same_cause
 from fuzzfarm.triage.minimize.jobs import MinimizeResult
 
-pytestmark = pytest.mark.integration
+pytestmark = [pytest.mark.integration, pytest.mark.usefixtures("anyio_and_fakefs")]
 
 SOURCES = pathlib.Path(__file__).with_name("edited")
 CONFTEST = """

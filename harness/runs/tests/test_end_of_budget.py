@@ -24,6 +24,7 @@ from fuzzfarm.harness.tests.farm import PATIENCE_S, Farm
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.frontends.cluster.tests import test_search
 from fuzzfarm.targets.frontends.libfuzzer.tests.rust_server import require
+from fuzzfarm.targets.support import deadlines
 
 ENDING = """
 import glob, sys
@@ -176,7 +177,7 @@ def test_a_known_crash_without_a_replay_leaves_no_verdict(changes, fail_on, unju
     [
         ({}, 10.3),
         ({"is_shortening": True}, 12.5),
-        ({"urgent": 1}, 130.0),
+        ({"urgent": 1}, 10 + deadlines.scaled(120.0)),
         ({"urgent": 1, "is_bounded": True}, 10.3),
         ({"urgent": 1, "is_interrupted": True}, 1.0),
     ],

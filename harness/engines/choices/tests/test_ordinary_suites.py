@@ -9,7 +9,7 @@ import pytest
 
 from fuzzfarm.harness.tests.farm import PATIENCE_S, Done, Farm
 
-pytestmark = pytest.mark.integration
+pytestmark = [pytest.mark.integration, pytest.mark.usefixtures("anyio_and_fakefs")]
 
 SOURCES = pathlib.Path(__file__).parent / "ordinary"
 INNER_BUGS = {

@@ -18,7 +18,7 @@ from fuzzfarm.harness.support import early_start
 from fuzzfarm.harness.tests import farm as farms
 from fuzzfarm.harness.tests.farm import LIMIT_S, PATIENCE_S, Done, Farm
 
-pytestmark = pytest.mark.integration
+pytestmark = [pytest.mark.integration, pytest.mark.usefixtures("anyio_and_fakefs")]
 
 DEATHS = 5
 """The number of process crashes that one test may cause."""
