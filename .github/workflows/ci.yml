@@ -8,13 +8,13 @@ on:
 permissions: {}
 
 concurrency:
-  group: ${{ github.workflow }}-${{ github.ref }}
+  group: ${{ github.workflow }}-${{ github.event.pull_request.number || github.sha }} # no push cancels another
   cancel-in-progress: true
 
 jobs:
   check:
     runs-on: ubuntu-24.04
-    timeout-minutes: 120 # .ci/run takes 60 to 80 minutes on two cores
+    timeout-minutes: 120
     permissions:
       contents: read
     strategy:
@@ -30,9 +30,10 @@ jobs:
       - run: pipx install 'uv>=0.5,<1'
       - env:
           VERSION: ${{ matrix.python }}
+          OPTION: ${{ github.event_name == 'push' && '--all' || '' }}
         run: |
           uv python install "$VERSION"
-          PYTHON=$(uv python find "$VERSION") .ci/run
+          PYTHON=$(uv python find "$VERSION") .ci/run ${OPTION:+"$OPTION"}
 
   without-atheris:
     runs-on: ${{ matrix.machine }}

@@ -1,12 +1,10 @@
-"""Assigns each cell of the journey to a tier. CI has every row and every column."""
+"""Assigns each cell of the journey to a tier. `.ci/run --all` has every row and every column."""
 
 import pytest
 
 from fuzzfarm.reports.tests.journey.local_data import ISOLATED_ROWS
 from fuzzfarm.reports.tests.journey.rows import ROWS
 
-PYTHON_ROWS = {"function", "class", "package", "harness", "hypothesis", "target", "application"}
-"""The rows whose first run is a fast test."""
 WHOLE_ROWS = {"function", "libfuzzer", "portable-package"}
 BASIC_COLUMNS = {"list", "bare_run", "replay", "show"}
 ENGINE_COLUMNS = {"minimize", "keep", "export_pytest", "coverage", "corpus", "gate", "verify"}
@@ -37,5 +35,5 @@ def pytest_itemcollected(item):
     column, row = item.originalname.removeprefix("test_"), item.callspec.id
     if not is_in_ci(column, row):
         item.add_marker(pytest.mark.nightly)
-    elif column != "bare_run" or row not in PYTHON_ROWS:
+    else:
         item.add_marker(pytest.mark.integration)
