@@ -77,6 +77,8 @@ def mistakes(message: str) -> Iterator[str]:
         yield from set(OPTION.findall(OF_OTHER_PROGRAMS.sub("", message))) - OPTIONS - FOREIGN
 
 
+@pytest.mark.integration
+@pytest.mark.core
 @pytest.mark.parametrize("folder", FOLDERS)
 def test_every_command_and_option_in_a_message_exists(folder: str) -> None:
     found = []

@@ -155,6 +155,7 @@ def test_a_crash_is_minimized_exported_and_covered(farm: Farm, tmp_path: pathlib
     assert total["branches"] > 0
 
 
+@pytest.mark.integration
 def test_a_generator_is_rejected_in_one_line(farm: Farm) -> None:
     """Its body would never run, so the run would pass without testing anything."""
     done = farm.fuzz("run", "queue:lazy", "--executions", "3", "--jobs", "1")
@@ -165,6 +166,8 @@ def test_a_generator_is_rejected_in_one_line(farm: Farm) -> None:
     assert not farm.crashes
 
 
+@pytest.mark.integration
+@pytest.mark.core
 def test_the_contract_sees_what_asynchronous_checks_raise(farm: Farm) -> None:
     """It reports the failing seed, property and machine, and the generator."""
     program = (

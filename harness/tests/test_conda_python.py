@@ -24,6 +24,7 @@ int LLVMFuzzerTestOneInput(const unsigned char *data, size_t size) {
 """
 
 
+@pytest.mark.integration
 def test_only_the_module_with_the_fallbacks_names_what_is_lacking():
     found = {
         (path.relative_to(ROOT).as_posix(), name)

@@ -41,6 +41,7 @@ func FuzzOpen(f *testing.F) {
 }
 
 
+@pytest.mark.core
 @pytest.mark.parametrize(
     ("files", "selection"),
     [

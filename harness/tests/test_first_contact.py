@@ -119,6 +119,7 @@ def test_what_a_command_leaves_out_is_named(tmp_path):
     assert record["total"]["lines"] == 2
 
 
+@pytest.mark.core
 def test_coverage_reports_the_inputs_that_ran_within_its_budget(tmp_path):
     example = Example("def make():\n    return lambda data: data", seeds=(b"a", b"b", b"c"))
     farm = Farm(tmp_path / "home", write_project(tmp_path / "project", {"rows": example}))

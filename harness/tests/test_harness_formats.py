@@ -104,6 +104,7 @@ def compile_c():
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_every_format_has_many_samples_which_are_the_same_in_each_process(farm):
     code = f"""import hashlib, {formats.__name__} as formats
 for name in formats.FORMATS:
@@ -120,6 +121,7 @@ for name in formats.FORMATS:
     assert first == second
 
 
+@pytest.mark.integration
 def test_mysql_packets_are_wire_bytes_and_mysql_is_text():
     def is_framed(data):
         while len(data) >= 4 + (size := int.from_bytes(data[:3], "little")):
@@ -132,6 +134,7 @@ def test_mysql_packets_are_wire_bytes_and_mysql_is_text():
     assert not any(map(is_framed, formats.samples("mysql", 4096)))
 
 
+@pytest.mark.integration
 def test_a_format_adds_to_the_own_seeds_and_words_and_keeps_the_corpus(farm):
     pathlib.Path("python/fuzz_load.dict").write_text('"mine"\n')
     pathlib.Path("python/fuzz_load_seed_corpus").mkdir()
@@ -199,6 +202,7 @@ def test_a_mistake_gets_one_line(farm, entries, text, given, message):
         formats_of(text, format=given)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("function", "kind"), [("FuzzBytes", "[]byte"), ("FuzzText", "string")])
 def test_go_gets_corpus_files_with_the_type_of_the_argument(farm, function, kind):
     subject = describing.describe(f"loader?format=resp&func={function}")

@@ -89,6 +89,7 @@ def test_a_crash_shows_the_provided_text_and_fails_under_plain_atheris_too(farm)
     assert b"IndexError" in plain.stdout + plain.stderr
 
 
+@pytest.mark.core
 def test_set_up_around_the_call_of_fuzz_stays_in_effect(farm):
     code = """
     import os, pickle, tempfile
@@ -153,6 +154,7 @@ def test_code_in_a_thread_is_instrumented_and_a_fixed_port_gets_one_worker(farm)
     assert len(farm.said("RunStarted")[0]["jobs"]) == 1
 
 
+@pytest.mark.core
 def test_rejected_inputs_guide_the_search_but_stay_out_of_the_corpus(farm):
     code = """
     def feed(data):
@@ -183,6 +185,7 @@ def test_a_custom_mutator_makes_every_input(farm):
     assert titles(farm) == ["AssertionError in fuzz_x.feed: own"]
 
 
+@pytest.mark.core
 def test_an_oversized_result_of_a_custom_crossover_is_dropped(farm):
     code = """
     def feed(data):
@@ -235,6 +238,7 @@ def test_seeds_dictionary_and_options_are_found_by_their_names(farm):
     assert titles(farm) == ["AssertionError in fuzz_x.feed: found"]
 
 
+@pytest.mark.core
 def test_libfuzzer_flags_and_corpus_folders_work(farm):
     code = """
     def feed(data):

@@ -105,6 +105,7 @@ def farm(tmp_path: pathlib.Path) -> Farm:
     return Farm(tmp_path / "home", project)
 
 
+@pytest.mark.core
 def test_a_right_store_passes(farm: Farm) -> None:
     done = farm.fuzz("run", "mine", "--executions", "40", "--jobs", "1")
     assert done.code == 0, done.stdout + done.stderr

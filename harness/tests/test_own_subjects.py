@@ -48,6 +48,8 @@ def checks_in(farm):
     return sorted(re.sub("@.*", "", job) for job in farm.said("RunStarted")[0]["jobs"])
 
 
+@pytest.mark.integration
+@pytest.mark.core
 @pytest.mark.parametrize(
     ("line", "message"),
     [
@@ -76,12 +78,16 @@ def test_an_option_for_functions_points_to_the_setting(farm):
     assert 'add allow = ["EXCEPTION"] to its entry' in done.line
 
 
+@pytest.mark.integration
+@pytest.mark.core
 def test_suggest_proposes_the_line_until_it_is_written(farm):
     assert 'sql = "edge:normalize"' in farm.fuzz("suggest").stdout
     configure(farm, 'sql = "edge:normalize"')
     assert json.loads(farm.fuzz("suggest", "--json").stdout)["subjects"] == []
 
 
+@pytest.mark.integration
+@pytest.mark.core
 def test_suggest_proposes_a_store_with_a_clock_but_no_client(farm):
     methods = "".join(f"    def {name}(self, key): pass\n" for name in ("get", "set", "delete"))
     source = f"import time\nclass Client:\n{methods}class Store:\n    now = time.time\n{methods}"
@@ -107,6 +113,8 @@ def digest_id(sql) -> str: return hashlib.md5(sql)
 """
 
 
+@pytest.mark.integration
+@pytest.mark.core
 def test_suggest_proposes_each_part_for_one_target(farm):
     (farm.project / "edge/parts.py").write_text(PARTS)
     found = json.loads(farm.fuzz("suggest", "--json").stdout)["subjects"]
@@ -118,12 +126,15 @@ def test_suggest_proposes_each_part_for_one_target(farm):
     ]
 
 
+@pytest.mark.integration
 def test_the_matrix_has_a_job_for_each_target_with_own_code(farm):
     configure(farm, 'sql = "edge:normalize"\nresp = "hiredis"')
     jobs = json.loads(farm.fuzz("matrix", "--json").stdout)["include"]
     assert [job["name"] for job in jobs] == ["sql"]
 
 
+@pytest.mark.integration
+@pytest.mark.core
 def test_init_states_whose_code_is_tested(farm):
     output = farm.fuzz("init", "sql", *ACTION).stdout
     assert "none of your code" in output
@@ -176,6 +187,7 @@ def test_a_withdrawn_declaration_fixes_no_crash(farm):
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_an_outline_becomes_an_adapter(farm):
     configure(farm, re.search("sql = .*", farm.fuzz("new", "sql").stderr)[0])
     adapter = farm.project / "fuzz_targets/sql_adapter.py"

@@ -183,6 +183,7 @@ Channel(ours).send_ready()
 """
 
 
+@pytest.mark.integration
 def test_a_child_that_has_lost_its_supervisor_ends_its_group(farm):
     assert python(farm, "-c", ABANDONED).returncode == -signal.SIGKILL
 
@@ -249,6 +250,7 @@ for thread in set(threading.enumerate()) - {threading.current_thread()}:
 """
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("state", "code"), [("limited", -signal.SIGABRT), ("lifted", 0)])
 def test_a_helper_process_limits_its_own_memory_until_the_limit_is_lifted(farm, state, code):
     command = [sys.executable, "-c", UNWATCHED, state]
@@ -274,6 +276,7 @@ def test_a_protected_folder_is_protected_in_any_spelling(monkeypatch):
     )
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("command", ["run wire@mine", "run kv@mine", "instrument hiredis"])
 def test_a_feature_that_needs_linux_is_rejected_in_one_line(farm, command):
     target = "kv" if "kv" in command else "wire"

@@ -158,6 +158,8 @@ def private_names(path: str, text: str) -> set[str]:
     return found
 
 
+@pytest.mark.integration
+@pytest.mark.core
 def test_only_the_adapters_use_private_names():
     """An exception that is no longer needed fails too."""
     found = {}

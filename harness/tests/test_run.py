@@ -148,6 +148,7 @@ def test_three_jobs_share_one_worker(farm: Farm) -> None:
     assert 95 <= sum(map(int, shares)) <= 105
 
 
+@pytest.mark.core
 def test_a_home_is_used_again_and_damage_is_set_aside(farm: Farm, tmp_path: pathlib.Path) -> None:
     """The next run reuses the corpus. A damaged file and a huge seed are reported but not fatal."""
     first = farm.fuzz("run", "clean", "--executions", "200")

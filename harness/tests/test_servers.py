@@ -99,6 +99,7 @@ def test_a_death_after_the_last_execution_fails_the_run(shop):
     assert found(shop, b"later", executions=2)["unnamed"].data == b"later"
 
 
+@pytest.mark.integration
 def test_the_servers_of_a_project_are_listed(shop):
     assert "server    fuzz run lines@shop" in shop.fuzz("list").stdout
 

@@ -20,6 +20,7 @@ def contents(folder):
     return {path: path.read_bytes() for path in folder.rglob("*") if path.is_file()}
 
 
+@pytest.mark.core
 def test_newer_and_damaged_crashes_stay_as_they_are(farm, tmp_path):
     farm.fuzz(*BRIEF)
     file = min(farm.home.glob("crashes/*/crash.json"))
@@ -48,6 +49,7 @@ def test_newer_and_damaged_crashes_stay_as_they_are(farm, tmp_path):
     assert file.parent.name in farm.crashes
 
 
+@pytest.mark.core
 def test_damaged_crashes_are_reported_even_if_they_do_not_recur(farm):
     for digit, text in enumerate(("", '{"example": {"selection": "other:check"}', "{\n}")):
         folder = farm.home / "crashes" / f"crash-{digit:012}"
@@ -77,6 +79,7 @@ def test_a_run_needs_no_streams(farm, streams):
     assert farm.said("RunFinished")[0]["reason"] == "executions"
 
 
+@pytest.mark.core
 def test_a_giant_file_is_no_input(farm, tmp_path):
     with (tmp_path / "giant").open("wb") as file:
         file.truncate(1 << 30)

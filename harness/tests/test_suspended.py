@@ -51,6 +51,7 @@ def name(number: int) -> str:
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_a_run_does_its_work_while_every_lock_is_held(farm):
     store.bring_up_to_date(open_home(farm.home))
     folders = [farm.home / "corpus" / "once" / part / "read" for part in (".claims", ".new")]

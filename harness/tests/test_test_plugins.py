@@ -58,6 +58,7 @@ def test_all_tests_are_collected_without_the_functions_for_affinity(tmp_path):
     )
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("words", [("list", "sql"), ("replay", "crash-absent")])
 def test_a_forked_command_has_the_result_of_a_new_process(tmp_path, words):
     farm = Farm(tmp_path / "home", tmp_path)

@@ -53,6 +53,7 @@ def follow_tutorial(project):
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_the_tutorial_leads_from_nothing_to_fixed_and_guarded_bugs(tmp_path):
     crashes = follow_tutorial(tmp_path)
     assert [crash["state"] for crash in crashes] == ["fixed", "fixed"]

@@ -43,6 +43,7 @@ def test_the_summary_has_the_differences(tmp_path, diff, code):
     assert (step.outputs["code"], step.outputs["differences"]) == (code, "true")
 
 
+@pytest.mark.core
 def test_a_possible_security_bug_stays_out_of_everything_public(tmp_path):
     deadly = 'len(ctypes.string_at(0) if text == "kaboom7" else text)'
     step = checked(tmp_path, {"len(text)": deadly}, diff="crashes", diff_minutes="10s")

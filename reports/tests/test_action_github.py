@@ -73,6 +73,7 @@ def test_a_sarif_file_that_github_cannot_process_is_an_error(tmp_path: pathlib.P
         github.upload(variables(server, tmp_path), b"{}")
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("runner", "minutes"), [("github-hosted", 345), ("self-hosted", 400)])
 def test_a_budget_fits_into_the_job(runner, minutes, tmp_path, monkeypatch) -> None:
     environment, warnings = {"RUNNER_ENVIRONMENT": runner, "FUZZFARM_MINUTES": "400"}, []

@@ -136,6 +136,7 @@ def test_a_step_reports_a_mistake_in_one_line(inputs, code, cause, tmp_path) -> 
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_a_selected_subject_and_the_encryption_are_installed(tmp_path: pathlib.Path) -> None:
     key = str(pyrage.x25519.Identity.generate().to_public())
     inputs = {"select": "formats:total@tomlkit --executions 20", "public-key": key}
@@ -176,6 +177,7 @@ def test_an_unusable_python_is_rejected(tmp_path: pathlib.Path) -> None:
         versions.choose(project, "newest", "3.12.3")
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("installed", "is_locked", "as_venv", "on_path"),
     [

@@ -185,6 +185,7 @@ def test_merge_shows_the_jobs_that_arrived(words, hunt, tmp_path, *, name, jobs,
 
 
 @pytest.mark.integration
+@pytest.mark.core
 @pytest.mark.parametrize(
     ("is_private", "branch", "issues"), [(True, "main", 1), (False, "main", 0), (True, "fix", 0)]
 )
@@ -223,6 +224,7 @@ def test_an_issue_waits_for_max_issues_and_stays_deleted(words, hunt, tmp_path):
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_a_job_that_left_the_matrix_differs_from_one_that_did_not_report(words, hunt, tmp_path):
     crash = store.of(occurrence())
     text = f"{markers.owner(crash.id)}\n- run: https://a/b/c/actions/runs/1\n"
@@ -259,6 +261,7 @@ def test_lost_state_fails_one_run_and_its_crash_is_later_fixed_and_regressed(hun
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_a_plan_passes_on_the_scale_and_what_only_reports(tmp_path):
     settings = f'{PROJECT}\n[tool.fuzzfarm.nightly]\nreport_only = ["sql@sqlparse"]\n'
     project = write_project(tmp_path / "words", FILES | {"pyproject.toml": settings})

@@ -113,6 +113,7 @@ def names_of(name, folder):
     return dict(line.split("=", 1) for line in output.read_text().splitlines())
 
 
+@pytest.mark.integration
 def test_each_name_gets_its_own_valid_artifact_and_cache_key(tmp_path):
     found = {character: names_of(f"a{character}b", tmp_path) for character in '-/\\:"<>*?,\n'}
     assert found["-"] == {"job": "a-b", "artifact": "fuzzfarm-a-b"}

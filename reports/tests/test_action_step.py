@@ -9,6 +9,7 @@ from fuzzfarm.reports.action.step import keep
 from fuzzfarm.reports.tests.player import ROOT, Github, Machine
 
 
+@pytest.mark.integration
 def test_a_corpus_that_cannot_be_kept_is_no_success(tmp_path) -> None:
     (tmp_path / "file").write_text("no folder", encoding="utf-8")
     for place, is_kept in (("cache", True), (str(tmp_path / "file" / "corpus"), False)):

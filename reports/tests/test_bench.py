@@ -26,6 +26,7 @@ def test_continuing_finds_more_than_restarting(tmp_path: pathlib.Path) -> None:
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_the_sandboxed_worker_logs_the_bugs_that_it_triggers(tmp_path: pathlib.Path) -> None:
     """Each seed has its own log, which lies outside the folders that a worker may write to."""
     for seed in (1, 2):
@@ -108,6 +109,7 @@ def test_a_start_that_cannot_be_measured_is_rejected(
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_dialogs_per_second_are_measured(tmp_path: pathlib.Path) -> None:
     """The rates of our engine and of plain boofuzz are both positive."""
     measured = wire.measure(1, 1.0, tmp_path)

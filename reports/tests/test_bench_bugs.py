@@ -81,6 +81,7 @@ def test_another_command_of_the_same_release_lacks_the_symptom() -> None:
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_another_bug_that_the_same_release_fixed_does_not_count(tmp_path: pathlib.Path) -> None:
     """Both inputs fail in sqlparse 0.5.3 and pass in 0.5.4, and each shows only its own bug."""
     home = open_home(tmp_path / "home")
@@ -109,6 +110,7 @@ def test_no_tool_is_credited_with_a_crash_that_lacks_the_symptom(tmp_path: pathl
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_unknown_baselines_and_bugs_are_reported(tmp_path: pathlib.Path) -> None:
     """One line lists the valid choices."""
     farm = Farm(home=tmp_path / "home", project=tmp_path)

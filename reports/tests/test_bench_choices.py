@@ -198,6 +198,7 @@ def test_speed_is_the_number_of_test_cases_in_the_time_that_was_used() -> None:
 
 
 @pytest.mark.integration
+@pytest.mark.core
 @pytest.mark.parametrize(
     "rival",
     [pytest.param(one, marks=pytest.mark.nightly) if one != PLAIN else one for one in RIVALS],

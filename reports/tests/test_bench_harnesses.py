@@ -134,6 +134,7 @@ def test_atheris_continues_after_a_crash_without_an_artifact(tmp_path: Path) -> 
     assert side.fuzzing_s >= 1.95
 
 
+@pytest.mark.integration
 def test_atheris_is_stopped_if_it_rejects_its_arguments(tmp_path: Path) -> None:
     command = [str(harness(tmp_path)), "-dict=absent"]
     side = apart(plain_atheris.run, command, [], 1, settings(), tmp_path / "run").side
@@ -237,6 +238,7 @@ def test_missing_results_never_favour_the_farm() -> None:
 
 
 @pytest.mark.integration
+@pytest.mark.core
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [

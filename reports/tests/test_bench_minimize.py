@@ -48,6 +48,7 @@ def test_an_input_that_lost_a_part_shows_another_bug(
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_ours_and_ddmin_reach_the_smallest_input(tmp_path: pathlib.Path) -> None:
     """Both keep the bug although another is nearby. Our minimizer runs in its own process."""
     data = start("guard")

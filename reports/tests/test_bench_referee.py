@@ -84,6 +84,7 @@ def test_the_referee_counts_the_input_that_libfuzzer_does_not_store(tmp_path: Pa
     assert judge(tmp_path, HARNESS.replace('b"fine"', 'b"\\n"')).branches == 5
 
 
+@pytest.mark.core
 def test_crashes_differ_by_line_except_within_one_recursion(tmp_path: Path) -> None:
     inputs = (b"line 1", b"line 2", b"ping", b"pong", input_sequences.joined([b"first", b"second"]))
     judged = judge(tmp_path, FAULTY, *(("crash", data) for data in inputs))
@@ -103,6 +104,7 @@ def leak(data: bytes, resource: str) -> bytes:
     return input_sequences.repeated([data], input_sequences.Expected(resource, 1.0))
 
 
+@pytest.mark.core
 @pytest.mark.parametrize(
     ("kind", "data", "is_real"),
     [

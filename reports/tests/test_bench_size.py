@@ -83,6 +83,7 @@ def test_errors_in_many_lines_of_one_function_take_linear_work(homes):
     assert_linear(work)
 
 
+@pytest.mark.integration
 def test_equal_fixes_are_compared_once(homes):
     def work(size):
         fixes = ({"git shop": Bisection(1.0, first_fixed=f"{n % 6}")} for n in range(size))
@@ -134,6 +135,7 @@ def test_a_report_on_renamed_crashes_takes_linear_work(homes):
     assert_linear(work)
 
 
+@pytest.mark.integration
 def test_triage_groups_only_the_targets_whose_groups_it_prints(homes):
     home = homes[SIZES[0]]
     crashes = list(store.crashes(home))
@@ -164,6 +166,7 @@ def suggesting(files, inside):
     return count
 
 
+@pytest.mark.integration
 def test_a_name_is_not_searched_in_every_star_import():
     def work(size):
         files = {f"m{n}": f"def parse_{n}(text: str): ..." for n in range(size)}
@@ -196,6 +199,7 @@ def test_targets_are_not_loaded_and_hints_not_read_again_for_each_candidate(insi
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_the_benchmark_measures_every_command_at_both_sizes():
     command = fuzz("bench", "size", "--crashes", "20", "--modules", "20")
     lines = subprocess.check_output(command, text=True, timeout=600).splitlines()

@@ -118,6 +118,7 @@ def test_a_fault_changes_one_line_of_a_function(line: str, expected: list[str]) 
     assert [fault.name for fault in faults] == [f"a.py:3: {text}" for text in expected]
 
 
+@pytest.mark.integration
 def test_the_faults_of_real_code_are_valid_python() -> None:
     source = inspect.getsource(textwrap.dedent) + inspect.getsource(json.loads)
     faults, lines = list(faults_in("a.py", source)), source.split("\n")
@@ -197,6 +198,7 @@ def test_bad_options_are_named(
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_two_faults_behind_one_assertion_are_found_and_a_real_bug_is_not_counted(
     tmp_path: pathlib.Path,
 ) -> None:

@@ -88,6 +88,7 @@ def test_a_night_is_one_round_of_the_jobs(home, starts, sizes):
     assert [len(night.runs) for night in divided(PageFacts(home).runs())] == sizes
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("hours", [0.1, 24])
 def test_each_change_of_a_bug_is_reported_once(home, hours):
     crash, names, headlines = homes.crash(home, 0), [], []
@@ -125,6 +126,7 @@ def test_fixes_that_no_event_log_has(home):
     assert news(home) == "Nothing changed; 1 open bug."
 
 
+@pytest.mark.integration
 def test_bugs_are_counted_as_groups(home):
     first, _ = (member(home, name, time_s=at(0)) for name in ("get", "hget"))
     run(home, 0)
@@ -190,6 +192,7 @@ def test_a_public_page_neither_shows_a_private_crash_nor_reads_as_quiet(home, is
     assert (secret.id[6:12] in page, "read_0" in page) == (False, False)
 
 
+@pytest.mark.integration
 def test_reloading_the_corpus_is_not_charted_as_growth(home):
     homes.run(home, 0)
     assert "Branches covered, by seconds" in built(home).read_text()

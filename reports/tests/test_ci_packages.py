@@ -21,6 +21,7 @@ systemctl is-enabled serf
 """
 
 
+@pytest.mark.integration
 @pytest.mark.skipif(SYSTEMCTL is None, reason="this machine has no services to mask")
 @pytest.mark.parametrize("code", [0, 100])
 def test_a_new_service_is_masked_only_during_the_installation(tmp_path, code):

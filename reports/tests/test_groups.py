@@ -114,6 +114,7 @@ def test_a_public_log_has_no_trace_of_a_private_member():
     ]
 
 
+@pytest.mark.integration
 def test_triage_lists_and_shows_groups(home, ids, capsys):
     def triage(*arguments):
         code, out, _ = ran(capsys, *arguments, "--home", home.root)
@@ -152,6 +153,7 @@ def test_the_markdown_report_has_groups_also_for_an_old_event_log(home, ids, cap
     assert f"  - other crashes: `{ids[2]}`, `{ids[3]}`" in text
 
 
+@pytest.mark.integration
 def test_the_public_page_groups_only_public_crashes(home, ids):
     private = member(home, "do", check="gone")
     assert "and 3 more crashes" in test_pages.built(home).read_text()

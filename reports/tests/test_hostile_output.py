@@ -96,6 +96,7 @@ def command(
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_a_run_stores_a_secret_only_in_an_input_that_needs_it(
     project: pathlib.Path, ids: dict[str, str]
 ) -> None:
@@ -109,6 +110,7 @@ def test_a_run_stores_a_secret_only_in_an_input_that_needs_it(
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_json_events_have_the_same_ids_as_a_run_without_masking(
     project: pathlib.Path, ids: dict[str, str], tmp_path: pathlib.Path
 ) -> None:
@@ -124,6 +126,7 @@ def test_json_events_have_the_same_ids_as_a_run_without_masking(
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_the_live_view_has_only_its_own_escape_sequences(
     project: pathlib.Path, tmp_path: pathlib.Path
 ) -> None:
@@ -135,6 +138,7 @@ def test_the_live_view_has_only_its_own_escape_sequences(
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_crashes_replay_and_minimize_as_the_same_crashes(
     command: Command, ids: dict[str, str]
 ) -> None:
@@ -148,6 +152,8 @@ def test_crashes_replay_and_minimize_as_the_same_crashes(
     assert leaking_files(pathlib.Path(".fuzz")) == [f"crashes/{ids['AUTH']}/input"]
 
 
+@pytest.mark.integration
+@pytest.mark.core
 def test_crashes_are_shown_as_text(command: Command, ids: dict[str, str]) -> None:
     assert command(triage, "list", "--all")[1].count("\n") == 1 + 3
     for crash in ids.values():
@@ -157,6 +163,8 @@ def test_crashes_are_shown_as_text(command: Command, ids: dict[str, str]) -> Non
     assert command(triage, "explain", ids["viol"], ids["##[a"])[0] == 1
 
 
+@pytest.mark.integration
+@pytest.mark.core
 def test_exports_stay_valid(command: Command, ids: dict[str, str]) -> None:
     def export(form: str, *names: str) -> str:
         return command(triage, "export", "--format", form, *names)[1]
@@ -176,6 +184,8 @@ def test_exports_stay_valid(command: Command, ids: dict[str, str]) -> None:
     assert command(triage, "keep", ids["AUTH"]) == (2, "")
 
 
+@pytest.mark.integration
+@pytest.mark.core
 def test_reports_and_issues_have_no_secret(command: Command, ids: dict[str, str]) -> None:
     assert ids["viol"] in command(reports, "build")[1]
     assert len(json.loads(command(reports, "build", "--format", "json")[1])["stored"]) == 3
@@ -243,6 +253,8 @@ def test_exported_code_means_the_same() -> None:
     assert ast.dump(ast.parse(python(source))) == ast.dump(ast.parse(source))
 
 
+@pytest.mark.integration
+@pytest.mark.core
 def test_a_secret_that_a_worker_learns_stays_out_of_the_corpus(tmp_path: pathlib.Path) -> None:
     code = "import os\ndef make():\n    return lambda data: data == TOKEN and len(data)\n"
     mutator = "import os\ndef mutate(data, *_):\n    return os.environ['API_TOKEN'].encode()\n"

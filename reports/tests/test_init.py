@@ -54,6 +54,7 @@ def test_uncommitted_settings_get_a_reminder(init):
     assert "commit pyproject.toml" not in init()[1]
 
 
+@pytest.mark.integration
 def test_a_placeholder_in_the_address_gets_a_warning(init):
     for action in (ACTION, "acme/fuzzfarm@COMMIT", "OWNER/fuzzfarm@v1"):
         assert f"{action} is a placeholder" in init("--print", "--action", action)[2]

@@ -81,6 +81,7 @@ def leaked(text, *folders):
     return [name for name, key in KEYS.items() if any(key[n : n + 10] in text for n in range(15))]
 
 
+@pytest.mark.core
 def test_a_package_run_uses_stand_ins_and_a_push_screens_older_inputs(tmp_path):
     files = {
         "pay/__init__.py": PACKAGE,
@@ -111,6 +112,7 @@ def test_a_package_run_uses_stand_ins_and_a_push_screens_older_inputs(tmp_path):
     assert (pushed["withheld"], pushed["sent"] > 0) == (2, True)
 
 
+@pytest.mark.core
 def test_an_api_run_hides_the_credentials_in_responses(tmp_path):
     def operation(schema, *parameters):
         response = {"description": "", "content": {"application/json": {"schema": schema}}}

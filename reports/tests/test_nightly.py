@@ -117,6 +117,8 @@ def project(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> pathlib.
     return folder
 
 
+@pytest.mark.integration
+@pytest.mark.core
 def test_a_nightly_run_has_all_that_the_project_offers(project: pathlib.Path) -> None:
     """The test uses a separate process, because discovery imports the targets' packages."""
     matrix = json.loads(Farm(project, project).fuzz("matrix", "--json").stdout)["include"]
@@ -144,6 +146,7 @@ def play(data, subject):
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_a_nightly_run_is_executed_and_reported(
     project: pathlib.Path, tmp_path: pathlib.Path
 ) -> None:
@@ -159,6 +162,7 @@ def test_a_nightly_run_is_executed_and_reported(
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_a_scaled_job_is_listed_and_stops_at_its_plateau(project, tmp_path) -> None:
     with (project / "pyproject.toml").open("a") as file:
         file.write("\n[tool.fuzzfarm.nightly]\nminutes = 300\nplateau_minutes = 1\n")

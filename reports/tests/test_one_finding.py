@@ -144,6 +144,7 @@ def outputs(home, crash):
     }
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("kind", KINDS.values(), ids=KINDS)
 def test_every_output_has_the_whole_finding_and_no_internal_name(home, kind):
     crash = stored(home, kind)
@@ -155,6 +156,7 @@ def test_every_output_has_the_whole_finding_and_no_internal_name(home, kind):
         assert re.findall(r".*(?:@\w+://|pyfunction|pyharness|gofuzz).*", prose) == [], name
 
 
+@pytest.mark.integration
 def test_every_output_marks_a_possible_bug(home):
     crash = stored(home, Kind(PACKAGE, program(None, doubt="None may be invalid"), ""))
     texts = outputs(home, crash)
@@ -167,6 +169,7 @@ def test_every_output_marks_a_possible_bug(home):
         assert "only a possible bug, because None may be invalid" in text, name
 
 
+@pytest.mark.integration
 def test_a_command_that_does_not_fit_is_absent(home):
     command = f"curl -i http://localhost/{'x' * 20_000}"
     crash = stored(home, Kind(APPLICATION, b"{}", "", f"{STACK}Request:  {command}\n"))
@@ -190,6 +193,7 @@ def test_one_line_does_not_pass_the_last_request_off_as_all_of_them(home):
     assert layout.script(finding) == f"{PIPED}\n{CURL}"
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("width", [60, 80, 120])
 def test_the_list_has_a_header_and_fits_the_terminal(home, monkeypatch, width):
     for kind in KINDS.values():

@@ -159,6 +159,7 @@ def test_coverage_is_published_without_private_crashes(project, tmp_path) -> Non
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_nothing_that_leaves_the_machine_discloses_a_private_crash(night) -> None:
     assert leaks(night.published(), *MARKERS) == set()
     assert (night.outputs["code"], night.outputs["new-crashes"]) == ("1", "3")
@@ -181,6 +182,7 @@ def test_a_private_repository_shows_every_crash(readable) -> None:
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_the_owner_decrypts_and_replays_a_crash(night, project, tmp_path) -> None:
     for check, function in (("decode", SEGV_FUNCTION), ("serve", LEAK_FUNCTION)):
         crash = private_ids(night)[check]

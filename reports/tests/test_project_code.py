@@ -53,6 +53,7 @@ def events(done, kind):
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_written_suggestions_and_found_harnesses_run_by_default(farm):
     suggested = json.loads(farm.fuzz("suggest", "--write", "--json").stdout)
     assert [it["command"] for it in suggested["suggestions"]] == ["fuzz run pairs:parse"]
@@ -115,6 +116,7 @@ def planned():
     return {job.name: job.text for job in jobs.plan(discover(), jobs.settings())}
 
 
+@pytest.mark.integration
 @pytest.mark.usefixtures("farm")
 def test_each_harness_and_function_is_a_nightly_job(capsys):
     pathlib.Path("fuzz/fuzz_old.py").write_text("import atheris\natheris.Setup((")
@@ -159,6 +161,7 @@ def test_a_wrong_harness_setting_is_explained(value, message):
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_the_number_of_suggestions_can_be_limited(farm):
     source = FILES["pairs.py"]
     names = ("parse", "parse_header", "decode")

@@ -74,6 +74,7 @@ def found_in(project: pathlib.Path, name: str, files: dict[str, str]) -> str:
     return re.findall(r"crash-\w{12}", output)[0]
 
 
+@pytest.mark.core
 @pytest.mark.parametrize(
     "name",
     [
@@ -94,6 +95,7 @@ def test_no_command_shows_or_stores_the_secret(tmp_path, name):
     assert leaking_files(home) == []
 
 
+@pytest.mark.core
 def test_the_id_does_not_depend_on_whether_the_secret_is_known(tmp_path, monkeypatch):
     monkeypatch.setenv("FUZZ_HOME", str(tmp_path / "home"))
     masked = found_in(tmp_path / "project", "", function(at_import=SET))
@@ -104,6 +106,7 @@ def test_the_id_does_not_depend_on_whether_the_secret_is_known(tmp_path, monkeyp
     assert masked in output
 
 
+@pytest.mark.core
 @pytest.mark.parametrize(
     ("folder", "other_file"),
     [(".", "pyproject.toml"), ("deploy", "pyproject.toml"), ("services/billing", "notes.txt")],

@@ -104,6 +104,7 @@ def build(home, form):
 
 
 @pytest.mark.integration
+@pytest.mark.core
 @pytest.mark.parametrize("kind", KINDS.values(), ids=name_of)
 @QUICK
 @given(data=st.data())
@@ -129,6 +130,7 @@ def test_a_coordinator_reads_a_printable_event_of_a_node_as_it_was(kind, data):
 
 
 @pytest.mark.integration
+@pytest.mark.core
 @settings(max_examples=5, phases=[Phase.generate])  # shrinking 22 events takes minutes
 @given(st.tuples(entries(RunStarted), *map(entries, BETWEEN), entries(RunFinished)))
 def test_each_report_shows_a_log_with_every_kind_of_event(new_home, run):
@@ -157,6 +159,8 @@ def test_the_supervisor_reads_a_message_as_it_was(kind, data):
     assert (read, type(read)) == (message, kind)
 
 
+@pytest.mark.integration
+@pytest.mark.core
 @QUICK
 @given(values_of(Failure, FAILURES))
 def test_the_supervisor_reads_a_failure_as_it_was(failure):
@@ -164,6 +168,7 @@ def test_the_supervisor_reads_a_failure_as_it_was(failure):
 
 
 @pytest.mark.integration
+@pytest.mark.core
 @QUICK
 @given(CRASHES)
 def test_each_reader_reads_a_crash_as_it_was(new_home, crash):
@@ -188,6 +193,8 @@ def entry_of(path):
     return ImportedFile(str(path), path, str(path), 0.0)
 
 
+@pytest.mark.integration
+@pytest.mark.core
 @QUICK
 @given(data=st.data())
 def test_rulings_are_read_as_they_were(new_home, data):

@@ -58,6 +58,7 @@ def test_workflows_fit_the_schemas(shown: list[pathlib.Path]) -> None:
     run("check-jsonschema", "--builtin-schema", "vendor.github-actions", ACTION)
 
 
+@pytest.mark.integration
 def test_workflows_pass_actionlint(shown: list[pathlib.Path], tmp_path: pathlib.Path) -> None:
     run("actionlint", *WORKFLOWS, *shown)
     # actionlint knows the action's inputs and outputs only if it is in the workflow's repository.
@@ -69,6 +70,7 @@ def test_workflows_pass_actionlint(shown: list[pathlib.Path], tmp_path: pathlib.
     run("actionlint", *shown)
 
 
+@pytest.mark.integration
 def test_workflows_are_safe(shown: list[pathlib.Path]) -> None:
     config = ROOT / ".github" / "zizmor.yml"
     run("zizmor", "--offline", "--no-progress", "--config", config, ACTION, *WORKFLOWS, *shown)
@@ -84,6 +86,7 @@ def test_workflow_scripts_are_sound(path: pathlib.Path) -> None:
     run("shellcheck", "--shell", "bash", "-", text="\n".join(f"(\n{one}\n)" for one in scripts))
 
 
+@pytest.mark.integration
 def test_the_scripts_in_files_are_sound() -> None:
     run("shellcheck", *(ROOT / ".ci").iterdir(), ROOT / "reports" / "action" / "start.sh")
     run("shellcheck", *(ROOT / "reports" / "tests" / "runner" / "programs").iterdir())

@@ -74,6 +74,7 @@ def test_raw_bytes_stay_raw(data):
     assert edited_files.review(data, ["[]byte"], is_seed=True) == ""
 
 
+@pytest.mark.integration
 def test_an_ambiguous_file_keeps_its_meaning_and_gets_a_warning():
     data = '{"send": "caf\xe9"}'.encode()
     assert dialogs.read(data)[0].data == b"caf\xe9"

@@ -116,6 +116,7 @@ def test_memory_is_limited(launch):
         ask(launch(memory_mib=100), b"grow")
 
 
+@pytest.mark.integration
 def test_the_log_of_a_chatty_server_stays_small(launch):
     server = launch()
     ask(server, b"chat chat chat")
@@ -124,6 +125,7 @@ def test_the_log_of_a_chatty_server_stays_small(launch):
     assert eventually(lambda: log.stat().st_blocks * 512 < 2 * guardian.KEPT_LOG_BYTES)
 
 
+@pytest.mark.integration
 def test_a_taken_port_is_replaced(launch, monkeypatch):
     with socket.create_server(("127.0.0.1", 0)) as other:
         ports = [other.getsockname()[1]]
@@ -148,6 +150,7 @@ def test_a_failed_start_names_the_cause_and_the_fix(launch, command, line):
         ask(launch(command, start_seconds=1 if command[0] == "sleep" else 60), b"")
 
 
+@pytest.mark.integration
 def test_nothing_remains_after_the_owner_is_killed(tmp_path):
     code = f"""if True:
         import os, sys

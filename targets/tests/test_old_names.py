@@ -42,6 +42,7 @@ def farm(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactor
     return folder
 
 
+@pytest.mark.integration
 def test_a_module_has_both_names(farm: pathlib.Path, tmp_path: pathlib.Path) -> None:
     """Both names give one module with its current name, whichever is imported first."""
     code = """
@@ -115,6 +116,7 @@ from fuzzfarm.targets.world.real import RealWorld
 
 
 @pytest.mark.integration
+@pytest.mark.core
 @pytest.mark.parametrize("prefixed", [True, False])
 def test_every_old_import_works(farm: pathlib.Path, tmp_path: pathlib.Path, prefixed: bool) -> None:
     """Each gives the current module, and no file runs twice."""
@@ -169,6 +171,8 @@ def test_the_classes_of_stored_values_keep_their_old_names(stored, current):
     assert (kind.__name__, kind.__qualname__) == (current, stored.partition(":")[2])
 
 
+@pytest.mark.integration
+@pytest.mark.core
 def test_an_old_name_runs_as_a_program() -> None:
     """`python -m` reaches the program, which reports the graph that it cannot load."""
     command = [sys.executable, "-m", "fuzzfarm.targets.wire", "no_such_graph:define", "1", "64"]
@@ -227,6 +231,7 @@ def test_one_module():
     assert "1 passed" in run(tmp_path, code, setup="")
 
 
+@pytest.mark.integration
 def test_a_finder_ahead_of_ours_imports_nothing_twice(tmp_path: pathlib.Path) -> None:
     """pytest puts a finder first that searches the folders of packages, as PathFinder does."""
     code = """

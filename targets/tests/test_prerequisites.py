@@ -37,6 +37,7 @@ def server_with(project, **keys):
     return Launched(ServerSettings("mine", project=str(project), command=FILE_SERVER, **keys))
 
 
+@pytest.mark.integration
 @needs_redis
 def test_the_setup_runs_between_the_backend_and_the_server_in_the_project_s_python(tmp_path):
     (tmp_path / "prepare.py").write_text(
@@ -72,6 +73,7 @@ def test_a_failed_step_gets_one_line(tmp_path, keys, message):
         _ = server_with(tmp_path, **keys).address
 
 
+@pytest.mark.integration
 def test_a_missing_postgresql_gets_advice(tmp_path, monkeypatch):
     monkeypatch.setenv("PATH", str(tmp_path))
     monkeypatch.setattr(postgresql, "_INSTALLED", ())
@@ -121,6 +123,7 @@ input()
 
 
 @pytest.mark.integration
+@pytest.mark.core
 @needs_postgresql
 def test_a_killed_owner_leaves_no_process_folder_or_shared_memory(tmp_path):
     def segments():

@@ -102,6 +102,7 @@ def test_a_malformed_port_gets_one_line(project, line, message):
         attached_servers.entries()
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("pattern", ["{tenant}:*", "*"])
 def test_the_scenarios_run_with_the_commands_of_the_entry(project, monkeypatch, pattern):
     if not shutil.which("redis-server") and os.environ.get(requirements.EVERYTHING) != "all":

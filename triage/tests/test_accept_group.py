@@ -33,6 +33,7 @@ def accepted(desk):
     return set(accepted_of(crashes(desk.home)))
 
 
+@pytest.mark.integration
 def test_a_group_is_accepted_split_and_withdrawn(desk, triage, tmp_path):
     first, second, third = (member(desk.home, name).id for name in ("get", "hget", "zscore"))
     assert "2 more crashes; add --group" in triage("accept", first, "--reason", "rare")[2]
@@ -70,6 +71,7 @@ def night(farm, seed):
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_only_another_bug_fails_a_later_night(tmp_path):
     project = tmp_path / "project"
     (project / "seeds").mkdir(parents=True)

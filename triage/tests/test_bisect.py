@@ -207,6 +207,7 @@ def test_an_impossible_request_is_reported_in_one_line(
     assert crashes.load(home, crash.id).bisections == {}
 
 
+@pytest.mark.integration
 def test_an_unreachable_index_is_reported_in_one_line(
     home: Home,
     project: pathlib.Path,

@@ -146,6 +146,7 @@ def test_releases_are_listed_and_installed_from_where_uv_takes_them(
     assert made.version == versions[-1]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("login", ["", "somebody@", "somebody:wrong@"])
 def test_a_login_that_is_missing_or_wrong_is_one_line(
     shelf: Shelf, monkeypatch: pytest.MonkeyPatch, login: str

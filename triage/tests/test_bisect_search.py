@@ -83,6 +83,7 @@ def test_finds_the_tightest_range_there_is(history: History) -> None:
         assert sorted(edge.between) == sorted(best.between)
 
 
+@pytest.mark.integration
 @given(histories())
 def test_never_claims_more_than_was_seen(history: History) -> None:
     """Even with little patience, the true change lies inside the reported range."""
@@ -94,6 +95,7 @@ def test_never_claims_more_than_was_seen(history: History) -> None:
             assert not history.first_bad <= edge.good <= history.last_bad
 
 
+@pytest.mark.integration
 @given(histories(skips=False))
 def test_tries_few_versions(history: History) -> None:
     """Without skips, each side takes at most twice the logarithm of the distance to the change."""

@@ -84,6 +84,7 @@ def test_list_is_one_line_a_crash(home: Home, capsys: pytest.CaptureFixture[str]
     )
 
 
+@pytest.mark.integration
 def test_list_filters_by_target_and_state(home: Home, capsys: pytest.CaptureFixture[str]) -> None:
     """An empty result is reported."""
     resp, sql = stored(home), stored(home, "sql")

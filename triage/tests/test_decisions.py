@@ -290,6 +290,7 @@ def mistaken(tmp_path_factory: pytest.TempPathFactory) -> list[tuple[Ended, bool
     return list(zip(ended, kept, strict=True))
 
 
+@pytest.mark.core
 @pytest.mark.parametrize("number", range(len(MISTAKES)), ids=lambda at: " ".join(MISTAKES[at][0]))
 def test_bad_input_is_one_line(mistaken: list[tuple[Ended, bool]], number: int) -> None:
     """The line names the bad value and the valid ones. The exit code is 2, and nothing changes."""

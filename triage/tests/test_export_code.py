@@ -19,6 +19,7 @@ PARTS = st.lists(
 )
 
 
+@pytest.mark.integration
 @given(PARTS.map(b"".join))
 @example(b"\\" * 100 + b'"' * 100 + b"'")
 @example(bytes(range(256)) * 3)

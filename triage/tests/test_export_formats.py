@@ -74,6 +74,7 @@ def entries() -> list[CrashEntry]:
     ]
 
 
+@pytest.mark.integration
 def test_sarif_keeps_its_schema() -> None:
     """The output is SARIF 2.1.0, with each crash once and the fields that code scanning needs."""
     schema = json.loads((DATA / "sarif-2.1.0.json").read_text(encoding="utf-8"))
@@ -187,6 +188,7 @@ def test_markdown_shows_text_as_text() -> None:
     assert markdown.document([]) == "# Crashes\n\nNo crashes.\n"
 
 
+@pytest.mark.integration
 def test_json_is_read_back_without_loss(
     tmp_path: pathlib.Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -112,6 +112,7 @@ def test_a_plain_target_makes_a_plain_test(registry: Registry) -> None:
     assert names == [test, "shown", "reader", "check"]
 
 
+@pytest.mark.integration
 def test_untrusted_text_stays_text(registry: Registry) -> None:
     """Neither a title nor an input can become code of the file."""
     evil = '"""\nimport os; os.abort()\n\'\'\' \\""" \\N{DIGIT ONE} \x1b[2J \udc80 {0} %s' + '"'

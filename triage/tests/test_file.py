@@ -34,6 +34,7 @@ def desk(hub: GitHub, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> Des
     return Desk(hub, open_home(tmp_path / "home"), capsys)
 
 
+@pytest.mark.integration
 def test_a_crash_becomes_a_complete_issue(desk: Desk) -> None:
     """The issue has a title, labels, invariant, input in three forms, and replay command.
 
@@ -68,6 +69,7 @@ def test_a_crash_becomes_a_complete_issue(desk: Desk) -> None:
     assert (noted.state, noted.issues["octo/hello"].number) == ("filed", 1)
 
 
+@pytest.mark.integration
 def test_an_issue_with_the_internal_name_as_its_label_is_still_recognized(desk: Desk) -> None:
     own = {"target": "pyfunction", "check": "package", "subject": "name://shop"}
     desk.seen(**own)
@@ -80,6 +82,7 @@ def test_an_issue_with_the_internal_name_as_its_label_is_still_recognized(desk: 
     assert (code, desk.ours, err) == (0, [(1, "open")], "1 update\n")
 
 
+@pytest.mark.integration
 def test_a_dry_run_changes_nothing_anywhere(desk: Desk, monkeypatch: pytest.MonkeyPatch) -> None:
     """A dry run lists what --yes would do. Without a token, it does not even read."""
     one, two = desk.seen(1), desk.seen(2)
@@ -106,6 +109,7 @@ def test_a_dry_run_changes_nothing_anywhere(desk: Desk, monkeypatch: pytest.Monk
     )
 
 
+@pytest.mark.integration
 def test_a_dry_run_shows_the_issue_and_the_comment_that_are_then_sent(
     desk: Desk, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -178,6 +182,7 @@ def test_an_interrupted_close_is_finished_by_the_next_run(desk: Desk) -> None:
     assert desk.file()[1].startswith("skip")
 
 
+@pytest.mark.integration
 def test_close_after_sets_the_number_of_passing_replays(desk: Desk) -> None:
     crash = desk.seen()
     desk.file()
@@ -187,6 +192,7 @@ def test_close_after_sets_the_number_of_passing_replays(desk: Desk) -> None:
         assert desk.ours == [(1, state)]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("label", ["wontfix", "fuzz-ignore"])
 def test_an_issue_that_a_user_labelled_is_never_touched(desk: Desk, label: str) -> None:
     """This holds even if the issue is closed and the crash returns."""
@@ -219,6 +225,7 @@ def test_updates_of_a_duplicate_go_to_the_original(desk: Desk) -> None:
     assert desk.ours == [(1, "closed"), (target, "open")]
 
 
+@pytest.mark.integration
 def test_the_cap_leaves_the_rest_for_another_day(desk: Desk) -> None:
     """The deferred crashes are listed and filed the next day, and none is filed twice."""
     for bug in range(5):
@@ -238,6 +245,7 @@ def test_the_cap_leaves_the_rest_for_another_day(desk: Desk) -> None:
     assert len(desk.ours) == 4
 
 
+@pytest.mark.integration
 def test_an_uncertain_crash_is_not_filed_unless_it_is_named(desk: Desk) -> None:
     """This covers new and flaky crashes, and targets that fail on purpose."""
     new = desk.seen(1, tries=0, failed=0)
@@ -267,6 +275,8 @@ BORDERS = [
 ]
 
 
+@pytest.mark.integration
+@pytest.mark.core
 @pytest.mark.parametrize(("changes", "why"), BORDERS)
 def test_a_security_bug_is_written_to_a_file_only(
     desk: Desk, changes: dict[str, Any], why: str
@@ -293,6 +303,7 @@ def test_a_security_bug_is_written_to_a_file_only(
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_a_harmless_end_of_the_process_is_no_secret(desk: Desk) -> None:
     """The process was killed from outside, or exited with its own code."""
     for bug, cause in enumerate(("SIGKILL", "exit 3")):
@@ -302,6 +313,7 @@ def test_a_harmless_end_of_the_process_is_no_secret(desk: Desk) -> None:
     assert len(desk.ours) == 2
 
 
+@pytest.mark.integration
 def test_a_token_in_a_trace_is_not_repeated(desk: Desk) -> None:
     """A subject that prints its environment must not make us publish it."""
     failure = occurrence().failure
@@ -314,6 +326,7 @@ def test_a_token_in_a_trace_is_not_repeated(desk: Desk) -> None:
     assert TOKEN not in json.dumps(desk.hub.issues)
 
 
+@pytest.mark.integration
 def test_json_has_the_same_information(desk: Desk) -> None:
     """One JSON object has the repository, whether changes were made, and each action."""
     crash = desk.seen()

@@ -114,6 +114,7 @@ def test_the_role_of_another_account_makes_nothing_ours(
     assert (len(hub.writes), len(hub.issues)) == (writes, 1)
 
 
+@pytest.mark.integration
 def test_a_comment_of_another_account_is_not_repeated(
     hub: GitHub, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -131,6 +132,7 @@ def test_a_comment_of_another_account_is_not_repeated(
     assert len(hub.comments) == 1
 
 
+@pytest.mark.integration
 def test_a_comment_of_a_stranger_is_neither_believed_nor_edited(
     hub: GitHub, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -12,6 +12,7 @@ from fuzzfarm.triage.tests.test_file import desk, hub
 __all__ = ["desk", "hub"]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("is_old", [False, True])
 def test_a_link_of_the_interface_is_followed(desk: Desk, is_old: bool) -> None:
     """No comment names the original, so only GitHub's link does.
@@ -38,6 +39,7 @@ def test_a_link_of_the_interface_is_followed(desk: Desk, is_old: bool) -> None:
     assert [len(desk.hub.comments_of(number)) for number in (1, original)] == [0, 1]
 
 
+@pytest.mark.integration
 def test_the_link_counts_more_than_a_guess_in_a_comment(desk: Desk) -> None:
     """A bot suggested a different original before the user decided."""
     desk.seen()
@@ -50,6 +52,7 @@ def test_the_link_counts_more_than_a_guess_in_a_comment(desk: Desk) -> None:
     assert [len(desk.hub.comments_of(number)) for number in (guess, original)] == [0, 1]
 
 
+@pytest.mark.integration
 def test_a_duplicate_is_named_in_the_issue_too(desk: Desk) -> None:
     """A user named the original in the body. Text from the crash itself does not count."""
     desk.seen()
@@ -67,6 +70,7 @@ def test_a_duplicate_is_named_in_the_issue_too(desk: Desk) -> None:
     assert [len(desk.hub.comments_of(number)) for number in (original, other)] == [1, 0]
 
 
+@pytest.mark.integration
 def test_the_later_one_of_two_may_be_kept(desk: Desk) -> None:
     """Two machines filed the crash, and a user closed the first issue as a duplicate."""
     desk.seen()
@@ -81,6 +85,7 @@ def test_the_later_one_of_two_may_be_kept(desk: Desk) -> None:
     assert desk.ours == [(1, "closed"), (second, "open")]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("where", ["elsewhere", "nowhere"])
 def test_a_duplicate_that_cannot_be_followed_is_left_alone(desk: Desk, where: str) -> None:
     """The original is in another repository, or GitHub does not report one."""

@@ -22,6 +22,7 @@ FAULTS = ["502", "502 after", "reset", "reset after", "secondary", "garbage"]
 REQUESTS = ("GET hello", "POST labels", "POST issues", "POST comments", "PATCH 1")
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("fault", FAULTS)
 def test_a_failed_write_is_done_once(desk: Desk, fault: str) -> None:
     """A create, comment or edit is retried if it had no effect, and found if it had."""
@@ -41,6 +42,7 @@ def test_a_failed_write_is_done_once(desk: Desk, fault: str) -> None:
     assert len(desk.hub.shown) == 5
 
 
+@pytest.mark.integration
 def test_a_limit_is_waited_for(desk: Desk) -> None:
     """The primary rate limit resets by GitHub's clock, which may differ from ours by hours."""
     desk.seen()
@@ -53,6 +55,7 @@ def test_a_limit_is_waited_for(desk: Desk) -> None:
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_a_lost_response_causes_no_duplicate(desk: Desk) -> None:
     """The issue was created but no response came. It is found instead of being created again."""
     desk.seen()
@@ -62,6 +65,7 @@ def test_a_lost_response_causes_no_duplicate(desk: Desk) -> None:
     assert "creating an issue: the request timed out" in err
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("where", "fault", "code", "words"),
     [
@@ -89,6 +93,7 @@ def test_a_rejection_is_one_line_and_leaves_nothing_half_filed(
     assert desk.ours == [(1, "open"), (2, "open")]
 
 
+@pytest.mark.integration
 def test_content_that_is_rejected_stops_no_other(desk: Desk) -> None:
     """The line gives the reason without the token that GitHub echoed. The exit code is 2."""
     for bug in range(2):
@@ -111,6 +116,7 @@ def test_a_repository_that_takes_no_issues_is_reported(desk: Desk) -> None:
     assert "octo/hello does not exist" in desk.file()[2]
 
 
+@pytest.mark.integration
 def test_labels_that_are_dropped_stop_it_at_the_first(desk: Desk) -> None:
     """GitHub drops labels that an account may not set, and such issues could not be found again."""
     crash, _ = desk.seen(1), desk.seen(2)
@@ -123,6 +129,7 @@ def test_labels_that_are_dropped_stop_it_at_the_first(desk: Desk) -> None:
     assert len(desk.ours) == 2  # the first is known by the home's note
 
 
+@pytest.mark.integration
 def test_an_issue_that_was_deleted_meanwhile_stops_no_other(desk: Desk) -> None:
     """The deleted issue is reported on its own line."""
     for bug in range(2):
@@ -136,6 +143,7 @@ def test_an_issue_that_was_deleted_meanwhile_stops_no_other(desk: Desk) -> None:
     assert sorted(line.split()[0] for line in out.splitlines()) == ["fail", "update"]
 
 
+@pytest.mark.integration
 def test_an_issue_of_a_lost_race_is_healed_when_it_is_found(desk: Desk) -> None:
     """The issue is closed as a duplicate once, and then owns no crash."""
     crash = desk.seen()
@@ -198,6 +206,7 @@ def test_wrong_use_is_one_line(desk: Desk, args: list[str], words: str) -> None:
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_the_token_comes_from_the_environment_and_goes_nowhere(
     desk: Desk, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:

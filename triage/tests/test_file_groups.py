@@ -58,6 +58,7 @@ def test_a_group_gets_one_issue_and_every_crash_has_a_record(desk):
     assert (filed(desk), desk.hub.comments_of(1)) == ([], [])
 
 
+@pytest.mark.integration
 def test_a_simpler_crash_from_another_state_directory_joins_the_issue(desk, other):
     first, second = member(desk.home, "hget"), member(desk.home, "zscore")
     desk.file()
@@ -72,6 +73,7 @@ def test_a_simpler_crash_from_another_state_directory_joins_the_issue(desk, othe
     assert filed(desk) == []
 
 
+@pytest.mark.integration
 def test_issues_of_single_crashes_are_kept_and_the_oldest_open_one_grows(desk):
     old = [member(desk.home, name, time_s=1e9 + len(name)) for name in ("get", "hget", "zscore")]
     assert filed(desk, "--separately") == ["create"] * 3
@@ -161,6 +163,7 @@ def test_a_group_that_was_rejected_is_named_but_not_filed_again(desk):
     assert filed(desk, new.id) == ["create"]
 
 
+@pytest.mark.integration
 def test_a_new_crash_of_a_duplicate_is_announced_in_the_original(desk):
     member(desk.home, "get")
     desk.file()
@@ -189,6 +192,7 @@ def test_a_crash_that_was_split_off_gets_its_own_issue_only_on_request(desk, tmp
     assert desk.ours == [(1, "closed"), (2, "open")]
 
 
+@pytest.mark.integration
 def test_a_return_is_announced_while_other_crashes_keep_the_issue_open(desk):
     first, _ = member(desk.home, "get"), member(desk.home, "hget")
     desk.file()
@@ -199,6 +203,7 @@ def test_a_return_is_announced_while_other_crashes_keep_the_issue_open(desk):
     assert f"`{first.id}` is back" in desk.hub.comments_of(1)[-1]["body"]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("names", "files_fix"), [(["get"], False), (["get", "hget"], False), (["get", "hget"], True)]
 )
@@ -221,6 +226,7 @@ def test_each_return_of_the_same_code_is_announced_in_an_open_issue(desk, names,
         assert sum("is back" in comment["body"] for comment in desk.hub.comments_of(1)) == count
 
 
+@pytest.mark.integration
 def test_probable_evidence_does_not_bury_a_crash_in_a_rejected_issue(desk):
     member(desk.home, "get", data=b"one input")
     desk.file()
@@ -232,6 +238,8 @@ def test_probable_evidence_does_not_bury_a_crash_in_a_rejected_issue(desk):
     assert same.id not in desk.hub.issues[2]["body"]
 
 
+@pytest.mark.integration
+@pytest.mark.core
 def test_a_crash_that_an_older_version_listed_for_a_weak_clue_stays_listed(desk):
     first = member(desk.home, "get")
     desk.file()
@@ -243,6 +251,7 @@ def test_a_crash_that_an_older_version_listed_for_a_weak_clue_stays_listed(desk)
     assert filed(desk, buried.id, "--separately") == ["create"]
 
 
+@pytest.mark.integration
 def test_private_and_unconfirmed_crashes_are_in_no_issue(desk):
     public = [member(desk.home, name).id for name in ("hget", "zscore")]
     private, flaky = member(desk.home, "del", check="gone"), member(desk.home, "set", failed=1)
@@ -252,6 +261,7 @@ def test_private_and_unconfirmed_crashes_are_in_no_issue(desk):
     assert not [text for text in (private.id, private.title, flaky.id) if text in sent]
 
 
+@pytest.mark.integration
 def test_the_limit_holds_back_the_least_severe_groups(desk):
     crashes = [member(desk.home, name) for name in ("get", "hget")]
     severe = desk.seen()
@@ -281,6 +291,7 @@ def test_two_machines_that_file_a_group_at_once_keep_one_issue(desk, other, monk
     assert filed(other) == []
 
 
+@pytest.mark.integration
 def test_a_full_issue_continues_in_another(desk, monkeypatch):
     monkeypatch.setattr(roster, "MAX_MEMBERS", 3)
     ids = [member(desk.home, "get" + "x" * size).id for size in range(2)]
@@ -301,6 +312,7 @@ def test_a_list_with_the_longest_results_fits_into_an_issue(desk):
         assert len(roster.updated(body, fitting, 3).body) <= 65_536
 
 
+@pytest.mark.integration
 def test_a_title_cannot_forge_a_marker(desk):
     forged = markers.member("crash-" + "0" * 12, None)
     ids = [member(desk.home, name).id for name in ("get", f"`\n{forged}\n@octo")]

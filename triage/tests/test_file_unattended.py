@@ -64,6 +64,7 @@ def log_run(desk, *items):
             log.receive(events.Envelope("tonight", time.time(), None, event))
 
 
+@pytest.mark.integration
 def test_a_dismissal_closes_the_issue_until_the_crash_returns(desk):
     crash, empty = desk.seen(), elsewhere(desk)
     assert changes(desk) == ["create"]
@@ -79,6 +80,7 @@ def test_a_dismissal_closes_the_issue_until_the_crash_returns(desk):
     assert changes(desk) == []
 
 
+@pytest.mark.integration
 def test_a_crash_that_was_seen_after_its_dismissal_needs_a_run_without_it(desk):
     crash, other = desk.seen(), elsewhere(desk)
     changes(desk)
@@ -91,6 +93,7 @@ def test_a_crash_that_was_seen_after_its_dismissal_needs_a_run_without_it(desk):
     assert changes(other) == ["close"]
 
 
+@pytest.mark.integration
 def test_a_group_closes_when_the_rest_is_fixed_and_a_person_can_reopen_it(desk):
     wrong, laptop = desk.seen(), elsewhere(desk)
     changes(desk)
@@ -105,6 +108,7 @@ def test_a_group_closes_when_the_rest_is_fixed_and_a_person_can_reopen_it(desk):
     assert changes(desk) == []
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("is_stored", "age_days", "job", "options", "reason"),
     [
@@ -128,6 +132,7 @@ def test_the_one_comment_needs_evidence(desk, is_stored, age_days, job, options,
     assert ("#1" in again, reason in again, "comment" in again) == (True, True, False)
 
 
+@pytest.mark.integration
 def test_no_comment_comes_from_another_place_or_for_a_private_crash(desk, monkeypatch):
     def filed_in(job):
         monkeypatch.setenv("GITHUB_RUN_ID", "7" if job else "")
@@ -147,6 +152,7 @@ def test_no_comment_comes_from_another_place_or_for_a_private_crash(desk, monkey
     assert filed_in("nightly") == ["close"]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("is_stored", [True, False])
 @pytest.mark.parametrize(
     ("target", "check", "subject"),

@@ -34,6 +34,7 @@ def reduced(data: bytes, shows: Callable[[bytes], bool], hints: Hints | None = N
     return result
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("split", [paragraphs, lines, tokens, resp_tokens])
 @given(data=PROGRAM)
 def test_pieces_join_to_the_input(split: Callable[[bytes], list[bytes]], data: bytes) -> None:
@@ -76,6 +77,7 @@ def test_an_invalid_document_is_rejected(data: bytes) -> None:
         JSON.parse(data)
 
 
+@pytest.mark.integration
 @given(PROGRAM)
 @settings(max_examples=200, deadline=None)
 def test_brackets_that_match_are_kept_as_they_are(data: bytes) -> None:

@@ -101,6 +101,7 @@ def counter(subject: tuple[int, bool]) -> type[RuleBasedStateMachine]:
     return Counter
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("total", "must_open", "rules", "left"),
     [

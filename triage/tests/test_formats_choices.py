@@ -44,6 +44,7 @@ def test_parts_that_depend_on_each_other_shrink_together() -> None:
     assert all(size == len(text) for size, text in seen)
 
 
+@pytest.mark.integration
 def test_choices_go_through_bytes() -> None:
     """A result's choices can be stored, and shrinking them again changes nothing."""
     strategy = st.dictionaries(st.text(max_size=5), st.binary(max_size=300), max_size=4)
@@ -63,6 +64,7 @@ def _of(strategy: st.SearchStrategy[Any]) -> tuple[Any, ...]:
     return (True, "name", b"12" * 20 + b"\xca\xfe" + b"34" * 20, True, "other", b"zz", False)
 
 
+@pytest.mark.integration
 def test_hypothesis_itself_finds_nothing_smaller() -> None:
     """The result of `hypothesis.find` is no smaller than ours."""
     strategy = st.recursive(st.integers(), lambda inside: st.lists(inside, max_size=3))

@@ -68,6 +68,7 @@ def outside(text: str) -> str:
     return "\n".join(found)
 
 
+@pytest.mark.integration
 @given(untrusted)
 @example(EVIL)
 def test_code_holds_whatever_it_is_given(text: str) -> None:
@@ -78,6 +79,7 @@ def test_code_holds_whatever_it_is_given(text: str) -> None:
         assert "\n<!--" not in made
 
 
+@pytest.mark.integration
 @given(untrusted)
 @example(EVIL)
 def test_a_title_is_one_short_line_without_mentions(text: str) -> None:

@@ -79,6 +79,7 @@ def test_a_limit_is_waited_for_as_long_as_github_specifies() -> None:
     assert 120 <= clock.slept[-1] <= 121
 
 
+@pytest.mark.integration
 @given(
     st.lists(
         st.sampled_from(

@@ -37,6 +37,7 @@ def test_joining_is_a_union(a: OccurrenceTotals, b: OccurrenceTotals, c: Occurre
     assert occurrences.joined(a, b).count >= max(a.count, b.count)
 
 
+@pytest.mark.integration
 @given(tallies)
 def test_facts_survive_a_comment(one: OccurrenceTotals) -> None:
     """Any facts survive a round trip through a hidden marker."""
@@ -49,6 +50,7 @@ def test_facts_survive_a_comment(one: OccurrenceTotals) -> None:
 
 
 @pytest.mark.integration
+@pytest.mark.core
 @given(
     st.recursive(
         st.none() | st.integers() | st.text(max_size=5) | st.floats(),
@@ -64,6 +66,7 @@ def test_damaged_facts_are_ignored(value: object) -> None:
     occurrences.from_record(markers.read_facts(text, "crash-0123456789ab"))
 
 
+@pytest.mark.integration
 def test_a_thousand_nights_fit_into_a_comment() -> None:
     """Older runs are summed once. The total stays exact if runs are reported in order."""
     total = OccurrenceTotals()

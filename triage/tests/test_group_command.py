@@ -80,6 +80,7 @@ def test_tracing_joins_the_crashes_of_one_line(farm):
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_a_split_takes_a_crash_out_of_its_group(farm):
     _, (one, _) = imported(farm, FAILING[:2])
     assert "groups: 1 " in farm.triage("group").stdout
@@ -100,6 +101,7 @@ def test_a_subject_that_does_not_load_is_reported(farm):
     assert "cannot be traced" in done.line
 
 
+@pytest.mark.integration
 def test_an_import_brings_the_newest_spectrum(tmp_path, capsys):
     homes = [open_home(tmp_path / name) for name in ("old", "new", "damaged", "merged")]
     for time_s, home in enumerate(homes[:3]):

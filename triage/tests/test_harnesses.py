@@ -90,6 +90,7 @@ def test_a_minimized_crash_shows_its_own_values_and_the_atheris_command(farm: Fa
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_a_crash_is_fixed_only_while_its_harness_runs_and_passes(farm: Farm) -> None:
     crash = imported(farm)
 
@@ -169,6 +170,7 @@ def test_another_version_keeps_the_options_of_a_crash(
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_git_bisection_runs_the_current_harness_on_each_revision(farm: Farm) -> None:
     crash = imported(farm)
     shutil.rmtree(farm.project / "fuzz")
@@ -181,6 +183,7 @@ def test_git_bisection_runs_the_current_harness_on_each_revision(farm: Farm) -> 
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_clean_removes_collected_seeds(farm: Farm) -> None:
     folder = write(farm.home / "seeds/pyharness/atheris-x" / ("0" * 16), {"seed": "a"})
     assert farm.fuzz("clean").code == 0

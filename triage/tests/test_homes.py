@@ -124,6 +124,7 @@ def made(several: Sequence[Machine]) -> Iterator[tuple[Path, list[Home]]]:
 
 
 @pytest.mark.integration
+@pytest.mark.core
 @settings(max_examples=EXAMPLES, deadline=None)
 @given(
     st.lists(machines, min_size=3, max_size=3),
@@ -143,6 +144,7 @@ def test_any_order_any_number_of_times(
 
 
 @pytest.mark.integration
+@pytest.mark.core
 @settings(max_examples=EXAMPLES, deadline=None)
 @given(st.lists(machines, min_size=3, max_size=3))
 def test_importing_is_associative(several: list[Machine]) -> None:
@@ -155,6 +157,7 @@ def test_importing_is_associative(several: list[Machine]) -> None:
 
 
 @pytest.mark.integration
+@pytest.mark.core
 @settings(max_examples=EXAMPLES, deadline=None)
 @given(st.lists(machines, min_size=2, max_size=2))
 def test_nothing_is_forgotten(several: list[Machine]) -> None:

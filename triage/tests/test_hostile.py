@@ -134,6 +134,7 @@ def damaged(project: Path, tmp_path_factory: pytest.TempPathFactory) -> dict[str
     }
 
 
+@pytest.mark.core
 @pytest.mark.parametrize("how", DAMAGE)
 def test_a_damaged_crash_is_one_line(damaged: dict[str, Damaged], how: str) -> None:
     """A subcommand that is given the crash reports the damage, does nothing and exits with code 2.

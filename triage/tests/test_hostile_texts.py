@@ -150,6 +150,7 @@ def named(project: Path, tmp_path_factory: pytest.TempPathFactory) -> dict[str, 
     return dict(zip(LOGS, fire(project, commands), strict=True))
 
 
+@pytest.mark.core
 @pytest.mark.parametrize("language", LOGS)
 def test_a_traceback_in_any_language(named: dict[str, Ended], language: str) -> None:
     """The failing location is found with any log prefix and any message."""

@@ -325,6 +325,7 @@ def test_json_output(home: Home, other: Home, capsys: pytest.CaptureFixture[str]
     assert "is missing or does not have the SHA-256" in problem["reason"]
 
 
+@pytest.mark.integration
 def test_many_lines_are_cut_short(
     home: Home, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -385,6 +386,7 @@ def test_mistakes_are_one_line(
     assert err.count("\n") == 1
 
 
+@pytest.mark.integration
 def test_a_prefix_names_an_imported_crash(
     home: Home, other: Home, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -255,6 +255,7 @@ def test_one_file_has_a_cap(take: Callable[..., Taken]) -> None:
     assert len(taken.refused) == 1
 
 
+@pytest.mark.integration
 def test_all_files_have_a_cap(take: Callable[..., Taken]) -> None:
     """In a tar, skipped files count too, because skipping them requires decompression."""
     files = [(f"crashes/crash-{number:012x}/input", bytes(1 << 20)) for number in range(8)]
@@ -346,6 +347,8 @@ def test_a_truncated_archive_is_reported(
         assert taken.files.items() <= whole.files.items()
 
 
+@pytest.mark.integration
+@pytest.mark.core
 @pytest.mark.parametrize("pack", [zipped, tarred, gzipped])
 def test_damage_never_breaks_the_farm(
     take: Callable[..., Taken], pack: Callable[..., bytes]

@@ -132,6 +132,7 @@ def afl(folder: Path) -> dict[str, bytes]:
     return files
 
 
+@pytest.mark.integration
 def test_afl_crash_files_are_imported(
     home: Home, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -188,6 +189,7 @@ def test_without_a_selection(
     assert not list(crashes(home))
 
 
+@pytest.mark.integration
 def test_a_file_that_a_user_calls_an_input(
     home: Home, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -198,6 +200,7 @@ def test_a_file_that_a_user_calls_an_input(
     assert kinds(home)["exception"].data == b"EX"
 
 
+@pytest.mark.integration
 def test_an_empty_and_a_huge_input(
     home: Home, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -78,6 +78,7 @@ def test_the_first_in_order_counts_not_the_fastest(pool: CandidatePool) -> None:
     assert pool.find(iter([b"fail"] * 300), False) is None
 
 
+@pytest.mark.integration
 def test_it_does_not_look_far_beyond_the_answer(pool: CandidatePool) -> None:
     """Candidates are consumed lazily."""
     taken = 0
@@ -92,6 +93,7 @@ def test_it_does_not_look_far_beyond_the_answer(pool: CandidatePool) -> None:
     assert taken < 5000
 
 
+@pytest.mark.integration
 def test_others_are_remembered_with_their_smallest_input(pool: CandidatePool) -> None:
     """Each other crash is stored under its own fingerprint."""
     assert pool.find(iter([b"a long other one", b"other"]), True) is None
@@ -128,6 +130,7 @@ def test_children_that_end_again_and_again_are_a_mistake(pool: CandidatePool) ->
         pool.find(cases(), True)
 
 
+@pytest.mark.integration
 def test_time_ends_a_search(pool: CandidatePool) -> None:
     """This holds even while a candidate runs, and the children stay usable."""
     pool.until_s = time.monotonic() + 0.2
@@ -137,6 +140,8 @@ def test_time_ends_a_search(pool: CandidatePool) -> None:
     assert pool.find(iter([b"x", b"fail"]), True) == 1
 
 
+@pytest.mark.integration
+@pytest.mark.core
 def test_a_subject_that_is_missing_is_reported(
     tmp_path: pathlib.Path, project: pathlib.Path
 ) -> None:

@@ -45,6 +45,7 @@ def name_of(text: str) -> str | None:
     return fingerprint(failure, ()) if failure else None
 
 
+@pytest.mark.integration
 def test_a_folder_of_logs_is_imported_as_one_crash_for_each_bug(
     home: Home, tmp_path: pathlib.Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -147,6 +147,7 @@ def test_lowest_finds_the_least_number(least: int, more: int) -> None:
     assert judge.executions < 200
 
 
+@pytest.mark.integration
 @settings(max_examples=40, deadline=None)
 @given(st.binary(min_size=1, max_size=6), st.integers(0, 2**32))
 def test_only_the_needed_bytes_are_left(needle: bytes, seed: int) -> None:

@@ -133,6 +133,7 @@ def assert_survives(farm, selection, inputs):
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_a_function_gets_its_stored_arguments(farm):
     inputs = [FIELD.join([b"a", b"b", b"\1", b"\1", box]) for box in (b"\xff", b"\0\xff")]
     assert_survives(farm, "pyfunction:call@name://lab:wrap", inputs)
@@ -148,6 +149,7 @@ def test_a_program_gives_its_arguments_to_the_same_parameters(farm):
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_a_function_that_has_lost_a_parameter_gives_no_verdict(farm):
     selection, data = "pyfunction:call@name://lab:cut", FIELD + b"\7"
     ((outcome, _),) = replay(farm, selection, [data])

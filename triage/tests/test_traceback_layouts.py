@@ -132,6 +132,7 @@ def test_escaped_texts_are_read(line: str) -> None:
     assert name(f"starting\n{line}\ngoing on\n") == name(TEXT) != "none"
 
 
+@pytest.mark.integration
 @given(st.lists(st.text(alphabet="E>_ :'\"\\n{}defin().py0~^", max_size=30)))
 def test_any_text_is_harmless(lines: list[str]) -> None:
     """Text that only resembles a layout causes no error."""

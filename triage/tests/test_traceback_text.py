@@ -328,6 +328,7 @@ def test_repeats_are_bounded() -> None:
     assert 10 < len(found.frames) < 50
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("size", [1000, pytest.param(20_000, marks=pytest.mark.nightly)])
 def test_a_long_chain_keeps_both_ends(size: int) -> None:
     """The nearest and furthest of very many causes are kept, and parsing stays fast."""

@@ -114,6 +114,7 @@ WRAPPINGS = st.tuples(
 )
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("count", [150, pytest.param(10_000, marks=pytest.mark.nightly)])
 def test_any_wrapping_gives_the_name_of_the_plain_traceback(errors, folder, count) -> None:
     texts = {(bug, how): how(errors[bug]) for bug in BUGS for how in (plain, unmarked, boxed)}
@@ -155,6 +156,7 @@ def test_a_cloud_function_and_a_shell_move_lines(errors) -> None:
     assert {name(read(text)) for text in texts} == {name(read(plain(errors["key"])))}
 
 
+@pytest.mark.integration
 def test_the_end_of_a_long_file_keeps_its_encoding(errors, tmp_path) -> None:
     text = plain(errors["key"])
     (tmp_path / "log").write_bytes(f"{'x' * MAX_BYTES}\n{text}".encode("utf-16-be"))

@@ -39,6 +39,7 @@ def counted(monkeypatch: pytest.MonkeyPatch) -> Callable[[Any, str], collections
     return count
 
 
+@pytest.mark.integration
 def test_tests_of_one_check_share_their_code(
     tmp_path: pathlib.Path,
     capsys: pytest.CaptureFixture[str],
@@ -68,6 +69,7 @@ def test_tests_of_one_check_share_their_code(
     assert listed.total() <= 1
 
 
+@pytest.mark.integration
 def test_an_import_reads_each_crash_a_few_times_however_many_there_are(
     tmp_path: pathlib.Path,
     capsys: pytest.CaptureFixture[str],

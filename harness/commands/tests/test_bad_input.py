@@ -162,6 +162,7 @@ def test_replay_rejects_what_cannot_run(farm: Farm, tmp_path: pathlib.Path) -> N
     assert farm.fuzz("replay", str(file), "import_ends").code == 2
 
 
+@pytest.mark.core
 def test_a_version_that_does_not_exist_is_missing(farm: Farm) -> None:
     """One line names the version, the exit code is 3, and the state directory is unchanged."""
     done = farm.fuzz("run", "resp:parse@redis-py==0.0.1.dev99", "--seconds", "5")
@@ -170,6 +171,7 @@ def test_a_version_that_does_not_exist_is_missing(farm: Farm) -> None:
     assert list((farm.home / "crashes").glob("crash-*")) == []
 
 
+@pytest.mark.core
 def test_a_home_below_a_file_cannot_be_written(farm: Farm, tmp_path: pathlib.Path) -> None:
     """The error comes at once and suggests an alternative. The file is unchanged."""
     file = tmp_path / "file"

@@ -60,6 +60,7 @@ def test_more_inputs_reach_more_branches(tmp_path: pathlib.Path) -> None:
     assert few["all_lines"] == more["all_lines"]
 
 
+@pytest.mark.core
 def test_pages_and_a_table_are_made(tmp_path: pathlib.Path) -> None:
     """The table names the subject's file, and the HTML pages are in the state directory."""
     farm = _farm(tmp_path, b"A")
@@ -71,6 +72,7 @@ def test_pages_and_a_table_are_made(tmp_path: pathlib.Path) -> None:
     assert "subject.py" in page.read_text(encoding="utf-8")
 
 
+@pytest.mark.core
 def test_an_unknown_target_is_reported(tmp_path: pathlib.Path) -> None:
     """A selection that matches nothing is a usage error."""
     done = _farm(tmp_path, b"A").fuzz("coverage", "nothing-like-this")

@@ -16,6 +16,7 @@ def test_each_listed_summary_is_that_of_its_command(program):
     assert listed == {name: summary_of(verbs.get_command(None, name)) for name in names}
 
 
+@pytest.mark.integration
 def test_the_help_imports_no_command(tmp_path):
     script = """
         import sys

@@ -20,6 +20,7 @@ def _project(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
 
 
+@pytest.mark.integration
 def test_every_target_is_shown_with_checks_and_subjects() -> None:
     """The list goes to stdout. Broken targets go to stderr and do not stop the listing."""
     result = CliRunner().invoke(command, ["--verbose"])
@@ -44,6 +45,7 @@ def test_json_has_the_same_information() -> None:
     assert [item["name"] for item in shown["broken"]] == ["absent_q"]
 
 
+@pytest.mark.integration
 def test_a_selection_shows_only_what_it_matches() -> None:
     """Without a subject, all subjects are listed.
 
@@ -58,6 +60,7 @@ def test_a_selection_shows_only_what_it_matches() -> None:
         assert isinstance(raised, FarmError), wrong
 
 
+@pytest.mark.integration
 def test_the_overview_of_a_large_project_fits_on_a_screen(tmp_path, monkeypatch) -> None:
     monkeypatch.setenv("COLUMNS", "80")
     (tmp_path / "pyproject.toml").write_text('[project]\nname = "shop"\nversion = "1"\n')
@@ -77,6 +80,7 @@ WSGI = "def app(environ, start_response):\n    return []\n"
 ENTRY = '[tool.fuzzfarm.servers.mine]\napp = "shop:app"\n'
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("source", "settings", "kinds"),
     [

@@ -76,6 +76,7 @@ def test_a_new_target_works_at_once(tmp_path: pathlib.Path) -> None:
 
 
 @pytest.mark.integration
+@pytest.mark.core
 @pytest.mark.parametrize("package", ["targets", "fuzzfarm.targets"])
 def test_a_target_from_an_earlier_version_still_works(tmp_path: pathlib.Path, package: str) -> None:
     """Earlier versions wrote the same files with other imports."""

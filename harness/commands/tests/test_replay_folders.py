@@ -99,6 +99,7 @@ def test_several_paths_run_on_a_function_and_an_unreadable_one_is_no_pass(farm):
 
 
 @pytest.mark.integration
+@pytest.mark.core
 @pytest.mark.parametrize(
     ("arguments", "code", "message"),
     [

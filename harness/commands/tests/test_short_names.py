@@ -100,6 +100,7 @@ def test_a_package_and_its_tests_have_different_names():
 
 
 @pytest.mark.integration
+@pytest.mark.core
 @pytest.mark.parametrize("job", [FUNCTION, HARNESS])
 def test_a_file_is_replayed_on_a_short_form(project, tmp_path, job):
     done = project.fuzz("replay", "--json", "input", *shlex.split(short_form(job)))
@@ -108,6 +109,7 @@ def test_a_file_is_replayed_on_a_short_form(project, tmp_path, job):
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_errors_have_short_names_and_no_option_is_ignored(project):
     assert (
         "applies to nothing" in project.fuzz("replay", "input", "rows_q:parse", "-max_len=1").line

@@ -75,6 +75,7 @@ def test_the_path_of_a_file_of_tests_is_a_suite(own: Farm) -> None:
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_names_are_case_insensitive(own: Farm) -> None:
     """This applies only if the match is unambiguous."""
     for text in ("CLEAN", "Clean:READ@Own"):
@@ -83,6 +84,7 @@ def test_names_are_case_insensitive(own: Farm) -> None:
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_an_unknown_command_gets_suggestions(own: Farm) -> None:
     """This holds for both programs. `-h` shows help, also for a subcommand."""
     done = own.fuzz("rnu")
@@ -93,6 +95,7 @@ def test_an_unknown_command_gets_suggestions(own: Farm) -> None:
         assert "Usage: fuzz" in own.fuzz(*arguments).stdout
 
 
+@pytest.mark.integration
 def test_without_targets_the_message_suggests_what_to_run(tmp_path: pathlib.Path) -> None:
     """The message is one line with examples."""
     (tmp_path / "project").mkdir()

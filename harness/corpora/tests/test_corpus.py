@@ -335,6 +335,7 @@ def test_an_index_with_outdated_lines_is_rewritten(
     assert store.claims.verdicts("mine") == {kept: NEEDED}
 
 
+@pytest.mark.integration
 def test_two_runs_may_adopt_at_once(store: Corpus, tmp_path: Path) -> None:
     """Each new input goes to one of the runs. Nothing is lost, and no problem is reported."""
     inputs = [str(number).encode() for number in range(600)]

@@ -61,6 +61,7 @@ def test_unusable_seeds_are_skipped_with_one_line(tmp_path: Path) -> None:
     assert "at most 4096" in gigabyte
 
 
+@pytest.mark.integration
 def test_a_large_folder_is_staged_as_a_sample_and_a_list(tmp_path):
     (tmp_path / "seeds").mkdir()
     for number in range(seeds.MANY + 1):

@@ -135,6 +135,8 @@ def test_different_bugs_are_different_crashes(home: Home) -> None:
     assert len(other | same) == 4
 
 
+@pytest.mark.integration
+@pytest.mark.core
 def test_any_unique_prefix_names_a_crash(home: Home) -> None:
     """As in git, an ambiguous or unknown prefix gets a list of candidates."""
     known = [record(home, seen(function=f"f{number}"))[0] for number in range(20)]
@@ -263,6 +265,7 @@ def record_many(root: Path, letter: int) -> None:
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_two_processes_record_at_once(home: Home) -> None:
     """No occurrence is lost, and the smallest input is kept."""
     context = multiprocessing.get_context("spawn")
@@ -326,6 +329,7 @@ known = st.lists(known_once, min_size=1, max_size=3).map(
 
 
 @pytest.mark.integration
+@pytest.mark.core
 @given(known, known, known)
 def test_merging_is_a_union(a: Crash, b: Crash, c: Crash) -> None:
     """Merging is commutative, associative and idempotent."""
@@ -336,6 +340,7 @@ def test_merging_is_a_union(a: Crash, b: Crash, c: Crash) -> None:
 
 
 @pytest.mark.integration
+@pytest.mark.core
 @given(known, known)
 def test_merging_forgets_nothing(a: Crash, b: Crash) -> None:
     """The result has the runs, subjects and checks of both, and the smallest confirmed input."""

@@ -4,6 +4,8 @@ import functools
 import itertools
 import json
 
+import pytest
+
 from fuzzfarm.harness.crashes import store
 from fuzzfarm.harness.failures import fingerprint
 from fuzzfarm.harness.failures.case_report import CaseReport, Cause, SuspectedLine
@@ -23,6 +25,7 @@ def occurrence(data, test="test_a", suspect=None, *, is_provisional=False):
     return store.Occurrence(*where, failure, (), data, "run", 1.0, failed=1, tries=1)
 
 
+@pytest.mark.integration
 def test_the_examples_do_not_depend_on_the_order_of_merging():
     occurrences = [
         occurrence(b"not shrunk"),
@@ -37,6 +40,7 @@ def test_the_examples_do_not_depend_on_the_order_of_merging():
         assert kept == [b"1", b"another parameter", b"second"]
 
 
+@pytest.mark.integration
 def test_the_id_of_version_10_stays_with_the_test_of_the_stored_input(tmp_path):
     home, first, second = Home(tmp_path), occurrence(b"long"), occurrence(b"1", "test_b")
     (old_line,) = {fingerprint.fingerprint(seen.failure, (), 10) for seen in (first, second)}

@@ -135,6 +135,8 @@ def test_events_are_masked_when_they_are_written_or_read(
         assert type(from_json(old).event) is type(event)
 
 
+@pytest.mark.integration
+@pytest.mark.core
 def test_a_log_never_holds_a_secret(tmp_path: pathlib.Path) -> None:
     log = WorkerLog(tmp_path)
     with environment(**SECRETS), log.open() as file:

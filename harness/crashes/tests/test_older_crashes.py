@@ -100,6 +100,7 @@ def _ours(crash: Crash) -> list[Frame]:
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_a_run_counts_them_as_known(tmp_path: Path) -> None:
     """The canary fails only in the stored ways, so no crash is new."""
     farm = Farm(tmp_path / "home", tmp_path)
@@ -123,6 +124,7 @@ def test_files_stored_with_an_old_crash_have_a_path_at_once(tmp_path: Path) -> N
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_the_first_command_on_an_older_home_may_write(tmp_path: Path) -> None:
     """The command minimizes an input, given the crash's old ID."""
     shutil.copytree(STORED, tmp_path / "home")

@@ -86,6 +86,7 @@ def test_without_locks_a_run_may_end_during_a_sweep(tmp_path, monkeypatch):
     at_each_line(race, tmp_path)
 
 
+@pytest.mark.integration
 def test_a_second_gate_is_rejected_and_does_not_disturb_the_first(tmp_path, monkeypatch):
     monkeypatch.setattr(os, "fsync", lambda _: None)  # a hundred homes, maybe on a busy disk
     refused = []

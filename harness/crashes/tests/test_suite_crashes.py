@@ -113,6 +113,7 @@ def test_a_crash_that_keeps_the_old_id_is_not_taken_over(home: Home) -> None:
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_an_export_points_at_the_project(home: Home) -> None:
     """SARIF has the line that the summary shows, and not the library's."""
     done = Farm(home.root, home.root).triage("export", "--format", "sarif")
@@ -123,6 +124,7 @@ def test_an_export_points_at_the_project(home: Home) -> None:
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_each_misuse_is_a_crash_that_the_old_ruling_accepts(ran: tuple[Farm, Done]) -> None:
     """The state machine and a test reach one of them, which stays one crash."""
     farm, _ = ran
@@ -137,6 +139,7 @@ def test_each_misuse_is_a_crash_that_the_old_ruling_accepts(ran: tuple[Farm, Don
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_the_summary_starts_with_the_test_and_lists_the_causes(ran: tuple[Farm, Done]) -> None:
     """The location is the project's line, and nested groups are flattened."""
     summary = ran[1].stdout

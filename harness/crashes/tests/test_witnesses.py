@@ -4,6 +4,7 @@ import dataclasses
 import functools
 import itertools
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -63,6 +64,7 @@ def test_later_and_smaller_inputs_do_not_displace_a_witness():
     assert (rare in kept, len(kept)) == (True, witnesses.MOST_FOUND)
 
 
+@pytest.mark.integration
 @given(st.randoms(use_true_random=True))
 def test_the_limits_do_not_make_a_merge_depend_on_its_order(rng):
     routes = ["", "a", "b", "c", "d"]

@@ -121,6 +121,7 @@ def test_a_finite_job_starts_again_elsewhere_when_its_node_is_lost():
     assert run.held == {1: {"suite": 1}}
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("nodes", "jobs"), [(1, 3), (2, 2), (2, 12), (10, 5), (50, 30)])
 def test_time_follows_discoveries_and_workers_stay_warm(nodes, jobs):
     run = Simulation([Work(f"j{number}") for number in range(jobs)], identical(nodes))

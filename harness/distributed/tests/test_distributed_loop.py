@@ -105,6 +105,7 @@ def run(tmp_path, monkeypatch):
     return run
 
 
+@pytest.mark.integration
 def test_each_node_gets_its_own_seed_the_job_limit_and_a_last_order(run):
     cluster = Cluster("a", "b")
     assert run(cluster, jobs=2) == ("budget", 0)
@@ -115,6 +116,7 @@ def test_each_node_gets_its_own_seed_the_job_limit_and_a_last_order(run):
     assert cluster.orders[0][1].left_s == pytest.approx(60, abs=1)
 
 
+@pytest.mark.integration
 def test_a_lost_node_is_named_and_is_used_again_when_it_answers(run, capsys):
     def script(name, order):
         if name == "secret-host" and order.number == 2 and not failed:
@@ -146,6 +148,7 @@ def test_a_finite_job_moves_to_a_node_that_joins_after_its_node_is_lost(run):
     assert [name for name, order in cluster.orders if JOB in order.weights] == ["a", "b"]
 
 
+@pytest.mark.integration
 def test_a_node_whose_slices_always_fail_gets_a_bounded_number_of_attempts(run):
     def script(name, order):
         if name == "b":
@@ -156,6 +159,7 @@ def test_a_node_whose_slices_always_fail_gets_a_bounded_number_of_attempts(run):
     assert len(cluster.of(events.NodeLost)) == 3
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("selection", "code"), [(OTHER, 3), ("resp:parse@hired*", 0)])
 def test_a_job_that_no_node_can_run_is_rejected_at_once(run, selection, code):
     cluster = Cluster("a", "b")

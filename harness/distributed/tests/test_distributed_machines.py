@@ -211,6 +211,7 @@ def test_a_run_that_loses_all_nodes_does_not_pass(rig):
     print(f"ended after {ends_with_summary(rig, 3).wall_s:.1f} s")
 
 
+@pytest.mark.core
 @pytest.mark.parametrize("failure", ["kill", pytest.param("freeze", marks=pytest.mark.nightly)])
 @pytest.mark.usefixtures("unscaled_deadlines")
 def test_nodes_stop_without_the_scheduler(rig, failure):
@@ -324,6 +325,7 @@ def test_check_lists_the_nodes_and_what_they_can_run(rig, tmp_path):
     assert nodes["equipped"]["can_run"] == ["plain:read@own", "tool:read@own"]
 
 
+@pytest.mark.core
 def test_nightly_runs_on_the_cluster_until_its_plateau(rig):
     with (rig.farm.project / "pyproject.toml").open("a") as settings:
         settings.write(

@@ -291,6 +291,7 @@ PRYING = """
 
 
 @pytest.mark.integration
+@pytest.mark.core
 @pytest.mark.skipif(landlock.abi() < landlock.MINIMUM_ABI, reason="the kernel has no Landlock")
 def test_the_code_under_test_gets_neither_the_key_nor_the_scheduler(
     new_node, tmp_path, monkeypatch

@@ -135,6 +135,7 @@ def fuzz(*words, cwd, variables=()):
 USUAL = {"pyproject.toml", "fuzz_shop.py", "shop.py"}
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("has_git", [True, False])
 def test_ignored_files_and_environments_stay(project, has_git):
     kept = {".gitignore": "*.log\n!keep.log\nbuild/\n", "keep.log": "", "a/.gitignore": "/x\n"}
@@ -194,6 +195,7 @@ def test_built_in_targets_send_no_sources(project):
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_a_second_delivery_sends_only_changed_and_damaged_content(project, node):
     (project / "large").write_bytes(large := os.urandom(3 * BATCH_BYTES))
     (project / "large").chmod(0o751)
@@ -244,6 +246,7 @@ def test_another_version_of_a_subject_is_not_run(project, node):
     assert "the node has sqlparse 0.5.0.1, and this machine has" in missing["sql:total@sqlparse"]
 
 
+@pytest.mark.integration
 def test_importing_dask_does_not_hide_the_versions_of_the_project(tmp_path):
     venv.create(tmp_path, symlinks=True)
     record = {"sqlparse-0.0.1.dist-info/METADATA": "Name: sqlparse\nVersion: 0.0.1\n"}
@@ -257,6 +260,7 @@ def test_importing_dask_does_not_hide_the_versions_of_the_project(tmp_path):
     assert printed.split() == [b"0.0.1", b"True", b"0.0.1"]
 
 
+@pytest.mark.integration
 def test_a_node_without_the_program_gets_no_files(project, node):
     server = '[tool.fuzzfarm.servers.db]\ntarget = "kv"\ncommand = ["no-such-server", "{port}"]\n'
     write(project, {"pyproject.toml": server})
@@ -288,6 +292,7 @@ def test_the_ignored_program_of_a_server_is_sent_and_needs_the_platform(project,
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_a_named_environment_imports_the_workspace(project, node):
     write(project, {"src/sqlparse/__init__.py": ""})  # the node has an installed copy of this
     table = '[tool.fuzzfarm.distributed]\npython = "node"\n'
@@ -303,6 +308,7 @@ def test_a_named_environment_imports_the_workspace(project, node):
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_a_cached_environment_imports_the_new_workspace(project, node):
     settings = PACKAGE.format(json.dumps(pinned("iniconfig")))
     write(project, {"pyproject.toml": settings, "src/shop/__init__.py": ""})
@@ -316,6 +322,7 @@ def test_a_cached_environment_imports_the_new_workspace(project, node):
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_a_failed_build_names_its_cause(project, node):
     write(project, {"requirements.txt": "./vendor/absent\n"})
     with pytest.raises(NodeError, match=r"`uv pip` failed: .*vendor/absent.*`python` in"):
@@ -371,6 +378,7 @@ def test_a_moved_project_gives_the_same_names_and_crashes(project, node):
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_cluster_check_lists_nodes_and_jobs(project):
     server = '[tool.fuzzfarm.servers.db]\ntarget = "kv"\ncommand = ["no-such-server", "{port}"]\n'
     write(project, {"pyproject.toml": server})

@@ -208,6 +208,8 @@ def test_invalid_inputs_are_rejected(cluster, item, reason):
     assert not (cluster.home.root / "corpus").exists()
 
 
+@pytest.mark.integration
+@pytest.mark.core
 def test_damaged_findings_never_raise(cluster):
     put(cluster.node("a"), b"x")
     cluster.crash(cluster.node("a"))
@@ -375,6 +377,7 @@ def test_no_field_of_an_event_is_trusted(cluster):
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_the_benchmark_runs(monkeypatch, capsys):
     """The recording has a fixed amount of work, so that it has inputs on a slow machine too."""
     usual = fuzzfarm.run

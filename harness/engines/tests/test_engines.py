@@ -198,6 +198,7 @@ def test_only_engines_and_front_ends_test_names():
     }
 
 
+@pytest.mark.integration
 def test_no_code_looks_up_a_setting_of_a_subject_by_its_key():
     lookup = re.compile(r"described\.settings(?:\[|\.get\()|\" in \S*described\.settings")
     files = (

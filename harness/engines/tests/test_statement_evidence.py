@@ -58,6 +58,7 @@ FILES = {
 }
 
 
+@pytest.mark.core_cases("web:app-variables5")
 @pytest.mark.parametrize(
     ("selection", "variables"),
     [

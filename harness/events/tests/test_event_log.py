@@ -39,6 +39,7 @@ def test_an_event_log_is_appended_to(tmp_path: Path) -> None:
     assert [from_json(line) for line in lines] == ENVELOPES
 
 
+@pytest.mark.integration
 def test_an_event_log_survives_the_death_of_its_writer(tmp_path: Path) -> None:
     """A received event is on disk even if the process is killed right afterwards."""
     code = (

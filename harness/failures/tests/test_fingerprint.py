@@ -99,6 +99,7 @@ def test_incidental_details_do_not_change_a_fingerprint(
     assert fingerprint(plain, OWN) == fingerprint(other, OWN)
 
 
+@pytest.mark.integration
 @given(own_frames, own_frames, st.sampled_from(["KeyError", "subject.Error"]))
 def test_type_function_and_cause_change_a_fingerprint(one: Frame, other: Frame, type: str) -> None:
     first = Failure("exception", "ValueError", frames=(one,))
@@ -337,6 +338,8 @@ class Reader:
 """
 
 
+@pytest.mark.integration
+@pytest.mark.core
 def test_every_python_version_gives_the_same_fingerprint(tmp_path: Path) -> None:
     """The cases are comprehensions, lambdas, recursion, loops, lines and renamed classes."""
     (tmp_path / "subject.py").write_text(SUBJECT, encoding="utf-8")
@@ -360,6 +363,7 @@ def test_every_python_version_gives_the_same_fingerprint(tmp_path: Path) -> None
     assert expected == ran.stdout.splitlines()
 
 
+@pytest.mark.integration
 @given(st.text(), st.text(), st.text(), st.text(), st.text(), st.text())
 def test_crash_ids_are_unambiguous(a: str, b: str, c: str, x: str, y: str, z: str) -> None:
     """Different parts give different IDs, even if their concatenations are equal."""

@@ -9,6 +9,7 @@ from concurrent.futures.process import _RemoteTraceback
 from pathlib import Path
 from typing import Any
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -51,6 +52,7 @@ def raised(call: Callable[[], object]) -> Failure:
     raise AssertionError("nothing was raised")
 
 
+@pytest.mark.integration
 @given(st.lists(own_frames, max_size=4), own_frames, st.lists(own_frames, max_size=3))
 def test_the_call_path_does_not_matter(way: list[Frame], last: Frame, around: list[Frame]) -> None:
     """A bug is the same through other callers, and whether or not its error is wrapped."""

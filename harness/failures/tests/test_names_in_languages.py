@@ -164,6 +164,7 @@ def test_fatal_and_logged_stack_traces(versions, command, bugs, monkeypatch):
     check_names(bugs, outputs)
 
 
+@pytest.mark.integration
 def test_python_errors_in_a_database_driver(versions):
     bugs = {"name": "register", "mail": "register", "a b'c": "search"}
     bugs |= {"age": "by_age", "remove": "remove"}

@@ -115,6 +115,7 @@ def amid_output(text: str) -> str:
     return f"panic: nothing\n#2\tINITED cov: 3 exec/s: 0\n{text}make: *** Error 1\nINFO: done\n"
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("log", [str, in_ci, among_services, in_syslog, after_an_edit, amid_output])
 def test_each_bug_has_its_own_name(log: Callable[[str], str]) -> None:
     found = {file.stem: name_of(log(report(file.stem))) for file in REPORTS.iterdir()}
@@ -127,6 +128,7 @@ def test_a_stored_failure_keeps_its_name() -> None:
         assert fingerprint(from_record(record), ("mylib",)) == line
 
 
+@pytest.mark.integration
 def test_a_report_that_is_cut_off_is_still_parsed() -> None:
     for name in EXPECTED:
         text = report(name)

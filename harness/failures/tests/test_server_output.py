@@ -65,6 +65,7 @@ def died(request: bytes) -> str:
     return fingerprint(server_output.death(cause, log.decode()), ())
 
 
+@pytest.mark.integration
 def test_the_same_death_has_one_name() -> None:
     """Times, process IDs, addresses and the request differ, but the cause is the same."""
     assert died(b"A1") == died(b"A-longer") == "v2|death|exit 3|-|table full at _: b_"

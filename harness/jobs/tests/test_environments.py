@@ -108,6 +108,7 @@ def test_links_follow_a_farm_that_moved(envs: pathlib.Path) -> None:
     assert link.readlink() == right
 
 
+@pytest.mark.integration
 def test_half_made_environments_are_remade(tmp_path: pathlib.Path) -> None:
     """An environment is rebuilt if it lacks its last file or is for another Python.
 
@@ -124,6 +125,7 @@ def test_half_made_environments_are_remade(tmp_path: pathlib.Path) -> None:
     assert [path.name for path in tmp_path.iterdir() if path.is_dir()] == [folder.name]
 
 
+@pytest.mark.integration
 def test_a_projects_settings_choose_no_versions(
     tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -150,6 +152,7 @@ def test_a_projects_settings_choose_no_versions(
     assert environments.prepare(tmp_path / "envs", subject(), PINNED).version == PINNED
 
 
+@pytest.mark.integration
 def test_another_version_than_was_asked_for_is_rejected(tmp_path: pathlib.Path) -> None:
     recipe = environments.Recipe(("sqlparse==0.5.1",), (f"sqlparse=={PINNED}",), "sqlparse")
     with pytest.raises(
@@ -159,6 +162,7 @@ def test_another_version_than_was_asked_for_is_rejected(tmp_path: pathlib.Path) 
     assert not (tmp_path / "env").exists()
 
 
+@pytest.mark.integration
 def test_concurrent_processes_build_an_environment_once(tmp_path: pathlib.Path) -> None:
     """The second process waits for the first, and uses its environment."""
     with concurrent.futures.ThreadPoolExecutor(4) as pool:
@@ -168,6 +172,7 @@ def test_concurrent_processes_build_an_environment_once(tmp_path: pathlib.Path) 
     assert {item.python for item in made} == {tmp_path / f"sqlparse-{PINNED}" / "bin" / "python"}
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("version", "with_", "expected"),
     [

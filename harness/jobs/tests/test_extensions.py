@@ -175,6 +175,7 @@ def test_a_crash_is_minimized_and_verified_after_a_rebuild(farm: Farm) -> None:
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_a_library_built_by_hand_is_detected_and_children_get_no_preload(
     tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -273,6 +274,7 @@ def test_one_allocation_has_a_limit_of_its_own(farm: Farm) -> None:
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_a_release_is_located_by_its_package_and_file(
     tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

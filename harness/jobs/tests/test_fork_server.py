@@ -104,6 +104,7 @@ def imports(project: pathlib.Path, name: str) -> list[str]:
     return (project / "examples" / name / "imports").read_text().split()
 
 
+@pytest.mark.integration
 def test_a_subject_is_imported_once_for_all_jobs(
     prepared: ForkServerProcess, tmp_path: pathlib.Path
 ) -> None:
@@ -122,6 +123,7 @@ def test_a_subject_is_imported_once_for_all_jobs(
         assert two.ended() is None
 
 
+@pytest.mark.integration
 def test_a_new_fork_continues_after_a_crash(
     prepared: ForkServerProcess, tmp_path: pathlib.Path
 ) -> None:
@@ -138,6 +140,8 @@ def test_a_new_fork_continues_after_a_crash(
         assert imports(project, "counts") == [str(prepared.pid)]
 
 
+@pytest.mark.integration
+@pytest.mark.core
 def test_a_subject_with_threads_has_a_process_for_each_job(
     prepared: ForkServerProcess, tmp_path: pathlib.Path
 ) -> None:
@@ -153,6 +157,7 @@ def test_a_subject_with_threads_has_a_process_for_each_job(
         assert one.ended() is None
 
 
+@pytest.mark.integration
 def test_a_job_that_starts_threads_later_is_sent_elsewhere(
     prepared: ForkServerProcess, tmp_path: pathlib.Path
 ) -> None:
@@ -171,6 +176,7 @@ def test_a_job_that_starts_threads_later_is_sent_elsewhere(
         assert one.ended() == 0
 
 
+@pytest.mark.integration
 def test_workers_end_with_their_prepared_process(
     prepared: ForkServerProcess, tmp_path: pathlib.Path
 ) -> None:

@@ -67,6 +67,7 @@ def test_every_field_is_restored(tmp_path: pathlib.Path) -> None:
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_a_job_of_a_project_is_restored_in_another_process_and_folder(
     project: pathlib.Path, tmp_path: pathlib.Path
 ) -> None:

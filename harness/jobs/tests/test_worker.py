@@ -139,6 +139,7 @@ def reach(state_of: Callable[[], str], wanted: str) -> None:
         select.select([], [], [], 0.005)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("paused", [False, True])
 def test_a_worker_stops_on_request(tmp_path: Path, paused: bool) -> None:
     """The real engine stops even while it is paused. Its remaining messages can still be read."""
@@ -226,6 +227,7 @@ def test_children_die_with_their_parent(tmp_path: Path) -> None:
         parent.communicate()
 
 
+@pytest.mark.integration
 def test_long_lines_arrive_whole(start: Start) -> None:
     """A line that exceeds the pipe's buffer arrives in parts, between short lines."""
     worker = start(
@@ -346,6 +348,7 @@ def test_a_silent_child_gets_escalating_signals(
     assert worker.death(code).kind == "hang"
 
 
+@pytest.mark.integration
 def test_a_busy_child_is_not_woken(start: Start, monkeypatch: pytest.MonkeyPatch) -> None:
     """A silent child that uses CPU time is ended at once.
 
@@ -364,6 +367,7 @@ def test_a_busy_child_is_not_woken(start: Start, monkeypatch: pytest.MonkeyPatch
     assert worker.death(worker.ended() or 0).kind == "hang"
 
 
+@pytest.mark.integration
 def test_a_child_that_waits_for_a_cpu_is_not_taken_for_a_hang(start):
     code = "from fuzzfarm.harness.tests.starvation import starve\nsay()\nstarve(1.5)\nos._exit(0)"
     with starvation.busy_core():

@@ -16,6 +16,7 @@ BRIEFLY = ("--executions", "3", "--jobs", "1", "--fail-on", "nothing")
 TARGETS = [name for name, found in discover().found.items() if "reference" in found.target.subjects]
 
 
+@pytest.mark.core
 def test_the_suggested_command_runs_in_the_same_environment(tmp_path):
     venv.create(tmp_path / "env", symlinks=True)
     farm = Farm(tmp_path / "home", tmp_path)
@@ -47,6 +48,7 @@ def test_without_packages_only_the_standard_library_is_suggested(monkeypatch):
     assert real_subjects.untested("path", ["path"], ()) == ["path@http-server"]
 
 
+@pytest.mark.core
 def test_a_suggested_compiled_subject_passes_the_health_check(farm):
     done = farm.fuzz("run", "mysql:gtids@asyncmy", "mysql:escape@asyncmy", *BRIEFLY)
     assert done.code == 0, done.stdout + done.stderr

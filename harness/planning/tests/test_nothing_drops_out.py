@@ -135,6 +135,7 @@ def test_a_harness_of_the_base_that_is_gone_gives_no_verdict_unless_it_is_ignore
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_a_function_and_a_target_of_the_base_must_still_run(farm):
     (farm.project / "pyproject.toml").write_text("")
     assert farm.fuzz("new", "rows").code == 0
@@ -298,12 +299,14 @@ def test_a_bare_run_finds_or_names_everything_in_the_project(farm):
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_the_setting_harnesses_keeps_the_binaries_of_the_builds(farm):
     add_settings(farm, 'harnesses = ["fuzz"]\n')
     add_settings(farm, '[[tool.fuzzfarm.builds]]\ncommand = "true"\nbinaries = ["out/fuzz_c"]\n')
     assert "fuzz run out/fuzz_c" in farm.fuzz("list").stdout
 
 
+@pytest.mark.integration
 def test_earlier_names_are_found_through_several_changes(farm):
     root = farm.project
     edit(root / "pairs.py", "def parse(", "def read(")

@@ -101,6 +101,7 @@ def test_the_base_gets_the_local_configuration_but_no_build_result(changed):
     assert tuple(name for name in (*wanted, *results) if (folder / name).exists()) == wanted
 
 
+@pytest.mark.integration
 def test_the_modules_that_a_change_breaks(changed, tmp_path):
     before = {
         "lab/core.py": FIRST,
@@ -126,6 +127,8 @@ def test_the_modules_that_a_change_breaks(changed, tmp_path):
     ]
 
 
+@pytest.mark.integration
+@pytest.mark.core
 def test_the_names_and_keywords_that_a_change_removes(changed, tmp_path):
     cart = "class Cart:\n    def add(self, name): ...\n"
     before = {
@@ -197,6 +200,7 @@ def test_a_crash_of_the_change_fails_the_gate_until_it_is_accepted(tmp_path):
     assert (done.code, "1 of 1 kept input" in done.stdout) == (0, True), done
 
 
+@pytest.mark.core
 @integration
 def test_an_old_crash_stays_old_in_a_renamed_function_of_a_moved_module(tmp_path):
     farm = repository(tmp_path, LAB | {"lab/text.py": FIRST.replace("[:1]", "[0]")})

@@ -36,6 +36,7 @@ def history(executions, *found_at, edges=50):
     return History(executions, executions / 1000, edges, found)
 
 
+@pytest.mark.integration
 @given(st.integers(1, 10**9), st.lists(st.integers(0, 10**9), max_size=300))
 def test_no_history_gives_zero_or_certainty(executions, found_at):
     assert 0.05 <= estimate.predict(history(executions, *found_at)) <= 0.95

@@ -50,6 +50,7 @@ UNHEALTHY = {
 
 
 @pytest.mark.integration
+@pytest.mark.core_cases("misspelt module")
 @pytest.mark.parametrize("name", UNHEALTHY)
 def test_an_unhealthy_job_is_named_and_the_run_exits_with_3(tmp_path, name):
     checks, code, instrument, reason, words = UNHEALTHY[name]

@@ -67,6 +67,7 @@ def fair(jobs: Sequence[Job]) -> list[float]:
     return [job.weight / total for job in jobs]
 
 
+@pytest.mark.integration
 @given(JOBS, st.integers(0, 9))
 @settings(deadline=None, max_examples=60)
 def test_the_floor_holds(jobs: list[Job], seed: int) -> None:
@@ -77,6 +78,7 @@ def test_the_floor_holds(jobs: list[Job], seed: int) -> None:
         assert share >= FLOOR * just - slack
 
 
+@pytest.mark.integration
 @given(st.lists(st.sampled_from([0.5, 1.0, 2.0, 5.0]), min_size=1, max_size=6))
 @settings(deadline=None, max_examples=60)
 def test_weights_are_respected(weights: list[float]) -> None:
@@ -86,6 +88,7 @@ def test_weights_are_respected(weights: list[float]) -> None:
         assert share == pytest.approx(just, abs=0.02)
 
 
+@pytest.mark.integration
 @given(JOBS, st.integers(0, 9))
 @settings(deadline=None, max_examples=60)
 def test_a_bonus_is_at_most_threefold(jobs: list[Job], seed: int) -> None:

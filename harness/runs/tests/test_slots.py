@@ -33,6 +33,7 @@ def test_a_job_that_begins_gets_to_work(tmp_path: pathlib.Path) -> None:
     assert int(rest) == MANY - len(begun)
 
 
+@pytest.mark.integration
 def test_executions_count_even_if_the_worker_could_not_report_them(tmp_path: pathlib.Path) -> None:
     """The last execution stops the whole process, so the worker sends no further report."""
     code = f"""

@@ -32,6 +32,7 @@ def processes() -> Iterator[list[subprocess.Popen[bytes]]]:
         process.communicate()
 
 
+@pytest.mark.integration
 def test_waiting_for_a_processor_is_distinguished_from_silence(
     processes: list[subprocess.Popen[bytes]],
 ) -> None:
@@ -101,6 +102,7 @@ os._exit(0)
 """
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("limit", LIMITS)
 def test_a_time_limit_counts_sleep_but_no_wait_for_a_cpu(limit):
     with starvation.busy_core():

@@ -151,6 +151,8 @@ CALLS = {
 }
 
 
+@pytest.mark.integration
+@pytest.mark.core
 def test_real_drivers_are_checked_before_they_connect():
     command = [sys.executable, "-c", DRIVER_SCRIPT, *CALLS]
     done = subprocess.run(command, capture_output=True, text=True, timeout=120, check=True)

@@ -120,6 +120,7 @@ def test_no_form_of_a_blocked_call_is_a_bug(project, store, tmp_path, is_portabl
     }
 
 
+@pytest.mark.core
 def test_a_failure_after_a_blocked_start_is_neither_a_crash_nor_a_pass(project, store):
     done = project.command(*RUN, STORE_PORT=store[0], OPERATIONS="started")
     output = done.stdout + done.stderr

@@ -84,6 +84,7 @@ def test_files_that_an_adapter_creates_stay_usable_by_their_relative_names(tmp_p
     assert snapshot(project.folder) == before
 
 
+@pytest.mark.integration
 @needs_landlock
 def test_a_process_that_an_adapter_starts_is_confined(tmp_path):
     adapter = "os.system(f'echo lost > {PROJECT}/notes')"
@@ -162,6 +163,7 @@ def test_every_command_that_runs_the_code_confines_it(tmp_path):
 
 
 @pytest.mark.integration
+@pytest.mark.core
 @pytest.mark.parametrize("mode", MODES)
 def test_an_undeclared_target_may_write_to_the_temporary_and_cache_folders_only(tmp_path, mode):
     check = f"""

@@ -77,6 +77,7 @@ def notices(run):
 
 
 @pytest.mark.integration
+@pytest.mark.core
 @pytest.mark.parametrize("mode", [MODES[0], pytest.param("python", marks=pytest.mark.nightly)])
 def test_logs_and_databases_work_on_private_copies(tmp_path, mode):
     project = with_data(write_project(tmp_path, WRITERS))
@@ -89,6 +90,7 @@ def test_logs_and_databases_work_on_private_copies(tmp_path, mode):
 
 
 @pytest.mark.integration
+@pytest.mark.core
 @pytest.mark.parametrize(
     ("adapter", "check"),
     [
@@ -129,6 +131,7 @@ def test_minimizing_and_coverage_use_private_copies(tmp_path):
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_a_path_from_the_input_is_blocked_and_reaches_the_detector(tmp_path):
     code = """
     import os
@@ -147,6 +150,7 @@ def test_a_path_from_the_input_is_blocked_and_reaches_the_detector(tmp_path):
 
 
 @pytest.mark.integration
+@pytest.mark.core
 @pytest.mark.parametrize("name", ["state.json", pytest.param("STATE", marks=pytest.mark.nightly)])
 def test_the_advice_allows_one_file_that_need_not_exist(tmp_path, name):
     check = f"""
@@ -190,6 +194,7 @@ while True:
 
 
 @pytest.mark.integration
+@pytest.mark.core
 @needs_landlock
 @pytest.mark.parametrize(
     "script", ["", pytest.param(IN_SHELL, id="shell", marks=pytest.mark.nightly)]
@@ -212,6 +217,7 @@ def test_a_server_may_keep_its_log_and_database_in_the_project(tmp_path, script)
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_only_an_import_may_write_any_file(tmp_path):
     project = write_project(tmp_path, {})
     (project.folder / "app.py").write_text(

@@ -76,6 +76,7 @@ def attacked(request, tmp_path_factory):
     return mode, run, changed
 
 
+@pytest.mark.core
 def test_attempts_in_python_are_blocked_and_reported_once(attacked):
     _, run, changed = attacked
     assert changed.isdisjoint(IN_PYTHON)
@@ -90,6 +91,7 @@ def test_attempts_in_python_are_blocked_and_reported_once(attacked):
         assert not run.of("CrashFound", name)
 
 
+@pytest.mark.core
 def test_only_landlock_blocks_native_code_and_subprocesses(attacked):
     mode, run, changed = attacked
     assert changed & NATIVE.keys() == (set() if mode == "on" else NATIVE.keys())
@@ -152,6 +154,7 @@ def in_own_network(tmp_path, declared, settings="", mode="on"):
     return run, set(run.of("Reached")[0]["names"])
 
 
+@pytest.mark.core
 @pytest.mark.parametrize("mode", MODES)
 def test_connections_beyond_loopback_are_blocked_and_reported(tmp_path, mode):
     run, reached = in_own_network(tmp_path, STRICT, mode=mode)
@@ -165,6 +168,7 @@ def test_connections_beyond_loopback_are_blocked_and_reported(tmp_path, mode):
     assert not run.of("CrashFound")
 
 
+@pytest.mark.core
 @pytest.mark.parametrize(
     ("declared", "settings", "allowed"),
     [("", "", True), (STRICT, "network = true", True), ("", "network = false", False)],

@@ -38,6 +38,8 @@ if os.waitid(os.P_PID, pid, os.WEXITED | os.WNOWAIT).si_status:
 """
 
 
+@pytest.mark.integration
+@pytest.mark.core
 def test_a_call_whose_process_has_died_is_not_reported(tmp_path):
     need_namespaces()
     words = [sys.executable, "-c", SCRIPT, str(tmp_path)]

@@ -104,6 +104,7 @@ def test_a_job_whose_child_is_always_blocked_is_not_healthy(tmp_path):
     assert (run.code, run.of("CrashFound"), len(run.of("JobNotTested"))) == (3, [], 1)
 
 
+@pytest.mark.core
 def test_a_run_warns_once_without_landlock(tmp_path):
     project = write_project(tmp_path, {"one": "pass"})
     words = "-m http.server -b 127.0.0.1 -d mine {port}"

@@ -81,6 +81,7 @@ def test_wrong_use_exits_with_2(args: list[str], capsys: pytest.CaptureFixture[s
     assert "Usage: tool" in shown.out + shown.err
 
 
+@pytest.mark.integration
 def test_a_reader_that_leaves_early_is_no_bug() -> None:
     """`… | head -1` ends quietly, and not with the code that means new crashes."""
     program = (
@@ -105,6 +106,8 @@ def test_a_reader_that_leaves_early_is_no_bug() -> None:
     assert (process.wait(PATIENCE_S), shown) == (141, b"")
 
 
+@pytest.mark.integration
+@pytest.mark.core
 def test_output_to_a_full_disk_is_one_line_and_a_mistake() -> None:
     program = (
         "import sys, click; from fuzzfarm.harness.support import exit_status\n"
@@ -125,6 +128,7 @@ def test_a_missing_file_is_blamed_on_the_working_directory_only_if_that_is_gone(
     assert "working directory was removed" in exit_status.system_problem(FileNotFoundError())
 
 
+@pytest.mark.integration
 def test_no_file_gets_the_number_of_a_closed_stream():
     program = (
         "import os, sys, click; from fuzzfarm.harness.support import exit_status\n"

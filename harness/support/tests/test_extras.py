@@ -36,6 +36,8 @@ def plain(room: str, *arguments: str, home: Path) -> subprocess.CompletedProcess
     )
 
 
+@pytest.mark.integration
+@pytest.mark.core
 @pytest.mark.parametrize(
     ("room", "arguments", "extra"),
     [

@@ -58,6 +58,7 @@ def logged(farm: Farm, kind: str) -> int:
     return sum(path.read_text().count(f'"event": "{kind}"') for path in farm.journals())
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("room", "words", "number", "summary"),
     [
@@ -79,6 +80,7 @@ def test_a_signal_during_imports(farm, before_main, room, words, number, summary
     assert farm.children() == []
 
 
+@pytest.mark.integration
 def test_a_signal_while_an_environment_is_built(farm, before_main, tmp_path):
     """Programs get their first and last event, and nothing half-built stays."""
     before_main(AT_EVENT.format(event="subprocess.Popen", text="'install'", number=15))
@@ -123,6 +125,7 @@ def test_a_closed_terminal_costs_neither_events_nor_crashes(farm, before_main):
     assert farm.events()[-1]["new_crashes"] == [*farm.crashes]
 
 
+@pytest.mark.integration
 def test_a_run_under_nohup_continues(farm, before_main):
     ignore = "import signal; signal.signal(signal.SIGHUP, signal.SIG_IGN)"
     before_main(ignore + AT_EVENT.format(event="open", text="events.jsonl", number=1))
@@ -130,6 +133,7 @@ def test_a_run_under_nohup_continues(farm, before_main):
     assert (done.code, farm.events()[-1]["reason"]) == (0, "executions")
 
 
+@pytest.mark.integration
 def test_a_signal_ends_a_run_whose_output_nobody_takes(farm, before_main):
     before_main(
         "import fcntl, os; from fuzzfarm.harness.support import signals; signals.BLOCKED_S = 0.1\n"
@@ -143,6 +147,7 @@ def test_a_signal_ends_a_run_whose_output_nobody_takes(farm, before_main):
     check_journal(farm.events())
 
 
+@pytest.mark.integration
 def test_the_event_log_is_complete_when_the_reader_goes_away(farm, before_main):
     before_main("import os; theirs, ours = os.pipe(); os.close(theirs); os.dup2(ours, 1)")
     assert farm.fuzz("run", "clean", "--minutes", "9", "--jobs", "1", "--json").code == 141

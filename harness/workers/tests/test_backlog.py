@@ -329,6 +329,7 @@ def test_subjects_take_nothing_from_each_other(backlog: Backlog) -> None:
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_a_damaged_input_is_not_run_but_named(backlog: Backlog) -> None:
     """The first process that reads the input detects the damage, and the run continues."""
     name = backlog.fill([b"stored whole"])[0]

@@ -85,6 +85,7 @@ def test_a_damaged_last_input_is_none(tmp_path: Path) -> None:
 # limits
 
 
+@pytest.mark.integration
 def test_hoarding_ends_in_a_memory_error() -> None:
     """The limit is added to the memory that is already in use."""
     done = python(
@@ -217,6 +218,7 @@ def test_smaller_inputs_are_kept_a_few_times(tmp_path: Path, recorded: RecordedC
     assert sum(recorder.take_counts().values()) == 2 * len(sizes)
 
 
+@pytest.mark.integration
 def test_a_line_is_sent_whole(recorded: RecordedChannel) -> None:
     """A line that exceeds the pipe's buffer arrives whole.
 

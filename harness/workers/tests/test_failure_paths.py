@@ -1,5 +1,6 @@
 """Known failures are recognized by their call path."""
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -44,6 +45,7 @@ failures = st.builds(
 )
 
 
+@pytest.mark.integration
 @given(failures, failures)
 def test_one_path_has_one_fingerprint(a: BaseException, b: BaseException) -> None:
     """Otherwise a second bug would be counted as the first, and lost."""

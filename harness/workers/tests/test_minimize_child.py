@@ -156,6 +156,7 @@ def fingerprint_of(child: Child, case: bytes, limit_s: float = PATIENCE_S) -> st
     return fingerprint
 
 
+@pytest.mark.integration
 def test_the_first_that_fails_as_wanted_is_found(child: Child) -> None:
     """Later candidates are not tried. Each different failure is reported once."""
     fingerprint = fingerprint_of(child, b"one")
@@ -166,6 +167,8 @@ def test_the_first_that_fails_as_wanted_is_found(child: Child) -> None:
     assert child.tried(b"x", b"") == (None, 2)
 
 
+@pytest.mark.integration
+@pytest.mark.core
 @pytest.mark.parametrize("apart", [False, True])
 def test_a_death_is_a_verdict_like_any_other(child: Child, apart: bool) -> None:
     """A process crash may or may not be the wanted failure. Later candidates still run."""
@@ -179,6 +182,8 @@ def test_a_death_is_a_verdict_like_any_other(child: Child, apart: bool) -> None:
     assert child.tried(b"x", b"quit", apart=apart) == (1, 2)
 
 
+@pytest.mark.integration
+@pytest.mark.core
 def test_clean_processes_know_nothing_of_each_other(child: Child) -> None:
     """A candidate can affect later ones only if they share a process."""
     child.want(Want(fingerprint_of(child, b"one"), PATIENCE_S))
@@ -202,6 +207,7 @@ def test_a_hang_ends_at_the_limit_that_was_given(child: Child, case: bytes, apar
     assert child.tried(b"x", case, apart=apart) == (1, 2)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("apart", [False, True])
 def test_a_cancelled_batch_is_not_finished(child: Child, apart: bool) -> None:
     """The reply reports how far the batch got."""
@@ -216,6 +222,7 @@ def test_a_candidate_may_wait_within_its_limit_before_it_fails(child: Child) -> 
     assert child.tried(b"late", apart=True) == (0, 1)
 
 
+@pytest.mark.integration
 def test_the_child_exits_at_the_end_of_stdin(child: Child) -> None:
     """The forks exit too."""
     assert child.tried(b"x") == (None, 1)
@@ -225,6 +232,7 @@ def test_the_child_exits_at_the_end_of_stdin(child: Child) -> None:
     assert child.worker.ended() == 0
 
 
+@pytest.mark.integration
 def test_a_subject_that_cannot_be_loaded_is_rejected(
     tmp_path: pathlib.Path, project: pathlib.Path
 ) -> None:

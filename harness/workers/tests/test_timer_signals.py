@@ -79,6 +79,7 @@ def test_a_job_is_not_tested_if_a_timer_keeps_ending_its_workers(tmp_path):
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_an_interruption_of_the_search_itself_is_an_internal_error(tmp_path):
     farm = farm_with(tmp_path, Example(ESCAPES))
     done = farm.fuzz("run", "timed", "--jobs", "1", "--executions", "500")

@@ -67,6 +67,7 @@ def burn(cpu_s: float = 60.0) -> None:
         pass
 
 
+@pytest.mark.integration
 def test_an_endless_loop_is_interrupted(watch_in: WatchIn) -> None:
     """The loop is interrupted in place after its CPU limit, and the next execution is normal."""
     watched = watch_in(0.2)
@@ -78,6 +79,7 @@ def test_an_endless_loop_is_interrupted(watch_in: WatchIn) -> None:
     assert watched.execute(lambda: 7) == 7
 
 
+@pytest.mark.integration
 def test_a_timer_that_runs_fast_does_not_shorten_the_limit(watch_in: WatchIn) -> None:
     """The kernel charges the timer with the time of other processes on a busy machine."""
 
@@ -106,6 +108,7 @@ def _second_loop() -> None:
         _step()
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("loop", [_first_loop, _second_loop])
 def test_a_hang_is_in_the_function_that_does_not_return(
     watch_in: WatchIn, loop: Callable[[], None]
@@ -152,6 +155,7 @@ def test_sleeping_is_no_hang_until_the_supervisor_signals(watch_in: WatchIn) -> 
     os.kill(os.getpid(), signal.SIGUSR1)  # it is ignored outside an execution
 
 
+@pytest.mark.integration
 def test_a_swallowed_hang_is_raised_again(watch_in: WatchIn) -> None:
     """Code that catches every exception once is interrupted again."""
 
@@ -176,6 +180,7 @@ def test_slow_code_elsewhere_is_no_hang(watch_in: WatchIn) -> None:
     assert watched.watch.known_hangs == set()
 
 
+@pytest.mark.integration
 def test_an_execution_inside_of_another_is_watched(watch_in: WatchIn) -> None:
     """Measuring a corpus runs executions inside an execution."""
 
@@ -187,6 +192,7 @@ def test_an_execution_inside_of_another_is_watched(watch_in: WatchIn) -> None:
         watched.execute(measuring)
 
 
+@pytest.mark.integration
 def test_many_quick_executions_are_no_hang(watch_in: WatchIn) -> None:
     """The limit applies to each execution separately."""
     watched = watch_in(0.1)
@@ -196,6 +202,7 @@ def test_many_quick_executions_are_no_hang(watch_in: WatchIn) -> None:
     assert watched.watch.slowest_s <= 0.1
 
 
+@pytest.mark.integration
 def test_a_known_hang_is_recognized_on_another_call_path(watch_in: WatchIn) -> None:
     """A recursive parser reaches one loop at many depths, and each would take the whole limit."""
 

@@ -59,6 +59,7 @@ def is_rejected(project, column, command):
     return True
 
 
+@pytest.mark.core_cases("libfuzzer", "subject")
 def test_list(project):
     overview = project.shell("fuzz list").stdout
     assert overview.startswith("your project\n")
@@ -80,6 +81,7 @@ def test_listed_commands(project):
     assert any(command.startswith("fuzz run ") for command in project.followed)
 
 
+@pytest.mark.core_cases("libfuzzer", "portable-package")
 def test_doctor(project):
     lines = project.type("fuzz doctor").stdout.splitlines()
     assert 0 < len(lines) <= 24
@@ -87,6 +89,21 @@ def test_doctor(project):
     assert missing == (["sandbox"] if project.row.is_portable else [])
 
 
+@pytest.mark.core_cases(
+    "api",
+    "built-in",
+    "cluster",
+    "function",
+    "go",
+    "harness",
+    "hypothesis",
+    "libfuzzer",
+    "machine",
+    "package",
+    "portable-package",
+    "subject",
+    "wire",
+)
 def test_bare_run(project):
     is_rejected(project, "bare_run", "fuzz run")
     done = project.first_run
@@ -100,6 +117,7 @@ def test_bare_run(project):
     project.follow(project.first_command, done.stdout, done.stderr)
 
 
+@pytest.mark.core_cases("subject")
 def test_replay(project):
     assert project.row.title in project.type(f"fuzz replay {project.crash}", 1).stdout
     folder = project.folder.with_name("inputs")
@@ -110,6 +128,7 @@ def test_replay(project):
         assert project.row.title in project.type(f"fuzz replay {path} {selection}", 1).stdout
 
 
+@pytest.mark.core_cases("subject")
 def test_show(project):
     assert project.crash in project.type("triage list").stdout
     shown = project.type(f"triage show {project.crash}").stdout
@@ -119,6 +138,7 @@ def test_show(project):
         assert re.search(rf'{name}(:|", line ){project.line}\b', shown)
 
 
+@pytest.mark.core_cases("api", "libfuzzer", "subject")
 def test_minimize(project):
     before = project.data
     project.type(f"triage minimize {project.crash} --seconds 200")
@@ -131,12 +151,14 @@ def test_minimize(project):
     assert project.row.title in project.type(f"fuzz replay {project.crash}", 1).stdout
 
 
+@pytest.mark.core_cases("subject")
 def test_keep(project):
     path = project.type(f"triage keep {project.crash}").stdout.split(" written to ")[1].strip()
     assert (project.folder / path).read_bytes() == project.data
     assert project.crash in git(project.folder, "status", "--porcelain", "--untracked-files")
 
 
+@pytest.mark.core_cases("libfuzzer", "subject")
 def test_export_pytest(project):
     command = f"triage export {project.crash} --format pytest -o ../test_exported.py"
     if is_rejected(project, "export_pytest", command):
@@ -167,6 +189,7 @@ def test_export(project):
     assert (imported["id"], imported["title"]) == (crash, title)
 
 
+@pytest.mark.core_cases("subject")
 def test_file(project):
     with serving(private=True) as hub:
         options = f"--repo {REPO} --api {hub.url} --pace 0 --private-ok"
@@ -190,6 +213,7 @@ def test_file(project):
     assert project.row.title in project.clone("reader").type(commands, 1).stdout
 
 
+@pytest.mark.core_cases("libfuzzer", "subject", "wire")
 def test_coverage(project):
     selection = shlex.quote(project.row.selection)
     command = f"fuzz coverage {selection} --lcov ../lcov.info --html ../pages"
@@ -206,6 +230,7 @@ def inputs_in(home):
     return {path.relative_to(home) for path in home.glob("corpus/*/[!.]*/[0-9a-f]*")}
 
 
+@pytest.mark.core_cases("subject")
 def test_corpus(project):
     ours = project.crash and inputs_in(project.folder / ".fuzz")
     pushed = project.type("fuzz corpus push ../remote")
@@ -239,6 +264,7 @@ def test_reports(project):
         assert not re.search("not a valid event|did not finish|damaged", text)
 
 
+@pytest.mark.core_cases("subject")
 def test_gate(project):
     named = shlex.quote(project.row.selection) if "bare_run" in project.row.exceptions else ""
     command = f"fuzz gate {named} --base {project.good} --executions {project.row.executions}"
@@ -277,6 +303,7 @@ def published(project):
     return outputs | {str(path): str((pulled / path).read_bytes()) for path in inputs_in(pulled)}
 
 
+@pytest.mark.core_cases("subject")
 def test_local_data(project, tmp_path, request):
     name = request.node.callspec.id.removeprefix("portable-")
     selection = shlex.quote(project.row.selection)
@@ -323,6 +350,7 @@ def test_bisect(project):
     assert f"{project.bad[:12]} (Take the last field)" in found.splitlines()[0]
 
 
+@pytest.mark.core_cases("subject")
 def test_verify(project):
     command = f"triage verify {project.crash} --times 5"
     with fixed(project):

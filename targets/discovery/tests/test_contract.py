@@ -171,6 +171,7 @@ def test_a_contract_violation_of_a_subject_is_reported(
     assert "sample@mine" in problems[0]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("least", "expected"), [(0, []), (-9, ["sample:fussy@mine did not finish"])]
 )

@@ -68,6 +68,7 @@ def test_every_package_of_the_farm_is_a_target(tmp_path: pathlib.Path) -> None:
     assert canary.summary.startswith("A target that fails on purpose")
 
 
+@pytest.mark.integration
 def test_listing_imports_no_subject_and_no_engine() -> None:
     program = (
         "import sys; from fuzzfarm.targets.discovery import registry, requirements, selection;"

@@ -37,6 +37,7 @@ def _checks(name: str) -> tuple[str, ...]:
     return checks
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", sorted(TARGET.faults))
 def test_injected_bug_is_detected(name: str) -> None:
     data = bytes.fromhex(INPUTS[name])

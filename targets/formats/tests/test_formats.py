@@ -75,6 +75,7 @@ def test_seeds_are_named_by_hash_and_have_an_origin(name: str) -> None:
         assert f"`{name}/{path.name}`" in origins
 
 
+@pytest.mark.integration
 def test_both_cbor_implementations_give_the_same_verdict() -> None:
     """Two independent implementations of RFC 8949 agree on generated documents."""
     data = b""
@@ -109,6 +110,7 @@ def test_reference_decodes_the_examples_of_the_specification(text: str, value: o
     assert flat(reference.decode(reference.encode(value)), parts) == flat(value, parts)
 
 
+@pytest.mark.integration
 def test_strict_json_parser_agrees_with_the_standard_library() -> None:
     """NaN and Infinity, which JSON does not define, count as errors."""
 

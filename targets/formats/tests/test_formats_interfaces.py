@@ -93,6 +93,7 @@ def test_bytes_that_an_unpacker_loses_are_detected() -> None:
         interfaces.require_bytes_as_fed(Losing, b"some bytes")
 
 
+@pytest.mark.integration
 def test_the_interpreters_recursion_limit_is_not_a_finding() -> None:
     """This holds for decoding and encoding. Rejecting a short input as too deep is a finding."""
     deep = b"\x81\xa1a" * 1010 + b"\xc0"
@@ -117,6 +118,7 @@ def test_a_timestamp_that_does_not_round_trip_is_detected() -> None:
         interfaces.require_same_moments(Coarse, b"ab")
 
 
+@pytest.mark.integration
 def test_a_form_is_parsed_whole_in_steps_and_in_chunks() -> None:
     """The parser is aiohttp's, and is compared with the RFC."""
     subject = aiohttp_forms()

@@ -19,6 +19,7 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 RESPONSE = b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n"
 
 
+@pytest.mark.integration
 def test_line_endings_that_toml_leaves_open_are_not_a_finding() -> None:
     """This also holds after an escaped carriage return.
 
@@ -98,6 +99,7 @@ def test_a_long_form_tag_is_parsed() -> None:
     assert outer == reader.Element(2, 128, (reader.Element(2, 128, b""),))
 
 
+@pytest.mark.integration
 def test_whitespace_that_aiohttp_allows_in_responses_is_not_a_finding() -> None:
     """Whitespace may precede a chunk size. Accepting a control character there is a finding."""
     agree.check(RESPONSE + b"\t 1\r\na\r\n0\r\n\r\n", aiohttp())

@@ -136,6 +136,7 @@ def test_accepting_an_incomplete_message_is_detected() -> None:
         agree.check(NEXT[:-2], implementation(parser))
 
 
+@pytest.mark.integration
 def test_the_grammar_generates_valid_messages_and_most_forbidden_constructs() -> None:
     """About a third of the streams parse to the end."""
     rng = random.Random(1)
@@ -150,6 +151,7 @@ def test_the_grammar_generates_valid_messages_and_most_forbidden_constructs() ->
     assert len(met) >= len(REFUSED) - 4
 
 
+@pytest.mark.integration
 def test_the_reference_passes_all_checks() -> None:
     rng = random.Random(2)
     subject = reference_http1()

@@ -41,6 +41,7 @@ def test_a_process_crash_is_reported_and_the_runtime_restarts(started):
     assert started._server.pid != pid
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("started", ["another key" * 4], indirect=True)
 def test_a_runtime_with_the_wrong_key_is_a_configuration_error(started):
     with pytest.raises(FarmError, match=r"rejects fuzzfarm's token.*\{key\}"):

@@ -74,6 +74,7 @@ def test_every_injected_bug_has_a_test_input():
     assert sorted(" ".join(PLAYS).split()) == sorted(TARGET.faults)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("names", PLAYS)
 def test_injected_bugs_are_detected(runtime, names):
     PLAYS[names](runtime)

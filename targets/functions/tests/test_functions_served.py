@@ -68,6 +68,7 @@ def test_1000_concurrent_invocations(runtime):
     assert stress.check(b"concurrent", runtime).endswith("1,000 records")
 
 
+@pytest.mark.integration
 def test_cold_start_performance(runtime):
     """Only the ratio is checked here. The suite checks the absolute times."""
     _, figures = bench.SCENARIOS["cold"](runtime, 0.2)
@@ -83,6 +84,8 @@ def test_benchmarks(runtime, name):
     assert bench.check(name.encode(), runtime).startswith("p95")
 
 
+@pytest.mark.integration
+@pytest.mark.core
 def test_the_machine_runs_by_address(runtime, monkeypatch):
     monkeypatch.setenv("FUNCTIONS_KEY", "wrong" * 8)
     with pytest.raises(FarmError, match="rejects fuzzfarm's token"):

@@ -139,6 +139,7 @@ def test_a_datagram_is_parsed_or_ignored(data: bytes, is_read: bool) -> None:
     check(data, subject)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", stress.SCENARIOS)
 def test_clusters_pass_the_stress_suite(name: str) -> None:
     assert " after " in stress.check(f"{name} 0.2".encode(), reference())
@@ -158,6 +159,7 @@ def test_skewed_clocks_may_expire_a_value_at_different_times() -> None:
         cluster.teardown()
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "name", ["forgets-without-trace", "name-keeps-address", "keeps-who-has-left"]
 )

@@ -45,6 +45,7 @@ def play(node, declarations, steps):
         state.teardown()
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("node", "declarations"),
     [
@@ -124,6 +125,7 @@ def test_a_failure_is_a_story_and_the_clock_is_real_afterwards(monkeypatch):
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_a_crash_is_minimized_and_exported_as_a_test(tmp_path: pathlib.Path):
     project = tmp_path / "project"
     project.mkdir()

@@ -38,6 +38,7 @@ def test_most_packets_are_valid(made) -> None:
     assert sum(packet.valid for packet in read) > 800
 
 
+@pytest.mark.integration
 def test_some_pointer_chains_exceed_the_recursion_limit(made) -> None:
     """Each pointer in such a chain points backwards, as strict parsers require."""
 

@@ -37,12 +37,14 @@ def violation_of(fault, choices):
     return raised.value
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("fault", STORED)
 def test_stored_choices_keep_their_crash_key(fault):
     choices, key = STORED[fault]
     assert violation_of(fault, choices).oracle == key
 
 
+@pytest.mark.integration
 def test_a_stored_crash_keeps_its_id():
     failure = from_exception(violation_of("forgets-who-is-away", PARTITIONED))
     line = fingerprint(failure, TARGET.subjects["reference"].instrument)

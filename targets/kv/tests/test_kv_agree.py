@@ -170,6 +170,7 @@ def test_resp3_frames_are_reported_at_the_command_that_returns_them(monkeypatch)
     pair.judge.stop()
 
 
+@pytest.mark.integration
 def test_generated_commands_come_from_the_oracles_command_table(pair) -> None:
     commands = supported_commands.current().commands
     assert len(commands) > 150
@@ -198,6 +199,7 @@ def test_an_option_newer_than_the_subject_is_not_sent(altering_pair) -> None:
     agree.check(data, altering_pair)
 
 
+@pytest.mark.integration
 def test_mutations_respect_the_size_limit(pair) -> None:
     rng = random.Random(3)
     data = b""
@@ -237,6 +239,7 @@ def test_a_server_killed_or_frozen_externally_is_not_a_finding(pair, number, mes
         assert f"a server that was {message} by another process" in remarks.describe() != before
 
 
+@pytest.mark.integration
 def test_a_late_reply_is_not_mistaken_for_the_next(pair, monkeypatch) -> None:
     monkeypatch.setattr(pair.judge, "connect", lambda: Talk(("127.0.0.1", pair.judge.port), 0.3))
     pair.judge.clear()
@@ -248,6 +251,7 @@ def test_a_late_reply_is_not_mistaken_for_the_next(pair, monkeypatch) -> None:
     assert pair.judge.ask(b"PING", b"second") == b"second"
 
 
+@pytest.mark.integration
 def test_a_server_that_times_out_on_flushall_is_replaced(pair, monkeypatch) -> None:
     """The machine may have stalled, so the timeout is not a server bug."""
     pair.judge.ask(b"SET", b"s", b"1")
@@ -280,6 +284,7 @@ def test_the_command_that_crashes_the_server_is_named(monkeypatch) -> None:
     pair.judge.stop()
 
 
+@pytest.mark.integration
 def test_an_attached_server_keeps_other_users_data(pair) -> None:
     port = pair.judge.port
     theirs = Talk(("127.0.0.1", port))
@@ -294,6 +299,7 @@ def test_an_attached_server_keeps_other_users_data(pair) -> None:
     shared.judge.stop()
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("setting", "sick", "message", "refusal"),
     [
@@ -348,6 +354,8 @@ print(subjects.fakeredis().subject.ask(b"PING"))
 """
 
 
+@pytest.mark.integration
+@pytest.mark.core
 def test_fakeredis_works_without_hiredis() -> None:
     """redis-py negotiates the connection differently if hiredis is missing."""
     pytest.importorskip("fakeredis")
@@ -370,6 +378,7 @@ def test_fakeredis_threads_end_when_their_clients_disconnect() -> None:
     pair.networked.stop()
 
 
+@pytest.mark.integration
 def test_fakeredis_accepts_more_clients_than_fit_into_a_pool() -> None:
     pytest.importorskip("fakeredis")
     pair = subjects.fakeredis()

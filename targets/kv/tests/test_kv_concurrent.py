@@ -20,6 +20,8 @@ WINNERS = [[(b"SETNX", b"a", b"%d" % number), (b"DEL", b"a")] * 4 for number in 
 """Each client runs four rounds, because on a busy machine few clients overlap in a single round."""
 
 
+@pytest.mark.integration
+@pytest.mark.core
 @pytest.mark.parametrize(
     ("name", "plan"), [("counter-races", COUNTERS), ("condition-races", WINNERS)]
 )

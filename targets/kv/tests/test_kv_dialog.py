@@ -17,6 +17,7 @@ SENDS = st.builds(
 STEPS = SENDS | st.builds(Wait, st.integers(0, dialog.MAX_WAIT_MS))
 
 
+@pytest.mark.integration
 @given(st.lists(STEPS, max_size=dialog.MAX_WAITS))
 def test_message_sequences_round_trip(steps: list[dialog.Step]) -> None:
     assert dialog.parse(dialog.write(steps)) == steps

@@ -41,6 +41,7 @@ def exported(folder: pathlib.Path, setting: str, *options: str) -> tuple[str, st
     return " ".join((folder / "test_it.py").read_text().split('"""')[1].split()), ran.stderr
 
 
+@pytest.mark.core
 def test_a_server_at_an_address_needs_only_valkey(tmp_path: pathlib.Path) -> None:
     with contextlib.ExitStack() as stack:
         server = Launched(ENTRY)

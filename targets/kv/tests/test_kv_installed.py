@@ -43,6 +43,7 @@ def test_the_installed_server_does_not_count_as_the_reference(pair, tmp_path: pa
     assert [job.is_reference for job in jobs] == [True, False]
 
 
+@pytest.mark.integration
 def test_ordinary_commands_agree_with_the_oracle(pair) -> None:
     agree.check(b"SET s 1 EX 100\nINCR s\nHSET h a 1\nRPUSH l a b c\nLPOP l 2\nZADD z 1 a\n", pair)
 

@@ -184,6 +184,7 @@ def search(code, declarations="", examples=40):
     machines.run(machine(jobs("kv", code, declarations)[1]), examples, 1)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("code", "declarations"),
     [
@@ -204,6 +205,7 @@ def test_a_correct_store_passes(code, declarations):
     search(code, declarations)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("code", "declarations", "bug", "message"),
     [
@@ -227,11 +229,13 @@ def test_a_bug_is_found(code, declarations, bug, message, monkeypatch):
         search(code, declarations, examples=300)
 
 
+@pytest.mark.integration
 def test_the_moment_of_expiry_is_not_checked_unless_it_is_declared(monkeypatch):
     monkeypatch.setitem(globals(), "BUGS", {"late"})
     search(Lazy)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", ["set-keeps-end", "counter-forgets-end", "memory-leaks"])
 def test_an_injected_bug_of_the_reference_is_found_through_the_interface(name):
     with faults.planted(name), pytest.raises(Violation):

@@ -29,6 +29,7 @@ def test_a_connection_that_was_closed_is_opened_again(play) -> None:
     assert (closing.closed, following.reply) == (True, 1)
 
 
+@pytest.mark.integration
 def test_a_lost_connection_leaves_no_transaction_open(play) -> None:
     responses = play(b"QUIT\nMULTI\nINCR s\n2: GET s\nINCR s\n")
     assert [one.given_up for one in responses] == [False, True, True, True, True]
@@ -57,6 +58,7 @@ def test_commands_before_a_blocking_one_finish_before_the_next_client_sends(monk
     server.stop()
 
 
+@pytest.mark.integration
 def test_a_client_that_disconnects_from_fakeredis_receives_no_extra_data() -> None:
     pytest.importorskip("fakeredis")
     server = subjects.fakeredis().networked
@@ -68,6 +70,7 @@ def test_a_client_that_disconnects_from_fakeredis_receives_no_extra_data() -> No
     server.stop()
 
 
+@pytest.mark.integration
 def test_a_server_may_remove_an_expired_field_sooner_than_the_oracle() -> None:
     pytest.importorskip("fakeredis")
     pair = subjects.fakeredis()

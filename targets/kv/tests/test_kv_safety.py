@@ -71,6 +71,8 @@ def names(calls) -> set[bytes]:
     return {name for _, name in calls}
 
 
+@pytest.mark.integration
+@pytest.mark.core
 @pytest.mark.parametrize("policy", POLICIES)
 def test_a_scenario_that_does_not_fit_is_rejected_before_it_writes(server, policy) -> None:
     server.limit(policy, 10 * MIB)
@@ -82,6 +84,8 @@ def test_a_scenario_that_does_not_fit_is_rejected_before_it_writes(server, polic
     assert names(calls) <= {b"AUTH", b"SELECT", b"INFO"}
 
 
+@pytest.mark.integration
+@pytest.mark.core
 @pytest.mark.parametrize("policy", POLICIES)
 def test_a_nearly_full_server_gets_no_input_at_all(server, policy) -> None:
     pair = subjects.at_address(server.address)
@@ -115,6 +119,7 @@ def test_the_machine_stops_before_its_values_reach_the_limit(server) -> None:
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_the_storm_stays_within_its_estimate(server) -> None:
     estimate = storm.CLIENTS * (1000 * storm.KEY_BYTES + storm.CLIENT_BYTES)
     before = int(server.info(b"memory")[b"used_memory"])
@@ -122,6 +127,8 @@ def test_the_storm_stays_within_its_estimate(server) -> None:
     assert int(server.info(b"memory")[b"used_memory_peak"]) - before < estimate
 
 
+@pytest.mark.integration
+@pytest.mark.core
 @pytest.mark.parametrize(
     ("setting", "value", "message"),
     [
@@ -143,6 +150,8 @@ def test_a_storm_ends_with_one_line_when_the_server_changes(
         stress(b"storm 0.2", pair)
 
 
+@pytest.mark.integration
+@pytest.mark.core
 def test_a_user_who_may_not_read_the_limit_must_declare_it(server, tmp_path) -> None:
     server.ask(b"ACL", b"SETUSER", b"fuzz", b"-@dangerous")
     with pytest.raises(FarmError, match=r"add \+info to the user's ACL, or set free_memory_mib"):
@@ -155,6 +164,7 @@ def test_a_user_who_may_not_read_the_limit_must_declare_it(server, tmp_path) -> 
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_the_acl_in_the_manual_is_enough(server) -> None:
     manual = pathlib.Path(__file__).resolve().parents[3] / "docs/reference/servers.md"
     (line,) = re.findall(r"^ACL SETUSER fuzz (.+)$", manual.read_text("utf-8"), re.MULTILINE)
@@ -167,6 +177,8 @@ def test_the_acl_in_the_manual_is_enough(server) -> None:
     assert server.ask(b"ACL", b"LOG") == []
 
 
+@pytest.mark.integration
+@pytest.mark.core
 def test_config_shows_the_limit_where_info_does_not(server) -> None:
     server.ask(b"ACL", b"SETUSER", b"fuzz", b"-info")
     assert stress(b"ends 0.01", subjects.at_address(server.address)).startswith("10 keys")
@@ -193,6 +205,8 @@ def without():
         yield start
 
 
+@pytest.mark.integration
+@pytest.mark.core
 def test_a_server_without_info_gets_single_inputs_but_no_load(without) -> None:
     pair = subjects.at_address(without("INFO", "CONFIG", "SCAN", "UNLINK", "KEYS"))
     concurrent([[(b"INCR", b"a")]] * 2, pair)
@@ -201,6 +215,8 @@ def test_a_server_without_info_gets_single_inputs_but_no_load(without) -> None:
         stress(b"storm 0.01", pair)
 
 
+@pytest.mark.integration
+@pytest.mark.core
 @pytest.mark.parametrize("password", ["hunter2", "long secret " * 20])
 def test_an_error_never_repeats_the_password(without, tmp_path, monkeypatch, password) -> None:
     address = without("AUTH")  # the reply to an unknown command quotes its arguments
@@ -213,6 +229,8 @@ def test_an_error_never_repeats_the_password(without, tmp_path, monkeypatch, pas
     assert password[:7] not in str(caught.value)
 
 
+@pytest.mark.integration
+@pytest.mark.core
 def test_a_new_connection_has_the_login_and_the_database(server) -> None:
     pair = subjects.at_address(f"localhost:{server.port}")
     with server.monitor() as calls:
@@ -224,6 +242,7 @@ def test_a_new_connection_has_the_login_and_the_database(server) -> None:
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_commands_that_walk_all_keys_or_allocate_much_are_not_sent(server) -> None:
     lines = (
         b"KEYS *",
@@ -252,6 +271,7 @@ def test_commands_that_walk_all_keys_or_allocate_much_are_not_sent(server) -> No
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_the_budget_lets_generated_message_sequences_through(server) -> None:
     pair, draw = subjects.at_address(server.address), from_random(random.Random(1))
     known = supported_commands.current().commands
@@ -261,6 +281,8 @@ def test_the_budget_lets_generated_message_sequences_through(server) -> None:
     assert TOO_LARGE not in remarks.describe()
 
 
+@pytest.mark.integration
+@pytest.mark.core
 def test_raw_bytes_that_could_do_harm_are_not_sent(server) -> None:
     pair, key = subjects.at_address(server.address), PREFIX + b"l"
     harmful = (
@@ -285,6 +307,8 @@ def test_raw_bytes_that_could_do_harm_are_not_sent(server) -> None:
     assert sum(counts) == len(harmful)
 
 
+@pytest.mark.integration
+@pytest.mark.core
 def test_a_stored_wire_message_sequence_runs_on_the_keys_of_its_worker(server) -> None:
     frame = encode((b"SET", PREFIX + b"s", b"1"))
     cut = frame.index(PREFIX) + 12
@@ -293,6 +317,8 @@ def test_a_stored_wire_message_sequence_runs_on_the_keys_of_its_worker(server) -
     assert calls[DATABASE, b"SET"][-1] == b' "%bs" "1"' % key_prefix()
 
 
+@pytest.mark.integration
+@pytest.mark.core
 def test_only_the_keys_of_ended_workers_are_deleted_at_the_start(server) -> None:
     code = (
         "from fuzzfarm.targets.kv.subjects.key_prefix import key_prefix;"
@@ -311,6 +337,7 @@ def test_only_the_keys_of_ended_workers_are_deleted_at_the_start(server) -> None
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_a_terminated_worker_first_deletes_its_keys(server) -> None:
     code = (
         "from fuzzfarm.targets.kv.subjects import adapters as subjects;"

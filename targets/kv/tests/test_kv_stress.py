@@ -25,6 +25,7 @@ def test_correct_servers_pass_all_scenarios(make) -> None:
     pair.networked.stop()
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("name", "scenario"),
     [

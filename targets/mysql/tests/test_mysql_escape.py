@@ -97,6 +97,7 @@ def test_an_unquoted_name_may_contain_multibyte_characters() -> None:
         Lexer("gbk").name(b"(", 0)
 
 
+@pytest.mark.integration
 @settings(max_examples=100, deadline=None)
 @given(st.text(st.sampled_from("ab'\\\n%_;-é"), max_size=12), st.sampled_from(["'", '"']))
 def test_strings_end_where_sqlparse_ends_them(inner: str, quote: str) -> None:
@@ -108,6 +109,7 @@ def test_strings_end_where_sqlparse_ends_them(inner: str, quote: str) -> None:
     assert Lexer().literal(f"{sql} , 1".encode(), 0).end == len(sql.encode())
 
 
+@pytest.mark.integration
 @settings(max_examples=150, deadline=None)
 @given(
     st.one_of(
@@ -170,6 +172,7 @@ def test_any_bytes_are_a_test_case_and_tokenize_losslessly(data: bytes) -> None:
     assert b"".join(escape_input.tokens(data)) == data
 
 
+@pytest.mark.integration
 @settings(max_examples=50, deadline=None)
 @given(escape_grammar.GRAMMAR.strategy())
 def test_the_reference_passes_on_generated_inputs(data: bytes) -> None:

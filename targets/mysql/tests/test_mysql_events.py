@@ -84,6 +84,7 @@ def test_json_offsets_lead_to_their_values() -> None:
     assert body[-2:] == b"\1x"
 
 
+@pytest.mark.integration
 @settings(max_examples=100, deadline=None)
 @given(st.binary(max_size=200))
 def test_any_bytes_give_an_event_a_table_and_valid_json(data: bytes) -> None:
@@ -139,6 +140,7 @@ def test_values_are_compared_by_type() -> None:
     assert not events.same(None, "")
 
 
+@pytest.mark.integration
 @settings(max_examples=200, deadline=None)
 @given(st.binary(max_size=40))
 def test_parameters_round_trip_as_binary_cells(data: bytes) -> None:
@@ -163,6 +165,7 @@ def test_a_server_that_does_not_answer_a_login_is_detected() -> None:
         session.check(b"", silent)
 
 
+@pytest.mark.integration
 def test_current_mysql_mimic_and_replication_read_simple_inputs() -> None:
     pytest.importorskip("mysql_mimic")
     pytest.importorskip("pymysqlreplication")

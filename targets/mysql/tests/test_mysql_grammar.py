@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import random
 
+import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
@@ -21,6 +22,7 @@ from fuzzfarm.targets.mysql.tests.dialogs import growth
 from fuzzfarm.targets.toolkit.drawing import from_random
 
 
+@pytest.mark.integration
 @given(st.binary(max_size=200), st.integers(0, 1000))
 def test_any_bytes_can_be_parsed_tokenized_and_mutated(data: bytes, seed: int) -> None:
     """Tokenizing is lossless. Mutations are deterministic and respect the size limit."""
@@ -31,6 +33,7 @@ def test_any_bytes_can_be_parsed_tokenized_and_mutated(data: bytes, seed: int) -
     assert changed == grammar.mutate(data, 500, random.Random(seed))
 
 
+@pytest.mark.integration
 def test_most_generated_inputs_are_valid() -> None:
     """The reference can predict the client's results for most of them."""
     expect = reference().expect
@@ -42,6 +45,7 @@ def test_most_generated_inputs_are_valid() -> None:
     assert sum(bool(each.answers) for each in judged) > 0.8 * len(judged)
 
 
+@pytest.mark.integration
 @settings(max_examples=20, suppress_health_check=list(HealthCheck))
 @given(grammar.GRAMMAR.strategy())
 def test_the_strategy_generates_options_and_packets(data: bytes) -> None:

@@ -92,6 +92,7 @@ def with_is_a_read(sql):
     return first_word(sql) or sql.upper().startswith("WITH")
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("code", "declarations"),
     [
@@ -129,6 +130,7 @@ def test_a_broken_promise_is_found(code, declarations, key):
     assert finds("mysql", code, declarations, key)
 
 
+@pytest.mark.integration
 def test_joining_is_demanded_only_if_it_is_declared():
     data = dialog.enlarged(dialog.write(b"", [(b"\x03", dialog.LARGE + 5)]))
     check(data, jobs("mysql", from_stream)[1])

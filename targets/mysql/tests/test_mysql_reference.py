@@ -17,6 +17,7 @@ from fuzzfarm.targets.mysql.reference.classify import classify_mysql_query
 from fuzzfarm.targets.mysql.reference.packets import PacketReader, ProtocolError
 
 
+@pytest.mark.integration
 @given(st.lists(st.binary(max_size=300), max_size=5), st.integers(1, 40))
 def test_packets_round_trip_in_chunks_of_any_size(payloads: list[bytes], size: int) -> None:
     stream, sequence = b"", 0

@@ -47,6 +47,7 @@ def test_any_bytes_are_a_script_and_tokenize_losslessly(data: bytes) -> None:
     assert b"".join(hostile.tokens(data)) == data
 
 
+@pytest.mark.integration
 @settings(max_examples=100, deadline=None)
 @given(rogue_grammar.GRAMMAR.strategy())
 def test_the_reference_passes_on_generated_inputs(data: bytes) -> None:

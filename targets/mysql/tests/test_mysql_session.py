@@ -39,6 +39,7 @@ def test_generated_queries_depend_only_on_the_input() -> None:
         assert [each.text for each in questions] == [each.text for each in again]
 
 
+@pytest.mark.integration
 def test_current_mysql_mimic_behaves_as_documented() -> None:
     """The one exception is SHOW VARIABLES, which also lists names that merely start with the
     pattern.

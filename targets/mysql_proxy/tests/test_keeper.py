@@ -4,6 +4,8 @@ import os
 import subprocess
 import sys
 
+import pytest
+
 KILLED_DURING_THE_START = """
 import glob, os, threading
 from fuzzfarm.targets.mysql_proxy.backends.shared import backends
@@ -16,6 +18,8 @@ os.kill(os.getpid(), 9)
 """
 
 
+@pytest.mark.integration
+@pytest.mark.core
 def test_a_command_that_is_killed_while_the_servers_start_leaves_nothing(servers, tmp_path):
     private, shared = tmp_path / "private", tmp_path / "shared"
     private.mkdir()

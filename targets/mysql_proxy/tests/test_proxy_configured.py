@@ -60,6 +60,7 @@ def test_an_incomplete_entry_is_rejected(fields, message):
         rig_of(**fields)
 
 
+@pytest.mark.core
 @pytest.mark.parametrize(
     "counter", ["query_total", pytest.param("query_active_digests", marks=pytest.mark.nightly)]
 )

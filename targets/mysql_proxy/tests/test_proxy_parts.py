@@ -69,6 +69,7 @@ def test_a_backslash_hides_a_statement_only_where_it_escapes():
     assert effect_of(text, escapes=False).several
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("fault", "check", "given"),
     [

@@ -190,6 +190,7 @@ def test_a_full_disk_is_reported(tmp_path, monkeypatch):
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_nothing_outlives_a_killed_command(servers, tmp_path):
     code = (
         "import os; from fuzzfarm.targets.mysql_proxy.backends.shared import backends;"

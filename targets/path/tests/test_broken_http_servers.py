@@ -126,6 +126,7 @@ def test_serve_applies_only_where_the_files_are_known() -> None:
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_a_run_that_kills_its_server_exits_with_3(start, tmp_path) -> None:
     server, farm = start(http(deadly=b"%00")), Farm(tmp_path / "home", tmp_path)
     process = farm.start("run", f"path:contain@tcp://{server.address}", "--executions", "9000")

@@ -79,6 +79,7 @@ def test_the_grammar_finds_an_alias_without_its_slash(start):
         contain.check(b"/assets../secret.txt", subject)
 
 
+@pytest.mark.integration
 def test_a_correct_nginx_passes_and_counts_as_tested(start):
     subject = start(**nginx("/assets/"))
     search(subject, 500)
@@ -99,6 +100,7 @@ def test_following_links_is_one_crash_if_they_are_declared_refused(start):
     assert (remarks.describe(), remarks.untested_counts()) == ("", {})
 
 
+@pytest.mark.integration
 def test_nginx_refuses_links_only_if_it_is_configured_to(start):
     with pytest.raises(Violation, match="follows a symbolic link"):
         search(start(**nginx("/assets/"), links="refuse"), 500)
@@ -139,6 +141,8 @@ def test_a_custom_root_needs_canaries(start, tmp_path):
     assert subject.parse(b"/../pub_private/x").target == b"/../site_private/x"
 
 
+@pytest.mark.integration
+@pytest.mark.core
 def test_adding_and_removing_canaries_keeps_the_users_files(tmp_path):
     (root := tmp_path / "site").mkdir()
     (tmp_path / "secret.txt").write_text("mine")

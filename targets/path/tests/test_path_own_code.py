@@ -72,6 +72,7 @@ def lacks_folders(root, url):
     return by_real_path(root, "/" + url.rpartition("/")[2])
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("code", "declarations"),
     [
@@ -86,6 +87,7 @@ def test_a_correct_resolver_passes(code, declarations):
     assert failures("path", code, declarations) == {}
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("code", "declarations", "key"),
     [
@@ -102,6 +104,7 @@ def test_a_broken_promise_is_found(code, declarations, key):
     assert list(failures("path", code, declarations, executions=1000)) == [key]
 
 
+@pytest.mark.integration
 def test_a_plus_sign_is_no_space():
     request = b"/plus+and%26.txt"
     require_served(request, jobs("path", by_real_path, "decodes")[1])

@@ -95,6 +95,7 @@ def test_trusted_hosts_and_hidden_file_settings_are_applied() -> None:
     assert status(b"/.env", hidden="allow") == 200
 
 
+@pytest.mark.integration
 def test_the_resolver_agrees_with_the_rules_on_generated_requests() -> None:
     resolver, rules = Resolver(SETTINGS), Rules(SETTINGS)
     rng = random.Random(7)

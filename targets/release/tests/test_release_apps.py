@@ -123,6 +123,7 @@ def left_in(folder: pathlib.Path) -> list[str]:
     return found
 
 
+@pytest.mark.integration
 def test_a_correct_application_passes_and_is_cleaned_up(here: pathlib.Path) -> None:
     assert check(b"shop 1", project()).startswith("4 pages, started in ")
     assert left_in(here) == []
@@ -130,6 +131,7 @@ def test_a_correct_application_passes_and_is_cleaned_up(here: pathlib.Path) -> N
     assert list((here.parent / "files" / "apps").iterdir()) == []
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("fault", "message"),
     [
@@ -181,6 +183,7 @@ def test_an_injected_bug_is_reported_in_a_line(
     assert left_in(here) == []
 
 
+@pytest.mark.integration
 def test_a_finding_shows_the_commands_and_requests(
     here: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -194,6 +197,7 @@ def test_a_finding_shows_the_commands_and_requests(
     assert lines[2:4] == ["request: 'GET /'", "request: 'submit a form at /login'"]
 
 
+@pytest.mark.integration
 def test_a_daemon_of_prepare_runs_with_the_application_and_may_clean_up(here: pathlib.Path) -> None:
     daemon = "trap 'read it < log; echo $it > ended; exit' TERM; : > up; sleep 1000 & wait"
     script = f"({daemon}) > /dev/null 2>&1 &\nuntil [ -e up ]; do sleep 0.01; done\n"
@@ -206,11 +210,13 @@ def test_a_daemon_of_prepare_runs_with_the_application_and_may_clean_up(here: pa
     assert left_in(here) == []
 
 
+@pytest.mark.integration
 def test_log_lines_listed_as_quiet_are_ignored(here: pathlib.Path) -> None:
     write(here, "warning", more='quiet = ["old prices"]\n')
     assert check(b"shop 1", project()).startswith("4 pages")
 
 
+@pytest.mark.integration
 def test_only_new_lines_of_a_configured_log_are_read(here: pathlib.Path) -> None:
     (here / "own.log").write_text("ERROR of yesterday\n", encoding="utf-8")
     write(here, more='logs = ["own.log"]\n')
@@ -225,6 +231,7 @@ def test_only_new_lines_of_a_configured_log_are_read(here: pathlib.Path) -> None
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_a_run_that_is_killed_leaves_nothing(here: pathlib.Path) -> None:
     """Each application is a scenario, and its failure is a crash.
 

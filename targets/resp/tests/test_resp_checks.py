@@ -91,6 +91,7 @@ def caught(check: Check, subject: Implementation, oracle: str) -> set[str]:
     return names
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", CHECKS)
 def test_the_reference_passes_on_seeds_and_mutations(name: str) -> None:
     subject = subjects.reference()
@@ -267,6 +268,7 @@ def test_a_value_stored_under_the_wrong_key_is_found(data: bytes) -> None:
         baselines.check(data, clean)
 
 
+@pytest.mark.integration
 def test_every_known_deviation_is_triggered() -> None:
     """A deviation that no seed or mutation triggers would be obsolete."""
     for package in ("redis", "hiredis", "fakeredis"):
@@ -299,6 +301,7 @@ def test_chunkings_are_a_function_of_the_input() -> None:
             assert b"".join(chunks.split(data, cuts)) == data
 
 
+@pytest.mark.integration
 def test_checks_are_fast_enough() -> None:
     """A small input is faster than 2,000 iterations of an addition loop on the same machine."""
     subject = subjects.reference()

@@ -44,6 +44,7 @@ def test_every_injected_bug_has_a_test_input() -> None:
     assert SHOWN.keys() == TARGET.faults.keys()
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", SHOWN)
 def test_an_input_fails_only_with_its_injected_bug(name: str) -> None:
     check, data = SHOWN[name]

@@ -38,6 +38,7 @@ def test_a_client_that_takes_an_option_for_a_key_is_detected(monkeypatch):
         replies.check(b"COMMAND KEYS MOVABLE\n", Clients())
 
 
+@pytest.mark.integration
 def test_a_generated_specification_does_not_contradict_the_servers_keys():
     rng, clients = random.Random(1), Clients()
     for _ in range(200):

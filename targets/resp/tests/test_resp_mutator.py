@@ -7,6 +7,8 @@ import random
 import time
 from collections.abc import Callable
 
+import pytest
+
 from fuzzfarm.targets.resp.checks.scan import scan
 from fuzzfarm.targets.resp.inputs import grammar
 
@@ -28,6 +30,7 @@ def test_the_same_random_state_gives_the_same_bytes() -> None:
     assert chain(1, 200, data) != chain(2, 200, data)
 
 
+@pytest.mark.integration
 def test_mutations_respect_the_size_limit() -> None:
     for path in sorted(SEEDS.iterdir()):
         for size in (0, 1, 17, 300):
@@ -40,6 +43,7 @@ def test_invalid_streams_can_be_mutated() -> None:
         grammar.mutate(draw.randbytes(draw.randrange(40)), 4096, draw)
 
 
+@pytest.mark.integration
 def test_mutations_make_aggregates_the_keys_of_maps() -> None:
     """Such maps appear quickly, although no seed contains one."""
     draw = random.Random(5)
@@ -56,6 +60,7 @@ def has_aggregate_key(data: bytes) -> bool:
     return any(token.key and token.kind in b"*~%" for unit in units for token in unit.tokens)
 
 
+@pytest.mark.integration
 def test_mutations_reach_length_and_depth_limits() -> None:
     """Starting from one small stream, they trigger each of these parse errors."""
     reasons = {
@@ -74,6 +79,7 @@ def test_mutations_reach_length_and_depth_limits() -> None:
     } <= reasons
 
 
+@pytest.mark.integration
 def test_the_mutator_is_fast() -> None:
     """Mutating a small stream takes less time than 1,000 iterations of an addition loop."""
     data = b"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1\r\nv\r\n"

@@ -30,6 +30,7 @@ SHAPES = [
 ]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("code", SHAPES, ids=lambda code: code.__qualname__)
 def test_a_correct_parser_passes_and_a_wrong_value_is_found(code, monkeypatch):
     assert failures("resp", code, executions=100) == {}
@@ -37,6 +38,7 @@ def test_a_correct_parser_passes_and_a_wrong_value_is_found(code, monkeypatch):
     assert list(failures("resp", code, until="")) == ["the parser changes or loses a bulk string"]
 
 
+@pytest.mark.integration
 def test_true_declarations_give_no_alarm():
     assert failures("resp", own.with_count, "strict=true&max-depth=8") == {}
     assert failures("resp", parser.Decoder, "max-elements=1048576&max-bulk-bytes=536870912") == {}
@@ -46,6 +48,7 @@ def resp3():
     return parser.Decoder(resp3=True)
 
 
+@pytest.mark.integration
 def test_the_reference_passes_as_a_users_resp3_parser():
     assert (
         failures(
@@ -70,6 +73,7 @@ def test_a_bug_is_found_without_declarations(bug, key, monkeypatch):
     assert finds("resp", own.Fed, "", key)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("bug", "declaration", "stream", "message"),
     [
@@ -89,11 +93,13 @@ def test_a_declaration_switches_a_demand_on(bug, declaration, stream, message, m
         check(stream, jobs("resp", own.Fed, declaration)[1])
 
 
+@pytest.mark.integration
 def test_a_wrong_null_is_one_crash_in_all_checks(monkeypatch):
     monkeypatch.setattr(own, "BUGS", {"empty-for-null"})
     assert list(failures("resp", own.Fed, executions=100)) == ["the parser misreads a null"]
 
 
+@pytest.mark.integration
 def test_a_wrong_shape_is_shown_with_the_expected_ones():
     with pytest.raises(FarmError, match=r"no_parser\(b'\*2.* returns 36\. .*feed.*fuzz new resp"):
         jobs("resp", own.no_parser)

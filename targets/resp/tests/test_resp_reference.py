@@ -215,6 +215,7 @@ PARTS = (
 STREAMS = st.lists(st.sampled_from(PARTS), max_size=12).map(b"".join)
 
 
+@pytest.mark.integration
 @QUICK
 @given(STREAMS, st.booleans())
 def test_the_decoder_agrees_with_the_scanner(data: bytes, resp3: bool) -> None:
@@ -231,6 +232,7 @@ def test_the_decoder_agrees_with_the_scanner(data: bytes, resp3: bool) -> None:
     assert message.startswith(refused)
 
 
+@pytest.mark.integration
 @QUICK
 @given(STREAMS, st.lists(st.integers(0, 60), max_size=6), st.booleans())
 def test_frames_and_errors_do_not_depend_on_chunking(
@@ -251,6 +253,7 @@ def test_frames_and_errors_do_not_depend_on_chunking(
     assert outcome(chunks) == outcome([data])
 
 
+@pytest.mark.integration
 @QUICK
 @given(st.binary(max_size=200), st.booleans())
 def test_all_kinds_of_frames_round_trip(data: bytes, resp3: bool) -> None:

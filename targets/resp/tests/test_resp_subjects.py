@@ -63,6 +63,7 @@ def test_the_declaration_matches_the_adapters() -> None:
         assert load(name).name == name
 
 
+@pytest.mark.integration
 def test_nothing_is_imported_before_an_adapter_is_called() -> None:
     """Listing targets and loading adapters must not import any subject."""
     code = (

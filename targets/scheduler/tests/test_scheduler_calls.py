@@ -14,6 +14,7 @@ croniter = pytest.importorskip("croniter").croniter
 QUESTION = Question("0 3 * * 1", datetime.datetime(2024, 5, 5))
 
 
+@pytest.mark.integration
 def test_any_two_calls_agree_with_a_new_iterator():
     every = [
         MethodCall(it, option, seconds=3600) for it in calls.METHODS for option in {*calls.OPTIONS}

@@ -50,6 +50,7 @@ def runner(name: str, subject: Cron, examples: int) -> Callable[[], None]:
     return test
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", CHECKS)
 def test_the_reference_passes(name: str) -> None:
     runner(name, reference.subject(), 60)()

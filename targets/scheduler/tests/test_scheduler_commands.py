@@ -67,6 +67,7 @@ WITHOUT_FUZZFARM = (
 )
 
 
+@pytest.mark.core
 @pytest.mark.parametrize(
     ("name", "right", "wrong", "step"),
     [
@@ -90,6 +91,7 @@ def test_a_bug_has_a_story_and_exports_as_a_test(tmp_path, name, right, wrong, s
     subprocess.run(command, cwd=tmp_path, check=True)
 
 
+@pytest.mark.core
 @pytest.mark.parametrize("crash", STORED)
 @pytest.mark.parametrize("has_choices", [True, False])
 def test_a_crash_of_an_earlier_release_keeps_its_id(tmp_path, crash, has_choices):

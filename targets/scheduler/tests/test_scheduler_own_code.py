@@ -117,6 +117,7 @@ def test_an_injected_bug_is_found_through_the_same_interface(name):
         machines.run(machine(reference.subject()), 200, 1)
 
 
+@pytest.mark.integration
 def test_a_failure_is_a_story_in_the_terms_of_the_code():
     story = stories.lines_in(violation_of(samples.MissesTheExactTime).__notes__)
     assert story[0].startswith("at 20")
@@ -124,6 +125,7 @@ def test_a_failure_is_a_story_in_the_terms_of_the_code():
     assert ": tick() runs " in story[-1]
 
 
+@pytest.mark.integration
 def test_the_clock_is_real_after_a_failure():
     before_s = time.time()
     violation_of(samples.KeepsRemoved)

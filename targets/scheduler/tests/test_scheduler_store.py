@@ -68,6 +68,7 @@ def scheduler(folder: pathlib.Path, fired: list[Firing] | None = None) -> Schedu
     return Scheduler(Folder(folder), ManualClock(0), (fired if fired is not None else []).append)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("lines", [1, 7, 20])
 def test_acknowledged_jobs_survive_a_kill(tmp_path: pathlib.Path, lines: int) -> None:
     """The child process is killed at an arbitrary point while it saves jobs."""
@@ -84,6 +85,7 @@ def test_acknowledged_jobs_survive_a_kill(tmp_path: pathlib.Path, lines: int) ->
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_two_processes_fire_once_for_each_match_and_lose_no_job(tmp_path: pathlib.Path) -> None:
     scheduler(tmp_path).add("each", "* * * * *")
     children = [child(TICKS, tmp_path, name) for name in ("left", "right")]

@@ -68,6 +68,7 @@ def test_ambiguous_statements_have_no_expected_values(text: str) -> None:
     assert sql_metadata_expected.answers(text) is None
 
 
+@pytest.mark.integration
 def test_most_generated_statements_have_expected_values() -> None:
     """The generator qualifies columns only with the statement's own tables."""
     draw = drawing.from_random(random.Random(1))
@@ -75,6 +76,7 @@ def test_most_generated_statements_have_expected_values() -> None:
     assert sum(sql_metadata_expected.answers(text) is not None for text in made) > 70
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("spoil", "oracle"),
     [

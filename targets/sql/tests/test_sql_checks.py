@@ -100,6 +100,7 @@ def test_every_injected_bug_has_a_test_input() -> None:
     assert set(TARGET.faults) == {*CAUGHT, *QUADRATIC, "label-cuts-letters", "nesting-recurses"}
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("check", sorted(FAST))
 def test_the_reference_passes_on_seeds_and_mutations(check: str) -> None:
     reference = subjects.reference()

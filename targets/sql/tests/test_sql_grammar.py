@@ -5,6 +5,7 @@ from __future__ import annotations
 import random
 import re
 
+import pytest
 from hypothesis import HealthCheck, given, settings
 
 from fuzzfarm.targets.sql import interface as implementation
@@ -13,6 +14,7 @@ from fuzzfarm.targets.sql.inputs import grammar
 from fuzzfarm.targets.toolkit import drawing
 
 
+@pytest.mark.integration
 def test_mutations_are_deterministic_and_respect_the_size_limit() -> None:
     data = b"SELECT a, 'b' FROM t WHERE c IN (1, 2)\0\x01\x02"
     for seed in range(300):
@@ -30,6 +32,7 @@ def test_tokenizing_is_lossless() -> None:
         assert b"".join(grammar.tokens(data)) == data
 
 
+@pytest.mark.integration
 def test_the_grammar_generates_every_kind_of_token() -> None:
     """400 inputs contain every kind that the scanner knows, including unterminated ones."""
     draw = drawing.from_random(random.Random(4))
@@ -42,6 +45,7 @@ def test_the_grammar_generates_every_kind_of_token() -> None:
     assert {kind for kind, is_open in kinds if is_open} >= {scan.TEXT, scan.COMMENT, scan.NAME}
 
 
+@pytest.mark.integration
 def test_the_grammar_repeats_escapes_in_unterminated_strings() -> None:
     """Regular expressions can take exponential time on an unterminated string of backslashes."""
     draw = drawing.from_random(random.Random(5))
@@ -51,6 +55,7 @@ def test_the_grammar_repeats_escapes_in_unterminated_strings() -> None:
     assert sum(bool(re.search(r"['\"]\\+", text)) for text in briefs) >= 30
 
 
+@pytest.mark.integration
 @settings(max_examples=30, deadline=None, suppress_health_check=list(HealthCheck))
 @given(grammar.GRAMMAR.strategy())
 def test_the_hypothesis_strategy_generates_readable_inputs(data: bytes) -> None:

@@ -19,6 +19,7 @@ from fuzzfarm.targets.toolkit import drawing
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 
+@pytest.mark.integration
 def test_the_current_release_groups_generated_statements() -> None:
     """Words are separated by single spaces here. Other separators are not tested."""
     draw = drawing.from_random(random.Random(2))
@@ -95,6 +96,7 @@ def test_the_recursion_limit_is_lowered_and_restored() -> None:
     assert sys.getrecursionlimit() == limit
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("opening", "closing"), [("(", ")"), ("CASE WHEN ", " END"), ("f(", ")")])
 def test_nesting_that_sqlparse_allows_fits_the_recursion_limit(opening: str, closing: str) -> None:
     """No depth is a finding, whether sqlparse accepts or rejects it."""

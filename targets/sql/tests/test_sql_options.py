@@ -19,6 +19,7 @@ def test_two_deeply_nested_optional_parts_are_generated_together():
     assert sum("LEFT RIGHT" in rules.write_rare(draw, 20) for _ in range(100)) >= 5
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("operation", [b"\0\1\0", b"\1\1\2"], ids=["roundtrip", "transpile"])
 def test_a_clause_that_an_option_loses_is_named_by_that_option(monkeypatch, operation):
     generator = pytest.importorskip("sqlglot.generator").Generator

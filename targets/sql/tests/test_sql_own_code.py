@@ -97,6 +97,7 @@ def forgets_to_return(sql):
     return None
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("code", "declarations"),
     [
@@ -119,6 +120,7 @@ def test_a_correct_normalizer_passes(code, declarations):
     assert failures("sql", code, declarations, executions=150) == {}
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("code", "declarations", "key"),
     [
@@ -141,10 +143,12 @@ def test_a_broken_promise_is_found(code, declarations, key):
     assert finds("sql", code, declarations, key)
 
 
+@pytest.mark.integration
 def test_a_string_after_a_misplaced_keyword_is_no_value():
     literals.check(b"SELECT SELECT 'x'", jobs("sql", keeps_aliases)[1])
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("value", [b"'x'", b"5"])
 def test_a_skipped_clause_is_one_crash_for_strings_and_numbers(value):
     with pytest.raises(AssertionError, match="the digest reveals a value"):
@@ -156,6 +160,7 @@ def calls_extension(sql):
     return standard(sql) if sql else int(sql)
 
 
+@pytest.mark.integration
 def test_a_compiled_package_may_reject_input_inside_an_adapter():
     _, subject = jobs("sql", calls_extension, adapts=["binascii"])
     assert subject.digest("\xe4") is None
@@ -169,11 +174,13 @@ def opaque(_sql):
     return object()
 
 
+@pytest.mark.integration
 def test_the_message_about_a_shape_is_the_same_in_every_worker():
     with pytest.raises(FarmError, match="returns <object object>"):
         jobs("sql", opaque)
 
 
+@pytest.mark.integration
 def test_only_a_declaration_adds_the_optional_checks():
     def checks(declarations):
         return [job.check_name for job in jobs("sql", standard, declarations)[0]]
@@ -186,6 +193,7 @@ def tokens(sql):
     return sql.split()
 
 
+@pytest.mark.integration
 def test_a_wrong_shape_is_shown_with_the_expected_one():
     with pytest.raises(FarmError, match=r"tokens\('SELECT.* returns \['SELECT'.*normalize\(str\)"):
         jobs("sql", tokens)
@@ -196,6 +204,7 @@ def endless(sql):
         pass
 
 
+@pytest.mark.integration
 def test_a_hang_on_a_sample_is_named(monkeypatch):
     monkeypatch.setattr(as_code, "SAMPLE_CPU_S", 0.05)
     with pytest.raises(FarmError, match=r"endless hangs on a small sample, at test_sql_own_code"):
@@ -206,6 +215,7 @@ def broken(sql):
     return sql[len(sql)]
 
 
+@pytest.mark.integration
 def test_a_crash_on_every_sample_is_located():
     with pytest.raises(FarmError, match=r"has a bug or .*IndexError.* at test_sql_own_code.py:\d"):
         jobs("sql", broken)

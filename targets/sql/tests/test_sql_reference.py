@@ -45,6 +45,7 @@ def test_digests_match_the_contract(text: str) -> None:
     assert Normalizer().digest(text) == DIGESTS[text]
 
 
+@pytest.mark.integration
 def test_the_scanner_and_the_rules_agree_on_every_token() -> None:
     """The two share no code, but find the same tokens and literals in any text."""
     draw = random.Random(2)
@@ -75,6 +76,7 @@ def test_labels_are_truncated_between_characters(text: str) -> None:
     assert label == text if len(text.encode()) <= LABEL_BYTES else label.endswith("...")
 
 
+@pytest.mark.integration
 def test_a_slow_proxy_digest_is_named_by_its_original_module() -> None:
     """The name is part of the crash ID, so it must not follow the module's location."""
     text = "SELECT " + "name, " * 100_000

@@ -180,6 +180,7 @@ def test_an_optimized_query_has_the_same_rows() -> None:
         optimizer.run("simplify", text, _choices())
 
 
+@pytest.mark.integration
 def test_a_round_trip_through_another_dialect_keeps_the_rows() -> None:
     """The resulting query is executed. Features that the other dialect lacks are not compared."""
     text = "SELECT UPPER('abc') AS c1, x1.c1 AS c2 FROM t1 AS x1 WHERE x1.c1 NOT IN (1)"
@@ -222,6 +223,7 @@ def test_tokenizing_is_lossless() -> None:
         assert b"".join(sqlglot_inputs.tokens(data)) == data
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("make", "inputs"),
     [(sqlglot_optimize, sqlite_queries), (sqlglot_jsonpath, sqlglot_jsonpath_inputs)],
@@ -237,6 +239,7 @@ def test_the_current_release_runs(make: Any, inputs: Any) -> None:
             continue  # a bug in the subject
 
 
+@pytest.mark.integration
 def test_trees_of_any_depth_are_compared() -> None:
     chain = "SELECT c1" + " - 1" * 3000
     plain, bracketed = (Sqlglot().parse(chain + end, "") for end in (" - 2 - 3", " - (2 - 3)"))

@@ -131,6 +131,7 @@ def test_linear_passes_on_a_long_list_of_columns() -> None:
     linear.check(b"SELECT a, b FROM t\0\1\1\7\2", adapter())
 
 
+@pytest.mark.integration
 def test_the_independent_splitter_supports_many_generated_scripts() -> None:
     """It supports over 80 % of the scripts generated for it.
 

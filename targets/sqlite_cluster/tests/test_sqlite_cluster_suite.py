@@ -82,6 +82,7 @@ def test_a_replica_rejects_writes_and_names_the_primary(nodes) -> None:
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_of_two_clients_that_insert_a_key_at_once_one_is_rejected(nodes) -> None:
     node, result = nodes.running[0], []
     with nodes.connect(node) as one, nodes.connect(node) as other:
@@ -114,6 +115,7 @@ def test_an_uncommitted_row_reserves_its_key_and_is_invisible(nodes) -> None:
 
 
 @pytest.mark.integration
+@pytest.mark.core
 @pytest.mark.parametrize(
     ("statement", "code", "message"),
     [
@@ -139,6 +141,7 @@ def test_an_error_lists_the_supported_statements(
 
 
 @pytest.mark.integration
+@pytest.mark.core
 @pytest.mark.parametrize(
     ("sent", "code"),
     [(b"\1\0\0\1x", 1043), (b"\xff\xff\xff\1" + bytes(MOST_BYTES), 1153)],
@@ -161,6 +164,8 @@ def test_a_protocol_violation_gets_an_error_and_other_clients_are_served(
     assert nodes.ask(node, "SELECT 1, 1.5, NULL, x'ff', 'ü'") == ((1, 1.5, None, b"\xff", "ü"),)
 
 
+@pytest.mark.integration
+@pytest.mark.core
 def test_a_replica_that_takes_writes_is_detected() -> None:
     with (
         faults.planted("replicas-take-writes"),
@@ -175,11 +180,13 @@ def program(code: str) -> Implementation:
     return Implementation(None, (sys.executable, "-c", code))
 
 
+@pytest.mark.integration
 def test_a_node_that_does_not_start_is_not_a_finding() -> None:
     with pytest.raises(MissingError, match="because"):
         check(b"election 1", program("print('because'); raise SystemExit(2)"))
 
 
+@pytest.mark.integration
 def test_a_node_that_exits_keeps_its_crash_key() -> None:
     exits_on_connect = """
 import socket, sys

@@ -52,6 +52,7 @@ def test_a_new_environment_does_not_change_the_code_of_the_project(tmp_path):
     assert extensions.libraries_below(str(tmp_path)) == []
 
 
+@pytest.mark.integration
 def test_no_other_walk_of_a_folder_has_its_own_list():
     marks = ('"node_modules"', '"site-packages"', '"pyvenv.cfg"', '"conda-meta"', '"CACHEDIR.TAG"')
     walkers = []

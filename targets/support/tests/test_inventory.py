@@ -135,6 +135,8 @@ def test_an_application_is_known_by_the_way_it_is_called(tmp_path, monkeypatch, 
     assert all(recognize(text, {}) == [selection] for text, selection in found.items())
 
 
+@pytest.mark.integration
+@pytest.mark.core
 def test_list_shows_all_parts_and_the_role_of_each_file(tmp_path):
     test = "from hypothesis import *\n@given(strategies.none())\ndef test_it(value): pass\n"
     files = {"lab/web.py": WSGI, "tests/test_laws.py": test}

@@ -157,6 +157,8 @@ def test_a_repetitive_secret_is_masked_and_padding_is_not() -> None:
     assert not masker("Qx7" + "0" * 30).in_input(b"0" * 100)
 
 
+@pytest.mark.integration
+@pytest.mark.core
 @given(st.text(), st.text(st.characters(categories=["L", "N"]), min_size=8), st.text())
 def test_no_secret_survives_in_any_context(before: str, secret: str, after: str) -> None:
     assert secret not in masker(secret).text(before + secret + after)

@@ -52,6 +52,7 @@ def test_a_folder_goes_with_its_process(temporary):
     assert not folder.exists()
 
 
+@pytest.mark.integration
 def test_the_folder_of_a_killed_process_is_removed_when_the_next_is_made(temporary):
     """The folder's age does not matter.
 
@@ -110,6 +111,7 @@ for _ in range(sys.getrecursionlimit() + 100):
 """
 
 
+@pytest.mark.integration
 def test_closed_and_deep_folders_go_and_the_targets_of_links_stay(temporary):
     outside = temporary / "outside"
     outside.mkdir()

@@ -74,6 +74,7 @@ def test_the_family_and_the_state_of_a_process_are_known(host):
 STARTER = "import os, sys, time; sys.stdin.read(); os.system(sys.argv[1]); time.sleep(600)"
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("ending", ["wait", "exit"], ids=["descendant", "orphan"])
 def test_a_tag_reaches_a_process_without_an_environment(host, ending):
     command = [sys.executable, "-c", STARTER, f"env -i sleep 600 & echo $!; {ending}"]

@@ -42,10 +42,12 @@ def modules_with(pattern: str | re.Pattern[str]) -> set[str]:
     }
 
 
+@pytest.mark.integration
 def test_only_procfs_reads_process_data() -> None:
     assert modules_with(PROCESS_DATA) == OWN_READERS.keys()
 
 
+@pytest.mark.integration
 def test_only_the_guardian_sets_the_subreaper_flag() -> None:
     assert modules_with(r"""SUBREAPER|prctl(\(|["'], )36\b""") == set()
 

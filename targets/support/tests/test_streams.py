@@ -18,6 +18,7 @@ PIECES = (*":#[ \n\t\r\\a", "::", "##[", "\x1b", "\x7f", "\x85", "\x9b", "\xa0",
 HOSTILE = st.lists(st.sampled_from(PIECES)).map("".join)
 
 
+@pytest.mark.integration
 @given(HOSTILE)
 def test_escaped_text_has_nothing_live_and_is_escaped_only_once(text: str) -> None:
     shown = escaping.for_terminal(text)
@@ -25,6 +26,7 @@ def test_escaped_text_has_nothing_live_and_is_escaped_only_once(text: str) -> No
     assert escaping.for_terminal(shown) == shown
 
 
+@pytest.mark.integration
 @given(HOSTILE, st.booleans())
 def test_json_means_the_same(text: str, only_ascii: bool) -> None:
     shown = output_streams.printable(json.dumps({text: [text]}, indent=1, ensure_ascii=only_ascii))
@@ -32,6 +34,7 @@ def test_json_means_the_same(text: str, only_ascii: bool) -> None:
     assert json.loads(shown) == {text: [text]}
 
 
+@pytest.mark.integration
 @given(HOSTILE)
 def test_xml_means_the_same(text: str) -> None:
     element = ET.Element("a")

@@ -134,6 +134,7 @@ def test_work_of_child_processes_is_no_load(monkeypatch) -> None:
     assert machine_load.probe(0.01).slowdown == 1
 
 
+@pytest.mark.integration
 def test_a_probe_sees_a_process_on_its_core(monkeypatch) -> None:
     """Further load on this machine can only raise the figures."""
     core = min(os.sched_getaffinity(0))

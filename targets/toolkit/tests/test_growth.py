@@ -113,6 +113,7 @@ LINEAR = [
 INPUTS = [b"a\nb\r\nc", b'[1,{"a":[2.5,"x\\n"]}]', bytes(range(256)) * 4, b"\\", b"((()))"]
 
 
+@pytest.mark.integration
 @pytest.mark.alone
 @pytest.mark.parametrize("run", LINEAR, ids=lambda run: run.__name__)
 def test_linear_growth_passes(run: Callable[[bytes], object]) -> None:
@@ -121,6 +122,7 @@ def test_linear_growth_passes(run: Callable[[bytes], object]) -> None:
         growth.require_linear("linear", run, data)
 
 
+@pytest.mark.integration
 def test_a_busy_machine_raises_no_false_alarm() -> None:
     """Other threads take the GIL in the middle of a measurement."""
     stop = threading.Event()
@@ -141,12 +143,14 @@ def test_a_busy_machine_raises_no_false_alarm() -> None:
             other.join()
 
 
+@pytest.mark.integration
 def test_a_short_input_that_takes_long_needs_no_growing() -> None:
     """A forty-byte input that hangs is interrupted, and reported with its location."""
     with pytest.raises(Violation, match=r"a short input takes long, in .*match_quoted"):
         growth.require_brief("slow", match_quoted, b'"' + b"\\" * 60)
 
 
+@pytest.mark.integration
 def test_a_run_of_letters_that_nothing_ends_is_tried() -> None:
     """The input and its repetitions match the pattern. Only a trailing character breaks it."""
 
@@ -176,6 +180,7 @@ def spend(data: bytes) -> None:
     compare_all(data)
 
 
+@pytest.mark.integration
 def test_the_location_is_the_deepest_function_that_all_time_is_spent_below() -> None:
     """Two causes in one package are two crashes."""
     with pytest.raises(Violation) as caught:
@@ -267,6 +272,7 @@ def test_it_works_off_the_main_thread(in_thread: list[BaseException]) -> None:
     assert len(in_thread) == 1
 
 
+@pytest.mark.integration
 def test_a_replay_notes_the_grown_input() -> None:
     """The subject is slow on the grown input, which differs from the one that is stored."""
     lines: list[str] = []

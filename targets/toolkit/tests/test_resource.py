@@ -79,6 +79,7 @@ def test_a_coroutine_costs_no_more_when_its_function_is_instrumented(
     assert large.volume_bytes < plain.volume_bytes + 20_000
 
 
+@pytest.mark.integration
 def test_counting_ends_when_enough_is_known() -> None:
     """A long action is not slowed down once it is known to be too long."""
     use = resource.measure(lambda: lines(100_000), (__name__,), enough_lines=500)

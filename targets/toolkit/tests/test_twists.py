@@ -37,6 +37,7 @@ def test_each_kind_of_mutation_occurs(made, wanted):
     assert any(re.search(wanted.encode(), one) for one in made)
 
 
+@pytest.mark.integration
 @given(
     st.binary(), st.lists(st.sampled_from(b"0123456789k%( )\xff")).map(bytes), st.integers(1, 60)
 )

@@ -111,10 +111,12 @@ def test_a_graph_becomes_dialogs(graphs: None, tmp_path: pathlib.Path) -> None:
     )
 
 
+@pytest.mark.integration
 def test_a_cycle_ends(graphs: None) -> None:
     assert len(first("circle")) == 200
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("name", "expected"),
     [
@@ -130,6 +132,7 @@ def test_a_graph_that_cannot_be_used_is_reported(graphs: None, name: str, expect
         first(name)
 
 
+@pytest.mark.integration
 def test_the_end_of_boofuzz_is_reported(graphs: None) -> None:
     source = Source("graphs_of_tests:lines", 1, 1000)
     dialogs = iter(source)
@@ -173,6 +176,7 @@ def test_a_line_that_is_no_message_is_named(line: bytes) -> None:
         read(b'{"send": ""}\n' + line + b"\n")
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("code", "expected"), [("while True: pass", "hangs"), ("input()", "sleeps over a request")]
 )

@@ -60,6 +60,7 @@ def test_a_host_can_modify_exports() -> None:
     assert host.fill("t", 1, None) == CallOutcome("values", (2,))
 
 
+@pytest.mark.integration
 def test_the_reference_passes() -> None:
     rng = random.Random(5)
     for _ in range(150):

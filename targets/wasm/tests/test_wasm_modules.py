@@ -32,6 +32,7 @@ def modules(count: int) -> list[bytes]:
     return [generator.generate(rng) for _ in range(count)]
 
 
+@pytest.mark.integration
 def test_generated_modules_are_valid() -> None:
     """This includes hostile modules."""
     rng = random.Random(3)
@@ -88,6 +89,7 @@ def test_proposals_get_no_verdict() -> None:
         decode(HEADER + b"\x0d\3\1\0\0")
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "mutate",
     [grammar.mutate, grammar.mutate_loaded, grammar.mutate_hostile, grammar.mutate_embedded],
@@ -177,6 +179,7 @@ def test_dropped_segments_are_used_again(letter: str, monkeypatch: pytest.Monkey
     assert seen >= 10
 
 
+@pytest.mark.integration
 def test_most_programs_terminate() -> None:
     """A function mostly calls later functions.
 

@@ -73,6 +73,7 @@ def no_memories(data):
     return not _module(data).memories
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("code", "declarations"),
     [

@@ -125,6 +125,8 @@ def test_hard_links_into_a_cache_free_nothing(home, clean, tmp_path):
     assert clean()["freed_bytes"] <= whole - 10_000
 
 
+@pytest.mark.integration
+@pytest.mark.core
 def test_folders_of_killed_commands_go_and_those_in_use_stay(home, clean):
     with temporary_folder("replay-", home.runs) as used:
         subprocess.run([sys.executable, "-c", KILLED, home.runs], check=False)
@@ -137,6 +139,7 @@ def test_folders_of_killed_commands_go_and_those_in_use_stay(home, clean):
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_the_next_run_removes_the_folders_of_killed_servers(farm, home, tmp_path, monkeypatch):
     monkeypatch.setattr(farms, "FEW_PLUGINS", {**farms.FEW_PLUGINS, "TMPDIR": os.environ["TMPDIR"]})
     subprocess.run([sys.executable, "-c", KILLED, home.runs], check=False)
@@ -146,6 +149,7 @@ def test_the_next_run_removes_the_folders_of_killed_servers(farm, home, tmp_path
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_a_suspended_run_stays_and_crashes_outlive_their_run(farm, home, clean):
     process = farm.start("run", "once", "--minutes", "9", "--jobs", "1")
     while not farm.crashes:

@@ -59,6 +59,7 @@ def test_missing_toolchains_are_reported_but_not_required(tmp_path, monkeypatch)
     assert all(item.state == "missing" and item.remedy and not item.required for item in findings)
 
 
+@pytest.mark.integration
 def test_a_broken_target_fails_where_everything_is_required(
     tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

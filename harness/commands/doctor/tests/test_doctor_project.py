@@ -155,6 +155,7 @@ def test_many_test_files_are_collected_together(project):
     assert line.startswith("broken 9 test files pytest: test_5.py: ModuleNotFoundError")
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("statement", "state"),
     [
@@ -168,6 +169,7 @@ def test_an_import_cannot_stall_or_end_the_doctor(project, statement, state):
     assert [line.split()[0] for line in examined()[1]] == [state]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("settings", "files", "expected"),
     [
@@ -213,17 +215,20 @@ def test_settings_and_start_commands_are_checked(project, settings, code, line):
     assert (found, sum(line in it for it in lines)) == (code, 1), lines
 
 
+@pytest.mark.integration
 def test_an_unreadable_file_is_reported_once(project):
     project("[tool")
     result = CliRunner().invoke(doctor.command, [])
     assert (result.exit_code, result.stdout.count("cannot be read")) == (3, 1)
 
 
+@pytest.mark.integration
 def test_only_the_flags_of_the_projects_toolchain_are_shown(project):
     project(SERVER.format('["/bin/sh", "{port}"]'), {"go.mod": "module a\n"})
     assert [line.split()[4] for line in examined()[1] if " flags for " in line] == ["Go"]
 
 
+@pytest.mark.integration
 def test_an_api_needs_its_extra(project, monkeypatch):
     project(API, {"openapi.json": "{}"})
     monkeypatch.setattr(requirements, "installed", lambda _: None)
@@ -238,6 +243,7 @@ def listed(*selections):
     return json.loads(result.stdout)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "name", ["cluster", "wire", "api", "libfuzzer", "gofuzz", "pyfunction", "pyharness", "pytest"]
 )

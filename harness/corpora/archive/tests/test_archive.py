@@ -254,6 +254,7 @@ def test_a_valid_handmade_pack_is_accepted(home: Home, place: pathlib.Path) -> N
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_a_pack_that_grows_when_unpacked_is_rejected(home: Home, place: pathlib.Path) -> None:
     """A small object can expand to gigabytes, so decompression stops at the index size limit."""
     place.mkdir()
@@ -312,6 +313,7 @@ def test_a_pack_is_closed_before_it_is_too_large(
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_memory_does_not_grow_with_the_corpus(
     home: Home, place: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -101,6 +101,7 @@ def test_ten_thousand_inputs_take_few_requests(server: Server, tmp_path: pathlib
     assert everything(other) == everything(home)
 
 
+@pytest.mark.integration
 def test_packs_are_merged_in_a_bucket(server: Server, tmp_path: pathlib.Path) -> None:
     """Replaced packs are deleted from the bucket, and no input is lost."""
     home = open_home(tmp_path / "home")
@@ -116,11 +117,13 @@ def test_packs_are_merged_in_a_bucket(server: Server, tmp_path: pathlib.Path) ->
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_two_writers_lose_nothing_in_a_bucket(server: Server, tmp_path: pathlib.Path) -> None:
     """In a bucket, too, an object can vanish between being listed and being read."""
     race("s3://corpora/both", tmp_path, ROUNDS)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("place", "key", "expected"),
     [

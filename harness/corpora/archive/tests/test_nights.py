@@ -76,6 +76,7 @@ def test_a_dropped_input_returns_if_a_later_search_needs_it(remote):
     assert inputs(machine(remote, "last")) == {b"kept", b"dropped"}
 
 
+@pytest.mark.integration
 def test_tombstones_do_not_pile_up(remote, monkeypatch):
     monkeypatch.setattr(tombstones, "MOST", 10)
     for number in range(12):

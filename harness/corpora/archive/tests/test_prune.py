@@ -56,6 +56,7 @@ def left(farm: Farm) -> set[bytes]:
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_every_feature_is_kept_by_the_smallest_inputs(many: Farm) -> None:
     """A tenth of the inputs gives the same coverage. Pruning again changes nothing."""
     record = pruned(many)
@@ -68,6 +69,7 @@ def test_every_feature_is_kept_by_the_smallest_inputs(many: Farm) -> None:
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_inputs_that_others_need_or_set_aside_stay(many: Farm) -> None:
     """Failing inputs and regressions stay, and so do those another subject needs or has not run."""
     home = open_home(many.home)
@@ -88,6 +90,7 @@ def test_inputs_that_others_need_or_set_aside_stay(many: Farm) -> None:
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_inputs_that_end_the_process_are_set_aside(many: Farm) -> None:
     """The inputs were never measured. One process dies, and the next one skips them."""
     home = open_home(many.home)
@@ -192,6 +195,7 @@ def test_the_work_of_pruning_is_linear(
 
 
 @pytest.mark.integration
+@pytest.mark.core
 @pytest.mark.parametrize("mode", projects.MODES)
 def test_a_sandboxed_worker_can_lock_its_corpus_index(tmp_path: pathlib.Path, mode: str) -> None:
     """Pruning works for a target that may not write to the system's temporary folder."""

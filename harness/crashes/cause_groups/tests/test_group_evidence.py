@@ -46,6 +46,7 @@ def test_most_of_a_run_is_left_to_fuzzing(found, tmp_path, budget_s, passed_s):
     assert not collector_at(found, tmp_path, budget_s, passed_s).running
 
 
+@pytest.mark.integration
 def test_the_last_round_stores_spectra_once(found, tmp_path):
     home, _, crashes = found
     collector = collector_at(found, tmp_path / "first", 3600, 3571)

@@ -21,6 +21,7 @@ def prefix(word, otherwise=None):
     return subject
 
 
+@pytest.mark.integration
 def test_coverage_leads_to_a_word():
     assert KeyError in Trial(prefix(b"[{(<;")).run(400_000, until=KeyError).failures
 
@@ -30,6 +31,7 @@ def fail_early(at):
         raise ValueError
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("otherwise", [lambda _: ExecutionOutcome.REJECTED, fail_early])
 def test_the_way_to_a_bug_may_lead_through_inputs_that_are_not_stored(tmp_path, otherwise):
     trial = Trial(prefix(b"[{(<", otherwise), folder=tmp_path).run(400_000, until=KeyError)
@@ -60,6 +62,7 @@ def test_an_input_is_kept_although_a_cache_hides_its_branch_the_second_time(tmp_
     assert any(b"," in file.read_bytes() for file in tmp_path.iterdir())
 
 
+@pytest.mark.integration
 def test_the_number_of_hits_is_a_feature():
     def subject(data, reach):
         for _ in range(data.count(b"ab")):
@@ -69,11 +72,13 @@ def test_the_number_of_hits_is_a_feature():
     assert {1, 2, 3} < {entry.data.count(b"ab") for entry in entries}
 
 
+@pytest.mark.integration
 def test_the_same_seed_gives_the_same_inputs_and_another_seed_others():
     one, again, other = (Trial(prefix(b"[{("), seed=it).run(5000).executed for it in (1, 1, 2))
     assert one == again != other
 
 
+@pytest.mark.integration
 def test_no_input_exceeds_the_size_limit_or_the_alphabet():
     trial = Trial(prefix(b"[{(<;"), [b"some words, 12"], max_size=20, is_ascii=True).run(20_000)
     assert max(map(len, trial.executed)) == 20
@@ -100,6 +105,7 @@ def test_a_mutator_may_need_an_input():
     assert b"o" in trial.executed
 
 
+@pytest.mark.integration
 def test_a_strategy_can_be_switched_off(monkeypatch):
     monkeypatch.setenv(strategies.WITHOUT, "tokens,bytes")
     turns = Trial(prefix(b"x"), [b"a b"]).run(5000).scheduler.turns

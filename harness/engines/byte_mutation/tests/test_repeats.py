@@ -23,18 +23,21 @@ def doubled(data):
     return b";;" in data
 
 
+@pytest.mark.integration
 def test_a_known_hang_is_avoided_but_its_bytes_are_not():
     before, after = search(), search(doubled, failure_s=0.05)
     assert sum(map(doubled, after)) < sum(map(doubled, before)) / 4
     assert sum(b";" in data for data in after) > 0.5 * sum(b";" in data for data in before)
 
 
+@pytest.mark.integration
 def test_crashes_of_earlier_processes_are_avoided():
     before = [*filter(doubled, search())]
     after = search(doubled, fatal=before[::10][:16], failure_s=0.1)
     assert sum(map(doubled, after)) < len(before) / 4
 
 
+@pytest.mark.integration
 def test_a_parent_whose_children_mostly_fail_gets_less_but_not_nothing():
     def fails(data):
         return data.startswith(b"(") and data != b"(1,2)"

@@ -68,6 +68,7 @@ def test_comparisons_are_solved_in_each_value_of_a_provider(tmp_path):
     assert all(it["effort_s"] >= 0 < it["executions"] for it in finished["strategies"])
 
 
+@pytest.mark.core
 def test_a_large_binary_sample_arrives_whole_behind_other_values(tmp_path):
     code = """
     import zlib
@@ -87,6 +88,7 @@ def test_a_large_binary_sample_arrives_whole_behind_other_values(tmp_path):
     assert "OverflowError" in titles(farm)
 
 
+@pytest.mark.core
 def test_a_pattern_of_the_code_is_matched_in_a_function_with_options(tmp_path):
     code = """
     import re

@@ -147,6 +147,7 @@ def test_both_engines_share_the_corpus_of_a_check_with_a_strategy(farm: Farm) ->
     assert farm.said("JobFinished")[-1]["edges"] > 0
 
 
+@pytest.mark.core
 @pytest.mark.parametrize(
     ("selection", "engine", "why"),
     [

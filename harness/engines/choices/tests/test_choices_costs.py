@@ -3,6 +3,7 @@
 import random
 import statistics
 
+import pytest
 from hypothesis.stateful import RuleBasedStateMachine, get_state_machine_test, rule
 
 from fuzzfarm.harness.engines.choices import cases
@@ -28,6 +29,7 @@ def lengths(cost):
     return found
 
 
+@pytest.mark.integration
 def test_a_test_case_stops_sooner_if_its_steps_are_costly():
     assert statistics.median(lengths(0)) == 50
     costly = lengths(costs.TYPICAL // 2)

@@ -105,6 +105,7 @@ def test_data_guarded_by_a_checksum_is_mutated(monkeypatch) -> None:
     assert usual > 1.3 * bodies() > 0
 
 
+@pytest.mark.integration
 def test_events_with_data_do_not_make_the_pool_grow_without_end(monkeypatch) -> None:
     monkeypatch.setattr("fuzzfarm.harness.engines.choices.features.MAX_EVENTS", 10)
 

@@ -9,11 +9,13 @@ from fuzzfarm.harness.tests.sequence_subjects import search
 COMMAND = "a command with loud modes"
 
 
+@pytest.mark.integration
 def test_a_loud_bug_takes_a_smaller_share_than_by_chance():
     executions, loud = map(sum, zip(*(search(COMMAND, it, 300) for it in range(3)), strict=True))
     assert 0 < loud < 0.35 * executions  # half of all random test cases fail
 
 
+@pytest.mark.integration
 def test_a_search_that_avoids_failures_is_deterministic():
     assert search(COMMAND, 1, 200) == search(COMMAND, 1, 200)
 

@@ -75,6 +75,7 @@ def valid(case: Case, seeds: range) -> list[ConjectureData]:
     return found
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", [*STRATEGIES, "machine"])
 def test_a_tree_replays_its_test_case(name: str) -> None:
     """The values are the same for any random seed."""
@@ -88,6 +89,7 @@ def test_a_tree_replays_its_test_case(name: str) -> None:
         assert repr(tree_of(again).tokens) == repr(tree_of(data).tokens)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", [*STRATEGIES, "machine"])
 def test_stored_choices_are_the_test_case(name: str) -> None:
     """The choices are stored in the format of Hypothesis's database."""
@@ -108,6 +110,7 @@ def test_bytes_that_are_no_choices_run_nothing() -> None:
     assert drawn == []
 
 
+@pytest.mark.integration
 def test_a_change_in_one_span_leaves_the_others_as_they_are() -> None:
     """The first list of a pair grows, and the second is unchanged."""
     drawn: list[Any] = []
@@ -217,6 +220,7 @@ def test_the_best_value_of_each_target_is_kept() -> None:
     assert pool.features == 2
 
 
+@pytest.mark.integration
 def test_formulas_are_nested_deeper_in_one_step() -> None:
     """A value of a recursive strategy is inserted into itself, several levels at once."""
     depths: list[int] = []

@@ -139,6 +139,7 @@ def test_each_kind_of_strategy(name, count):
     assert agreeing_values(strategy, count)
 
 
+@pytest.mark.integration
 @SIZES
 def test_random_combinations_of_strategies(count):
     valid = []
@@ -159,6 +160,7 @@ def test_random_combinations_of_strategies(count):
     assert sum(valid) > count
 
 
+@pytest.mark.integration
 @SIZES
 @pytest.mark.parametrize("has_factory", [False, True])
 def test_a_machine_with_bundles_preconditions_and_draws(has_factory, count):

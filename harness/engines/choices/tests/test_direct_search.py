@@ -86,6 +86,7 @@ def test_a_long_list_of_distinct_items_is_reached():
     assert Run(test).until(3000).failures
 
 
+@pytest.mark.integration
 def test_an_exact_sequence_of_steps_is_reached():
     class Lock(stateful.RuleBasedStateMachine):
         keys = ()
@@ -163,6 +164,7 @@ def test_a_frequent_failure_is_seldom_replayed():
     assert 5 < len(run.failures) < 30
 
 
+@pytest.mark.integration
 def test_the_input_is_recorded_before_any_code_of_the_user_gets_it():
     memory, checked = mmap.mmap(-1, 1 << 14), []
 
@@ -182,6 +184,7 @@ def test_the_input_is_recorded_before_any_code_of_the_user_gets_it():
     assert set(checked) == {True}
 
 
+@pytest.mark.integration
 def test_a_seed_repeats_the_search():
     seen = []
 
@@ -197,6 +200,7 @@ def test_a_seed_repeats_the_search():
     assert seen[0] == seen[1]
 
 
+@pytest.mark.integration
 def test_ready_values_are_not_nested_beyond_the_limit_of_hypothesis():
     chains, depths = st.deferred(lambda: st.none() | st.tuples(chains)), []
 

@@ -81,6 +81,7 @@ def test_no_example_is_offered_that_is_not_python(inner: tuple[Farm, Done]) -> N
     assert ("@reproduce_failure(" in shown, "@example(" in shown) == (True, False)
 
 
+@pytest.mark.core
 def test_plain_tests_without_hypothesis_are_not_run(inner: tuple[Farm, Done]) -> None:
     """Each of them would create a file."""
     farm, _ = inner

@@ -50,6 +50,7 @@ def test_any_steps_can_be_left_out(seed):
     assert done == [first, *whole[:-1:3], whole[-1]]
 
 
+@pytest.mark.integration
 def test_spare_steps_differ_and_each_can_stand_alone(tmp_path):
     done, narrated = [], []
     case = cases.case_of(Machine(machine=f"{__name__}:machine", summary="notes"), done, "notes")

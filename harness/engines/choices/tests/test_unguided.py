@@ -285,6 +285,7 @@ def test_stored_crashes_and_corpus_survive_another_database_format(
     assert Farm(fresh.home, fresh.project).fuzz("replay", crash).code == 1
 
 
+@pytest.mark.core
 def test_a_shrunk_example_is_kept_and_survives_an_upgrade(tmp_path: pathlib.Path) -> None:
     upgraded = project_in(tmp_path / "project")
     older = changed_copy(tmp_path / "packages", RENAMED | OTHER_FORMAT)

@@ -125,6 +125,7 @@ def test_a_skip_is_a_fix_only_if_the_test_is_the_same(farm):
     assert (done.code, farm.crashes[crash]["state"]) == (0, "fixed")
 
 
+@pytest.mark.integration
 def test_a_missing_go_is_one_line(tmp_path):
     farm = Farm(
         tmp_path / "home", shutil.copytree(BOOKS, tmp_path / "books"), variables={"PATH": ""}

@@ -44,6 +44,7 @@ def test_each_function_is_one_nightly_job():
     assert planned == [".:FuzzLast", "./other:FuzzA", "./other:FuzzB"]
 
 
+@pytest.mark.integration
 def test_the_gate_follows_imports(module):
     require("go")
     changes = Changes(root=module, base="HEAD", files=(module / "text/text.go",))

@@ -69,6 +69,7 @@ preparation.set_up(**{"django": "", "conftests": [], **preparation.needs()})
 
 
 @pytest.mark.integration
+@pytest.mark.core
 @pytest.mark.parametrize(
     "files",
     [

@@ -231,6 +231,7 @@ def test_a_less_doubtful_example_replaces_the_reported_one(tmp_path):
         assert worker.reported("run(-50)") == []
 
 
+@pytest.mark.integration
 def test_weak_possible_bugs_are_limited_and_do_not_crowd_out_stronger_ones(tmp_path):
     names = [f"run{index}" for index in range(20)]
     code = "\n".join(f"def {name}(number): return number in (-50, 77) and 1 / 0" for name in names)

@@ -85,6 +85,7 @@ def test_the_summary_gives_the_evidence_and_what_was_left_out(run):
     assert "left out: shop.extra: cannot be imported (ModuleNotFoundError" in text
 
 
+@pytest.mark.core
 def test_the_recording_has_no_secret_and_lasts_until_a_test_changes(run):
     farm, _ = run
     (file,) = farm.home.glob("recordings/*")
@@ -294,6 +295,7 @@ class Stack:
 """
 
 
+@pytest.mark.core
 @pytest.mark.parametrize(
     ("name", "data", "call"),
     [
@@ -339,6 +341,7 @@ def unescape(text):
         assert len({titles[name] for name in group["crashes"]}) == 1
 
 
+@pytest.mark.core
 def test_a_native_crash_is_a_likely_bug_and_an_exit_is_only_a_possible_one(tmp_path):
     code = "import ctypes, os\ndef peek(): ctypes.string_at(0)\ndef leave(): os._exit(7)\n"
     farm = farm_with(tmp_path, {"fatal.py": code})

@@ -46,6 +46,7 @@ def receivers(knowledge, attribute):
     return short(program.steps[0].name for program in programs)
 
 
+@pytest.mark.integration
 def test_an_inherited_method_is_one_callable_that_runs_on_every_subclass(tmp_path):
     with worker_for(Row(TREE, ""), tmp_path) as worker:
         knowledge = worker.knowledge
@@ -62,6 +63,7 @@ def test_an_inherited_method_is_one_callable_that_runs_on_every_subclass(tmp_pat
         assert receivers(knowledge, "width") == set()
 
 
+@pytest.mark.integration
 def test_settings_and_selections_may_name_a_class_that_inherits_a_method(tmp_path):
     with worker_for(Row(TREE, ""), tmp_path):
         knowledge = session_with(skip=[f"{MODULE}:Node", f"{MODULE}:Node39.width"]).knowledge
@@ -169,6 +171,7 @@ def wait_time(text: str): return text[0]
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_the_functions_that_wait_are_left_out_and_are_no_hangs(tmp_path):
     farm = farm_with(tmp_path, {"pyproject.toml": "", "daemon.py": WAITING})
     done = farm.fuzz("run", "daemon", "--json", *BRIEFLY, "1000")

@@ -59,6 +59,8 @@ def farm(tmp_path: pathlib.Path) -> Farm:
     return Farm(tmp_path / "home", project)
 
 
+@pytest.mark.integration
+@pytest.mark.core
 def test_scenarios_run_once_and_end_the_run(farm: Farm) -> None:
     done = farm.fuzz("run", "scenes:play", "--scale", "0.5")
     assert done.code == 0, done.stdout + done.stderr
@@ -68,6 +70,7 @@ def test_scenarios_run_once_and_end_the_run(farm: Farm) -> None:
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_a_scenario_that_fails_is_a_crash(farm: Farm) -> None:
     done = farm.fuzz("run", "scenes:play")
     assert done.code == 1, done.stdout + done.stderr
@@ -79,6 +82,7 @@ def test_a_scenario_that_fails_is_a_crash(farm: Farm) -> None:
 
 
 @pytest.mark.integration
+@pytest.mark.core
 @pytest.mark.parametrize(
     ("check", "code", "state"), [("once", 1, "confirmed"), ("again", 0, "flaky")]
 )
@@ -90,6 +94,7 @@ def test_a_suite_specifies_whether_a_failure_is_rechecked(farm, check, code, sta
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_scenarios_can_be_found_in_the_subject(farm: Farm) -> None:
     place = farm.project / "examples" / "scenes" / "__init__.py"
     text = TARGET.replace('("calm", "stormy")', '"examples.scenes:found"')
@@ -101,6 +106,7 @@ def test_scenarios_can_be_found_in_the_subject(farm: Farm) -> None:
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_a_run_is_written_as_junit(farm: Farm, tmp_path: pathlib.Path) -> None:
     file = tmp_path / "reports" / "run.xml"
     farm.fuzz("run", "scenes:play", "--junit", str(file))

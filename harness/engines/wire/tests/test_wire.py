@@ -76,6 +76,7 @@ def test_a_process_crash_is_found_minimized_and_replayed(farm: Farm) -> None:
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_a_file_is_replayed(farm: Farm, tmp_path: pathlib.Path) -> None:
     file = tmp_path / "dialog"
     file.write_text('{"send": "login me\\n"}\n{"send": "order 1 cups\\n", "connection": 2}\n')
@@ -87,6 +88,7 @@ def test_a_file_is_replayed(farm: Farm, tmp_path: pathlib.Path) -> None:
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_a_graph_that_cannot_be_used_is_reported(farm: Farm) -> None:
     graph = farm.project / "fuzz_targets" / "shop" / "graph.py"
     graph.write_text("def define_proto(session):\n    raise ValueError('no shop')\n")

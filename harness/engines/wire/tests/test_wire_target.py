@@ -75,6 +75,8 @@ def test_recorded_traffic_leads_to_a_crash(tmp_path):
     assert farm.wait_until_alone(PATIENCE_S) == []
 
 
+@pytest.mark.integration
+@pytest.mark.core
 def test_a_failing_client_keeps_its_traffic_without_the_password(tmp_path):
     farm = project(tmp_path, command=COMMAND, password="DESK_PASSWORD")
     farm.variables["DESK_PASSWORD"] = "dummy-4711"
@@ -94,6 +96,8 @@ def test_a_fixed_port_is_used_and_named_in_the_variables_of_the_client(tmp_path)
     assert f"{port} 127.0.0.1:{port}" in done.stdout
 
 
+@pytest.mark.integration
+@pytest.mark.core
 def test_a_client_that_never_connects_is_an_error(tmp_path):
     done = project(tmp_path, command=COMMAND).fuzz("record", "desk", "--", "true")
     assert done.code == 3
@@ -110,6 +114,8 @@ def test_an_interrupted_recording_is_saved(tmp_path):
     assert len(seeds(farm)) == 1
 
 
+@pytest.mark.integration
+@pytest.mark.core
 def test_an_address_needs_consent(tmp_path):
     done = project(tmp_path, command=COMMAND).fuzz("run", "wire@tcp://127.0.0.1:1")
     assert done.code == 2
@@ -171,6 +177,7 @@ def test_compared_values_are_replaced_once():
     assert not replacements
 
 
+@pytest.mark.integration
 def test_only_the_word_that_stops_a_server_is_throttled():
     throttle = Throttle(random.Random(1))
     common, costly = (Message(SEND, b"get a\n"),), (Message(SEND, b"get a\nhalt\n"),)

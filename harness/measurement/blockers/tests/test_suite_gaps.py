@@ -118,6 +118,7 @@ def payment(amount):
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_the_gaps_in_an_installed_library_are_listed(tmp_path):
     files = {
         "site-packages/shop/__init__.py": LIBRARY,
@@ -172,6 +173,7 @@ def test_the_gaps_in_an_installed_library_are_listed(tmp_path):
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_a_test_file_is_never_taken_for_the_library(tmp_path):
     test = "from hypothesis import *\n@given(strategies.none())\ndef test_it(value):\n    pass\n"
     write(tmp_path, {"properties.py": test})

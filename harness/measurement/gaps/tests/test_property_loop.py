@@ -193,6 +193,7 @@ def test_every_command_of_the_skill_works(agent):
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_a_brief_can_be_narrowed_to_a_module(agent):
     done = agent.farm.fuzz("suggest", "shop.codes", "--properties", "--json", "--limit", "1")
     brief = json.loads(done.stdout)

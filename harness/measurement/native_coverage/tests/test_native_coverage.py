@@ -261,6 +261,7 @@ def test_a_run_leads_to_one_view_of_python_and_c(tmp_path):
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_a_binary_without_debug_information_is_rejected_and_not_recommended(tmp_path):
     farm = parser(tmp_path, "a")
     compile_in(farm, "-s", "harness.c", "parser.c", "-o", "fuzz")
@@ -280,6 +281,7 @@ def test_a_server_is_rejected_before_it_starts(tmp_path, selection):
 
 
 @pytest.mark.integration
+@pytest.mark.core
 @pytest.mark.parametrize("has_hooks", [True, pytest.param(False, marks=pytest.mark.nightly)])
 def test_go_continues_after_each_kind_of_failure(tmp_path, has_hooks):
     require("go")
@@ -305,6 +307,7 @@ def test_go_continues_after_each_kind_of_failure(tmp_path, has_hooks):
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_rust_is_exact_with_its_llvm_tools_and_derived_without_them(tmp_path):
     require("cargo", "clang")
     farm = Farm(tmp_path / "home", rust_server.write(tmp_path / "server", ("header",)))

@@ -140,6 +140,7 @@ def shell(request, tmp_path_factory):
     return shell
 
 
+@pytest.mark.core
 def test_every_built_in_target_runs(shell):
     output = shell.run(f"fuzz run {' '.join(TARGETS)} {BRIEFLY} --verbose --fail-on nothing")
     # A seed shows a real bug of some releases of redis-py.
@@ -166,6 +167,7 @@ def test_an_application_keeps_its_old_packages_while_the_farm_uses_new_ones(shel
     shell.run(re.search("fuzz replay crash-.*", output)[0], code=1)
 
 
+@pytest.mark.core
 def test_a_subject_is_tested_in_the_projects_version(shell):
     (module,) = shell.folder.glob(".venv/lib/*/site-packages/sqlparse/__init__.py")
     text = module.read_text()
@@ -175,6 +177,7 @@ def test_a_subject_is_tested_in_the_projects_version(shell):
     assert "the old one" in shell.run(f"BROKEN=1 fuzz run sql:total@sqlparse {BRIEFLY}", code=2)
 
 
+@pytest.mark.core
 def test_one_command_adds_the_missing_subjects_and_keeps_the_extras(shell):
     run = f"fuzz run scheduler:parse@cronsim path:total@bottle {BRIEFLY} --fail-on nothing"
     (line,) = shell.run(run, code=3).splitlines()

@@ -36,6 +36,7 @@ def own(tmp_path):
     return [str(tmp_path / "own")]
 
 
+@pytest.mark.integration
 def test_each_package_is_provided_in_the_closest_version(own, tmp_path, monkeypatch):
     index = tmp_path / "index"
     for name, version in (("compiled", 1), ("compiled", 2), ("outdated", 2), ("backport", 3)):

@@ -83,6 +83,7 @@ def test_the_report_says_what_was_not_reached_or_not_listed(run):
     assert done.stdout.endswith("1 intended; reached 10 of 11 changed statements\n")
 
 
+@pytest.mark.core
 def test_exported_tests_fail_now_and_pass_on_the_base(run, tmp_path):
     farm, _, found, _ = run
     new = [group for group in found.values() if group["status"] == "new"]
@@ -102,6 +103,7 @@ def test_exported_tests_fail_now_and_pass_on_the_base(run, tmp_path):
         assert done.stdout.splitlines()[-1].startswith(f"{count} {outcome} in"), done.stdout
 
 
+@pytest.mark.core
 def test_the_report_of_the_run_can_be_built(run):
     farm, _, found, _ = run
     page = farm.launch("build", room="reports").communicate(timeout=LIMIT_S)[0]
@@ -124,6 +126,7 @@ def test_an_accepted_difference_passes_until_its_code_changes_again(tmp_path):
     assert farm.fuzz(*strictly).code == 1
 
 
+@pytest.mark.core
 def test_a_change_without_code_runs_nothing(tmp_path):
     farm = repository(tmp_path, LOOSE)
     edit(farm, "words.py", {"(text: str):": '(text: str) -> str:\n    """Clean."""'})
@@ -132,6 +135,7 @@ def test_a_change_without_code_runs_nothing(tmp_path):
     assert done.stdout.startswith("no difference: the code and the data files are those of main")
 
 
+@pytest.mark.core
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
@@ -272,6 +276,7 @@ def split(text, separator):
 WRAPPER = 'import words\n\ndef fields(text: str):\n    return words.split(text, ",")\n'
 
 
+@pytest.mark.core
 @pytest.mark.parametrize(
     "pin", ["HEAD", pytest.param("word-tools==1.0", marks=pytest.mark.nightly)]
 )

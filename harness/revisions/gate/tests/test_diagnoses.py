@@ -46,6 +46,7 @@ def test_a_genuine_failure_of_the_same_input_hides_nothing(tmp_path: pathlib.Pat
     assert list(left_out(farm)) == ["toy.stored"]
 
 
+@pytest.mark.core
 def test_an_import_that_fails_only_when_instrumented_is_no_rejection(
     tmp_path: pathlib.Path,
 ) -> None:
@@ -84,6 +85,7 @@ def test_a_failure_that_needs_a_worker_stays_flaky(tmp_path: pathlib.Path) -> No
     assert left_out(farm) == {}
 
 
+@pytest.mark.core
 def test_code_that_the_subject_has_replaced_is_never_switched_back(tmp_path: pathlib.Path) -> None:
     """Workers switch between code that reports comparisons and code that does not."""
     code = """

@@ -126,6 +126,7 @@ def test_only_a_new_crash_that_repeats_fails(tmp_path: pathlib.Path) -> None:
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_a_change_of_documents_replays_regressions_only(tmp_path: pathlib.Path) -> None:
     """Regression inputs are replayed even for targets that are not fuzzed."""
     farm = _farm(tmp_path, failing=Example(FAILING))
@@ -145,6 +146,8 @@ def test_a_change_of_documents_replays_regressions_only(tmp_path: pathlib.Path) 
     assert "failing: not fuzzed" in done.stdout
 
 
+@pytest.mark.integration
+@pytest.mark.core
 def test_a_gate_without_time_gives_no_verdict(tmp_path: pathlib.Path) -> None:
     """The result differs from that of a failed gate."""
     farm = _farm(tmp_path, endless=Example("import time\ndef make(): time.sleep(3600)\n"))

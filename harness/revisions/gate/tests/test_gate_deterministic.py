@@ -10,6 +10,7 @@ from fuzzfarm.targets.toolkit import cpu_time, growth, resource
 MANY = "def f(x):\n" + "".join(f"    if x == {n} or x > {n}: x += {n}\n" for n in range(100))
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "hooks", [patch_cache.CALLS, patch_cache.COUNTS, patch_cache.Hooks(True, False)]
 )

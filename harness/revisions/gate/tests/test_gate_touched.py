@@ -144,6 +144,7 @@ def test_a_deleted_file_affects_its_importers(
         git(shop, "checkout", "--quiet", ".")
 
 
+@pytest.mark.integration
 def test_the_base_is_the_merge_base_of_the_branch(tmp_path: pathlib.Path) -> None:
     """The base is found from the named revision, the pull request's target, or origin.
 

@@ -70,6 +70,7 @@ def test_a_base_that_does_not_build_or_has_no_build_command(tmp_path):
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_a_base_whose_build_outlasts_the_time_limit(tmp_path, monkeypatch):
     require("clang")
     farm, mark = committed(tmp_path, C), tmp_path / "building"

@@ -182,6 +182,7 @@ def test_an_allowed_or_hidden_crash_is_not_fixed(tmp_path: pathlib.Path) -> None
     assert (state, "ZeroDivisionError" in reason) == ("confirmed", True)
 
 
+@pytest.mark.core
 def test_an_undo_removes_only_the_input_that_accept_wrote(tmp_path: pathlib.Path) -> None:
     farm = project(tmp_path, shop=SHOP)
     crash = find(farm, "shop:first")
@@ -212,6 +213,7 @@ def test_an_applications_input_is_kept_where_its_job_reads(
     assert (code, state, "404" in reason) == (3, "confirmed", True)
 
 
+@pytest.mark.core
 def test_a_misspelled_skip_entry_stops_the_run(tmp_path: pathlib.Path) -> None:
     farm = project(tmp_path, '[tool.fuzzfarm.package]\nskip = ["shop:frist"]\n', shop=SHOP)
     done = farm.fuzz("run", "shop", *BRIEFLY)
@@ -223,6 +225,7 @@ def test_a_misspelled_skip_entry_stops_the_run(tmp_path: pathlib.Path) -> None:
     assert "skipped by the settings" in done.stdout
 
 
+@pytest.mark.core
 def test_each_kept_input_gets_evidence(
     tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -66,6 +66,7 @@ def ask(needed: set[bytes], earlier: list[bytes], data: bytes) -> tuple[bytes | 
         return end.value, trials
 
 
+@pytest.mark.integration
 def test_a_sequence_of_inputs_is_minimized() -> None:
     """Unneeded inputs are dropped.
 

@@ -74,6 +74,7 @@ def next_verdict(trials):
     return verdict
 
 
+@pytest.mark.integration
 def test_a_crash_overtakes_the_replay_of_a_hang(job, trials, monkeypatch):
     monkeypatch.setattr(reproduction, "SLOW_S", 0.05)
     for data in (b"sleep", b"plain"):
@@ -82,6 +83,7 @@ def test_a_crash_overtakes_the_replay_of_a_hang(job, trials, monkeypatch):
     assert trials.urgent == 1
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("deterministic", "sizes"), [(False, [1, 7, 2]), (True, [7, 2, 1])])
 def test_a_search_gives_way_except_in_the_gate(
     tmp_path, stateful, monkeypatch, deterministic, sizes
@@ -95,6 +97,7 @@ def test_a_search_gives_way_except_in_the_gate(
     assert {verdict.state for verdict in verdicts} == {"confirmed"}
 
 
+@pytest.mark.integration
 def test_a_sequence_is_confirmed_before_it_is_shortened(home, trials, stateful):
     findings = Findings(home, "run", trials)
     trials.add(stateful)
@@ -106,6 +109,7 @@ def test_a_sequence_is_confirmed_before_it_is_shortened(home, trials, stateful):
     assert (crash.state, crash.count) == ("confirmed", 1)
 
 
+@pytest.mark.integration
 def test_a_smaller_input_of_a_confirmed_crash_gets_one_replay(home, job, trials, stateful):
     findings = Findings(home, "run", trials)
     findings.suspect(job, stateful.fingerprint, stateful.failure, b"get set")

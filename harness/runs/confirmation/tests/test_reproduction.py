@@ -28,6 +28,7 @@ def verdicts_of(trials):
     return verdicts + trials.abandon()
 
 
+@pytest.mark.integration
 def test_new_crashes_go_first_and_a_much_smaller_input_is_always_tried(tmp_path):
     home = open_home(tmp_path)
     [job], _ = make_jobs(["canary"], discover(), home, (), 1)
@@ -39,6 +40,7 @@ def test_new_crashes_go_first_and_a_much_smaller_input_is_always_tried(tmp_path)
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_checks_of_one_subject_are_tried_by_one_process_each_with_its_own_verdict(tmp_path):
     home, registry = open_home(tmp_path), discover()
     jobs, _ = make_jobs(["resp:parse@redis-py", "resp:roundtrip@redis-py"], registry, home, (), 1)
@@ -55,6 +57,7 @@ def test_checks_of_one_subject_are_tried_by_one_process_each_with_its_own_verdic
     assert len(list((tmp_path / "trials").iterdir())) == 1
 
 
+@pytest.mark.integration
 def test_an_expected_suspect_is_tried_by_the_process_that_waited_for_it(tmp_path):
     [job], _ = make_jobs(["canary"], discover(), open_home(tmp_path), (), 1)
     trials = Trials(tmp_path / "trials", 1)

@@ -17,6 +17,7 @@ from fuzzfarm.targets.toolkit.servers.coverage.shared_memory import SEGMENT
 from fuzzfarm.targets.toolkit.world import hang_detection
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("is_instrumenting", "looks_hung"), [(True, False), (False, True)])
 def test_a_busy_server_hangs_only_if_it_is_not_instrumenting(
     monkeypatch, is_instrumenting, looks_hung
@@ -42,6 +43,8 @@ def test_a_busy_server_hangs_only_if_it_is_not_instrumenting(
     assert not coverage.is_instrumenting()
 
 
+@pytest.mark.integration
+@pytest.mark.core
 def test_a_server_instruments_its_functions_before_it_forks(
     started,  # noqa: F811 - the imported fixture
     tmp_path,

@@ -112,6 +112,7 @@ def started(tmp_path, monkeypatch):
         yield start
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("kind", "atheris"), [("script", "on"), ("forks", "on"), ("asyncio", "on"), ("script", "off")]
 )
@@ -149,6 +150,7 @@ def test_the_detectors_offer_canaries_and_stop_the_call(started):
     assert server.pid == pid
 
 
+@pytest.mark.integration
 def test_a_detector_can_be_turned_off(started):
     _, ask = started("asyncio", no_detect=("shell",))
     assert ask(b"echo " + canaries.SHELL[0])

@@ -63,6 +63,7 @@ def test_each_detector_steers_a_harmless_seed_to_its_finding(tmp_path: pathlib.P
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_correct_code_is_not_reported(tmp_path: pathlib.Path) -> None:
     assert_nothing_found(tmp_path, ("quoted", "generated", "round_trip", "checked"), 150)
 
@@ -97,6 +98,7 @@ class Harmful:
         return os.mkdir, (str(self.path),)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", ["swallowed", "code", "unpickled", "written"])
 def test_a_harmful_input_is_not_executed(tmp_path: pathlib.Path, name: str) -> None:
     marker = tmp_path / "project/mine/marker"

@@ -84,6 +84,7 @@ def reader() -> Iterator[CounterReader]:
     branch_counts.begin()
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("number", [0, 1, 4, 30])
 def test_branch_counts_match_those_of_atheris(reader, monkeypatch, number: int) -> None:
     trail: list[int] = []
@@ -129,6 +130,7 @@ def test_a_subject_may_hash_and_store_its_code(reader) -> None:
     assert pickle.loads(pickle.dumps(own)) is own
 
 
+@pytest.mark.integration
 def test_many_branches_of_small_and_large_functions_have_a_counter_each(reader) -> None:
     """The branches are reached one by one, and fill several groups."""
 

@@ -2,6 +2,8 @@
 
 import json
 
+import pytest
+
 from fuzzfarm.harness.workers.tests.test_children import python
 
 LIBRARY = """\
@@ -62,6 +64,8 @@ print(json.dumps([reported, missing, len(trace.points)]))
 """
 
 
+@pytest.mark.integration
+@pytest.mark.core
 def test_exactly_the_statements_that_run_are_reported(tmp_path):
     (tmp_path / "real").mkdir()
     (tmp_path / "real/library.py").write_text(LIBRARY)

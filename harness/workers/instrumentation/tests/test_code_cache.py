@@ -48,6 +48,7 @@ def source(tmp_path: pathlib.Path) -> pathlib.Path:
     return path
 
 
+@pytest.mark.integration
 def test_code_is_kept_where_python_may_write_none(source: pathlib.Path) -> None:
     """Bytecode goes to the user's cache, not next to the sources.
 
@@ -62,6 +63,8 @@ def test_code_is_kept_where_python_may_write_none(source: pathlib.Path) -> None:
     assert imported(source.parent, PYTHONDONTWRITEBYTECODE="1") == (place, "another")
 
 
+@pytest.mark.integration
+@pytest.mark.core
 def test_bytecode_next_to_the_sources_is_read(source: pathlib.Path) -> None:
     """An installation is not recompiled, but bytecode that does not match its source is ignored."""
     place, _ = imported(source.parent)
@@ -75,6 +78,7 @@ def test_bytecode_next_to_the_sources_is_read(source: pathlib.Path) -> None:
     assert place.read_bytes() == before
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("first", "second"),
     [("python", "python"), ("python", "farm"), ("farm", "farm"), ("prefix", "prefix")],
@@ -139,6 +143,7 @@ def test_a_replay_judges_the_edited_code_and_the_edited_test(tmp_path):
     assert farm.fuzz("replay", crash).code == 1
 
 
+@pytest.mark.integration
 def test_a_cache_folder_that_the_user_chose_is_used(source: pathlib.Path) -> None:
     """`PYTHONPYCACHEPREFIX` overrides all other settings."""
     prefix = source.parent / "prefix"

@@ -7,6 +7,8 @@ import sys
 import types
 from typing import Any
 
+import pytest
+
 from fuzzfarm.harness.workers.instrumentation.code_words import to_dictionary, words_of
 from fuzzfarm.targets.toolkit.dictionaries import entries
 
@@ -45,6 +47,7 @@ def _words(monkeypatch: Any) -> set[bytes]:
     return set(words_of(["wordy"]))
 
 
+@pytest.mark.integration
 def test_constants_that_the_code_compares_with_are_found(monkeypatch: Any) -> None:
     """Constants of functions and methods, tables and pattern literals are collected.
 

@@ -46,6 +46,7 @@ def test_a_run_caches_the_functions_that_ran_and_the_tables_but_no_constant(tmp_
     assert not any(b"secret-1" in data for data in files_in(cache).values())
 
 
+@pytest.mark.integration
 def test_a_new_installation_of_a_package_is_not_compiled_again(tmp_path, monkeypatch):
     monkeypatch.setenv(user_cache.PORTABLE, str(tmp_path / "portable"))
     script = """

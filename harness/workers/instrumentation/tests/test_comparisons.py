@@ -44,6 +44,7 @@ print(json.dumps(seen))
 """
 
 
+@pytest.mark.integration
 def test_comparisons_are_reported_intermittently(tmp_path: pathlib.Path) -> None:
     """Results and branch counts do not depend on whether comparisons are reported."""
     (tmp_path / "subject.py").write_text(SUBJECT, encoding="utf-8")
@@ -78,6 +79,7 @@ print(json.dumps(seen))
 """
 
 
+@pytest.mark.integration
 def test_most_long_test_cases_stop_reporting_comparisons(tmp_path: pathlib.Path) -> None:
     """Their features stay the same, and a short test case after them reports all comparisons."""
     (tmp_path / "subject.py").write_text(SUBJECT, encoding="utf-8")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import collections
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -17,6 +18,7 @@ def bucket(hits: int) -> int:
     return sum(hits >= start for start in (1, 2, 3, 4, 8, 16, 32, 128))
 
 
+@pytest.mark.integration
 @given(st.lists(st.binary(max_size=12), max_size=12))
 def test_incidence_agrees_with_sets(samples: list[bytes]) -> None:
     """The counts of features seen, and seen once, match a naive count.
@@ -51,6 +53,7 @@ def test_a_finder_covers_modules_by_prefix() -> None:
     assert finder.find_spec("json.absent", None) is None
 
 
+@pytest.mark.integration
 def test_exactly_the_named_modules_are_instrumented() -> None:
     """This holds even if Python has cached their bytecode.
 

@@ -248,6 +248,8 @@ def test_the_branches_of_code_that_has_not_run_are_counted_as_atheris_would():
     assert variants.total_branches() > exact > 200
 
 
+@pytest.mark.integration
+@pytest.mark.core
 def test_patching_may_use_instrumented_modules_and_leaves_no_coverage_in_them(tmp_path):
     farm = write(tmp_path, {"toy.py": "def sign(text): return 1 if text.startswith('+') else -1"})
     script = """

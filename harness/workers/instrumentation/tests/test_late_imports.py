@@ -89,6 +89,7 @@ def test_a_slow_import_is_no_hang_in_a_worker_or_a_replay(
     assert farm.said("WorkerDied") == []
 
 
+@pytest.mark.integration
 def test_the_top_level_of_a_late_module_is_no_coverage(tmp_path: pathlib.Path) -> None:
     formats = "def read(data): return data\nfor number in range(3): number > 1 and read(number)"
     farm = write(tmp_path, {"toy/__init__.py": LAZY, "toy/formats.py": formats})
@@ -111,6 +112,7 @@ def test_the_top_level_of_a_late_module_is_no_coverage(tmp_path: pathlib.Path) -
     assert first == second != []
 
 
+@pytest.mark.integration
 def test_an_endless_import_is_a_hang_and_leaves_no_half_of_a_package(
     tmp_path: pathlib.Path,
 ) -> None:

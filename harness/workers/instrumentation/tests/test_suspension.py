@@ -8,6 +8,8 @@ import pathlib
 import subprocess
 import sys
 
+import pytest
+
 from fuzzfarm.harness.support.early_start import ROOT
 
 SUBJECT = """
@@ -64,6 +66,7 @@ print(json.dumps(seen))
 """
 
 
+@pytest.mark.integration
 def test_nothing_is_reported_while_instrumentation_is_suspended(tmp_path: pathlib.Path) -> None:
     """Methods, closures, lambdas and decorated functions give the same results, but no coverage."""
     (tmp_path / "subject.py").write_text(SUBJECT, encoding="utf-8")

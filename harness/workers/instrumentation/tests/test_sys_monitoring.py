@@ -8,6 +8,8 @@ import pathlib
 import subprocess
 import sys
 
+import pytest
+
 from fuzzfarm.harness.support.early_start import ROOT
 
 SUBJECT = """
@@ -37,6 +39,8 @@ print(json.dumps(seen))
 """
 
 
+@pytest.mark.integration
+@pytest.mark.core
 def test_branches_and_comparisons_are_seen_without_atheris(tmp_path: pathlib.Path) -> None:
     (tmp_path / "subject.py").write_text(SUBJECT, encoding="utf-8")
     done = subprocess.run(

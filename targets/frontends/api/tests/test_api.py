@@ -296,6 +296,7 @@ def test_the_plugin_is_off_unless_the_project_asks_for_it(tmp_path, monkeypatch)
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_a_run_does_not_pass_if_the_login_is_rejected(server, tmp_path):
     server.reply = (401, JSON, None)
     (tmp_path / "doc").write_text(json.dumps(reference.DOCUMENT))

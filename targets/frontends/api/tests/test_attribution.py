@@ -112,6 +112,7 @@ def lines_of_groups(tmp_path):
     return sorted(blamed(example.failure, example.own).source for example in examples)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("site", SITES)
 def test_each_line_of_an_installed_application_is_one_group(record, tmp_path, site):
     assert [is_new for _, is_new in record(SITES[site])] == [True, False, True]
@@ -152,6 +153,8 @@ def app(environ, start_response):
     assert f"invalid status {status!r}" in crash.title
 
 
+@pytest.mark.integration
+@pytest.mark.core
 @pytest.mark.parametrize(
     ("site", "news"), [("imported", [False] * 3), ("wrapped", [False, False, True])]
 )

@@ -151,6 +151,7 @@ if __name__ == "__main__":
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_a_setup_whose_changes_the_application_would_not_see_is_an_error(tmp_path):
     entry = ENTRY.replace('backend = "postgresql"', 'environment = { STOCK = "stock.db" }')
     done = farm_with(tmp_path, SQLITE, entry).fuzz("run", "api@stock", "--executions", "2")
@@ -179,6 +180,7 @@ def test_an_application_with_a_folder_of_its_own_is_not_forked(opened, store, ca
     assert os.environ["STORE"].startswith("/")
 
 
+@pytest.mark.integration
 @needs_redis
 def test_the_end_of_a_backend_is_not_the_application_s_failure(opened):
     application = opened("{backend_port}", backend=REDIS)

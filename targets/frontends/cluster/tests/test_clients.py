@@ -107,6 +107,7 @@ def roles_and_outcomes(cluster):
     return seen
 
 
+@pytest.mark.integration
 def test_a_resp_replica_rejects_writes():
     need("redis-server")
     seen = with_cluster(redis(nodes=2), roles_and_outcomes)

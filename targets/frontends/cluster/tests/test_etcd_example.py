@@ -15,6 +15,7 @@ BLOCKS = dict(re.findall(r"^```(\w+)\n(.*?)^```", PAGE, re.MULTILINE | re.DOTALL
 
 
 @pytest.mark.integration
+@pytest.mark.core
 @pytest.mark.parametrize(
     ("client", "code"), [pytest.param("Etcd", 0, marks=pytest.mark.nightly), ("Stale", 1)]
 )
@@ -30,6 +31,7 @@ def test_only_serializable_reads_are_stale_in_a_partition(tmp_path, client, code
 
 
 @pytest.mark.integration
+@pytest.mark.core
 @pytest.mark.parametrize(
     "name",
     [

@@ -28,6 +28,7 @@ LIMITS = "for it in net user; do echo 0 > /proc/sys/user/max_${it}_namespaces; d
 NO_NAMESPACES = ("unshare", "--map-root-user", "sh", "-ec", f'{LIMITS}; exec "$@"', "sh")
 
 
+@pytest.mark.integration
 def test_a_cut_drops_only_its_own_directions():
     def body(cluster):
         cluster.found(3)
@@ -62,6 +63,7 @@ def test_a_node_that_is_down_refuses_connections():
 
 
 @pytest.mark.integration
+@pytest.mark.core
 @pytest.mark.parametrize(
     ("before", "seen"), [(ORDINARY_USER, "198 2 True False"), (NO_NAMESPACES, "127 2 True")]
 )

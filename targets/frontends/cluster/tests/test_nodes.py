@@ -35,6 +35,7 @@ def test_lists_of_peers_are_joined_or_repeated():
     assert values.text("a\npeer {others...}\n") == "a\npeer n1=a1\npeer n3=a3\n"
 
 
+@pytest.mark.integration
 def test_a_restart_keeps_the_folder_and_a_wipe_does_not():
     def body(cluster):
         cluster.found(2)
@@ -56,6 +57,7 @@ def test_a_restart_keeps_the_folder_and_a_wipe_does_not():
     assert lines == ["started new", "started again", "started existing"]
 
 
+@pytest.mark.integration
 def test_a_sidecar_shares_the_faults_of_its_node():
     def body(cluster):
         cluster.found(1)
@@ -96,6 +98,7 @@ def test_commands_are_retried_and_a_joining_node_is_restarted(tmp_path):
     assert (sorted(steps[3:5]), steps[5:]) == (["join n2", "run n2"], ["leave n2"])
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("changes", "line"),
     [
@@ -111,6 +114,7 @@ def test_a_failed_start_is_one_line(changes, line):
         with_cluster(settings(**changes), lambda cluster: cluster.found(1))
 
 
+@pytest.mark.integration
 def test_a_death_has_the_report_of_the_node():
     def body(cluster):
         cluster.found(1)
@@ -124,6 +128,7 @@ def test_a_death_has_the_report_of_the_node():
     assert raised.value.__notes__[-1] == "Node n1 ended without being asked to."
 
 
+@pytest.mark.integration
 def test_a_command_returns_its_stdout_and_has_a_deadline():
     def body(cluster):
         node = cluster.add()

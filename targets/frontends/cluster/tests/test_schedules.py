@@ -35,6 +35,7 @@ def test_about_half_of_the_faults_aim_at_the_leader():
     assert 0.4 < sum(LEADER in (*it.nodes, *it.targets) for it in faults) / len(faults) < 0.6
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("nodes", [2, 3, 5])
 def test_no_majority_loses_its_data_and_every_schedule_has_a_text(nodes):
     for schedule in generated(nodes):
@@ -90,6 +91,7 @@ def test_a_reliable_failure_shrinks_to_the_faults_that_it_needs():
     assert tally.failed == tally.tries >= MEASURED
 
 
+@pytest.mark.integration
 def test_a_flaky_failure_usually_shrinks_as_far():
     rng = random.Random(1)
     results = [shrunk(lambda it: needs_two(it) and rng.random() < 0.7) for _ in range(40)]

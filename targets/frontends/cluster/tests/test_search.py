@@ -41,6 +41,7 @@ def test_a_replay_shows_the_operations_and_the_end_of_the_log(farm):
     assert "Traceback" not in done.stdout
 
 
+@pytest.mark.core
 def test_a_node_that_does_not_start_is_no_pass(farm):
     (farm.project / "pyproject.toml").write_text(TABLE % '"--no-such-option", "1"')
     done = farm.fuzz("run", "cluster@mine", "--executions", "1")
@@ -48,6 +49,7 @@ def test_a_node_that_does_not_start_is_no_pass(farm):
     assert "no-such-option" in done.stdout
 
 
+@pytest.mark.core
 def test_a_run_in_which_no_trial_ends_is_no_pass(farm):
     done = farm.fuzz("run", "cluster@mine", "--seconds", "6")
     assert done.code == 3

@@ -18,6 +18,7 @@ def farm(tmp_path):
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_serf_agrees_on_its_members_after_faults(farm, tmp_path):
     (tmp_path / "schedule").write_text("1 kill n2\n2 join\n3 leave n3\n8 end")
     done = farm.fuzz("replay", "schedule", "cluster@serf")

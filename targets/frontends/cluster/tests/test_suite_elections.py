@@ -44,11 +44,13 @@ def test_a_scenario_needs_its_promises_and_faults(settings, fitting):
     assert [name for name, it in elections.SCENARIOS.items() if not it.unmet(settings)] == fitting
 
 
+@pytest.mark.integration
 def test_writes_reach_the_replicas(play):
     result = play("replication", redis("convergence", "one-leader"))
     assert result.startswith("10 keys written in ")
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("name", "promise", "changes", "failure"),
     [
@@ -73,6 +75,7 @@ def test_a_missing_successor_is_a_finding_only_if_a_leader_is_promised(play, pro
         play("failover", redis(promise, limits={"failover": 5.0}))
 
 
+@pytest.mark.integration
 def test_a_minority_that_elects_a_leader_fails_at_once(play):
     # n1 leads until the fault, denies it once, and leads again.
     script = 'test $2 = n1 && echo >> $1/asked && test "$(wc -l < $1/asked)" != 3'
@@ -81,6 +84,7 @@ def test_a_minority_that_elects_a_leader_fails_at_once(play):
         play("split-brain", redis("one-leader", leader=leader))
 
 
+@pytest.mark.integration
 def test_without_partitions_the_result_names_the_faults(play):
     result = play("split-brain", redis("durable", "convergence", faults=("kill", "pause")))
     assert "), but n2 killed, n3 paused; n1 acknowledged a write in the minority" in result

@@ -35,6 +35,7 @@ def test_scenarios_that_do_not_fit_are_named_with_the_reason():
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_nodes_that_never_meet_fail_with_the_limit_and_the_timeline(quiet):
     command = tuple(word.replace("{others}", "") for word in cluster().command)
     with pytest.raises(Violation, match=r"n1 does not list n2.*limits\.ten-nodes") as caught:

@@ -130,16 +130,19 @@ def with_client(name, folder, limit_s=60):
     return trial("1 end", project=str(folder), client=f"trouble:{name}", **changes)
 
 
+@pytest.mark.integration
 def test_a_bug_in_the_client_stops_the_trial(tmp_path):
     with pytest.raises(FarmError, match="write raises NameError"):
         with_client("Typo", tmp_path)
 
 
+@pytest.mark.integration
 def test_a_client_that_garbles_values_is_no_finding(tmp_path):
     with pytest.raises(MissingError, match="'None' in place of None"):
         with_client("Quotes", tmp_path)
 
 
+@pytest.mark.integration
 def test_a_node_that_exits_is_a_death(tmp_path):
     assert "exit code 0" in str(with_client("Ends", tmp_path).death)
 

@@ -108,6 +108,7 @@ def runner_of(tmp_path, monkeypatch):
         yield make
 
 
+@pytest.mark.integration
 def test_binaries_are_recognized_by_content(farm, build):
     nested = farm.project / "build" / "fuzz"
     nested.mkdir(parents=True)
@@ -178,6 +179,7 @@ def test_replays_share_a_driver_until_the_binary_changes(farm, build):
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_a_later_crash_does_not_hide_a_leak_in_a_folder(farm, build):
     install(farm, build(), b"plain", b"eEe!", b"plain too", NULL, b"last")
     done = farm.fuzz("replay", "commands_seed_corpus", "./commands", "--json")
@@ -185,6 +187,7 @@ def test_a_later_crash_does_not_hide_a_leak_in_a_folder(farm, build):
     assert results == ["passed", "failed", "passed", "failed", "passed"]
 
 
+@pytest.mark.integration
 def test_bugs_stay_apart_without_symbols_or_a_symbolizer(build, runner_of, tmp_path, monkeypatch):
     stripped = runner_of(build("-s"))
     assert len({fingerprint(stripped.run(data, PATIENCE_S), ()) for data in (KEY, VALUE)}) == 2
@@ -214,6 +217,7 @@ def test_a_run_continues_after_crashes_and_triage_works(farm, build):
     assert (replayed["size_bytes"], replayed["same"]) == (9, True)
 
 
+@pytest.mark.integration
 def test_a_binary_that_cannot_start_is_no_crash(build, runner_of):
     with pytest.raises(DoesNotStart, match="ends before it runs an input"):
         runner_of(build("-DSTART=abort()")).run(b"", PATIENCE_S)
@@ -253,6 +257,7 @@ def test_all_kinds_of_failures_are_found_and_verified(farm, build, request, has_
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_growing_memory_is_limited(farm, build):
     install(farm, build(), b"plain", b"oOo!")
     assert run(farm, 3, "-rss_limit_mb=200").code == 1
@@ -268,6 +273,7 @@ def test_a_lock_that_stays_held_is_no_hang(farm, build):
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_a_crash_that_needs_earlier_inputs_is_flaky(farm, build):
     install(farm, build(), b"wWw!", b"wWw!!")
     run(farm, 4)
@@ -327,6 +333,7 @@ def test_failing_seeds_alone_do_not_end_the_run(farm, build):
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_pruning_keeps_the_coverage(farm, build):
     install(farm, build("-DFIXED"), b"plain")
     assert run(farm, 300).code == 0

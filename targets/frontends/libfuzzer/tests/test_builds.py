@@ -63,6 +63,7 @@ def test_a_failed_build_is_one_line_with_its_log(farm, command, kind, message):
     assert pathlib.Path(str(raised.value).split()[-1]).read_text().startswith("$ sh")
 
 
+@pytest.mark.integration
 def test_the_first_build_provides_seeds_dictionary_and_options(farm):
     require("clang")
     (farm.project / "parse.options").write_text("[libfuzzer]\ntimeout=7\n[asan]\ndetect_leaks=0\n")
@@ -138,6 +139,7 @@ def test_coverage_builds_a_copy_and_leaves_the_binary_alone(farm):
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_coverage_does_not_repeat_a_build_that_names_the_project(farm):
     require("clang", "llvm-cov")
     edit(farm.project / "pyproject.toml", "-o out/", f"-o {farm.project}/out/")
@@ -190,6 +192,7 @@ def test_a_kept_input_fails_the_gate_when_the_bug_returns(farm):
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_bisect_needs_a_command_for_a_binary_without_one(farm):
     require("clang")
     (farm.project / "pyproject.toml").unlink()

@@ -274,6 +274,8 @@ def test_an_oracle_and_its_script_agree(name, options, passing, failing, message
             run_script(failing, subject)
 
 
+@pytest.mark.integration
+@pytest.mark.core
 def test_another_release_answers_from_its_own_process():
     other = {"same_as": "json:loads@json==1", "other_python": sys.executable}
     subject = prepare("lax_loads", **other)

@@ -131,6 +131,7 @@ def test_a_path_is_used_where_the_module_name_would_not_work():
     assert list(ranked({"resp.py": source}, "resp.py")) == ["resp.py:parse"]  # a built-in target
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", ["sqlparse", "SQLParse"])
 def test_an_installed_package_is_found_by_import_or_distribution_name(name):
     assert next(iter(ranked({}, name))) == "sqlparse:parse"

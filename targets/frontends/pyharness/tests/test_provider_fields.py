@@ -40,6 +40,7 @@ def fields(reader, data):
     return Watcher(atheris.FuzzedDataProvider).split(data, lambda it: values(reader, it))
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("reader", READERS)
 @given(
     data=st.binary(max_size=300),
@@ -55,6 +56,7 @@ def test_text_arrives_whole_in_each_value(reader, data, text):
         assert values(reader, field.put(text.encode())) == wanted
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("reader", READERS)
 @given(data=st.binary(max_size=300), seed=st.integers(0, 99))
 def test_a_number_changes_by_itself(reader, data, seed):

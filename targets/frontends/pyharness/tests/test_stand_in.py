@@ -32,6 +32,7 @@ def outcome(provider, name, arguments):
         return type(error)
 
 
+@pytest.mark.integration
 def test_each_call_returns_the_same_value():
     rng = random.Random(1)
     names = [name for name in vars(atheris.FuzzedDataProvider) if not name.startswith("_")]

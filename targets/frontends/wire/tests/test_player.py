@@ -32,6 +32,7 @@ def replies(exchange):
     return b"".join(exchange.connections[0].received)
 
 
+@pytest.mark.integration
 def test_a_server_that_greets_and_rejects_early_input_gets_every_message():
     with desk("strict") as player:
         for _ in range(3):
@@ -54,6 +55,7 @@ def test_a_death_is_a_failure_and_a_clean_exit_is_not():
         assert replies(play(player, b"open\n")) == b"done open\n"
 
 
+@pytest.mark.integration
 def test_a_connection_that_the_server_holds_is_marked():
     with desk() as player:
         assert not any(play(player, b"open\n").is_held for _ in range(60))

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import itertools
 
+import pytest
+
 from fuzzfarm.targets.frontends.wire.recording import saving, transcripts
 from fuzzfarm.targets.frontends.wire.recording.transcripts import Recording
 from fuzzfarm.targets.toolkit.wire import dialogs
@@ -31,6 +33,7 @@ def test_a_long_connection_keeps_only_its_new_parts_each_after_the_login():
     assert (sends(second)[0], sends(second)[-1]) == (b"login me\n", b"drop key1\n")
 
 
+@pytest.mark.integration
 def test_the_number_and_the_size_of_seeds_are_bounded(tmp_path):
     words = (bytes(word) + b"\n" for word in itertools.product(range(97, 117), repeat=3))
     recording = recorded([b"put " + bytes(1 << 20), *words])

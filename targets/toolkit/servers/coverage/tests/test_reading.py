@@ -71,6 +71,7 @@ def test_a_new_path_has_new_features(built, name, mode, kind, compares):
         assert name == "go" or b"VERSION" in coverage.words()
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", ["library", "inline"])
 def test_edges_keep_their_numbers_after_a_restart_through_a_script(built, name):
     with running("sh", "-c", f"{built(name)} {{port}}; exit") as server:
@@ -82,6 +83,7 @@ def test_edges_keep_their_numbers_after_a_restart_through_a_script(built, name):
         assert only_welcome & set(server.coverage.features())
 
 
+@pytest.mark.integration
 def test_a_rebuilt_program_is_recognized_at_the_next_start(built, tmp_path):
     program = shutil.copy(built("none"), tmp_path)
     with running(program, "{port}") as server:
