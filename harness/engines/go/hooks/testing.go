@@ -186,11 +186,20 @@ func farmWatch() {
 	}
 }
 
+// farmResident returns the peak of the resident memory in bytes, exactly if it exceeds the limit.
 func farmResident(usage *syscall.Rusage) int64 {
 	if runtime.GOOS == "darwin" {
 		return int64(usage.Maxrss)
 	}
-	return int64(usage.Maxrss) << 10
+	peakKiB := int64(usage.Maxrss)
+	if peakKiB<<10 > farmMemory {
+		// Linux keeps Maxrss across exec, so it may be the peak of the parent. VmHWM starts anew.
+		status, _ := os.ReadFile("/proc/self/status")
+		if _, value, found := strings.Cut(string(status), "VmHWM:"); found {
+			fmt.Sscan(value, &peakKiB)
+		}
+	}
+	return peakKiB << 10
 }
 
 // farmCalls returns the stack of the execution, outermost first. Each call has two lines.

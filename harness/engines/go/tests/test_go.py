@@ -135,6 +135,38 @@ def test_a_missing_go_is_one_line(tmp_path):
     assert "needs go, which is not on PATH" in done.line
 
 
+LARGE_COORDINATOR = """package ledger
+
+import (
+	"flag"
+	"strings"
+	"testing"
+	"time"
+)
+
+var ballast string
+
+func FuzzRest(f *testing.F) {
+	isWorker := flag.Lookup("test.fuzzworker").Value.String() == "true"
+	if flag.Lookup("test.fuzz").Value.String() != "" && !isWorker {
+		ballast = strings.Repeat("x", 200<<20)
+	}
+	f.Fuzz(func(t *testing.T, turn uint8) {
+		idle(int(turn))
+		time.Sleep(50 * time.Millisecond)
+	})
+}
+"""
+
+
+@pytest.mark.integration
+def test_the_memory_of_gos_coordinator_does_not_count_for_its_worker(farm):
+    (farm.project / "ledger/rest_test.go").write_text(LARGE_COORDINATOR)
+    selection = "gofuzz:fuzz@package://ledger?func=FuzzRest&rss_limit_mb=64"
+    done = farm.fuzz("run", selection, "--executions", "10", "--jobs", "1")
+    assert (done.code, titles(farm)) == (0, {}), done
+
+
 def test_a_go_with_other_sources_gets_no_overlay(tmp_path):
     (tmp_path / "src/testing").mkdir(parents=True)
     (tmp_path / "src/testing/fuzz.go").write_text("package testing\n")
