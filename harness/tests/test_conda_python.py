@@ -29,7 +29,8 @@ def test_only_the_module_with_the_fallbacks_names_what_is_lacking():
     found = {
         (path.relative_to(ROOT).as_posix(), name)
         for package in ("corpus", "targets", "harness", "triage", "reports")
-        for path in (ROOT / package).rglob("*.py")
+        for pattern in ("*.py", "*.py.txt")  # the latter are templates of exported tests
+        for path in (ROOT / package).rglob(pattern)
         if "tests" not in path.relative_to(ROOT).parts
         for name in LACKING.findall(path.read_text(encoding="utf-8"))
     }

@@ -48,7 +48,15 @@ from fuzzfarm.triage.export.statements import Import
 
 _METER = "fuzzfarm.targets.toolkit.resource"
 _ASYNC = re.compile(r"async|await|aio|coroutine", re.IGNORECASE)
-_MACHINERY = ("contextlib", "importlib.abc", "importlib.machinery", "linecache", "os", "sys")
+_MACHINERY = (
+    "contextlib",
+    "importlib.abc",
+    "importlib.machinery",
+    "linecache",
+    "os",
+    "sys",
+    "tempfile",
+)
 """The modules that the importer in `embedded.py.txt` needs."""
 
 
