@@ -89,6 +89,7 @@ def test_an_uncaught_error_in_a_thread_or_task_is_a_crash(farm: Farm) -> None:
         assert "this failure matches the stored crash" in farm.fuzz("replay", crash).stdout
 
 
+@pytest.mark.core
 @pytest.mark.parametrize(
     "names",
     [("sleeps", "holds"), pytest.param(("sleeps", "holds", "swallows"), marks=pytest.mark.nightly)],

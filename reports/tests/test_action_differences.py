@@ -64,6 +64,7 @@ def test_one_comment_is_kept_up_to_date(tmp_path):
     assert texts == ["not ours", "no difference"]
 
 
+@pytest.mark.core
 def test_without_permission_the_log_says_what_a_comment_needs(tmp_path):
     with serving(tokens={}) as hub:
         step = comment(hub, tmp_path, "1 difference")

@@ -13,6 +13,7 @@ from fuzzfarm.reports.bench.commands import coverage
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_each_side_has_its_branches_and_its_ratio(
     tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:

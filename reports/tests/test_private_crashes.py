@@ -196,6 +196,7 @@ def test_the_owner_decrypts_and_replays_a_crash(night, project, tmp_path) -> Non
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_a_private_crash_fails_each_night_until_it_is_accepted(night, tmp_path) -> None:
     project, ids = write_project(tmp_path / "project", SOURCES), private_ids(night)
     imported(night, ids["serve"], project, tmp_path / "home")

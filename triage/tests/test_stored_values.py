@@ -140,6 +140,7 @@ def test_a_function_gets_its_stored_arguments(farm):
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_a_program_gives_its_arguments_to_the_same_parameters(farm):
     box, mode = Step(CALL, "lab:Box", [True, False]), ["name", "lab:Mode.EXACT"]
     fit = Step(METHOD, "lab:Box.fit", [["ref", 0], 1, 2])

@@ -73,6 +73,7 @@ def results(shared: Farm) -> dict[tuple[str, ...], Done]:
     return dict(zip(map(tuple, commands), ended, strict=True))
 
 
+@pytest.mark.core
 @pytest.mark.parametrize(
     ("arguments", "code", "words"),
     MISTAKES,
@@ -125,6 +126,7 @@ def check_refusal(farm: Farm, done: Done, name: str, words: list[str]) -> None:
     assert f"{name}:read@own: did not run: " in done.stdout
 
 
+@pytest.mark.core_cases("import_ends", "mutator_raises")
 @pytest.mark.parametrize(("name", "code", "words"), REFUSED, ids=[item[0] for item in REFUSED])
 def test_a_job_that_cannot_run_gives_the_reason(
     farm: Farm, name: str, code: int, words: list[str]

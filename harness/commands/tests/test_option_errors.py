@@ -70,6 +70,7 @@ def test_a_conflict_names_the_source_of_each_side(project):
 
 
 @pytest.mark.integration
+@pytest.mark.core
 @pytest.mark.parametrize(
     ("key", "value"),
     [

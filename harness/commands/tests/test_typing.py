@@ -96,6 +96,7 @@ def test_an_unknown_command_gets_suggestions(own: Farm) -> None:
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_without_targets_the_message_suggests_what_to_run(tmp_path: pathlib.Path) -> None:
     """The message is one line with examples."""
     (tmp_path / "project").mkdir()

@@ -88,6 +88,7 @@ FAILS_FOR_ONE = {
 
 
 @pytest.mark.integration
+@pytest.mark.core
 @pytest.mark.parametrize("name", ["lib.py", pytest.param("lib.c", marks=pytest.mark.nightly)])
 def test_a_seed_that_is_not_among_the_first_runs_later(tmp_path, name):
     (tmp_path / "seeds").mkdir()

@@ -209,6 +209,7 @@ def test_regression_inputs_that_nothing_replays_give_no_verdict(farm):
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_the_regression_input_of_a_test_follows_it_or_is_missed(farm):
     shutil.rmtree(farm.project / "fuzz")
     write(farm, "test_pairs.py", TEST)
@@ -272,6 +273,7 @@ def test_a_rule_of_git_that_cannot_be_overridden_is_named(farm, file, rule, advi
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_a_bare_run_finds_or_names_everything_in_the_project(farm):
     entry = "int LLVMFuzzerTestOneInput(const char *data, long size) { return 0; }\n"
     write(farm, ".clusterfuzzlite/fuzz_hidden.py", harness())

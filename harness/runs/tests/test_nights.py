@@ -76,6 +76,7 @@ def test_the_corpus_and_the_history_outlast_a_broken_commit(tmp_path):
     ]
 
 
+@pytest.mark.core
 def test_a_saturated_job_yields_its_cores_and_starts_afresh(tmp_path):
     examples = {"old": Example(READER), "young": Example(READER)}
     farm = Farm(tmp_path / "home", write_project(tmp_path / "project", examples))

@@ -172,6 +172,7 @@ def test_another_thread_stops_a_run_in_order(farm: Farm) -> None:
     events.stop()
 
 
+@pytest.mark.core
 @pytest.mark.usefixtures("farm")
 def test_a_run_that_is_stopped_at_once_has_a_first_and_a_last_event() -> None:
     events = run(LONG)

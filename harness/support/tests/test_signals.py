@@ -81,6 +81,7 @@ def test_a_signal_during_imports(farm, before_main, room, words, number, summary
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_a_signal_while_an_environment_is_built(farm, before_main, tmp_path):
     """Programs get their first and last event, and nothing half-built stays."""
     before_main(AT_EVENT.format(event="subprocess.Popen", text="'install'", number=15))

@@ -71,6 +71,7 @@ def test_a_timer_without_its_handler_gives_no_verdict(tmp_path):
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_a_job_is_not_tested_if_a_timer_keeps_ending_its_workers(tmp_path):
     farm = farm_with(tmp_path, Example(RESETS, read=ALWAYS))
     done = farm.fuzz("run", "timed", "--jobs", "1", "--executions", "500")

@@ -75,6 +75,7 @@ def pair():
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_the_reference_agrees_with_valkey(pair) -> None:
     draw = from_random(random.Random(1))
     for _ in range(150):

@@ -128,6 +128,7 @@ def test_launchers_are_valid_windows_executables(here: pathlib.Path) -> None:
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_a_release_can_be_tested_on_a_platform_without_fuzzfarm(here: pathlib.Path) -> None:
     """On macOS, the action runs the suite with only `packaging`, psutil and uv, and without
     Linux-only functions.

@@ -157,6 +157,7 @@ def split(text: str):
 """
 
 
+@pytest.mark.core
 def test_programs_leave_a_shared_instance_alone(tmp_path):
     farm = farm_with(tmp_path, {"lexing/__init__.py": SINGLETON})
     done = farm.fuzz("run", "lexing", "--json", *BRIEFLY, "1000")

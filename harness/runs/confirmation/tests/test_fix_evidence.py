@@ -166,6 +166,7 @@ def test_a_crash_follows_the_version_of_a_dependency(tmp_path: pathlib.Path) -> 
     assert f"{crash} is fixed" in farm.fuzz("run", "shop:share", *BRIEFLY).stderr
 
 
+@pytest.mark.core
 def test_an_allowed_or_hidden_crash_is_not_fixed(tmp_path: pathlib.Path) -> None:
     farm = project(tmp_path, shop=SHOP)
     crash = find(farm, "shop:first")

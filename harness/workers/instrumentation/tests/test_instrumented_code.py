@@ -67,6 +67,7 @@ def test_a_signal_handler_of_the_farm_leaves_no_coverage(tmp_path: pathlib.Path)
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_a_function_that_atheris_cannot_patch_stays_plain(tmp_path: pathlib.Path) -> None:
     code = "def odd(x): return 1 if x else 2\ndef usual(x): return 3 if x else 4"
     farm = write(tmp_path, {"toy.py": code})

@@ -113,6 +113,7 @@ def test_the_top_level_of_a_late_module_is_no_coverage(tmp_path: pathlib.Path) -
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_an_endless_import_is_a_hang_and_leaves_no_half_of_a_package(
     tmp_path: pathlib.Path,
 ) -> None:

@@ -14,6 +14,7 @@ BLOCKS = dict(re.findall(r"^```(\w*)\n(.*?)^```", PAGE, re.MULTILINE | re.DOTALL
 
 
 @pytest.mark.integration
+@pytest.mark.core
 @pytest.mark.parametrize(
     ("schedule", "code"),
     [pytest.param("5 end", 0, marks=pytest.mark.nightly), (BLOCKS[""], 1)],
