@@ -33,7 +33,8 @@ def _run_command() -> int:
         return code
     from fuzzfarm.harness.support import early_start
 
-    early_start.use_template(at_once=sys.argv[1:2] == ["run"])
+    verb = "".join(sys.argv[1:2])
+    early_start.use_template(at_once=verb == "run", has_many_children=verb in ("gate", "diff"))
     from fuzzfarm.harness.workers import startup
 
     startup.begin()

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import sys
+
 from fuzzfarm.harness.planning.project_python import entry
 from fuzzfarm.harness.support import signals
 
@@ -20,7 +22,7 @@ def _main() -> int:
     from fuzzfarm.harness.support import early_start, exit_status
     from fuzzfarm.triage.command_group import triage
 
-    early_start.use_template()
+    early_start.use_template(has_many_children=sys.argv[1:2] == ["verify"])
     return exit_status.run(triage)
 
 

@@ -15,6 +15,21 @@ CODE = (
     "import sys; from fuzzfarm.harness.workers.__main__ import main; sys.exit(main(sys.argv[1:]))"
 )
 """The child's program. It equals `-m fuzzfarm.harness.workers`, but starts 14 ms sooner."""
+PRELOADED = (
+    "fuzzfarm.harness.workers.replay",
+    "fuzzfarm.harness.workers.fork_server",
+    "fuzzfarm.harness.workers.lifecycle",
+    "fuzzfarm.harness.sandbox.process",
+    "fuzzfarm.targets.support.platform.guardian",
+)
+"""The modules that a template imports. None of them may import a third-party package."""
+PRELOADED_FOR_MANY = (
+    "fuzzfarm.harness.engines.programs.loader",
+    "fuzzfarm.harness.engines.stored_arguments",
+    "fuzzfarm.harness.workers.injection.watch",
+    "fuzzfarm.targets.frontends.pyfunction.calling",
+)
+"""The modules for calling a user's functions, which pay off only if many children may need them."""
 
 ROOT = __file__.removesuffix("/fuzzfarm/harness/support/early_start.py")
 """The folder from which fuzzfarm is imported."""
@@ -26,7 +41,7 @@ def command(module: str, *arguments: str, python: str = sys.executable) -> list[
     return [python, "-P", "-c", CODE, module, *arguments]
 
 
-def use_template(*, at_once: bool = False) -> None:
+def use_template(*, at_once: bool = False, has_many_children: bool = False) -> None:
     """Let this command fork its workers from a template.
 
     With `at_once`, the template starts now, and does its imports while the command does its own.
@@ -34,7 +49,8 @@ def use_template(*, at_once: bool = False) -> None:
     from fuzzfarm.targets.support.processes import templates
 
     descriptors.open_closed_streams()
-    templates.enable([sys.executable, "-P", "-c", CODE])
+    further = PRELOADED_FOR_MANY if has_many_children else ()
+    templates.enable([sys.executable, "-P", "-c", CODE], (*PRELOADED, *further))
     if at_once:
         templates.prepare(variables(sys.executable))
 

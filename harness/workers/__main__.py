@@ -5,15 +5,6 @@ from __future__ import annotations
 import os
 import sys
 
-PRELOADED = (
-    "fuzzfarm.harness.workers.replay",
-    "fuzzfarm.harness.workers.fork_server",
-    "fuzzfarm.harness.workers.lifecycle",
-    "fuzzfarm.harness.sandbox.process",
-    "fuzzfarm.targets.support.platform.guardian",
-)
-"""The modules that a template imports. None of them may import a third-party package."""
-
 
 def main(arguments: list[str]) -> int:
     """Call the `main` of the named module with the remaining arguments."""
@@ -22,12 +13,10 @@ def main(arguments: list[str]) -> int:
     startup.begin()
     import importlib
 
-    if arguments == ["--template"]:  # `template_server.OPTION`, without its imports
+    if arguments[:1] == ["--template"]:  # `template_server.OPTION`, without its imports
         from fuzzfarm.targets.support.processes import template_server
 
-        for name in PRELOADED:
-            importlib.import_module(name)
-        arguments = template_server.serve()
+        arguments = template_server.serve(arguments[1:])
     if "FUZZ_UNSANITIZED_VARIABLES" in os.environ:  # `sanitizer.ORIGINAL`, without its imports
         importlib.import_module("fuzzfarm.harness.workers.sanitizer").begin()
     try:

@@ -136,7 +136,7 @@ def _end(process: python_children.Child) -> None:
 def main(arguments: list[str]) -> int:
     """Answer the request in a file, and append each verdict to the file `answers` next to it."""
     path = pathlib.Path(arguments[0])
-    early_start.use_template()
+    early_start.use_template(has_many_children=True)
 
     def answer() -> int:
         request: BaseRequest = pickle.loads(path.read_bytes())

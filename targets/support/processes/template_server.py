@@ -37,12 +37,14 @@ class ForkRequest(NamedTuple):
     tag: int | None
 
 
-def serve() -> list[str]:
-    """Fork for each request, and return the child's arguments in the fork.
+def serve(modules: Sequence[str]) -> list[str]:
+    """Import the modules, fork for each request, and return the child's arguments in the fork.
 
     The child thus has the stack and the exit of a new interpreter. The template itself exits when
     the command closes its socket.
     """
+    for name in modules:
+        importlib.import_module(name)
     # A `sitecustomize` or a .pth file may have started a thread, or opened a file for one process.
     if host.thread_count() > 1 or host.descriptors() != {0, 1, 2}:
         os._exit(0)
@@ -95,7 +97,7 @@ def _become_child(request: ForkRequest, descriptors: Sequence[int]) -> None:
     _renumber(kept, request.numbers)
     _reopen_streams()
     sys.argv[1:] = request.arguments
-    sys.orig_argv[-1:] = request.arguments
+    sys.orig_argv[sys.orig_argv.index(OPTION) :] = request.arguments
     importlib.invalidate_caches()  # the command may have created modules in the meantime
 
 

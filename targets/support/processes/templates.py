@@ -28,12 +28,14 @@ ANSWER_LIMIT_S: Final = deadlines.scaled(10.0)
 class Template:
     """The command's end of a template. `program` must call `template_server.serve`."""
 
-    def __init__(self, program: Sequence[str], variables: Mapping[str, str]) -> None:
+    def __init__(
+        self, program: Sequence[str], modules: Sequence[str], variables: Mapping[str, str]
+    ) -> None:
         self.program = program
         self._control, theirs = socket.socketpair(type=socket.SOCK_SEQPACKET)
         with theirs:
             self._process = subprocess.Popen(
-                [*program, template_server.OPTION],
+                [*program, template_server.OPTION, *modules],
                 env=variables,
                 stdin=theirs.fileno(),
                 # If the start fails, the new interpreter that replaces the fork shows the cause.
@@ -80,6 +82,7 @@ class _State:
         self.owner = 0
         """The ID of that process. Its own forks inherit this object, and must not use it."""
         self.program: list[str] = []
+        self.modules: Sequence[str] = ()
         self.templates: dict[Hashable, Template] = {}
         self.requested: set[Hashable] = set()
 
@@ -88,21 +91,24 @@ _state: Final = _State()
 _lock: Final = threading.Lock()
 
 
-def enable(program: Sequence[str]) -> None:
+def enable(program: Sequence[str], modules: Sequence[str]) -> None:
     """Let this process fork the children whose commands begin with `program`.
 
-    A process that runs code under test must not call this.
+    Templates import `modules`. A process that runs code under test must not call this.
     """
     if IS_LINUX:
         _state.owner = os.getpid()
         _state.program = list(program)
+        _state.modules = modules
         atexit.register(close)
 
 
 def prepare(variables: Mapping[str, str]) -> None:
     """Start a template now, so that its imports are done when the first child is needed."""
     if _is_possible(variables):
-        _state.templates[_conditions(variables)] = Template(_state.program, variables)
+        _state.templates[_conditions(variables)] = Template(
+            _state.program, _state.modules, variables
+        )
 
 
 def find(command: Sequence[str], variables: Mapping[str, str]) -> Template | None:
@@ -117,7 +123,7 @@ def find(command: Sequence[str], variables: Mapping[str, str]) -> Template | Non
         _state.requested.add(conditions)
         has_room = len(_state.templates) < MAX_TEMPLATES
         if conditions not in _state.templates and is_worthwhile and has_room:
-            _state.templates[conditions] = Template(_state.program, variables)
+            _state.templates[conditions] = Template(_state.program, _state.modules, variables)
         return _state.templates.get(conditions)
 
 

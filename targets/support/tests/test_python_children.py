@@ -45,7 +45,7 @@ def variables(tmp_path, monkeypatch):
     (tmp_path / "child.py").write_text("def main(arguments):\n    exec(arguments[0], {})\n")
     monkeypatch.setenv("PYTHONPATH", str(tmp_path))
     monkeypatch.setattr(templates, "_state", templates._State())
-    early_start.use_template()
+    early_start.use_template(has_many_children=True)
     yield early_start.variables(sys.executable)
     templates.close()
 
