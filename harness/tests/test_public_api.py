@@ -40,6 +40,7 @@ def imported(text: str) -> Iterator[str]:
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_documents_and_templates_import_only_public_names() -> None:
     used = {
         (file.path, name)

@@ -146,6 +146,7 @@ def readable(project: pathlib.Path, tmp_path_factory: pytest.TempPathFactory) ->
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_coverage_is_not_measured_while_a_crash_is_private(night) -> None:
     assert "coverage was not measured" in night.log
     assert not (night.farm / "reports" / "lcov.info").exists()
@@ -227,6 +228,7 @@ def test_an_old_cache_is_cleaned_and_a_run_without_a_key_names_its_seed(
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_crashing_inputs_are_removed_from_a_corpus_remote(readable, project, tmp_path) -> None:
     remote = shutil.copytree(readable.kept / "corpus", tmp_path / "remote")
     assert leaks(files(remote), SEGV_INPUT)

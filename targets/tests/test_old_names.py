@@ -43,6 +43,7 @@ def farm(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactor
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_a_module_has_both_names(farm: pathlib.Path, tmp_path: pathlib.Path) -> None:
     """Both names give one module with its current name, whichever is imported first."""
     code = """

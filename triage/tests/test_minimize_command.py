@@ -149,6 +149,7 @@ def test_the_time_limit_holds_and_the_next_call_resumes(
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_ctrl_c_keeps_the_progress(home: Home, project: pathlib.Path) -> None:
     """The command exits at once with its own code, and leaves no process behind."""
     crash = stored(home, "tardy", NOISE)

@@ -219,6 +219,7 @@ def test_a_run_on_a_local_cluster_leaves_nothing_after_a_signal(farm, number):
 
 
 @pytest.mark.integration
+@pytest.mark.core
 @pytest.mark.parametrize("command", ["run", "nightly"])
 def test_the_earlier_option_works_and_is_hidden(farm, command):
     new, old = (farm.fuzz(command, it, "a.invalid") for it in ("--distribute", "--cluster"))
@@ -228,6 +229,7 @@ def test_the_earlier_option_works_and_is_hidden(farm, command):
 
 
 @pytest.mark.integration
+@pytest.mark.core
 @pytest.mark.parametrize("group", [(), ("bench",)])
 def test_the_earlier_command_works_and_is_hidden(farm, group):
     new, old = (farm.fuzz(*group, name, "--help") for name in ("distributed", "cluster"))

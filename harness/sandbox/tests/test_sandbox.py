@@ -85,6 +85,7 @@ def test_files_that_an_adapter_creates_stay_usable_by_their_relative_names(tmp_p
 
 
 @pytest.mark.integration
+@pytest.mark.core
 @needs_landlock
 def test_a_process_that_an_adapter_starts_is_confined(tmp_path):
     adapter = "os.system(f'echo lost > {PROJECT}/notes')"
@@ -141,6 +142,7 @@ def test_an_error_from_the_sandbox_is_no_crash_and_a_mostly_blocked_job_does_not
 
 
 @pytest.mark.integration
+@pytest.mark.core
 @needs_landlock
 def test_every_command_that_runs_the_code_confines_it(tmp_path):
     check = f"os.system(f'echo lost > {{PROJECT}}/notes')\n{QUIET_DAMAGE}\nraise KeyError(data)"

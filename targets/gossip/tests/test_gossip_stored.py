@@ -38,6 +38,7 @@ def violation_of(fault, choices):
 
 
 @pytest.mark.integration
+@pytest.mark.core
 @pytest.mark.parametrize("fault", STORED)
 def test_stored_choices_keep_their_crash_key(fault):
     choices, key = STORED[fault]

@@ -77,6 +77,7 @@ def test_a_dropped_input_returns_if_a_later_search_needs_it(remote):
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_tombstones_do_not_pile_up(remote, monkeypatch):
     monkeypatch.setattr(tombstones, "MOST", 10)
     for number in range(12):

@@ -90,6 +90,7 @@ def test_a_tree_replays_its_test_case(name: str) -> None:
 
 
 @pytest.mark.integration
+@pytest.mark.core
 @pytest.mark.parametrize("name", [*STRATEGIES, "machine"])
 def test_stored_choices_are_the_test_case(name: str) -> None:
     """The choices are stored in the format of Hypothesis's database."""

@@ -363,6 +363,7 @@ def test_the_self_test_detects_a_change(changes: dict[str, str], tmp_path: pathl
     assert done.stdout.startswith("its internals have changed")
 
 
+@pytest.mark.core
 @given(st.lists(st.booleans() | st.integers() | st.floats() | st.binary() | st.text()), st.binary())
 def test_stored_choices_have_the_format_of_hypothesis(choices: list[bool], noise: bytes) -> None:
     encoded = stored_choices.choices_to_bytes([*choices, noise * 40])
