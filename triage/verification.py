@@ -21,6 +21,7 @@ from fuzzfarm.harness.runs import fix_check
 from fuzzfarm.harness.runs.fix_check import USUAL_EFFORT, Effort, FixCheck
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.targets.discovery.registry import Registry
+from fuzzfarm.targets.support.processes import templates
 
 PROCESSES = 3
 """The number of processes among which the replays of one verification are divided."""
@@ -126,6 +127,10 @@ def _replayed(
     for number, share in enumerate([*_shares(times), *extra]):
         if number >= len(_shares(times)) and any(map(any, by_process)):
             break  # the extra replays only keep bad luck from looking like a fix
+        if by_process and not any(map(any, by_process)):
+            # Forks of one template share the addresses of Python's own objects and of libraries.
+            # A fix must not rest on one lucky layout.
+            templates.close()
         same: list[bool] = []
         with replay_cases.replaying(home, job) as replays:
             for _ in range(share):

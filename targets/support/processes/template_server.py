@@ -7,12 +7,15 @@ never runs without the command knowing it.
 
 from __future__ import annotations
 
+import contextlib
 import fcntl
 import gc
 import importlib
 import io
 import marshal
+import mmap
 import os
+import random
 import socket
 import sys
 from collections.abc import Sequence
@@ -24,6 +27,8 @@ OPTION: Final = "--template"
 BEGIN: Final = b"b"
 MAX_BYTES: Final = 1 << 16
 MAX_FDS: Final = 16
+_ARENA_BYTES: Final = 1 << 20
+_padding: Final[list[object]] = []
 
 
 class ForkRequest(NamedTuple):
@@ -96,6 +101,7 @@ def _become_child(request: ForkRequest, descriptors: Sequence[int]) -> None:
     os.close(folder)
     _renumber(kept, request.numbers)
     _reopen_streams()
+    _move_heap()
     sys.argv[1:] = request.arguments
     sys.orig_argv[sys.orig_argv.index(OPTION) :] = request.arguments
     importlib.invalidate_caches()  # the command may have created modules in the meantime
@@ -109,6 +115,17 @@ def _renumber(descriptors: Sequence[int], numbers: Sequence[int]) -> None:
     for copy, number in zip(copies, numbers, strict=True):
         os.dup2(copy, number)
         os.close(copy)
+
+
+def _move_heap() -> None:
+    """Give later objects random addresses, so that a crash which depends on them is seen as flaky.
+
+    A gap of up to 64 MiB, which uses no memory, moves Python's next arenas. The template's last
+    arena is then filled. The objects that the template has made keep their addresses.
+    """
+    with contextlib.suppress(OSError):  # the address space may be limited
+        _padding.append(mmap.mmap(-1, random.randrange(1, 64 << 20), mmap.MAP_PRIVATE, prot=0))
+    _padding.extend(bytes(448) for _ in range(_ARENA_BYTES // 448))
 
 
 def _reopen_streams() -> None:
