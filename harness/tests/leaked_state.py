@@ -126,8 +126,10 @@ def _started_since(before: set[threading.Thread | int]) -> Iterator[str]:
             yield f"the thread {started.name} is still running"
             continue
         with contextlib.suppress(psutil.Error):
-            command = " ".join(psutil.Process(started).cmdline())
-            if command and not any(part in command for part in _SHARED_PROGRAMS):
+            process = psutil.Process(started)
+            command = " ".join(process.cmdline())  # it is also empty for a moment after `exec`
+            has_ended = process.status() == psutil.STATUS_ZOMBIE
+            if not has_ended and not any(part in command for part in _SHARED_PROGRAMS):
                 yield f"the process `{command}` is still running"
 
 

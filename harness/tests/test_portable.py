@@ -35,6 +35,11 @@ FOR_LINUX = {
         *(f"harness/sandbox/{name}.py" for name in ("landlock", "mounts", "rehearsal", "seccomp")),
         "harness/sandbox/libc.py",
     ),
+    "templates, which are enabled only on Linux": (
+        "harness/support/early_start.py",
+        "targets/support/processes/python_children.py",
+        "targets/support/processes/templates.py",
+    ),
     "features that are rejected elsewhere": (
         "harness/distributed/",
         "harness/engines/libfuzzer/",
@@ -74,6 +79,7 @@ def linux_names(source):
 
 
 @pytest.mark.integration
+@pytest.mark.core
 def test_only_code_for_linux_uses_its_features():
     allowed = tuple(prefix for prefixes in FOR_LINUX.values() for prefix in prefixes)
     found = {

@@ -4,10 +4,12 @@ import ast
 import dataclasses
 import importlib.metadata
 import itertools
+import os
 import pathlib
 import sys
 from collections.abc import Iterator
 from typing import Any
+from unittest import mock
 
 import pytest
 
@@ -130,6 +132,7 @@ def test_untrusted_text_stays_text(registry: Registry) -> None:
 
 
 @pytest.mark.integration
+@mock.patch.dict(os.environ)  # one of the samples sets a variable when it is imported
 def test_code_that_is_split_over_modules_is_exported(
     tmp_path: pathlib.Path, project: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -1,9 +1,12 @@
 """The options and the connection of `--distribute`, against real schedulers on loopback."""
 
+import contextlib
+import os
 import pathlib
 import signal
 import socket
 import time
+from unittest import mock
 
 import psutil
 import pytest
@@ -152,16 +155,22 @@ def test_each_unusable_scheduler_gets_its_own_advice(tmp_path, monkeypatch):
             pass
 
 
+@contextlib.contextmanager
 def managed_cluster(folder):
-    """Return a cluster on loopback that has a manager and no nodes."""
-    return LocalCluster(
-        n_workers=0,
-        threads_per_worker=1,
-        host="127.0.0.1",
-        dashboard_address="127.0.0.1:0",
-        scheduler_kwargs={"dashboard": False},
-        local_directory=str(folder),
-    )
+    """Yield a cluster on loopback that has a manager and no nodes."""
+    # dask sets the variables for its nodes in this process.
+    with (
+        mock.patch.dict(os.environ),
+        LocalCluster(
+            n_workers=0,
+            threads_per_worker=1,
+            host="127.0.0.1",
+            dashboard_address="127.0.0.1:0",
+            scheduler_kwargs={"dashboard": False},
+            local_directory=str(folder),
+        ) as cluster,
+    ):
+        yield cluster
 
 
 @pytest.mark.nightly
