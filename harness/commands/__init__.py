@@ -82,9 +82,8 @@ def fuzz() -> None:
       fuzz init --matrix          # fuzz each target every night on GitHub
 
     \b
-    First name your code in pyproject.toml:
-      [tool.fuzzfarm.subjects]
-      resp = "mylib.protocol:parse"
+    First save your code as the target's subject in pyproject.toml:
+      fuzz run resp@mylib.protocol:parse --save
 
     The targets sql, path, mysql, wasm, kv, gossip and scheduler take your code in the same way.
 

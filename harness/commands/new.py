@@ -63,12 +63,14 @@ def command(name: str, package: str) -> None:
 def _explain_adapter(
     target: str, adapter: pathlib.Path, names: list[str], settings: pathlib.Path
 ) -> None:
-    from fuzzfarm.targets.discovery.default_subjects import TABLE
+    from fuzzfarm.targets.discovery.default_subjects import TABLE, save_command
 
     codes = [f"{adapter.relative_to(settings.parent)}:{name}" for name in names]
     line = f"{target} = {json.dumps(codes if codes[1:] else codes[0])}"
     click.echo(f"wrote {os.path.relpath(adapter)}", err=True)
-    click.echo(
-        f"fill it in, and put this line in [{TABLE}] of {settings}:\n\n    {line}\n", err=True
-    )
+    click.echo("fill it in, and save it as a subject:\n", err=True)
+    for name in names:
+        selection = f"{target}@{os.path.relpath(adapter)}:{name}"
+        click.echo(f"    {save_command(selection)}", err=True)
+    click.echo(f"\nor put this line in [{TABLE}] of {settings}:\n\n    {line}\n", err=True)
     click.echo(f"fuzz run {target}")

@@ -38,7 +38,7 @@ PYTEST: Final = "Take the brief's existing properties from PATH (default: all Hy
 @click.option(
     "--write",
     is_flag=True,
-    help="Add the functions to pyproject.toml, so that `fuzz run` and `fuzz gate` run them.",
+    help="Add the subjects and functions to pyproject.toml, for `fuzz run` and `fuzz gate`.",
 )
 @click.option("--properties", is_flag=True, help="Print a brief for writing Hypothesis tests.")
 @click.option("--base", metavar="REV", help="Narrow the brief to the code changed since REV.")
@@ -124,40 +124,36 @@ def _print_functions(package: str | None, limit: int, *, write: bool, as_json: b
             "name a package, as in `fuzz suggest mylib`"
         )
     safe, unsafe = ranking.best(ranking.rank(sources), limit)
+    subjects = _subjects(sources)
+    written, saved = _write(safe, subjects) if write else ([], [])
     record = {
         "packages": [source.module for source in sources],
         "whole": [_command([packages.name_for_run(it.module, it.top)]) for it in sources],
         "suggestions": [_suggestion(it) for it in safe],
         "unsafe": [{"name": it.entry.name, "reason": it.unsafe} for it in unsafe],
         "harnesses": harnesses,
-        "subjects": _subjects(sources),
-        "written": _write(safe) if write else [],
+        "subjects": subjects,
+        "written": written,
+        "written_subjects": saved,
     }
     click.echo(json.dumps(record, indent=2) if as_json else _text(record, hint=not write))
 
 
 def _subjects(sources: Sequence[Source]) -> list[dict[str, str]]:
     """Return the code that may fit a built-in target, unless the settings have it already."""
-    from fuzzfarm.targets.discovery import default_subjects
     from fuzzfarm.targets.frontends.pyfunction.suggesting import subjects
 
-    known = {entry.subject for found in default_subjects.entries().values() for entry in found}
     return [
         {**fit._asdict(), "command": _command([f"{fit.target}@{fit.code}"])}
-        for fit in subjects.fits(sources)
-        if fit.code not in known
+        for fit in subjects.unsaved(subjects.fits(sources))
     ]
 
 
-def _subject_lines(subjects: Sequence[dict[str, str]]) -> list[str]:
-    from fuzzfarm.targets.discovery.default_subjects import TABLE
-
+def _subject_lines(subjects: Sequence[dict[str, str]], *, hint: bool) -> list[str]:
     lines = ["These look like subjects of built-in targets, which also find wrong answers:"]
-    lines += [f"  {it['command']}" for it in subjects]
-    lines += ["", "To make them the defaults, add this to pyproject.toml:", f"  [{TABLE}]"]
-    for target in dict.fromkeys(it["target"] for it in subjects):
-        codes = [it["code"] for it in subjects if it["target"] == target]
-        lines.append(f"  {target} = {json.dumps(codes if codes[1:] else codes[0])}")
+    lines += [f"  {subject['command']}" for subject in subjects]
+    if hint:
+        lines += ["", "Add --save to such a run to keep its subject and the features that hold."]
     return lines
 
 
@@ -191,17 +187,36 @@ def _suggestion(found: Suggestion) -> dict[str, Any]:
     }
 
 
-def _write(found: Sequence[Suggestion]) -> list[str]:
-    """Save the suggestions in the project's settings, and return the names of the new ones."""
-    from fuzzfarm.harness.commands import scaffold
+def _write(
+    functions: Sequence[Suggestion], subjects: Sequence[dict[str, str]]
+) -> tuple[list[str], list[str]]:
+    """Save the suggestions in the project's settings, and return the new functions and subjects."""
+    from fuzzfarm.harness.output.wording import counted
+    from fuzzfarm.targets.discovery import default_subjects, saved_subjects
     from fuzzfarm.targets.frontends.pyfunction.suggesting import saving
 
-    file = scaffold.project_file(pathlib.Path.cwd())
-    added = saving.add(file, [it.entry for it in found])
-    shown, count = os.path.relpath(file), f"{len(added)} function{'s' * (len(added) != 1)}"
-    done = f"added {count} to {shown}: `fuzz run` runs them" if added else f"{shown} is unchanged"
-    click.echo(done, err=True)
-    return added
+    file = saved_subjects.settings_file()
+    added = saving.add(file, [function.entry for function in functions])
+    saved = []
+    for subject in subjects:
+        code = default_subjects.importable(subject["code"], pathlib.Path.cwd())
+        if not saved_subjects.is_rejected(code):
+            saved_subjects.save(subject["target"], code, {})
+            saved.append(subject)
+    counts = {"subject": len(saved), "function": len(added)}
+    if new := " and ".join(counted(count, noun) for noun, count in counts.items() if count):
+        click.echo(f"added {new} to {os.path.relpath(file)}: `fuzz run` runs them", err=True)
+    else:
+        click.echo(f"{os.path.relpath(file)} is unchanged", err=True)
+    return added, [f"{subject['target']}@{subject['code']}" for subject in saved]
+
+
+def _next_steps(saved: Sequence[str]) -> list[str]:
+    from fuzzfarm.targets.discovery.default_subjects import save_command
+
+    targets = dict.fromkeys(selection.partition("@")[0] for selection in saved)
+    heading = "No code has run yet. To save each subject's shape and the features that hold, run:"
+    return [heading, *(f"  {save_command(target)}" for target in targets)]
 
 
 def _text(record: dict[str, Any], *, hint: bool) -> str:
@@ -212,7 +227,7 @@ def _text(record: dict[str, Any], *, hint: bool) -> str:
         else []
     )
     if record["subjects"]:
-        sections.append(_subject_lines(record["subjects"]))
+        sections.append(_subject_lines(record["subjects"], hint=hint))
     if record["suggestions"]:
         lines = [f"Functions of {names}, best first:"]
         for it in record["suggestions"]:
@@ -227,6 +242,8 @@ def _text(record: dict[str, Any], *, hint: bool) -> str:
         sections.append(["Left out, because they are unsafe to call with arbitrary input:", *rows])
     if record["harnesses"]:
         sections.append(["Harnesses:", *(f"  {it['command']}" for it in record["harnesses"])])
-    if hint and record["suggestions"]:
-        sections.append(["Add --write to save these functions in pyproject.toml."])
+    if hint and (record["suggestions"] or record["subjects"]):
+        sections.append(["Add --write to save these suggestions in pyproject.toml."])
+    if record["written_subjects"]:
+        sections.append(_next_steps(record["written_subjects"]))
     return "\n\n".join("\n".join(lines) for lines in sections)

@@ -22,12 +22,14 @@ _COUNTED: Final = (
     Owed.MODULE,
     Owed.OPERATION,
     Owed.TEST,
+    Owed.SCENARIO,
 )
 
 
 def lines(items: Sequence[Item], shown: Collection[str] = ()) -> Iterator[str]:
     """Yield the totals and the gaps, apart from jobs and the reasons that are `shown`."""
-    if any(item["kind"] not in (Owed.JOB, Owed.TEST) or not item["tested"] for item in items):
+    with_own_rows = (Owed.JOB, Owed.TEST, Owed.SCENARIO)
+    if any(item["kind"] not in with_own_rows or not item["tested"] for item in items):
         yield from totals(items)
     yield from gaps([item for item in items if item["detail"] not in shown])
     yield from _without_success(items)

@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 from fuzzfarm.harness.events.records import Item
 from fuzzfarm.harness.workers.protocol.evidence import Owed
-from fuzzfarm.targets.discovery.registry import Broken
+from fuzzfarm.targets.discovery.registry import Broken, Mistake
 from fuzzfarm.targets.support.errors import MissingError
 
 
@@ -41,6 +41,11 @@ def as_old(item: Item) -> Item:
 def of_broken(target: Broken) -> Item:
     """Return the item for a target that was to run, but cannot be loaded."""
     return not_tested(Owed.JOB, target.name, str(target.error), MissingError.exit_code)
+
+
+def of_mistake(mistake: Mistake) -> Item:
+    """Return the item for a bad entry of the settings, with the exit code that it has alone."""
+    return not_tested(Owed.JOB, mistake.name, str(mistake.error), mistake.error.exit_code)
 
 
 def left_out(line: str) -> Item:

@@ -31,7 +31,14 @@ from fuzzfarm.targets.discovery.project_code import (
     with_settings,
 )
 from fuzzfarm.targets.discovery.project_targets import broken_targets
-from fuzzfarm.targets.discovery.registry import Broken, Registry, discover
+from fuzzfarm.targets.discovery.registry import (
+    SETTINGS_FILE,
+    Broken,
+    Mistake,
+    Registry,
+    as_one_error,
+    discover,
+)
 from fuzzfarm.targets.frontends.project_parts import Parts
 from fuzzfarm.targets.support import progress
 from fuzzfarm.targets.support.errors import FarmError
@@ -107,7 +114,8 @@ def _plan(request: RunRequest, command: str, warn: Callable[[str], None], make: 
     if arguments.runs == 0 and for_nodes:
         raise FarmError("-runs=0 and input files are replayed on this machine: remove --distribute")
     given = {**flags, **code_options.options_of(request)}
-    selections, unusable = _chosen(arguments.selections, request, given, warn, for_nodes)
+    mistakes: list[Mistake] = []
+    selections, unusable = _chosen(arguments.selections, request, given, warn, for_nodes, mistakes)
     code_options.require_use(request, selections)
     code_options.warn_of_unfit(request, selections, warn)
     seeds = _seed_folders((*arguments.folders, *map(pathlib.Path, request.seeds)))
@@ -122,10 +130,15 @@ def _plan(request: RunRequest, command: str, warn: Callable[[str], None], make: 
     parallel = request.jobs or len(host.cores())
     # Several workers on one check would split a fixed number of executions unpredictably.
     lanes = parallel if executions is None else 1
-    jobs, missing = make(selections, registry, home, request.pins, lanes, request.engine)
+    lenient = registry.collecting(mistakes)
+    jobs, missing = make(selections, lenient, home, request.pins, lanes, request.engine)
+    if mistakes and not jobs:
+        raise as_one_error(mistakes)
     jobs = assigned.applied(jobs)
     for line in (*missing, *(f"{broken.name}: {broken.error}" for broken in registry.broken)):
         warn(f"left out: {line}")
+    for mistake in mistakes:
+        warn(f"left out: {mistake.error}")
     libfuzzer_arguments.require_use(request.libfuzzer, jobs)
     if not for_nodes:  # each node does this for itself
         jobs = _for_this_machine(jobs, request, warn, is_replay=arguments.runs == 0)
@@ -150,7 +163,7 @@ def _plan(request: RunRequest, command: str, warn: Callable[[str], None], make: 
     plan = _with_inputs(Plan(home, jobs, options), arguments)
     # Whatever could not become a job stays in the account, so that the run cannot pass over it.
     lost = broken_targets(registry, () if is_default else selections)
-    plan = _with_missing(plan, (*unusable, *missing), lost)
+    plan = _with_missing(plan, (*unusable, *missing), lost, mistakes)
     return with_project(plan, registry, is_whole=is_default)
 
 
@@ -201,6 +214,7 @@ def _chosen(
     options: CodeOptions,
     warn: Callable[[str], None],
     for_nodes: bool,
+    mistakes: list[Mistake],
 ) -> tuple[tuple[str, ...], list[str]]:
     """Return the selections, and a line for each discovered harness that cannot be among them."""
     unusable: list[str] = []
@@ -209,17 +223,24 @@ def _chosen(
         unusable.append(line)
         warn(line)
 
-    return selected(named, tuple(map(str, request.pytest)), options, leave_out, for_nodes), unusable
+    suites = tuple(map(str, request.pytest))
+    return selected(named, suites, options, leave_out, for_nodes, mistakes), unusable
 
 
-def _with_missing(plan: Plan, lines: Sequence[str], broken: Sequence[Broken]) -> Plan:
+def _with_missing(
+    plan: Plan, lines: Sequence[str], broken: Sequence[Broken], mistakes: Sequence[Mistake]
+) -> Plan:
     """Return the plan with an item for all that could not become a job."""
-    if not (lines or broken):
+    if not (lines or broken or mistakes):
         return plan
     from fuzzfarm.harness.planning import obligations  # the events would delay the first worker
 
     return plan._replace(
-        omitted=[*map(obligations.left_out, lines), *map(obligations.of_broken, broken)]
+        omitted=[
+            *map(obligations.left_out, lines),
+            *map(obligations.of_broken, broken),
+            *map(obligations.of_mistake, mistakes),
+        ]
     )
 
 
@@ -300,15 +321,19 @@ def selected(
     options: CodeOptions | None = None,
     warn: Callable[[str], object] = lambda line: print(line, file=sys.stderr),
     for_nodes: bool = False,
+    mistakes: list[Mistake] | None = None,
 ) -> tuple[str, ...]:
     """Return the given selections, or else all targets, harnesses, functions and tests of the
     project.
 
-    Paths and names of functions become the selections that run them, with `options`.
+    Paths and names of functions become the selections that run them, with `options`. Bad entries
+    of the settings are added to `mistakes`. Without that list, they raise FarmError.
     """
+    if SETTINGS_FILE in selections:
+        _require_valid_settings()
     if not selections and not suites:
         with progress.phase("looking for the project's targets and tests"):
-            parts = Parts(warn=warn, options=options).default()
+            parts = Parts(discover().collecting(mistakes), warn, options).default()
         selections = tuple(text for part in parts for text in part.selections)
         skipped: list[str] = []
         # If nothing else can run, the build reports the missing compiler.
@@ -317,6 +342,8 @@ def selected(
             for line in skipped:
                 warn(line)
     if not selections and not suites:
+        if mistakes:
+            raise NothingSelectedError(str(as_one_error(mistakes)))
         if broken := broken_targets(discover()):
             raise NothingSelectedError(str(broken[0].error))
         if applications := Parts().of(PartKind.APPLICATION):
@@ -331,6 +358,18 @@ def selected(
         )
     named = (selection for text in selections for selection in with_settings(text, options))
     return (*named, *map(suite_of, suites))
+
+
+def _require_valid_settings() -> None:
+    """Raise the error for which a night has the job `pyproject.toml`."""
+    mistakes: list[Mistake] = []
+    registry = discover().collecting(mistakes)
+    Parts(registry).of(PartKind.SUBJECT, PartKind.HARNESS)
+    if mistakes:
+        raise as_one_error(mistakes)
+    for broken in broken_targets(registry):
+        if broken.name == SETTINGS_FILE:
+            raise broken.error
 
 
 def optional(jobs: Sequence[Job]) -> frozenset[str]:

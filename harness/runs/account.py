@@ -171,7 +171,7 @@ class Account:
         # The user has asked pytest to pass over broken files, but a change must not break more.
         broken_code = code if self._options.is_old_gap else 0
         for (kind, owner, name), item in sorted(self._reports.items()):
-            if kind == Owed.TEST:
+            if kind in (Owed.TEST, Owed.SCENARIO):
                 yield item
             elif kind == Owed.BROKEN_TESTS:
                 yield not_tested(Owed.TEST, name, item["detail"], broken_code, owner)

@@ -80,9 +80,12 @@ def test_an_option_for_functions_points_to_the_setting(farm):
 
 @pytest.mark.integration
 @pytest.mark.core
-def test_suggest_proposes_the_line_until_it_is_written(farm):
-    assert 'sql = "edge:normalize"' in farm.fuzz("suggest").stdout
-    configure(farm, 'sql = "edge:normalize"')
+def test_suggest_proposes_a_subject_until_it_is_written(farm):
+    assert "fuzz run sql@edge:normalize" in farm.fuzz("suggest").stdout
+    (farm.project / "edge/__init__.py").write_text(f"{DIGESTS}open('imported', 'w')\n")
+    assert "fuzz run sql --save" in farm.fuzz("suggest", "--write").stdout
+    assert 'sql = "edge:normalize"' in (farm.project / "pyproject.toml").read_text()
+    assert not (farm.project / "imported").exists()
     assert json.loads(farm.fuzz("suggest", "--json").stdout)["subjects"] == []
 
 
@@ -94,6 +97,33 @@ def test_suggest_proposes_a_store_with_a_clock_but_no_client(farm):
     (farm.project / "edge/stores.py").write_text(source)
     found = json.loads(farm.fuzz("suggest", "--json").stdout)["subjects"]
     assert [fit["code"] for fit in found if fit["target"] == "kv"] == ["edge.stores:Store"]
+
+
+@pytest.mark.integration
+def test_suggest_saves_a_file_by_its_path_and_skips_a_rejected_subject(farm):
+    configure(farm, '# sql = "edge:normalize"')
+    assert json.loads(farm.fuzz("suggest", "--write", "--json").stdout)["written_subjects"] == []
+    (farm.project / "tools").mkdir()
+    (farm.project / "tools/hiding.py").write_text(DIGESTS)
+    for expected in (["sql@tools/hiding.py:normalize"], []):
+        done = farm.fuzz("suggest", "tools/hiding.py", "--write", "--json")
+        assert json.loads(done.stdout)["written_subjects"] == expected
+
+
+@pytest.mark.integration
+def test_init_names_the_missing_step(farm):
+    def steps():
+        return re.findall("fuzz run (.*) --save", farm.fuzz("init", "--print", *ACTION).stderr)
+
+    assert steps() == ["sql@edge:normalize"]
+    configure(farm, 'sql = "edge:normalize"')
+    assert steps() == ["sql"]
+    other = farm.project / "edge/other.py"
+    other.write_text(DIGESTS.replace("normalize", "tidy"))
+    farm.fuzz("run", "sql:total@edge.other:tidy", *SHORT)
+    assert steps() == ["sql@edge.other:tidy", "sql"]
+    other.unlink()
+    assert steps() == ["sql"]
 
 
 PARTS = """
@@ -138,7 +168,7 @@ def test_the_matrix_has_a_job_for_each_target_with_own_code(farm):
 def test_init_states_whose_code_is_tested(farm):
     output = farm.fuzz("init", "sql", *ACTION).stdout
     assert "none of your code" in output
-    assert 'add sql = "MODULE:NAME" to [tool.fuzzfarm.subjects]' in output
+    assert "fuzz run sql@MODULE:NAME --save" in output
     (farm.project / ".github/workflows/fuzz.yml").unlink()
     configure(farm, 'sql = "edge:normalize"')
     output = farm.fuzz("init", "sql", *ACTION).stdout

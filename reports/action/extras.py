@@ -47,7 +47,7 @@ def needed(inputs: ActionInputs) -> set[str]:
     with contextlib.suppress(FarmError, click.ClickException):
         if inputs.arguments().get("cluster"):
             extras.add("distributed")
-        registry = discover()
+        registry = discover().collecting([])
         for text in _selections(inputs, registry):
             try:
                 items = select(with_settings(text), registry)
@@ -77,7 +77,7 @@ def _selections(inputs: ActionInputs, registry: Registry) -> Iterator[str]:
             if found.folder.is_relative_to(here):
                 yield name
         yield from (part.selections[0] for part in Parts(registry).of(PartKind.APPLICATION))
-    yield from selected((), (), warn=lambda _: None)
+    yield from selected((), (), warn=lambda _: None, mistakes=[])
 
 
 def _extras_of(item: Selected) -> Iterator[str]:

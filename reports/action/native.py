@@ -81,7 +81,8 @@ def _selections(word: str, table: Mapping[str, Any]) -> Sequence[str]:
 
 def _harnesses(table: Mapping[str, Any]) -> list[str]:
     if "harnesses" in table:
-        return [text for own in project_code.own_harnesses(print) for text in own.selections]
+        usable = project_code.own_harnesses(print, report=lambda _: None)  # the run reports those
+        return [text for own in usable for text in own.selections]
     paths = project_code.harnesses_below(project_root())
     return [text for path in paths for text in recognized(str(path))]
 

@@ -74,7 +74,7 @@ def _histories_of(
         found = [selection]
         if selection not in stored:
             with contextlib.suppress(FarmError):  # the job itself will report the error
-                selected = select([selection], registry)
+                selected = select([selection], registry.collecting([]))
                 # A check that needs a missing program never runs, and must not count as new.
                 found = [item.name for item in selected if item.name in stored] or found
         names += found

@@ -19,10 +19,10 @@ from typing import Final
 
 from fuzzfarm.reports.nightly.limits import is_native, margin_minutes
 from fuzzfarm.targets.discovery.own_code import selections_of, suite_of, with_short_names
-from fuzzfarm.targets.discovery.patterns import parse
+from fuzzfarm.targets.discovery.patterns import is_code, parse
 from fuzzfarm.targets.discovery.project_code import Part, PartKind, named
 from fuzzfarm.targets.discovery.project_targets import broken_targets
-from fuzzfarm.targets.discovery.registry import Registry
+from fuzzfarm.targets.discovery.registry import Mistake, Registry, as_one_error
 from fuzzfarm.targets.discovery.selection import Selected, select
 from fuzzfarm.targets.frontends.project_parts import Parts
 from fuzzfarm.targets.support.errors import FarmError
@@ -120,10 +120,12 @@ def plan(registry: Registry, config: NightlySettings, scale: float = 1.0) -> lis
     have no `select`, each harness, function and cluster of the project gets a job, and one more job
     runs its Hypothesis tests.
     """
+    mistakes: list[Mistake] = []
+    registry = registry.collecting(mistakes)
     project = Parts(registry, warn=lambda line: print(line, file=sys.stderr))
     parts = [] if config.select else project.default(is_one_run=False)
     broken = broken_targets(registry, config.select)
-    if not (parts or broken or config.select or config.report_only):
+    if not (parts or broken or mistakes or config.select or config.report_only):
         raise FarmError(
             "there are no nightly jobs, because this project has no targets or Hypothesis tests: "
             "add functions with `fuzz suggest --write`, create a target with `fuzz new NAME`, or "
@@ -145,6 +147,13 @@ def plan(registry: Registry, config: NightlySettings, scale: float = 1.0) -> lis
     for text in config.report_only:
         for job in _of_text(text, registry, minutes):
             jobs.append(dataclasses.replace(job, is_report_only=True))
+    if mistakes and not jobs:
+        raise as_one_error(mistakes)
+    for mistake in mistakes:
+        # As for a broken target, some job has to fail, or the night would pass without the entry.
+        print(f"{mistake.name} cannot be tested: {mistake.error}", file=sys.stderr)
+        if all(job.select != (mistake.selection,) for job in jobs):
+            jobs.append(NightlyJob(_named(mistake.selection), (mistake.selection,), minutes))
     return _unique(dataclasses.replace(job, scale=scale) for job in jobs)
 
 
@@ -177,7 +186,14 @@ def _of_text(text: str, registry: Registry, minutes: float) -> Iterable[NightlyJ
         return
     pattern = parse(text)
     of_targets: dict[str, list[Selected]] = {}
-    for item in select([text], registry, suites=True):
+    try:
+        selected = select([text], registry, suites=True)
+    except FarmError as error:
+        if not is_code(text):
+            raise
+        registry.report(Mistake(text, error, text))  # the code may have been renamed
+        return
+    for item in selected:
         of_targets.setdefault(item.found.name, []).append(item)
     for target, items in of_targets.items():
         fuzzed = [item for item in items if not item.check.needs_full_name]

@@ -16,7 +16,7 @@ from fuzzfarm.harness.planning.planning import selected
 from fuzzfarm.harness.support.home import DEFAULT
 from fuzzfarm.harness.support.subcommands import python_option
 from fuzzfarm.reports.nightly.commands import matrix_jobs
-from fuzzfarm.reports.workflows import address, skill, templates
+from fuzzfarm.reports.workflows import address, missing_steps, skill, templates
 from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.discovery.requirements import PROGRAM
@@ -95,7 +95,7 @@ def _workflow(
     lines, items = _jobs(selections, is_matrix=is_matrix)
     heading = "found to fuzz, in a job each:" if is_matrix else "found to fuzz:"
     click.echo("\n  ".join([heading, *lines]), err=prints)
-    for line in _tested_code(items):
+    for line in (*_tested_code(items), *missing_steps.lines()):
         click.echo(line, err=prints)
     if selections:
         click.echo(_FIXED_SELECTION, err=prints)

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import dataclasses
 import pathlib
+import shlex
 from collections.abc import Mapping
 from typing import Any, Final
 
 from fuzzfarm.targets.support import user_code
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.project import find_project
-from fuzzfarm.targets.support.settings_tables import as_table
 
 TABLE: Final = "tool.fuzzfarm.subjects"
 FOLDER: Final = "in"
@@ -34,18 +34,26 @@ class Entry:
 
 
 def entries() -> dict[str, list[Entry]]:
-    """Return the entries of the project by target. Raise FarmError if one is malformed."""
+    """Return the well-formed entries by target. `lost_subjects` finds the others."""
     project = find_project(pathlib.Path.cwd())
     if project is None:
         return {}
     file, settings = project
-    mistake = f'{file}: {TABLE} must be a table: write [{TABLE}], and resp = "mylib:parse" below it'
-    found = {}
-    for target, value in as_table(settings.get("subjects", {}), mistake).items():
-        where = f"{file}: {target} in [{TABLE}]"
-        values = value if isinstance(value, list) else [value]
-        found[target] = [_entry(item, file.parent, where) for item in values]
-    return found
+    table = settings.get("subjects")
+    if not isinstance(table, dict):
+        return {}
+    return {target: parsed(file, target, value)[0] for target, value in table.items()}
+
+
+def parsed(file: pathlib.Path, target: str, value: object) -> tuple[list[Entry], list[FarmError]]:
+    """Return the entries in the value of one target, and an error for each malformed one."""
+    found, errors = [], []
+    for item in value if isinstance(value, list) else [value]:
+        try:
+            found.append(_entry(item, file.parent, f"{file}: {target} in [{TABLE}]"))
+        except FarmError as error:
+            errors.append(error)
+    return found, errors
 
 
 def _entry(value: object, folder: pathlib.Path, where: str) -> Entry:
@@ -79,6 +87,6 @@ def importable(code: str, folder: pathlib.Path) -> str:
     return user_code.with_options(f"{module}:{attribute}", options)
 
 
-def line_for(target: str, code: str) -> str:
-    """Return the line of the table that makes some code the default subject of a target."""
-    return f'{target} = "{code}"'
+def save_command(selection: str) -> str:
+    """Return the command that saves the subjects of a selection with their contracts."""
+    return shlex.join(["fuzz", "run", selection, "--save"])

@@ -20,7 +20,7 @@ from fuzzfarm.targets.discovery.own_code import (
 )
 from fuzzfarm.targets.discovery.patterns import names_in, parse
 from fuzzfarm.targets.discovery.project_functions import TABLE, as_settings, entries_in
-from fuzzfarm.targets.discovery.registry import FRONTENDS, discover
+from fuzzfarm.targets.discovery.registry import FRONTENDS, Mistake, discover
 from fuzzfarm.targets.discovery.selection import Selected, select
 from fuzzfarm.targets.discovery.server_subjects import APPLICATION
 from fuzzfarm.targets.support.errors import FarmError
@@ -45,6 +45,7 @@ One of `own_code.RECOGNIZERS` must accept each path.
 """
 _PROJECT_FILES: Final = (*ROOT_MARKERS, "Cargo.toml", "go.mod", "CMakeLists.txt", "Makefile")
 Warn = Callable[[str], object]
+Report = Callable[[Mistake], object]
 
 
 class PartKind(enum.StrEnum):
@@ -73,10 +74,16 @@ class Part:
     """The arguments with which `fuzz run` runs it alone."""
 
 
-def own_functions(options: Options | None = None, only: str | None = None) -> list[Part]:
+def _reject(mistake: Mistake) -> None:
+    raise mistake.error
+
+
+def own_functions(
+    options: Options | None = None, only: str | None = None, report: Report = _reject
+) -> list[Part]:
     """Return the functions in the project's settings, or those that are named `only`.
 
-    Raise FarmError if one is unusable.
+    `report` receives each unusable one. By default, that raises FarmError.
     """
     project = find_project(pathlib.Path.cwd())
     if project is None:
@@ -93,7 +100,9 @@ def own_functions(options: Options | None = None, only: str | None = None) -> li
             selections = _function(name, kept)
         except FarmError as error:
             message = as_settings(str(error), kept)
-            raise type(error)(f"{file}: {entry.name} in [[{TABLE}]]: {message}") from None
+            message = f"{file}: {entry.name} in [[{TABLE}]]: {message}"
+            report(Mistake(name, type(error)(message), name))
+            continue
         try:
             selections = _function(name, kept, given) if given else selections
         except FarmError as error:  # the settings alone are valid, so an option is the cause
@@ -168,7 +177,8 @@ def is_discovered(item: Selected) -> bool:
     if item.check_name == front_ends.named(item.found.name).package_check:
         return False  # a package runs only if nothing else does
     project = find_project(pathlib.Path.cwd())
-    functions = names_in(text for own in own_functions() for text in own.selections) or ()
+    usable = own_functions(report=lambda _: None)  # the plan accounts for the others
+    functions = names_in(text for own in usable for text in own.selections) or ()
     return item.found.name not in functions and (project is None or "harnesses" not in project[1])
 
 
@@ -177,12 +187,14 @@ def is_project(folder: pathlib.Path) -> bool:
     return bool(find_project(folder)) or any((folder / name).exists() for name in _PROJECT_FILES)
 
 
-def own_harnesses(warn: Warn, options: Options | None = None) -> Iterator[Part]:
+def own_harnesses(
+    warn: Warn, options: Options | None = None, report: Report = _reject
+) -> Iterator[Part]:
     """Yield the harnesses that the settings name, or else the usable ones in the project."""
     here = pathlib.Path.cwd().resolve()
     project = find_project(here)
     if project is not None and "harnesses" in project[1]:
-        paths = (*_named(*project), *load(_BUILT)(project[0].parent))
+        paths = (*_named(*project, report), *load(_BUILT)(project[0].parent))
         named = {path.resolve(): path for path in paths if not is_ignored(path)}
         yield from (own for path in named.values() for own in _harnesses(path, options))
         return
@@ -215,7 +227,7 @@ def _harnesses(path: pathlib.Path, options: Options | None) -> list[Part]:
     return found
 
 
-def _named(file: pathlib.Path, table: Mapping[str, Any]) -> Iterable[pathlib.Path]:
+def _named(file: pathlib.Path, table: Mapping[str, Any], report: Report) -> Iterable[pathlib.Path]:
     """Return the harnesses that the setting `harnesses` names, directly or by their folders."""
     where = f"{file}: tool.fuzzfarm.harnesses"
     mistake = f'{where} must be a list of files and folders, such as ["fuzz"]'
@@ -224,7 +236,9 @@ def _named(file: pathlib.Path, table: Mapping[str, Any]) -> Iterable[pathlib.Pat
         path = file.parent / text
         if not recognized(str(path)):
             problem = "holds no harness" if os.path.lexists(path) else "does not exist"
-            raise FarmError(f"{where}: {text} {problem}: correct the path, or remove it")
+            error = FarmError(f"{where}: {text} {problem}: correct the path, or remove it")
+            report(Mistake(text, error))
+            continue
         found += _at(path)
     return dict.fromkeys(found)
 

@@ -2,20 +2,19 @@
 
 from __future__ import annotations
 
-import difflib
 import fnmatch
 import os
 import pathlib
 from collections.abc import Callable, Iterable, Sequence
 from typing import Final
 
-from fuzzfarm.targets.discovery import default_subjects, pytest_settings
+from fuzzfarm.targets.discovery import default_subjects, lost_subjects, pytest_settings
 from fuzzfarm.targets.discovery.hypothesis_files import Survey
 from fuzzfarm.targets.discovery.ignored import is_ignored
 from fuzzfarm.targets.discovery.patterns import is_glob
 from fuzzfarm.targets.discovery.registry import Broken, Registry
+from fuzzfarm.targets.discovery.selection import check_defaults
 from fuzzfarm.targets.discovery.server_subjects import takes_servers
-from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.inventory.roles import is_collected
 from fuzzfarm.targets.support.project import find_project
 from fuzzfarm.targets.support.settings_tables import as_strings
@@ -55,15 +54,19 @@ def broken_targets(registry: Registry, selections: Sequence[str] = ()) -> list[B
 def targets_of_own_code(registry: Registry) -> tuple[str, ...]:
     """Return the built-in targets whose default subject is a function or class of the project.
 
-    Raise FarmError if the settings name an unknown target.
+    Report the mistakes in the table that selecting those targets would not meet.
     """
-    entries = default_subjects.entries()
-    known = {*registry.found, *(broken.name for broken in registry.broken)}
-    for name in entries.keys() - known:
-        near = difflib.get_close_matches(name.lower(), known, n=1)
-        fix = f"write {near[0]}" if near else "`fuzz list` shows the targets"
-        raise FarmError(f"[{default_subjects.TABLE}]: there is no target {name}: {fix}")
-    return tuple(name for name in entries if any(entry.is_code for entry in entries[name]))
+    for lost in lost_subjects.find():
+        registry.report(lost.mistake)
+    names = []
+    for name, entries in default_subjects.entries().items():
+        if name not in registry.found:
+            continue
+        if any(entry.is_code for entry in entries):
+            names.append(name)
+        elif entries:  # `mylib.parse` for `mylib:parse` looks like the name of a built-in subject
+            check_defaults(registry.found[name], entries, registry)
+    return tuple(names)
 
 
 def own_tests(

@@ -16,13 +16,14 @@ import pkgutil
 import re
 import sys
 import types
-from collections.abc import Collection, Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
 from fuzzfarm.targets.support import old_names
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.project import SETTINGS, find_project
 from fuzzfarm.targets.support.settings_tables import as_strings
+from fuzzfarm.targets.support.spelling import resembles
 from fuzzfarm.targets.toolkit.kinds import Check, Subject, Target
 from fuzzfarm.targets.toolkit.references import import_module, is_dotted, load
 
@@ -39,6 +40,8 @@ MACHINERY = frozenset({"discovery", "frontends", "support", "toolkit"})
 """The packages below `fuzzfarm.targets` that are not targets."""
 REPLACEABLE = frozenset({"api", "cluster", "wire"})
 """The built-in targets that give way to a user's target with the same name."""
+SETTINGS_FILE = "pyproject.toml"
+"""The name of a broken target or a nightly job that stands for a mistake in the settings."""
 DESCRIPTIONS = "FUZZ_DESCRIPTIONS"
 """The environment variable that names a folder of descriptions to use instead of importing."""
 
@@ -91,7 +94,17 @@ class Broken:
     name: str
     error: FarmError
     is_target: bool = True
-    """Whether a target is lost. An unknown setting is only reported."""
+    """Whether a target may be lost. A setting that resembles no known one is only reported."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Mistake:
+    """An entry of the settings that cannot become a job."""
+
+    name: str
+    error: FarmError
+    selection: str = SETTINGS_FILE
+    """An argument of `fuzz run` that meets the mistake."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -100,6 +113,20 @@ class Registry:
 
     found: Mapping[str, Found]
     broken: tuple[Broken, ...] = ()
+    mistakes: list[Mistake] | None = None
+    """The bad entries that selections have skipped so far, or None if such entries raise errors."""
+
+    def collecting(self, mistakes: list[Mistake] | None) -> Registry:
+        """Return a registry that adds bad entries to a list, for which the caller must account."""
+        return dataclasses.replace(self, mistakes=mistakes)
+
+    def report(self, mistake: Mistake) -> None:
+        """Add a bad entry to `mistakes` once, or raise its error if they are not collected."""
+        if self.mistakes is None:
+            raise mistake.error
+        known = ((other.name, str(other.error)) for other in self.mistakes)
+        if (mistake.name, str(mistake.error)) not in known:
+            self.mistakes.append(mistake)
 
 
 _Location = tuple[str, tuple[str, ...]]
@@ -171,6 +198,11 @@ def _open_all(
             broken.append(Broken(item.name, FarmError(line)))
 
 
+def as_one_error(mistakes: Sequence[Mistake]) -> FarmError:
+    """Return the error of a command for which these bad entries leave nothing to run."""
+    return type(mistakes[0].error)("; ".join(str(mistake.error) for mistake in mistakes))
+
+
 def name_of(module: str) -> str:
     """Return the name of the target that a module defines."""
     return module.rpartition(".")[2]
@@ -215,6 +247,12 @@ def _locations(start: pathlib.Path) -> Iterator[_Location | Broken]:
     yield from _of_project(start)
 
 
+@functools.cache
+def built_in_names() -> frozenset[str]:
+    """Return the names of the built-in targets, without importing them."""
+    return frozenset(name_of(module) for module, _ in _built_in())
+
+
 def _built_in() -> Iterator[_Location]:
     own = [f"{BUILT_IN}.{name}" for name in _packages_below(BUILT_IN) if name not in MACHINERY]
     ways_in = [f"{FRONTENDS}.{name}" for name in _packages_below(FRONTENDS)]
@@ -225,19 +263,21 @@ def _of_project(start: pathlib.Path) -> Iterator[_Location | Broken]:
     try:
         project = find_project(start)
     except FarmError as error:
-        yield Broken("pyproject.toml", error)
+        yield Broken(SETTINGS_FILE, error)
         return
     if project is None:
         return
     file, table = project
     for key in sorted(table.keys() - SETTINGS):
         line = f"{file}: [tool.fuzzfarm] has no setting {key!r}: use {', '.join(SETTINGS)}"
-        yield Broken("pyproject.toml", FarmError(line), is_target=False)
+        # `lost_subjects` accounts for a misspelled `subjects`.
+        is_misspelled = resembles(key, set(SETTINGS) - {"subjects"})
+        yield Broken(SETTINGS_FILE, FarmError(line), is_target=is_misspelled)
     line = f'{file}: tool.fuzzfarm.targets must be a list of packages: ["my_fuzz_targets"]'
     try:
         names = as_strings(table.get("targets", []), line, allows_empty=True)
     except FarmError as error:
-        yield Broken("pyproject.toml", error)
+        yield Broken(SETTINGS_FILE, error)
         return
     roots = tuple(str(root) for root in (file.parent, file.parent / "src") if root.is_dir())
     importlib.invalidate_caches()

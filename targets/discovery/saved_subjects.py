@@ -5,17 +5,20 @@ from __future__ import annotations
 import dataclasses
 import os
 import pathlib
+import re
 import tomllib
 from collections.abc import Mapping
 from typing import Any, Final
 
 from fuzzfarm.targets.discovery import default_subjects
 from fuzzfarm.targets.discovery.default_subjects import FOLDER, TABLE
+from fuzzfarm.targets.discovery.ignored import is_ignored
 from fuzzfarm.targets.support import user_code
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.project import find_project
 from fuzzfarm.targets.support.settings_tables import as_table
 from fuzzfarm.targets.support.source import locating
+from fuzzfarm.targets.support.text_encoding import text_of
 from fuzzfarm.targets.support.toml_editing import files
 from fuzzfarm.targets.support.toml_editing.document import Document, LayoutError, written
 from fuzzfarm.targets.support.toml_editing.spans import KeyPath
@@ -52,6 +55,16 @@ def require_writable() -> None:
         _subjects_in(draft.data, file)
 
 
+def is_rejected(subject: str) -> bool:
+    """Return whether the user has commented out the entry of a subject, or ignores its code."""
+    file = settings_file()
+    code = as_setting(subject, file.parent)
+    text = text_of(file.read_bytes()) if file.is_file() else ""
+    # The key `name` belongs to an entry of `functions`.
+    commented = rf"""#(?![# \t]*name\b).*["']{re.escape(code)}["']"""
+    return is_ignored(code) or re.search(commented, text) is not None
+
+
 def save(target: str, subject: str, values: Mapping[str, object]) -> Saved:
     """Add a subject to the settings, or add to its entry those values that it lacks.
 
@@ -59,7 +72,7 @@ def save(target: str, subject: str, values: Mapping[str, object]) -> Saved:
     A value of None is left out. Raise FarmError, and change nothing, if the file cannot be edited.
     """
     file = settings_file()
-    code = _as_setting(subject, file.parent)
+    code = as_setting(subject, file.parent)
     given = {key.replace("_", "-"): value for key, value in values.items() if value is not None}
     given = tomllib.loads(f"values = {written(given)}")["values"]  # tuples become lists
     with files.editing(file) as draft:
@@ -103,7 +116,7 @@ def _comparable(value: object) -> object:
     return repr(value)
 
 
-def _as_setting(subject: str, folder: pathlib.Path) -> str:
+def as_setting(subject: str, folder: pathlib.Path) -> str:
     """Return a subject as `MODULE:NAME`, or as `FILE.py:NAME` if it needs a folder."""
     name, folders = _identity(subject, folder)
     module_name, _, attribute = name.partition(":")
@@ -146,7 +159,8 @@ class _Entries:
 
     def index_of(self, code: str, folder: pathlib.Path) -> int | None:
         """Return the index of the last entry for some code, which is the one that counts."""
-        for index, item in reversed(list(enumerate(self._items))):
+        for index in reversed(range(len(self._items))):
+            item = self._items[index]
             other = item.get(_CODE) if isinstance(item, dict) else item
             if isinstance(other, str) and _identity(other, folder) == _identity(code, folder):
                 return index

@@ -13,12 +13,14 @@ from fuzzfarm.targets.discovery import (
     attached_servers,
     cluster_tables,
     default_subjects,
+    lost_subjects,
     server_subjects,
 )
 from fuzzfarm.targets.discovery.patterns import FORM, Pattern, is_glob, parse
-from fuzzfarm.targets.discovery.registry import Found, Registry
+from fuzzfarm.targets.discovery.registry import SETTINGS_FILE, Found, Mistake, Registry
 from fuzzfarm.targets.discovery.server_subjects import SUBJECT
-from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.errors import FarmError, MissingError
+from fuzzfarm.targets.support.user_code import split_options
 from fuzzfarm.targets.toolkit.kinds import CODE, Check, Subject, for_check, for_subject, spelled
 from fuzzfarm.targets.toolkit.servers.settings import TABLE, ServerSettings
 
@@ -68,15 +70,44 @@ def select(texts: Iterable[str], registry: Registry, *, suites: bool = False) ->
     """Return the jobs that the selections match, in order and without duplicates.
 
     Raise FarmError if a selection matches nothing. With `suites`, also include `Suite` checks whose
-    names are not written out, which a run would skip.
+    names are not written out, which a run would skip. Bad entries of the settings go to
+    `Registry.report`, so the result may be empty if the registry collects them.
     """
     selected: dict[str, Selected] = {}
     for text in texts:
-        for item in _expand(dataclasses.replace(parse(text), suites=suites), registry):
+        for item in _of_pattern(dataclasses.replace(parse(text), suites=suites), registry):
             earlier = selected.setdefault(item.name, item)
             if item.named and not earlier.named:
                 selected[item.name] = item
     return list(selected.values())
+
+
+def check_defaults(
+    found: Found, entries: Iterable[default_subjects.Entry], registry: Registry
+) -> None:
+    """Report each wrong entry of a target that will not run, and so needs nothing installed."""
+    pattern = dataclasses.replace(parse(found.name), suites=True)
+    for mistake in _of_entries(entries, found, registry, pattern)[1]:
+        if not isinstance(mistake.error, MissingError):
+            registry.report(mistake)
+
+
+def _of_pattern(pattern: Pattern, registry: Registry) -> list[Selected]:
+    """Return the jobs of a pattern. Code that it names has its declarations in the settings."""
+    if pattern.subject != CODE or registry.mistakes is None:
+        return _expand(pattern, registry)
+    for lost in lost_subjects.find():
+        if lost.has_declarations(pattern.target):
+            registry.report(lost.mistake)
+    try:
+        return _expand(pattern, registry)
+    except FarmError as error:
+        code = default_subjects.importable(pattern.argument, pathlib.Path.cwd())
+        entries = default_subjects.entries().get(pattern.target, ())
+        if all(entry.subject != code for entry in entries):
+            raise
+        registry.report(Mistake(pattern.text, error, pattern.target))
+        return []
 
 
 def _expand(pattern: Pattern, registry: Registry) -> list[Selected]:
@@ -88,7 +119,7 @@ def _expand(pattern: Pattern, registry: Registry) -> list[Selected]:
         _must_match(check_name, names, "check", of=_those(targets))
         pattern = dataclasses.replace(pattern, check=check_name)
     if pattern.subject is None and not pattern.fault:
-        if configured := _with_defaults(pattern, targets, registry):
+        if (configured := _with_defaults(pattern, targets, registry)) is not None:
             return configured
     elif pattern.subject == CODE and pattern.argument:
         code = default_subjects.importable(pattern.argument, pathlib.Path.cwd())
@@ -131,33 +162,65 @@ def _expand(pattern: Pattern, registry: Registry) -> list[Selected]:
     return selected
 
 
-def _with_defaults(pattern: Pattern, targets: list[Found], registry: Registry) -> list[Selected]:
-    """Return the jobs of a pattern without a subject, if the settings name one for a target.
+def _with_defaults(
+    pattern: Pattern, targets: list[Found], registry: Registry
+) -> list[Selected] | None:
+    """Return the jobs of a pattern without a subject, or None if the settings do not affect it.
 
-    A check that applies to none of those subjects keeps its usual one.
+    A check that applies to none of a target's default subjects keeps its usual one, unless the
+    settings have a mistake: the reference must not stand in for the user's code.
     """
     try:
         entries = default_subjects.entries()
+        lost = lost_subjects.find()
     except FarmError:
-        if any(broken.name == "pyproject.toml" for broken in registry.broken):
-            return []  # the registry reports the unreadable file, and built-in targets still run
+        if any(broken.name == SETTINGS_FILE for broken in registry.broken):
+            return None  # the registry reports the unreadable file, and built-in targets still run
         raise
-    if not any(entries.get(found.name) for found in targets):
-        return []
+    if not any(entries.get(found.name) or _lost_by(found, lost, ()) for found in targets):
+        return None
     selected = []
+    has_mistakes = False
     for found in targets:
-        own = [
-            item
-            for entry in entries.get(found.name, ())
-            for item in _of(entry, found, registry, pattern)
-        ]
-        selected += own or [
-            item
-            for name, check in found.target.checks.items()
-            if _is_wanted(pattern, name, check)
-            for item in _on_subjects(pattern, found, name, check)
-        ]
-    return selected
+        of_target = entries.get(found.name, [])
+        own, mistakes = _of_entries(of_target, found, registry, pattern)
+        mistakes += _lost_by(found, lost, of_target)
+        for mistake in mistakes:
+            registry.report(mistake)
+            has_mistakes = True
+        selected += own
+        if not (own or mistakes):
+            for name, check in found.target.checks.items():
+                if _is_wanted(pattern, name, check):
+                    selected += _on_subjects(pattern, found, name, check)
+    return selected if selected or has_mistakes else None
+
+
+def _lost_by(
+    found: Found, lost: Iterable[lost_subjects.Lost], entries: Collection[default_subjects.Entry]
+) -> list[Mistake]:
+    """Return the mistakes that may have cost a target one of its subjects."""
+    # A key such as `cron` does not show its target, so any target without code may be meant.
+    lacks_code = CODE in found.target.subjects and not any(entry.is_code for entry in entries)
+    return [
+        item.mistake
+        for item in lost
+        if found.name in item.values or (lacks_code and item.mistake.selection == SETTINGS_FILE)
+    ]
+
+
+def _of_entries(
+    entries: Iterable[default_subjects.Entry], found: Found, registry: Registry, pattern: Pattern
+) -> tuple[list[Selected], list[Mistake]]:
+    selected: list[Selected] = []
+    mistakes = []
+    for entry in entries:
+        try:
+            selected += _of(entry, found, registry, pattern)
+        except FarmError as error:
+            name = f"{found.name}@{split_options(entry.subject)[0]}"
+            mistakes.append(Mistake(name, error, found.name))
+    return selected, mistakes
 
 
 def _of(

@@ -64,7 +64,9 @@ class Parts:
         found = self.of(*WRITTEN)
         if not (found and is_one_run):
             found += self.of(PartKind.CLUSTER)
-        return found or self._useful_packages()
+        if found or self.registry.mistakes:  # a package is no substitute for a bad entry
+            return found
+        return self._useful_packages()
 
     def _useful_packages(self) -> list[Part]:
         from fuzzfarm.targets.frontends.pyfunction.package_names import needless
@@ -87,9 +89,9 @@ class Parts:
                 is_available = clusters.is_available(self.registry)
                 return _named(kind, clusters.own_selections() if is_available else ())
             case PartKind.HARNESS:
-                return project_code.own_harnesses(self.warn, self.options)
+                return project_code.own_harnesses(self.warn, self.options, self.registry.report)
             case PartKind.FUNCTION:
-                return project_code.own_functions(self.options)
+                return project_code.own_functions(self.options, report=self.registry.report)
             case PartKind.TESTS:
                 files = own_tests(self.on_unselected or self.warn)
                 return [Part(text, kind, (suite_of(text),), (text,)) for text in files]

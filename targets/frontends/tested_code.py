@@ -93,8 +93,8 @@ def _next_steps(targets: Sequence[Found]) -> Iterator[str]:
     taking = [found.name for found in targets if CODE in found.target.subjects]
     serving = [found.name for found in targets if server_subjects.takes_servers(found.target)]
     if taking:
-        line = default_subjects.line_for(taking[0], "MODULE:NAME")
-        yield f"to test yours, add {line} to [{default_subjects.TABLE}] (see `fuzz suggest`)"
+        command = default_subjects.save_command(f"{taking[0]}@MODULE:NAME")
+        yield f"to test yours: {command} (see `fuzz suggest`)"
     elif serving:
         yield f'to test yours, add [{TABLE}.NAME] with target = "{serving[0]}"'
     else:

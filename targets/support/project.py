@@ -33,11 +33,7 @@ def find_project(start: pathlib.Path) -> tuple[pathlib.Path, dict[str, Any]] | N
         file = folder / "pyproject.toml"
         if not file.is_file():
             continue
-        try:
-            status = file.stat()
-            tool = _tools_of(file, (status.st_ino, status.st_mtime_ns, status.st_size))
-        except (ValueError, OSError) as error:
-            raise FarmError(f"{file} cannot be read: {one_line(error)}: fix the file") from error
+        tool = content_of(file).get("tool")
         table = tool.get("fuzzfarm") if isinstance(tool, dict) else None
         if isinstance(table, dict):
             return file, table
@@ -46,13 +42,22 @@ def find_project(start: pathlib.Path) -> tuple[pathlib.Path, dict[str, Any]] | N
     return None
 
 
-@functools.lru_cache(maxsize=16)
-def _tools_of(file: pathlib.Path, _state: tuple[int, ...]) -> Any:
-    """Return the `[tool]` table of a TOML file. `_state` invalidates the cache on a change.
+def content_of(file: pathlib.Path) -> dict[str, Any]:
+    """Return the data of a TOML file, which must not be changed. Raise FarmError if invalid."""
+    try:
+        status = file.stat()
+        return _parsed(file, (status.st_ino, status.st_mtime_ns, status.st_size))
+    except (ValueError, OSError) as error:
+        raise FarmError(f"{file} cannot be read: {one_line(error)}: fix the file") from error
 
-    Each command needs the table several times, and parsing a large file takes longer than the rest
+
+@functools.lru_cache(maxsize=16)
+def _parsed(file: pathlib.Path, _state: tuple[int, ...]) -> dict[str, Any]:
+    """Return the data of a TOML file. `_state` invalidates the cache on a change.
+
+    Each command needs the data several times, and parsing a large file takes longer than the rest
     of a short command.
     """
     import tomllib
 
-    return tomllib.loads(text_of(file.read_bytes())).get("tool", {})
+    return tomllib.loads(text_of(file.read_bytes()))

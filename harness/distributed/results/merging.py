@@ -212,6 +212,7 @@ class Merger:
                 kind=Owed.KEPT_INPUT
                 | Owed.OPEN_CRASH
                 | Owed.TEST
+                | Owed.SCENARIO
                 | Owed.BROKEN_TESTS
                 | Owed.HELD_BACK
                 | Owed.CHECK

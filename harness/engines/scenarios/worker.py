@@ -8,7 +8,8 @@ import time
 from fuzzfarm.harness.workers import lifecycle
 from fuzzfarm.harness.workers.context import WorkerContext
 from fuzzfarm.harness.workers.executions import NO_VERDICT, Executions
-from fuzzfarm.harness.workers.protocol.messages import Test
+from fuzzfarm.harness.workers.protocol.evidence import Owed
+from fuzzfarm.harness.workers.protocol.messages import Evidence, Test
 from fuzzfarm.targets.toolkit import machine_load, remarks
 from fuzzfarm.targets.toolkit.kinds import Suite
 from fuzzfarm.targets.toolkit.references import load
@@ -32,6 +33,8 @@ class ScenarioWorker:
         """Run all scenarios and exit the process."""
         # Do this before reporting readiness, so that the first progress line names the scenario.
         self._announce(0)
+        # The worker may be killed at any time, so each report states what would be true then.
+        self._account(tuple(self._scenarios), "the run ended before the scenario began")
         self._executions.begin()
         for index, name in enumerate(self._scenarios):
             self._announce(index)
@@ -45,8 +48,12 @@ class ScenarioWorker:
             self._executions.scenario = f"{self._scenarios[index]} ({position})"
             self._executions.report()
 
+    def _account(self, names: tuple[str, ...], detail: str, *, is_tested: bool = False) -> None:
+        self._channel.send(Evidence(Owed.SCENARIO, names, is_tested, detail))
+
     def _run(self, name: str) -> None:
         """Run one scenario and report its result."""
+        self._account((name,), "the scenario was cut off before its end")
         began_s = time.monotonic()
         try:
             result, failure = self._executions.run(f"{name} {self._scale:g}".encode())
@@ -56,6 +63,7 @@ class ScenarioWorker:
             result, failure, idle = error, "", True
         active_s = round(time.monotonic() - began_s, 3)
         failures = (failure,) if failure else ()
+        self._account((name,), str(result) if idle else "it ran to its end", is_tested=not idle)
         self._channel.send(
             Test(name, int(not idle), active_s, 0, failures, str(result or ""), idle)
         )

@@ -53,10 +53,10 @@ class ProjectCheck(NamedTuple):
 
 def _parts(given: Sequence[str]) -> dict[ProjectCheck, Selected]:
     """Return what the gate would run in the working directory, without all that is unusable."""
-    registry, texts, found = discover(), list[str](), list[Selected]()
+    registry, texts, found = discover().collecting([]), list[str](), list[Selected]()
     for chosen in [*zip(given)] if given else [tuple(given)]:
         with contextlib.suppress(FarmError):
-            texts += selected(chosen, (), warn=lambda _: None)
+            texts += selected(chosen, (), warn=lambda _: None, mistakes=[])
     for text in texts:
         with contextlib.suppress(FarmError):
             found += select([text], registry)

@@ -25,7 +25,7 @@ from fuzzfarm.harness.workers.protocol.evidence import Owed
 from fuzzfarm.targets.discovery import harness_arguments, ignored
 from fuzzfarm.targets.discovery.project_code import Part
 from fuzzfarm.targets.discovery.project_targets import broken_targets
-from fuzzfarm.targets.discovery.registry import Registry, discover
+from fuzzfarm.targets.discovery.registry import Mistake, Registry, as_one_error, discover
 from fuzzfarm.targets.frontends import tested_code
 from fuzzfarm.targets.frontends.project_parts import DISCOVERED, Parts
 from fuzzfarm.targets.support import progress
@@ -51,12 +51,15 @@ class Gate:
         self._is_default = not selections
         self._named = selections or _built_in_targets(self._registry, changes)
         self._unusable: list[str] = []
+        self._mistakes: list[Mistake] = []
         self._discovered = [] if self._named else Parts(self._registry).of(*DISCOVERED)
         self._failed: dict[Part, FarmError] = {}
         """The discovered parts that could not become jobs."""
         options = {harness_arguments.OPTION: arguments}
         try:
-            texts = planning.selected(self._named, (), options, self._unusable.append)
+            texts = planning.selected(
+                self._named, (), options, self._unusable.append, mistakes=self._mistakes
+            )
         except planning.NothingSelectedError:
             if not self._discovered:
                 raise
@@ -77,6 +80,8 @@ class Gate:
         usual = self._usual_jobs(home)
         added = self._added_jobs(home)
         jobs = [*usual, *added]
+        if self._mistakes and not jobs:
+            raise as_one_error(self._mistakes)
         choices = choose(
             [job.selected for job in jobs], self._registry.found.values(), self._changes
         )
@@ -124,7 +129,8 @@ class Gate:
         """Return the jobs that `fuzz run` would have, too."""
         jobs: list[Job] = []
         if self.selections:
-            jobs, missing = make_jobs(self.selections, self._registry, home, (), 1)
+            lenient = self._registry.collecting(self._mistakes)
+            jobs, missing = make_jobs(self.selections, lenient, home, (), 1)
             self._unusable += (f"left out: {line}" for line in missing)
         broken = (f"left out: {target.name}: {target.error}" for target in self._registry.broken)
         for line in (*self._unusable, *broken):
@@ -196,6 +202,8 @@ class Gate:
     def _with_omissions(self, plan: Plan, code: ChangedCode) -> Plan:
         """Return the plan with the items for all that should have been among its jobs."""
         items = [*map(obligations.left_out, self._unusable), *self._broken_targets()]
+        # These count even if the base has them too, or else the gate would pass for good.
+        items += map(obligations.of_mistake, self._mistakes)
         project = ImportGraph(self._changes.root, locating.search_folders())
         for part, error in self._failed.items():
             if code.touches(project.reach([part.name.partition(":")[0]]).files):
@@ -209,6 +217,8 @@ class Gate:
             items.append(obligations.not_tested(Owed.JOB, "the targets", reason, NOT_TESTED))
         has_unusable = bool(self._unusable or self._registry.broken)
         dropped = base_commit.dropped(self._changes, self._named, has_unusable=has_unusable)
+        explained = {mistake.name.rpartition("@")[2] for mistake in self._mistakes}
+        dropped = [name for name in dropped if name not in explained]
         reason = f"this ran on the base; if it is meant to stop, add the name to {ignored.SETTING}"
         items += (obligations.not_tested(Owed.JOB, name, reason, NOT_TESTED) for name in dropped)
         notes = (*plan.notes, LeftOut("target", tuple(dropped), reason)) if dropped else plan.notes

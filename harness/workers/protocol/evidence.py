@@ -17,6 +17,8 @@ class Owed(enum.StrEnum):
     """A Hypothesis test of a pytest suite, or a file whose tests pytest has not collected."""
     BROKEN_TESTS = "broken tests"
     """A file that pytest cannot collect, and was allowed to pass over. Its item is a `TEST`."""
+    SCENARIO = "scenario"
+    """One scenario of a `Suite` check."""
     KEPT_INPUT = "kept input"
     """A regression input. Evidence names it by its file name, which is usually a crash ID."""
     UNSELECTED_INPUT = "unselected input"

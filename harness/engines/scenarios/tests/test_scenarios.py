@@ -67,6 +67,19 @@ def test_scenarios_run_once_and_end_the_run(farm: Farm) -> None:
     assert "calm: 1 execution in 0.0 s; 50 drops" in done.stdout
     assert "because nothing was left to run" in done.stdout
     assert [test["test"] for test in farm.said("SuiteTestFinished")] == ["calm", "stormy"]
+    assert "not tested" not in done.stdout
+
+
+@pytest.mark.integration
+def test_the_account_lists_the_scenarios_that_the_budget_cuts_off(farm: Farm) -> None:
+    text = TARGET.replace('"calm", "stormy"', '"calm", "stormy", "late"')
+    text = text.replace('raise ValueError("too much of it")', "threading.Event().wait()")
+    (farm.project / "examples/scenes/__init__.py").write_text(f"{text}import threading\n")
+    done = farm.fuzz("run", "scenes:play", "--minutes", "0.05")
+    assert done.code == 0
+    assert "1 of 3 scenarios" in done.stdout
+    assert "not tested: stormy: the scenario was cut off" in done.stdout
+    assert "not tested: late: the run ended before the scenario began" in done.stdout
 
 
 @pytest.mark.integration

@@ -11,8 +11,8 @@ import tomllib
 from collections.abc import Sequence
 
 from fuzzfarm.targets.discovery.project_functions import TABLE, Entry, entries_in
-from fuzzfarm.targets.support.errors import FarmError, one_line
-from fuzzfarm.targets.support.text_encoding import encoding_of, text_of
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.toml_editing import files
 
 
 def add(file: pathlib.Path, entries: Sequence[Entry]) -> list[str]:
@@ -21,12 +21,13 @@ def add(file: pathlib.Path, entries: Sequence[Entry]) -> list[str]:
     A function whose table the user has commented out is not added again. Raise FarmError if the
     file cannot be read or extended.
     """
-    try:
-        data = file.read_bytes() if file.exists() else b""
-        text = text_of(data)
-        settings = tomllib.loads(text).get("tool", {}).get("fuzzfarm", {})
-    except (ValueError, OSError) as error:
-        raise FarmError(f"{file} cannot be read: {one_line(error)}: fix the file") from error
+    with files.editing(file) as draft:
+        return _append(draft, file, entries)
+
+
+def _append(draft: files.Draft, file: pathlib.Path, entries: Sequence[Entry]) -> list[str]:
+    text = draft.text
+    settings = draft.data.get("tool", {}).get("fuzzfarm", {})
     known = {entry.name.partition("@")[0] for entry in entries_in(file, settings)}
     known.update(re.findall(r"""(?m)^[ \t]*#[# \t]*name *= *["']([^"'@]+)""", text))
     new = [it for it in (_relative(it, file.parent) for it in entries) if it.name not in known]
@@ -42,13 +43,7 @@ def add(file: pathlib.Path, entries: Sequence[Entry]) -> list[str]:
             f"{file} has its settings in an inline list or table, which [[{TABLE}]] cannot extend: "
             f"add these to `functions` yourself: {inline}"
         ) from None
-    encoding = encoding_of(data)
-    ending = "\r\n" if "\r\n".encode(encoding) in data else "\n"
-    try:
-        with file.open("ab") as output:
-            output.write(addition.replace("\n", ending).encode(encoding))
-    except OSError as error:
-        raise FarmError(f"{file} cannot be written: {error.strerror}: make it writable") from error
+    draft.text += addition
     return [entry.name for entry in new]
 
 

@@ -9,13 +9,17 @@ from __future__ import annotations
 import ast
 import dataclasses
 import functools
+import os
 import pathlib
 import re
 from collections.abc import Callable, Iterator, Sequence
 from typing import Final, NamedTuple
 
+from fuzzfarm.targets.discovery import default_subjects
 from fuzzfarm.targets.frontends.pyfunction.seeds.files import text_in
 from fuzzfarm.targets.frontends.pyfunction.suggesting.packages import Source
+from fuzzfarm.targets.support import user_code
+from fuzzfarm.targets.support.source import locating
 
 _Function = ast.FunctionDef | ast.AsyncFunctionDef
 _Definition = _Function | ast.ClassDef
@@ -135,8 +139,26 @@ def fits(sources: Sequence[Source]) -> list[Fit]:
             continue
         for clues in _definitions(tree) if tree else ():
             targets = (target for target, is_fit in _TARGETS.items() if is_fit(clues))
-            found += [Fit(target, f"{module}:{clues.name}") for target in targets]
+            found += [Fit(target, _code(module, file, clues.name)) for target in targets]
     return sorted(found, key=lambda fit: list(_TARGETS).index(fit.target))
+
+
+def unsaved(found: Sequence[Fit]) -> list[Fit]:
+    """Return the callables that are not yet a default subject of any target."""
+    entries = (entry for group in default_subjects.entries().values() for entry in group)
+    known = {_module_and_name(entry.subject) for entry in entries}
+    return [fit for fit in found if _module_and_name(fit.code) not in known]
+
+
+def _module_and_name(code: str) -> str:
+    return user_code.split_options(default_subjects.importable(code, pathlib.Path.cwd()))[0]
+
+
+def _code(module: str, file: pathlib.Path, name: str) -> str:
+    """Return `MODULE:NAME`, or `FILE.py:NAME` if a run would not find the module."""
+    if locating.find(module, locating.search_folders()) is None:
+        return f"{os.path.relpath(file)}:{name}"
+    return f"{module}:{name}"
 
 
 def _modules(sources: Sequence[Source]) -> Iterator[tuple[str, pathlib.Path]]:
