@@ -5,7 +5,7 @@ from __future__ import annotations
 import dataclasses
 from collections.abc import Collection, Iterator, Sequence
 
-from fuzzfarm.harness.crashes import input_records, regressions, store
+from fuzzfarm.harness.crashes import attribution, input_records, regressions, store
 from fuzzfarm.harness.crashes.cause_groups.acceptance import acceptance_of
 from fuzzfarm.harness.crashes.cause_groups.groups import groups_of
 from fuzzfarm.harness.crashes.crash import Crash
@@ -60,12 +60,21 @@ def added(
     )
 
 
+def with_subjects(decided: Rulings, crash: Crash) -> Rulings:
+    """Return the decisions with the subjects of a crash that has just been accepted."""
+    subjects = (*decided.accepted_subjects, *attribution.accepted_subjects(crash))
+    return dataclasses.replace(decided, accepted_subjects=subjects)
+
+
 def withdrawn(decided: Rulings, names: Collection[str]) -> Rulings:
     """Return the decisions without the acceptances of the crashes with these IDs."""
     return dataclasses.replace(
         decided,
         accepted=tuple(item for item in decided.accepted if item.crash not in names),
         accepted_causes=tuple(item for item in decided.accepted_causes if item.crash not in names),
+        accepted_subjects=tuple(
+            item for item in decided.accepted_subjects if item.crash not in names
+        ),
     )
 
 

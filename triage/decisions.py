@@ -117,7 +117,8 @@ def _without(crash: Crash, first: Crash, others: tuple[str, ...]) -> Crash:
     """Return the crash without the data of `others`; `first` is its state before the merge."""
     marks = tuple(f"{AS}{name}" for name in others)
     runs = {run: seen for run, seen in crash.runs.items() if not run.endswith(marks)}
-    example = crash.example if crash.fingerprint == first.fingerprint else first.example
+    is_own = (crash.fingerprint, crash.example.owner) == (first.fingerprint, first.example.owner)
+    example = crash.example if is_own else first.example
     return dataclasses.replace(
         first,
         runs={**first.runs, **runs},

@@ -59,6 +59,7 @@ def verify(
     """
     case = dataclasses.replace(case, selection=replay_cases.as_configured(case.selection))
     job = replay_cases.job_of(case, registry, home)
+    crash = crashes.follow(home, crash)
     outcomes: list[ReplayOutcome] = []
     done = _of_examples(home, job, crash, times, outcomes)
     if done.trial.failed:

@@ -1,4 +1,4 @@
-"""Gives a renamed or moved harness, function or test the inputs of its earlier names.
+"""Gives a renamed or moved subject, harness, function or test the inputs of its earlier names.
 
 The corpus is copied. Regression inputs stay where they are, because a run never changes the
 repository, and a notice has the command that moves them.
@@ -15,9 +15,13 @@ import shlex
 import shutil
 from collections.abc import Collection, Iterator, Sequence
 
-from fuzzfarm.harness.crashes import input_records, regressions
+from fuzzfarm.harness.corpora import history_files
+from fuzzfarm.harness.corpora.corpora import CLAIMS, reader_of
+from fuzzfarm.harness.corpora.corpus_claims import Claims
+from fuzzfarm.harness.crashes import input_records, regressions, store, subject_identity
 from fuzzfarm.harness.engines.registry import engine_of
-from fuzzfarm.harness.support.home import Home
+from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.support.home import Home, write_atomic
 from fuzzfarm.targets.discovery import former_names
 from fuzzfarm.targets.discovery.hypothesis_files import tests_in
 from fuzzfarm.targets.discovery.own_code import short_form
@@ -55,6 +59,35 @@ def of(selected: Sequence[Selected], home: Home) -> Inheritance:
             _take_regressions(item, claimed, found)
             _take_corpus(item, corpora, home)
     return found
+
+
+def take_state(jobs: Sequence[Job], home: Home) -> None:
+    """Give the jobs the crashes, the corpus index and the history of their earlier names."""
+    own = [job for job in jobs if subject_identity.is_followed(job.selected.subject_name)]
+    # The run itself reports a state directory that cannot be written.
+    with contextlib.suppress(OSError):
+        for job in own:
+            _take_index(job, home)
+        for target in {job.selected.found.name for job in own}:
+            for crash in subject_identity.crashes_of(home, target, "://"):
+                store.follow(home, crash)
+
+
+def _take_index(job: Job, home: Home) -> None:
+    """Copy the index and the history, because other branches still have the old name."""
+    item, reader = job.selected, reader_of(job)
+    claims = Claims(home.corpus(item.found.name, CLAIMS) / job.corpus)
+    index = claims.path(reader)
+    if history_files.path_of(index).exists():
+        return
+    for name in subject_identity.earlier_names(item, home):
+        old = claims.path(name + reader.removeprefix(item.subject_name))
+        if old.is_file() and not index.exists():
+            write_atomic(index, old.read_bytes(), durable=False)
+        history = history_files.read(history_files.path_of(old))
+        if history.executions:
+            history = dataclasses.replace(history, job=item.name.partition("==")[0])
+            history_files.update(history_files.path_of(index), history)
 
 
 def _take_regressions(

@@ -95,7 +95,7 @@ class Crash:
     @property
     def scope(self) -> Scope:
         """The facts that its ID depends on in addition to the failure."""
-        return Scope(self.target, self.package, self.example.own)
+        return Scope(self.target, self.package, self.example.own, self.example.owner)
 
     @property
     def split(self) -> str:
@@ -223,7 +223,7 @@ def of(occurrence: Occurrence) -> Crash:
         needs=occurrence.needs,
     )
     crash = Crash(
-        id="",
+        id=occurrence.stored_id,
         target=occurrence.target,
         package=occurrence.package,
         fingerprint=line,
@@ -242,6 +242,8 @@ def of(occurrence: Occurrence) -> Crash:
             failed=occurrence.failed,
             tries=occurrence.tries,
             source=occurrence.source,
+            owner=occurrence.owner,
+            setting=occurrence.setting,
         ),
         aliases=occurrence.former_ids
         + tuple(
@@ -285,7 +287,7 @@ def named(crash: Crash) -> Crash:
 def own_ids(crash: Crash) -> tuple[str, ...]:
     """Return the IDs that follow from the stored fingerprint.
 
-    A crash has any other ID because of a merge.
+    A crash has any other ID because of a merge, or because its code has moved.
     """
     note = crash.example.failure.masking
     if note is None or not note.ids:
@@ -469,4 +471,6 @@ def example_record(example: Example) -> dict[str, Any]:
         "original_bytes": example.original_bytes,
         "source": example.source,
         **({"replaced_s": example.replaced_s} if example.replaced_s else {}),
+        **({"owner": example.owner} if example.owner else {}),
+        **({"setting": example.setting} if example.setting else {}),
     }

@@ -78,6 +78,10 @@ class Example:
     """The digest of the code on which the input failed, if that code came from a local folder."""
     replaced_s: float = 0.0
     """The time at which an earlier example was given up because it had stopped failing, or 0."""
+    owner: str = ""
+    """See `Scope`."""
+    setting: tuple[str, ...] = ()
+    """The code that the settings named for the target while `selection` was valid."""
 
     @property
     def witness(self) -> witnesses.Witness:

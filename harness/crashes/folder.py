@@ -294,6 +294,8 @@ def _example(record: dict[str, Any], files: Files) -> Example:
         original_bytes=None if original_bytes is None else _number(original_bytes),
         source=str(record.get("source", "")),
         replaced_s=_moment(record.get("replaced_s", 0)),
+        owner=str(record.get("owner", "")),
+        setting=_texts(record.get("setting", ())),
     )
 
 

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import dataclasses
 import hashlib
+import pathlib
 
 from fuzzfarm.harness.crashes.needs import Need
 from fuzzfarm.harness.crashes.packages import Packages
 from fuzzfarm.harness.crashes.provenance import UNKNOWN, Provenance
 from fuzzfarm.harness.failures import fingerprint
 from fuzzfarm.harness.failures.failure import Failure
+from fuzzfarm.harness.failures.masked import Scope
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -50,12 +52,19 @@ class Occurrence:
     packages: Packages | None = None
     needs: tuple[Need, ...] | None = None
     """See `Trial`."""
+    owner: str = ""
+    setting: tuple[str, ...] = ()
+    """See `Example`."""
+    decisions: pathlib.Path | None = None
+    """The folder of the triage decisions, for a `code://` subject."""
+    stored_id: str = ""
+    """The ID under which the crash was stored before its code was moved."""
 
     @property
     def crash(self) -> str:
         """The ID of the crash that this is an occurrence of."""
         line = fingerprint.fingerprint(self.failure, self.own)
-        return fingerprint.crash_id(self.target, self.package, line)
+        return self.stored_id or Scope(self.target, self.package, owner=self.owner).id_of(line)
 
     @property
     def sha256(self) -> str:

@@ -12,7 +12,7 @@ import re
 import shlex
 from collections.abc import Iterator
 
-from fuzzfarm.harness.crashes import input_records, rulings
+from fuzzfarm.harness.crashes import input_records, rulings, subject_identity
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.renamed_tests import current_name
 from fuzzfarm.harness.crashes.samples import Sample
@@ -111,7 +111,7 @@ def folder_for(crash: Crash, registry: Registry) -> str:
 
     Raise FarmError if the crash's harness, function or server no longer exists.
     """
-    selection = crash.example.selection.partition("==")[0]
+    selection = subject_identity.followed(crash).example.selection.partition("==")[0]
     pattern = parse(selection)
     subject = registry.found[crash.target].target.subjects.get(spelled(pattern.subject or "").name)
     if subject is None or subject.describe is None:  # it need not be installed or running

@@ -62,6 +62,20 @@ class AcceptedCause:
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
+class AcceptedSubject:
+    """A `code://` subject that had the accepted `crash`, for clones that lack the crash."""
+
+    crash: str
+    subject: str
+    setting: tuple[str, ...]
+    """The code that the settings named for the target."""
+    site: str
+    """The function that failed, or "" for a wrong answer."""
+    error: str
+    """A digest of the fingerprint without that function."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
 class Merged:
     """The decision that `crash` is the same bug as `into`, and is counted under that ID."""
 
@@ -121,6 +135,13 @@ class Rulings:
     ungrouped: tuple[Ungrouped, ...] = ()
     dismissed: tuple[Dismissed, ...] = ()
     accepted_causes: tuple[AcceptedCause, ...] = ()
+    accepted_subjects: tuple[AcceptedSubject, ...] = ()
+
+    @functools.cached_property
+    def ids(self) -> frozenset[str]:
+        """The IDs of the crashes that are accepted, merged, split or taken out of a group."""
+        names = {*self._accepted_at, *self._apart, *(item.crash for item in self.split)}
+        return frozenset(names.union(*((item.crash, item.into) for item in self.merged)))
 
     def acceptance(self, crash: Crash) -> Accepted | None:
         """Return the decision that accepts this crash by its ID, or None.
@@ -226,6 +247,7 @@ def read(folder: pathlib.Path) -> Rulings:
             ungrouped=tuple(Ungrouped(**_checked(item)) for item in record.get("ungrouped", ())),
             dismissed=tuple(Dismissed(**_checked(item)) for item in record.get("dismissed", ())),
             accepted_causes=tuple(map(_accepted_cause, record.get("accepted_causes", ()))),
+            accepted_subjects=tuple(map(_accepted_subject, record.get("accepted_subjects", ()))),
         )
     except FileNotFoundError:
         return NONE
@@ -241,6 +263,11 @@ def read(folder: pathlib.Path) -> Rulings:
 def _accepted_cause(item: dict[str, Any]) -> AcceptedCause:
     lists = {key: tuple(map(str, item[key])) for key in ("checks", "evidence")}
     return AcceptedCause(**_checked(item | lists))
+
+
+def _accepted_subject(item: dict[str, Any]) -> AcceptedSubject:
+    texts = {key: str(value) for key, value in item.items()}
+    return AcceptedSubject(**_checked({**texts, "setting": tuple(map(str, item["setting"]))}))
 
 
 def _checked(item: dict[str, Any]) -> dict[str, Any]:
@@ -272,6 +299,8 @@ def write(folder: pathlib.Path, rulings: Rulings) -> pathlib.Path:
         record["dismissed"] = _records(rulings.dismissed)
     if rulings.accepted_causes:
         record["accepted_causes"] = _records(rulings.accepted_causes)
+    if rulings.accepted_subjects:
+        record["accepted_subjects"] = _records(rulings.accepted_subjects)
     text = json.dumps(record, indent=2, ensure_ascii=False)
     path = folder / FILE
     write_atomic(path, f"{text}\n".encode("utf-8", "backslashreplace"))

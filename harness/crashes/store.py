@@ -11,7 +11,7 @@ import re
 import shutil
 from collections.abc import Callable, Collection, Iterator
 
-from fuzzfarm.harness.crashes import pending, rulings, store_lock, succession
+from fuzzfarm.harness.crashes import pending, rulings, store_lock, subject_identity, succession
 from fuzzfarm.harness.crashes.crash import (
     STATES,
     Crash,
@@ -54,6 +54,7 @@ __all__ = [
     "bring_up_to_date",
     "change",
     "crashes",
+    "follow",
     "identified",
     "include",
     "join",
@@ -147,6 +148,15 @@ def add(home: Home, crash: str, how: Callable[[Crash], Crash]) -> Crash:
         if not isinstance(known, Crash):
             raise FarmError(str(known or f"{crash} is not stored in {home.root}"))
         return pending.add(home, how(known), known)
+
+
+def follow(home: Home, crash: Crash) -> Crash:
+    """Store today's names of a crash's subjects, and return the updated crash."""
+
+    def updated(known: Crash) -> Crash:
+        return subject_identity.with_setting(subject_identity.followed(known))
+
+    return crash if updated(crash) == crash else updated(add(home, crash.id, updated))
 
 
 def advice(home: Home) -> str:
@@ -369,6 +379,7 @@ def _continue_as(home: Home, before: str, crash: Crash) -> Crash | None:
     if known.example.data != crash.example.data:  # the stored input keeps its own values
         failure = dataclasses.replace(failure, case=old.case, call=old.call)
     example = dataclasses.replace(known.example, failure=failure, title=crash.example.title)
+    example = dataclasses.replace(example, own=crash.example.own, owner=crash.example.owner)
     if known.has_address:  # the server's name outlasts its port
         subject = crash.example.selection.partition("@")[2]
         selection = f"{example.selection.partition('@')[0]}@{subject}"

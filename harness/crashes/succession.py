@@ -9,6 +9,7 @@ from __future__ import annotations
 import dataclasses
 from collections.abc import Iterable, Iterator
 
+from fuzzfarm.harness.crashes import attribution
 from fuzzfarm.harness.crashes.crash import SPLIT, Crash, Occurrence
 from fuzzfarm.harness.crashes.folder import mentions, read
 from fuzzfarm.harness.crashes.renamed_tests import is_renamed
@@ -42,6 +43,9 @@ def settle(
 
     `ids` are those of all stored crashes. The crash is None unless its record has to change.
     """
+    occurrence, moved = attribution.settle(home, occurrence)
+    if moved or occurrence.stored_id or occurrence.owner:
+        return occurrence, moved
     shared = shared_ids(occurrence)
     if occurrence.failure.case and not home.crash(occurrence.crash).exists():
         ids = list(ids)

@@ -38,10 +38,13 @@ class Scope:
     target: str = ""
     package: str = ""
     own: tuple[str, ...] = ()
+    owner: str = ""
+    """The faulty code as `MODULE:NAME`, if the fingerprint would also fit another subject."""
 
     def id_of(self, line: str) -> str:
         """Return the crash ID of a fingerprint."""
-        return crash_id(self.target, self.package, line)
+        code = f"{self.package} {self.owner}" if self.owner else self.package
+        return crash_id(self.target, code, line)
 
 
 def masked(failure: Failure, scope: Scope, data: bytes = b"") -> Failure:
@@ -154,6 +157,8 @@ def with_part(failure: Failure, scope: Scope, split: str) -> Failure:
 
 
 def _lines(failure: Failure, scope: Scope) -> tuple[str, ...]:
+    if scope.owner:  # no older version gave an ID with an owner
+        return (fingerprint(failure, scope.own),)
     return (fingerprint(failure, scope.own), *former(failure, scope.own))
 
 

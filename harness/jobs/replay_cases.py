@@ -9,7 +9,7 @@ import pathlib
 import time
 from collections.abc import Iterator, Sequence
 
-from fuzzfarm.harness.crashes import provenance, renamed_tests
+from fuzzfarm.harness.crashes import attribution, provenance, renamed_tests, subject_identity
 from fuzzfarm.harness.crashes.crash import Crash, Occurrence, exact_fingerprint
 from fuzzfarm.harness.crashes.examples import selection_for
 from fuzzfarm.harness.crashes.lifecycle import Trial, is_local
@@ -57,10 +57,12 @@ class ReplayCase:
         """Return whether a replay failed with the expected fingerprint.
 
         The input of a stored crash may have got another fingerprint from newer rules, or from an
-        edit of the failing statement.
+        edit or a move of the failing statement.
         """
         failure = outcome.failure
         if failure and self.crash and is_edited(self.crash.example.failure, failure):
+            return True
+        if failure and self.crash and attribution.is_moved(self.crash, failure):
             return True
         older: tuple[str, ...] = ()
         if failure and (failure.server or failure.tool):
@@ -83,6 +85,7 @@ def of_crash(
     a source folder, it cannot be rebuilt, so the currently installed code is used instead.
     """
     target_of(crash, registry)
+    crash = subject_identity.followed(crash)
     example = crash.example
     if arguments and selection is None:
         raise FarmError(
@@ -141,7 +144,7 @@ def job_of(case: ReplayCase, registry: Registry, home: Home) -> Job:
 def occurrence(job: Job, failure: Failure, data: bytes, run: str, time_s: float) -> Occurrence:
     """Return an unconfirmed occurrence of a failure in this job, at the Unix time `time_s`."""
     selected = job.selected
-    return Occurrence(
+    seen = Occurrence(
         target=selected.found.name,
         check=selected.check_name,
         subject=selected.subject_name,
@@ -159,6 +162,7 @@ def occurrence(job: Job, failure: Failure, data: bytes, run: str, time_s: float)
         packages=job.packages,
         needs=replay_conditions.needs_of(job, failure),
     )
+    return attribution.attributed(seen, selected.found)
 
 
 def trial(

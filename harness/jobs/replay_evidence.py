@@ -11,7 +11,7 @@ import time
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from fuzzfarm.harness.crashes import input_records, regressions
+from fuzzfarm.harness.crashes import input_records, regressions, subject_identity
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import Crash, Trial, tried
 from fuzzfarm.harness.crashes.facts import Gap
@@ -174,7 +174,9 @@ def _is_another_test(job: Job, crash: Crash) -> bool:
     selected = job.selected
     if selected.found.name != crash.target or selected.check_name not in crash.checks:
         return True
-    if selected.subject_name in crash.subjects or job.engine.capabilities.tests_project:
+    if selected.subject_name in subject_identity.followed(crash).subjects:
+        return False
+    if job.engine.capabilities.tests_project:
         return False
     if job.server_names:
         return crash.package not in job.server_names and not crash.has_address

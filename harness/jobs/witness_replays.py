@@ -114,6 +114,11 @@ def make_example(home: Home, crash: str, failed: FailedInput) -> Crash:
         known = with_example(known, latest.example)
         if known.id != latest.id:  # its fingerprint has to match its older ID
             return known
-        return dataclasses.replace(known, fingerprint=latest.fingerprint)
+        return dataclasses.replace(
+            known,
+            fingerprint=latest.fingerprint,
+            example=dataclasses.replace(known.example, owner=latest.example.owner),
+            aliases=tuple(sorted({*known.aliases, *latest.aliases})),
+        )
 
     return crashes.add(home, crash, replaced)

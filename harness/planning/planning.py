@@ -278,6 +278,7 @@ def with_project(
     from fuzzfarm.harness.planning import unmatched_settings, unused_parts
 
     chosen = [job.selected for job in plan.jobs if job.lane == 1]
+    inheritance.take_state(plan.jobs, plan.home)
     inherited = inheritance.of(chosen, plan.home)
     inherited.notices += unmatched_settings.notices()
     unused = unused_parts.of_selection(chosen, inherited.paths)

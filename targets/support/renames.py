@@ -1,4 +1,4 @@
-"""Finds the earlier names of a file, or of a function or class in it, in the history of Git.
+"""Finds the other names of a file, or of a function or class in it, in the history of Git.
 
 Each step examines only the change that introduced the current name, so its cost does not depend on
 the age of that change. Uncommitted changes count, whether they are staged or not.
@@ -70,13 +70,77 @@ def earlier(root: pathlib.Path, location: Location) -> Iterator[Location]:
         location, revision = found, change.before
 
 
+def was_removed(root: pathlib.Path, location: Location) -> bool:
+    """Return whether the clone has the change that removed a location, which is gone now."""
+    return _removal(root, location) is not None
+
+
+def latest(root: pathlib.Path, location: Location) -> Location | None:
+    """Return where the content of a location that is gone is now, or None if that is unclear."""
+    for _ in range(MOST_STEPS):
+        change = _removal(root, location)
+        if change is None:
+            return None
+        found = [new for new in _added(change, location) if _before(change, new) == location]
+        found = [new for new in found if new.definition == location.definition] or found
+        if len(found) != 1:
+            return None
+        (location,) = found
+        if _holds(change.text("", location.file), location.definition):
+            return location
+    return None
+
+
+def _removal(root: pathlib.Path, location: Location) -> _Change | None:
+    uncommitted = _Change(root, "HEAD", "")
+    if _holds(uncommitted.text("HEAD", location.file), location.definition):
+        return uncommitted
+    return _last_change(root, location, "HEAD", "D")
+
+
+def _added(change: _Change, old: Location) -> Iterator[Location]:
+    """Yield the locations that a change has added, and that `old` may have become."""
+    suffix = pathlib.PurePath(old.file).suffix
+    files = change.files("AM" if old.definition else "A", suffix)
+    if not change.after:
+        untracked = ("ls-files", "-z", "--others", "--exclude-standard", "--", f"*{suffix}")
+        files += output_or_empty(change.root, *untracked).split("\0")[:-1]
+    old_text = change.text(change.before, old.file)
+    old_body = {old.definition: definitions(old_text).get(old.definition, "")}
+    for file in _nearest(files, old.file):
+        text = change.text(change.after, file)
+        if not old.definition:
+            if _most_similar(text, {old.file: old_text}):
+                yield Location(file)
+            continue
+        existing = definitions(change.text(change.before, file))
+        for name, body in definitions(text).items():
+            if name not in existing and (name == old.definition or _most_similar(body, old_body)):
+                yield Location(file, name)
+
+
+def _nearest(files: list[str], file: str) -> list[str]:
+    """Return the files worth comparing. One most likely keeps its name or its folder."""
+    ordered = sorted(files, key=lambda other: -difflib.SequenceMatcher(None, other, file).ratio())
+    return ordered[:MOST_FILES]
+
+
 def _introduction(root: pathlib.Path, location: Location, revision: str) -> _Change | None:
     """Return the latest change up to `revision` before which the location did not exist."""
     uncommitted = _Change(root, "HEAD", "")
     if not revision and not _holds(uncommitted.text("HEAD", location.file), location.definition):
         return uncommitted
+    return _last_change(root, location, revision, "A")
+
+
+def _last_change(
+    root: pathlib.Path, location: Location, revision: str, status: str
+) -> _Change | None:
+    """Return the last commit that added or removed a definition, or gave a file this status."""
     pattern = rf"{_KEYWORDS} {location.definition}([^[:alnum:]_]|$)"
-    search = ("--pickaxe-regex", f"-S{pattern}") if location.definition else ("--diff-filter=A",)
+    search = [f"--diff-filter={status}"]
+    if location.definition:
+        search = ["--pickaxe-regex", f"-S{pattern}"]
     log = ("log", "-1", "--format=%H", "--no-patch", "--no-renames", *search, revision or "HEAD")
     commit = output_or_empty(root, *log, "--", f":(literal){location.file}").strip()
     return _Change(root, f"{commit}^", commit) if commit else None
@@ -93,9 +157,7 @@ def _before(change: _Change, location: Location) -> Location | None:
     deleted = change.files("D", suffix)
     old_file, old_text = file, change.text(change.before, file)
     if not old_text:
-        # In a large change, the file most likely has kept its name or its folder.
-        nearest = sorted(deleted, key=lambda it: -difflib.SequenceMatcher(None, it, file).ratio())
-        texts = {it: change.text(change.before, it) for it in nearest[:MOST_FILES]}
+        texts = {other: change.text(change.before, other) for other in _nearest(deleted, file)}
         old_file = _most_similar(text, texts)
         old_text = texts.get(old_file, "")
     if old_file and _holds(old_text, name):

@@ -13,6 +13,7 @@ from collections.abc import Callable, Iterator
 
 from packaging.version import InvalidVersion, Version
 
+from fuzzfarm.harness.crashes import subject_identity
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.jobs import checkouts, environments
 from fuzzfarm.harness.jobs.environments import INSTALL_TIMEOUT_S
@@ -285,7 +286,7 @@ class _History:
 
 def _selected(crash: Crash, registry: Registry) -> tuple[Selected, str | None]:
     """Return the selection that the crash failed on, and separately its pinned version."""
-    text, _, version = crash.example.selection.partition("==")
+    text, _, version = subject_identity.followed(crash).example.selection.partition("==")
     items = select([text], registry)
     if len(items) != 1:
         raise FarmError(

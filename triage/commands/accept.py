@@ -106,6 +106,8 @@ def _accept(home: Home, found: Found, crash: Crash, registry: Registry, terms: _
         title = "private crash" if terms.private else member.title
         accepted = Accepted(member.id, member.package, title, reason, terms.upstream)
         decided = acceptances.added(decided, member, accepted, causes.get(member.id))
+        if not terms.private:
+            decided = acceptances.with_subjects(decided, member)
     path, _ = decide(home, found, lambda _: decided)
     for member in members:
         _store_input(found, folders[member.id], member, registry, private=terms.private)

@@ -12,6 +12,7 @@ import click
 from fuzzfarm.harness.commands.options import completion
 from fuzzfarm.harness.commands.options.sandbox_option import consent, no_sandbox
 from fuzzfarm.harness.crashes import store as crashes
+from fuzzfarm.harness.crashes import subject_identity
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.lifecycle import Trial
 from fuzzfarm.harness.jobs import replay_cases, replay_evidence
@@ -125,7 +126,7 @@ def _selections(crash: Crash) -> list[str | None]:
     """
     from fuzzfarm.targets.discovery.requirements import installed
 
-    unpinned, _, version = crash.example.selection.partition("==")
+    unpinned, _, version = subject_identity.followed(crash).example.selection.partition("==")
     now = installed(crash.package) if version else None
     return [None, unpinned] if now not in (None, version) else [None]
 

@@ -6,6 +6,7 @@ import dataclasses
 import pathlib
 from typing import cast
 
+from fuzzfarm.harness.crashes import subject_identity
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.engines.registry import engine_of
 from fuzzfarm.harness.support.home import Home, default_root, open_home
@@ -110,6 +111,7 @@ def case_of(
 ) -> ExportCase:
     """Return what the test of a crash runs. Raise FarmError if it cannot be exported."""
     _require_usable_input(crash)
+    crash = subject_identity.followed(crash)
     pattern = parse(crash.example.selection)
     found = registry.found.get(pattern.target)
     if found is None:

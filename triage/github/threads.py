@@ -6,6 +6,7 @@ import dataclasses
 import re
 from collections.abc import Mapping
 
+from fuzzfarm.harness.crashes import attribution
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.triage.github import markers, roster
 
@@ -22,6 +23,9 @@ NOT_PLANNED = "not_planned"
 MAX_DUPLICATES = 5
 """The longest chain of duplicates that is followed."""
 
+_SUBJECT = re.compile(
+    r"(?m)^Found by fuzzfarm as `crash-\w+` with `(\w+):[\w-]+@([\w.]{1,200}(?<!\.py):[\w.]{1,200})"
+)
 _CLOSING_S = 3600.0
 """The most time between our clock at a closing and GitHub's, which includes retries."""
 _MAY_TRIAGE = ("OWNER", "MEMBER", "COLLABORATOR")
@@ -187,7 +191,7 @@ def matching(crash: Crash, view: KnownIssues) -> list[Thread]:
     A finer fingerprint can split one crash into several, which then share an older ID. An issue
     that is marked only with that older ID belongs to the first crash that adopts it.
     """
-    names, noted = ids(crash), _noted(crash, view)
+    noted = _noted(crash, view)
 
     def is_its(thread: Thread) -> bool:
         if not thread.is_ours and thread.number != noted:
@@ -195,7 +199,7 @@ def matching(crash: Crash, view: KnownIssues) -> list[Thread]:
         if crash.id in thread.owners:
             return True
         if thread.owners:
-            return thread.owners <= names
+            return thread.owners <= _ids_in(thread, crash)
         return thread.number == noted and not markers.is_disowned(thread.body)
 
     found = [thread for _, thread in sorted(view.threads.items()) if is_its(thread)]
@@ -203,6 +207,14 @@ def matching(crash: Crash, view: KnownIssues) -> list[Thread]:
         # A maintainer's decision on an issue with only an older ID applies to that issue alone.
         return [thread for thread in found if crash.id in thread.owners or not is_decided(thread)]
     return found
+
+
+def _ids_in(thread: Thread, crash: Crash) -> frozenset[str]:
+    """Return the IDs under which an issue may have a crash, given the subject that it names."""
+    found = _SUBJECT.search(thread.body) if crash.example.owner else None
+    if found is None or found[1] != crash.target:
+        return ids(crash)
+    return attribution.ids_on(crash, found[2])
 
 
 def listing(crash: Crash, view: KnownIssues) -> list[Thread]:

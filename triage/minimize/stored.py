@@ -13,7 +13,7 @@ import pathlib
 import shutil
 import time
 
-from fuzzfarm.harness.crashes import rulings
+from fuzzfarm.harness.crashes import attribution, rulings
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import (
     Crash,
@@ -78,7 +78,7 @@ def minimize_crash(
     """
     job = replay_cases.job_of(replay_cases.of_crash(crash, registry), registry, home)
     decided = rulings.read(rulings.place(job.selected.found))
-    crash = _renamed(home, crash, job, decided)
+    crash = _renamed(home, crashes.follow(home, crash), job, decided)
     if crash.other_cases:  # the first example may be fixed while another still fails
         crash = verify(home, registry, crash, replay_cases.of_crash(crash, registry), 1).crash
     if exact_line(crash.example.failure, crash.example.own) is None:
@@ -121,16 +121,18 @@ def _is_replaced(crash: Crash, crash_folder: pathlib.Path) -> bool:
 
 
 def _renamed(home: Home, crash: Crash, job: Job, decided: Rulings) -> Crash:
-    """Return a crash of a server or a native program under its current ID, which takes a replay."""
+    """Return a crash of a server, a native program or moved code with its current fingerprint."""
     old = crash.example.failure
-    if not (old.tool or is_outdated(crash) or old.about.startswith("wire: the server died")):
+    has_moved = attribution.has_moved(crash)
+    is_native = old.tool or old.about.startswith("wire: the server died")
+    if not (is_native or has_moved or is_outdated(crash)):
         return crash
-    if old.kind == "hang":  # its ID has no statement, and its replay is slow
+    if old.kind == "hang" and not has_moved:  # its ID has no statement, and its replay is slow
         return crash
     with replay_cases.replaying(home, job) as replays:
         failure = replays.run(crash.data).failure
     seen = failure and _occurrence(job, failure, crash.data, f"minimize-{crash.id}")
-    if seen and seen.crash != crash.id:
+    if seen and (has_moved or seen.crash != crash.id):
         crashes.record(home, seen, decided)
     return crashes.load(home, crash.id)
 

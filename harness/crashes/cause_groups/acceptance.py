@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 
+from fuzzfarm.harness.crashes.attribution import is_of_other_subject
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.rulings import Accepted, Rulings
 
@@ -25,7 +26,12 @@ def acceptance_of(crash: Crash, decided: Rulings) -> Accepted | None:
     )
 
     accepted = {item.crash: item for item in decided.accepted}
-    found = match(crash, (cause for cause in decided.accepted_causes if cause.crash in accepted))
+    causes = (
+        cause
+        for cause in decided.accepted_causes
+        if cause.crash in accepted and not is_of_other_subject(crash, cause.crash, decided)
+    )
+    found = match(crash, causes)
     if found is None:
         return None
     cause, basis = found

@@ -14,7 +14,7 @@ import heapq
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
-from fuzzfarm.harness.crashes import rulings
+from fuzzfarm.harness.crashes import rulings, subject_identity
 from fuzzfarm.harness.crashes.cause_groups import traces
 from fuzzfarm.harness.crashes.cause_groups.acceptance import acceptance_of
 from fuzzfarm.harness.crashes.cause_groups.clues import Basis, Clue, ids
@@ -132,10 +132,12 @@ def _simplicity(crash: Crash) -> tuple[bool, bool, int, int, str]:
 def _groups(home: Home, crashes: Sequence[Crash]) -> Iterator[Group]:
     """Yield the groups of crashes that may be grouped together, and are sorted by simplicity."""
     spectra = {it.id: trace.spectrum for it in crashes if (trace := traces.load(home, it))}
+    # Two subjects may answer alike without sharing any code.
+    subjects = subject_identity.by_subject(crashes)
     kinds = [
         list(same_location(crashes)),
-        list(same_difference(crashes)),
-        list(same_core(crashes)),
+        [clue for own in subjects for clue in same_difference(own)],
+        [clue for own in subjects for clue in same_core(own)],
         [*same_suspects(spectra), *same_cause(crashes)],
         list(same_fix(crashes)),
     ]

@@ -13,8 +13,8 @@ import time
 from collections.abc import Collection, Iterator, Mapping
 from typing import Any, Final
 
+from fuzzfarm.harness.crashes import attribution, pending, provenance, rulings, store, withheld
 from fuzzfarm.harness.crashes import folder as crash_folder
-from fuzzfarm.harness.crashes import pending, provenance, rulings, store, withheld
 from fuzzfarm.harness.crashes.crash import Crash, Occurrence, Seen, Trial, merge
 from fuzzfarm.harness.crashes.examples import with_witnesses
 from fuzzfarm.harness.crashes.witnesses import MOST_OF_ROUTE
@@ -166,7 +166,7 @@ class Crashes:
             source=example.source,
             former_packages=job.server_names[1:],
         )
-        latest, _ = store.identified(self._home, occurrence)
+        latest, _ = store.identified(self._home, attribution.attributed(occurrence, selected.found))
         ruled = self.rulings[occurrence.target].ruled(latest)
         ruled = dataclasses.replace(
             ruled,

@@ -11,7 +11,7 @@ from collections.abc import Iterator, Sequence
 
 from fuzzfarm.harness.changes import local_files
 from fuzzfarm.harness.changes.changed_files import Changes
-from fuzzfarm.harness.crashes import regressions, store
+from fuzzfarm.harness.crashes import regressions, store, subject_identity
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.failures.meaning import attached, meaning_of
 from fuzzfarm.harness.failures.unnamed import is_unnamed
@@ -33,6 +33,7 @@ from fuzzfarm.targets.support.inventory.file_kinds import Kind, is_compiled, kin
 from fuzzfarm.targets.support.inventory.package_files import is_test
 from fuzzfarm.targets.support.user_code import project_root
 from fuzzfarm.targets.toolkit import front_ends, input_sequences
+from fuzzfarm.targets.toolkit.kinds import CODE
 
 
 class PartOfChangeError(FarmError):
@@ -93,6 +94,9 @@ def _ways(
     if f"{tree.top}/" in today.command:  # it would build, or even overwrite, the working tree
         raise FarmError("the base cannot be built: the build command names the working tree")
     own = dataclasses.replace(today, harness=(), command="", targets_from=None)
+    if on_base := subject_identity.name_on_base(job.selected, change):
+        name = own.name.replace(job.selected.subject_name, f"{CODE}://{on_base}", 1)
+        own = dataclasses.replace(own, name=name)
     harness = today.harness + (() if job.selected.found.built_in else (job.selected.found.folder,))
     missing = tuple(it for it in harness if _is_added(change, it))
     # The base may have a Go function in another file of its package.

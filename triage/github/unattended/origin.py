@@ -10,6 +10,7 @@ import os
 import re
 from typing import Final
 
+from fuzzfarm.harness.crashes import subject_identity
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.lifecycle import is_local
 from fuzzfarm.harness.crashes.renamed_tests import current_name
@@ -57,7 +58,8 @@ def of_issue(body: str) -> CrashOrigin:
 
 
 def of_crash(crash: Crash) -> CrashOrigin:
-    """Return the origin of a stored crash, with the name that its test has now."""
+    """Return the origin of a stored crash, with the name that its code or test has now."""
+    crash = subject_identity.followed(crash)
     example, case = crash.example, crash.example.failure.case
     test = current_name(case.test, case.meaning) if case and case.test else ""
     return CrashOrigin(job_name(example.replay_selection), test, is_local(example.source))
