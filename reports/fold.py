@@ -14,6 +14,7 @@ from fuzzfarm.harness.events.events import (
     Accounted,
     AttemptBlocked,
     Compared,
+    ContractChecked,
     CrashesGrouped,
     CrashFound,
     CrashTold,
@@ -41,7 +42,7 @@ from fuzzfarm.harness.events.events import (
     from_json,
 )
 from fuzzfarm.harness.events.records import Item
-from fuzzfarm.harness.output import node_counts
+from fuzzfarm.harness.output import contract_lines, node_counts
 from fuzzfarm.harness.output.omissions import line_of
 from fuzzfarm.harness.sandbox.attempts import BLOCKED, remedy
 
@@ -171,6 +172,9 @@ def _apply_to_part(run: LoggedRun, entry: Envelope) -> None:
     match event := entry.event:
         case DifferenceFound():
             run.differences.append(event)
+        case ContractChecked():
+            for line in contract_lines.changes(event):
+                _notice(run, entry.job, line)
         case Accounted():
             run.items = event.items
         case DiffFinished():

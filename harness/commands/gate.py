@@ -120,7 +120,7 @@ def command(**given: Any) -> int:
     limit_s = _limit_s(arguments)
     change = changes(pathlib.Path.cwd(), arguments.base, os.environ)
     # These imports would delay the help, and the message about a wrong option.
-    from fuzzfarm.harness.revisions.gate import old_crashes, old_gaps
+    from fuzzfarm.harness.revisions.gate import base_contracts, old_crashes, old_gaps
     from fuzzfarm.harness.revisions.gate.planning import Gate
 
     warn = functools.partial(click.echo, err=True)
@@ -140,6 +140,7 @@ def command(**given: Any) -> int:
             fail_on=CRASH_KINDS if arguments.fail_on_known else USUAL_KINDS,
         )
         plan, opening, code = gate.plan(home, options, shares=arguments.executions is None)
+        plan = base_contracts.applied(plan, change)
         strict = {job.name for job in plan.jobs if arguments.fail_on_old} - gate.added
         deadline_s = time.monotonic() + limit_s
         own_runs = old_gaps.OldGaps(change, plan.jobs, options)

@@ -3,7 +3,10 @@
 from __future__ import annotations
 
 import dataclasses
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
+
+from fuzzfarm.targets.toolkit.contracts import Contract
+from fuzzfarm.targets.toolkit.features import FeatureResult
 
 MOST_DISCOVERIES: Final = 256
 """The number of latest discoveries that are kept. Earlier ones no longer change the estimate."""
@@ -43,6 +46,24 @@ class RunEntry(NamedTuple):
         return self.executions / self.cpu_s if self.cpu_s else 0.0
 
 
+@dataclasses.dataclass(frozen=True, slots=True)
+class Learned:
+    """The facts that the runs up to the Unix time `time_s` have learned about a user's subject."""
+
+    time_s: float = 0.0
+    code: str = ""
+    """The version and the digest of the code on which the features were tried."""
+    contract: dict[str, Any] = dataclasses.field(default_factory=dict)
+    """The record of its shape and its traits."""
+    features: list[FeatureResult] = dataclasses.field(default_factory=list)
+
+    def merged(self, other: Learned) -> Learned:
+        """Return the later facts with the traits of both, so that no machine can forget one."""
+        older, newer = sorted((self, other), key=lambda one: one.time_s)
+        both = Contract.from_record(newer.contract).before(Contract.from_record(older.contract))
+        return dataclasses.replace(newer, contract=both.to_record())
+
+
 @dataclasses.dataclass(slots=True)
 class History:
     """The effort and the discoveries of all workers of one check on one subject."""
@@ -62,6 +83,7 @@ class History:
     """The version and the digest of the code that the latest run tested."""
     files: dict[str, str] = dataclasses.field(default_factory=dict)
     """The digests of the job's files and packages then, by their paths in the project."""
+    learned: Learned = dataclasses.field(default_factory=Learned)
 
     @property
     def quiet_s(self) -> float:
@@ -134,4 +156,5 @@ def merged(first: History, second: History) -> History:
         executions=newer.executions + sum(entry.executions for entry in missing),
         active_s=newer.active_s + sum(entry.active_s for entry in missing),
         runs=runs[-MOST_RUNS:],
+        learned=older.learned.merged(newer.learned),
     )

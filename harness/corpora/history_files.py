@@ -14,11 +14,14 @@ from fuzzfarm.harness.corpora.history import (
     MOST_RUNS,
     Discovery,
     History,
+    Learned,
     RunEntry,
     merged,
 )
 from fuzzfarm.harness.support.home import Home, write_atomic
 from fuzzfarm.harness.workers.corpus.corpus_backlog import read_plain
+from fuzzfarm.targets.toolkit.contracts import Contract
+from fuzzfarm.targets.toolkit.features import FeatureResult
 
 SUFFIX: Final = ".history"
 MAX_BYTES: Final = 1 << 20
@@ -55,12 +58,17 @@ def read_all(home: Home) -> dict[str, History]:
 
 
 def update(path: pathlib.Path, history: History) -> None:
-    """Merge a history into the stored one. An error is ignored, as no verdict depends on it."""
+    """Merge a history into the stored one. An error is ignored, as the run's verdict stands."""
     stored = read(path)
     if (both := merged(stored, history)) != stored:
         with contextlib.suppress(OSError):
             path.parent.mkdir(parents=True, exist_ok=True)
             write_atomic(path, json.dumps(dataclasses.asdict(both)).encode(), durable=False)
+
+
+def set_learned(path: pathlib.Path, learned: Learned) -> None:
+    """Merge what a run has learned about its subject into the stored history."""
+    update(path, dataclasses.replace(read(path), learned=learned))
 
 
 def from_record(record: dict[str, Any]) -> History:
@@ -78,6 +86,26 @@ def from_record(record: dict[str, Any]) -> History:
         job=str(record.get("job", "")),
         code=str(record.get("code", "")),
         files={str(path): str(digest) for path, digest in dict(record.get("files", {})).items()},
+        learned=_learned(record["learned"]) if "learned" in record else Learned(),
+    )
+
+
+def _learned(record: dict[str, Any]) -> Learned:
+    contract = Contract.from_record(record["contract"])
+    results = [
+        FeatureResult(
+            declaration=str(result["declaration"]),
+            verdict=str(result["verdict"]),
+            cases=int(_number(result["cases"])),
+            detail="",
+        )
+        for result in record["features"]
+    ]
+    return Learned(
+        _number(record["time_s"], MAX_TIME_S),
+        str(record["code"]),
+        Contract(contract.shape, contract.provides).to_record(),
+        results,
     )
 
 

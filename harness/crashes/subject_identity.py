@@ -13,7 +13,7 @@ import json
 import pathlib
 import re
 from collections.abc import Iterator, Sequence
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from fuzzfarm.harness.crashes import folder as crash_folder
 from fuzzfarm.harness.crashes import witnesses
@@ -165,11 +165,7 @@ def earlier_names(selected: Selected, home: Home | None = None) -> tuple[str, ..
 @functools.cache
 def _stored_names(root: pathlib.Path, target: str) -> dict[CodeName, tuple[str, ...]]:
     """Return the subjects of a state directory, each with the setting of its time."""
-    jobs = []
-    for path in sorted(root.glob(f"corpus/{target}/.claims/*/.{CODE}-*.history")):
-        # A damaged history is ignored here as it is by its job.
-        with contextlib.suppress(OSError, ValueError, LookupError, TypeError, RecursionError):
-            jobs.append(str(json.loads(read_plain(str(path), _MAX_HISTORY_BYTES) or b"")["job"]))
+    jobs = [str(record.get("job")) for record in history_records(root, target)]
     subjects = (job.partition("@")[2].partition("==")[0] for job in jobs)
     fuzzed = list(filter(None, map(code_in, subjects)))
     # A history has no record of the setting, so all that has been fuzzed stands for it.
@@ -179,6 +175,14 @@ def _stored_names(root: pathlib.Path, target: str) -> dict[CodeName, tuple[str, 
             seen = filter(None, map(code_in, crash.subjects))
             names |= dict.fromkeys(seen, crash.example.setting)
     return names
+
+
+def history_records(root: pathlib.Path, target: str) -> Iterator[dict[str, Any]]:
+    """Yield the JSON objects in the histories of a target's `code://` subjects."""
+    for path in sorted(root.glob(f"corpus/{target}/.claims/*/.{CODE}-*.history")):
+        # A damaged history is ignored here as it is by its job.
+        with contextlib.suppress(OSError, ValueError, TypeError, RecursionError):
+            yield dict(json.loads(read_plain(str(path), _MAX_HISTORY_BYTES) or b""))
 
 
 def crashes_of(home: Home, target: str, text: str) -> Iterator[Crash]:

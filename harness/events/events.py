@@ -25,6 +25,7 @@ from fuzzfarm.harness.events.records import (
     Trend,
 )
 from fuzzfarm.harness.events.stop_reason import StopReason
+from fuzzfarm.targets.toolkit.features import FeatureResult
 
 PRIVATE = "private"
 """The `kind` of a crash in a published event log from which its details were removed."""
@@ -240,6 +241,24 @@ class Noticed(NamedTuple):
     message: str
 
 
+class ContractChecked(NamedTuple):
+    """The shape, the traits and the undeclared features of the user's subject of a target."""
+
+    subject: str
+    shape: str
+    former_shape: str
+    """The shape in the contract before this run, or "" on first contact."""
+    provides: tuple[str, ...]
+    gained: tuple[str, ...]
+    lost: tuple[str, ...]
+    features: tuple[FeatureResult, ...]
+    changed: tuple[str, ...]
+    """The declarations whose verdict differs from that of the previous run, or of the base."""
+    saved_in: str = ""
+    saved: tuple[str, ...] = ()
+    """The keys that `--save` has written to the file `saved_in`."""
+
+
 class AttemptBlocked(NamedTuple):
     """An operation of the code under test that the sandbox blocked, and the setting to allow it.
 
@@ -381,6 +400,8 @@ class JobFinished(NamedTuple):
     api: ApiTotals | None = None
     trend: Trend | None = None
     """None if the run keeps no history, as a gate does not."""
+    rules: dict[str, int] | None = None
+    """The cases that each rule has judged, and under `RULE excused NAME` those that it excused."""
 
 
 class DifferenceFound(NamedTuple):
@@ -490,6 +511,7 @@ Event = (
     | CrashesGrouped
     | WorkerDied
     | Noticed
+    | ContractChecked
     | AttemptBlocked
     | LeftOut
     | Evidence

@@ -18,6 +18,7 @@ from typing import Any
 
 from fuzzfarm.harness.failures import case_report, masking_note, ownership
 from fuzzfarm.harness.failures.handled_errors import is_known
+from fuzzfarm.harness.failures.judgement import Judgement
 from fuzzfarm.harness.failures.native_stack import native_calls
 from fuzzfarm.harness.failures.statement import failing
 from fuzzfarm.harness.failures.suppressed import suppressed_by
@@ -67,6 +68,7 @@ _OPTIONAL = (
     "call",
     "application",
     "suppressed",
+    "judgement",
 )
 """The fields that a record lacks if they are empty."""
 
@@ -117,6 +119,8 @@ class Failure:
       subject's, even if they are installed.
     - `suppressed`: the exception that a violation has replaced with `from None`. Only groups use
       it, so it has no part in the crash ID.
+    - `judgement`: the rule, the contract and the calls, once the user's subject of a built-in
+      target has been replayed.
     """
 
     kind: str
@@ -140,6 +144,7 @@ class Failure:
     application: tuple[str, ...] = ()
     suppressed: Failure | None = None
     call: case_report.CaseReport | None = None
+    judgement: Judgement | None = None
 
     @property
     def short_text(self) -> str:
@@ -164,6 +169,7 @@ def to_record(failure: Failure) -> dict[str, Any]:
     record["case"] = failure.case and case_report.to_record(failure.case)
     record["call"] = failure.call and case_report.to_record(failure.call)
     record["suppressed"] = failure.suppressed and to_record(failure.suppressed)
+    record["judgement"] = failure.judgement and failure.judgement.to_record()
     return {name: value for name, value in record.items() if value or name not in _OPTIONAL}
 
 
@@ -202,6 +208,7 @@ def from_record(record: dict[str, Any]) -> Failure:
         call=case_report.from_record(record["call"]) if "call" in record else None,
         application=tuple(map(str, record.get("application", ()))),
         suppressed=from_record(record["suppressed"]) if "suppressed" in record else None,
+        judgement=Judgement.from_record(record["judgement"]) if "judgement" in record else None,
     )
 
 

@@ -206,6 +206,8 @@ def _stored(failure: Failure) -> Iterator[Failure]:
 def _outputs(failure: Failure) -> Iterator[str]:
     for link in _stored(failure):
         yield from (link.type, link.about, link.message, link.text, link.former)
+        if link.judgement is not None:
+            yield from (link.judgement.contract.shape, *link.judgement.calls)
         if link.evidence is not None:  # the text may be cut, and it indents the logs
             yield from (*link.evidence.lines(), *(log for _, log in link.evidence.logs))
 
@@ -240,6 +242,7 @@ def _replaced(failure: Failure, masker: Masker) -> Failure:
         evidence=failure.evidence and failure.evidence.with_texts(masker.text),
         case=failure.case and failure.case.with_texts(masker.text),
         call=failure.call and failure.call.with_texts(masker.text),
+        judgement=failure.judgement and failure.judgement.with_texts(masker.text),
         former=masker.text(failure.former),
         chain=tuple(_replaced(link, masker) for link in failure.chain),
         members=tuple(_replaced(link, masker) for link in failure.members),

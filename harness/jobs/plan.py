@@ -23,7 +23,8 @@ from fuzzfarm.targets.discovery.selection import Selected, select
 from fuzzfarm.targets.frontends.cluster import describing as clusters
 from fuzzfarm.targets.support import progress
 from fuzzfarm.targets.support.platform import IS_LINUX
-from fuzzfarm.targets.toolkit import dictionaries, formats, front_ends
+from fuzzfarm.targets.toolkit import contracts, dictionaries, formats, front_ends
+from fuzzfarm.targets.toolkit.contracts import Contract
 from fuzzfarm.targets.toolkit.front_ends import CommonSettings
 from fuzzfarm.targets.toolkit.kinds import Inputs, spelled
 
@@ -50,6 +51,21 @@ class Job:
     focus: str = ""
     comparison: str = ""
     """See `Spec`."""
+    learned: Contract = dataclasses.field(default_factory=Contract)
+    """The part of the subject's contract that comes from earlier runs, or from a change's base."""
+    more_seeds: tuple[pathlib.Path, ...] = ()
+    """The folders with further seeds for this job alone."""
+
+    @property
+    def has_contract(self) -> bool:
+        """Whether the subject is today's version of a function or class for a built-in target."""
+        return bool(self.selected.subject.of_target) and self.selected.version is None
+
+    @property
+    def contract(self) -> Contract:
+        """The subject's contract, in which the settings outrank what was learned."""
+        described = self.selected.subject.described
+        return Contract.of(described.settings if described else {}).before(self.learned)
 
     @property
     def engine(self) -> Engine:
@@ -189,6 +205,10 @@ class Job:
         engine = self.usual_engine
         forking = engine.forking or Forking("")
         subject, sys_path = self.selected.subject, self.selected.found.sys_path
+        if subject.described is not None and subject.of_target:
+            settings = {**subject.described.settings, contracts.SETTING: self.contract.to_record()}
+            described = dataclasses.replace(subject.described, settings=settings)
+            subject = dataclasses.replace(subject, described=described)
         is_pinned = self.environment.python != pathlib.Path(sys.executable)
         if subject.described is not None and is_pinned:
             # The project's folders come last, or its checkout would hide the version under test.
@@ -303,6 +323,7 @@ def make_jobs(
     for job in single:
         with_other_release(job.selected.subject, job.home)  # report a wrong version only once
     _check_settings(single)
+    single = _with_stored_contracts(single, home)
     lanes = max(1, parallel // max(len(single), 1))
     jobs = [
         dataclasses.replace(job, lane=lane + 1)
@@ -334,7 +355,23 @@ def make_remote_jobs(
         job = Job(ready, environment, tuple(with_), asked_engine=engine, home=home.root)
         jobs.append(with_instrumented_builds(job, release=item.version))
     _check_settings(jobs)
-    return jobs, []
+    return _with_stored_contracts(jobs, home), []
+
+
+def _with_stored_contracts(jobs: list[Job], home: Home) -> list[Job]:
+    if not any(job.has_contract for job in jobs):
+        return jobs
+    from fuzzfarm.harness.crashes import stored_contracts  # other jobs start without its imports
+
+    stored: dict[tuple[str, str], Contract] = {}
+
+    def with_contract(job: Job) -> Job:
+        key = (job.selected.found.name, job.selected.subject_name)
+        if key not in stored:
+            stored[key] = stored_contracts.of_subject(job.selected, home)
+        return dataclasses.replace(job, learned=stored[key])
+
+    return [with_contract(job) if job.has_contract else job for job in jobs]
 
 
 def _check_settings(jobs: Sequence[Job]) -> None:

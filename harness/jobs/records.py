@@ -16,6 +16,7 @@ from fuzzfarm.harness.workers.protocol.spec import NO_DEADLINE
 from fuzzfarm.targets.discovery.registry import open_target
 from fuzzfarm.targets.discovery.selection import Selected, resolved
 from fuzzfarm.targets.support.errors import FarmError, one_line
+from fuzzfarm.targets.toolkit.contracts import Contract
 from fuzzfarm.targets.toolkit.kinds import spelled
 
 
@@ -47,6 +48,8 @@ def to_json(job: Job) -> str:
         "deadline_s": job.deadline_s,
         "focus": job.focus,
         "comparison": job.comparison,
+        "learned": job.learned.to_record(),
+        "more_seeds": job.more_seeds,
     }
     return json.dumps(record, default=str)
 
@@ -80,6 +83,8 @@ def from_json(text: str) -> Job:
             deadline_s=record.get("deadline_s", NO_DEADLINE),
             focus=record.get("focus", ""),
             comparison=record.get("comparison", ""),
+            learned=Contract.from_record(record.get("learned", {})),
+            more_seeds=tuple(map(pathlib.Path, record.get("more_seeds", ()))),
         )
     except (ValueError, KeyError, TypeError, AttributeError) as error:
         cause = f"{type(error).__name__}: {one_line(error)}"

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import dataclasses
 import json
 import os
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
+from fuzzfarm.harness.crashes import stored_contracts
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.needs import Need, NeedRule
 from fuzzfarm.harness.failures.extension_reports import PYTHON_STACK
@@ -16,8 +18,9 @@ from fuzzfarm.harness.jobs import replay_reach, replay_sanitizers
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.targets.discovery.own_code import named_in
 from fuzzfarm.targets.frontends.cluster import describing as clusters
+from fuzzfarm.targets.support.secrets.masking import mask
 from fuzzfarm.targets.support.user_code import located, portable
-from fuzzfarm.targets.toolkit import injection
+from fuzzfarm.targets.toolkit import features, injection
 from fuzzfarm.targets.toolkit.front_ends import CommonSettings
 from fuzzfarm.targets.toolkit.servers.settings import ServerSettings, from_record
 
@@ -41,6 +44,7 @@ _PROMISE: Final = "the promise {}"
 _DEADLINE: Final = "`limits.{}`"
 _ACCESS: Final = "the access check of {}"
 _DECLARATION: Final = "the declaration `{}`"
+_TRAIT: Final = "the trait `{}`"
 _ONLY_ALLOW: Final = "`only-allow`"
 
 Conditions = dict[str, str | float]
@@ -54,7 +58,24 @@ def needs_of(job: Job, failure: Failure) -> tuple[Need, ...]:
         if now.get(name):
             needs.append(Need(name, rule, "" if rule is NeedRule.ON else now[name]))
     # A detector that seems off although it has just reported cannot be observed in this job.
-    return tuple(need for need in needs if not unmet(job, [need]))
+    return (*(need for need in needs if not unmet(job, [need])), *_of_contract(job, failure))
+
+
+def _of_contract(job: Job, failure: Failure) -> Iterator[Need]:
+    """Yield the contract under which a failure was seen, and the traits that it needs."""
+    if not job.has_contract:
+        return
+    judgement, owed = failure.judgement, job.contract
+    if judgement is None:  # the process has died, or the input was not replayed
+        yield stored_contracts.as_need(job.selected.subject_name, job.learned)
+        return
+    accepted = owed.accepted.intersection(judgement.needs)
+    contract = dataclasses.replace(
+        judgement.contract, shape=mask(judgement.contract.shape), accepted=accepted
+    )
+    yield stored_contracts.as_need(job.selected.subject_name, contract)
+    for trait in sorted(contract.provides.intersection(judgement.needs) | contract.lost):
+        yield Need(_TRAIT.format(trait))
 
 
 def needs_of_stored(crash: Crash) -> tuple[Need, ...]:
@@ -75,6 +96,8 @@ def unmet(job: Job, needs: Iterable[Need]) -> str:
     for need in needs:
         if need.name in replay_reach.NAMES:  # only the outcome of a replay can be judged by these
             continue
+        if need.name == stored_contracts.NEED:  # it has become a part of the job
+            continue
         if reason := need.unmet_by(_value(job, need)):
             return reason
     return ""
@@ -84,6 +107,8 @@ def _value(job: Job, need: Need) -> str | float | None:
     server = _server_of(job)
     if need.name in replay_sanitizers.NAMES:
         return not replay_sanitizers.lacks(job, need.name)
+    if trait := re.fullmatch(_TRAIT.format("(.*)"), need.name):
+        return trait[1] not in job.contract.lacks
     if need.name == EXTENSION:
         return bool(job.extensions)
     if need.name == LOG and server and server.log and server.log in _start_of(server):
@@ -143,9 +168,9 @@ def _relevant(failure: Failure, job: Job) -> Iterator[tuple[str, NeedRule]]:
         yield ROOT, NeedRule.SAME
     if failure.kind == "exception" and job.selected.subject.of_target:
         yield _ONLY_ALLOW, NeedRule.ON
+    yield from ((_DECLARATION.format(line), NeedRule.ON) for line in _features_for(failure, job))
     if failure.kind != "oracle" or failure.server:
         return
-    yield from ((name, NeedRule.ON) for name in _declarations(job))
     if re.search(r": 2\d\d ", failure.about):  # a successful response broke its schema
         yield SCHEMA, NeedRule.ON
     if cluster := clusters.entry_of(job.selected.subject):
@@ -172,7 +197,7 @@ def _conditions(job: Job) -> Conditions:
         CREDENTIALS: server is None or bool(server.login or server.password),
     }
     found |= {f"`{key}`": True for key in named_in(job.selected.name)[1] if f"`{key}`" not in found}
-    found |= dict.fromkeys(_declarations(job), True)
+    found |= {_DECLARATION.format(line): True for line in _declarations(job)}
     if CommonSettings.of_subject(job.selected.subject).only_allow:
         found[_ONLY_ALLOW] = True
     detectors = set(injection.KINDS if check.detect is None else check.detect)
@@ -191,10 +216,18 @@ def _conditions(job: Job) -> Conditions:
     return found | {_DETECTOR.format(name): True for name in detectors}
 
 
-def _declarations(job: Job) -> list[str]:
+def _declarations(job: Job) -> Sequence[str]:
     """Return the features that the user has declared for their own subject of a built-in target."""
-    settings = CommonSettings.of_subject(job.selected.subject)
-    return [_DECLARATION.format(text) for text in settings.declarations]
+    return CommonSettings.of_subject(job.selected.subject).declarations
+
+
+def _features_for(failure: Failure, job: Job) -> Sequence[str]:
+    """Return the declarations that a failure needs. A violation of an unknown rule needs all."""
+    judgement = failure.judgement
+    if failure.kind == "oracle" and not (judgement and judgement.rule):
+        return _declarations(job)
+    needs = judgement.needs if judgement else ()
+    return [line for line in _declarations(job) if features.name_in(line) in needs]
 
 
 def _server_of(job: Job) -> ServerSettings | None:

@@ -15,7 +15,7 @@ from fuzzfarm.harness.output.omissions import Omissions
 from fuzzfarm.harness.output.run_record import RunRecord
 from fuzzfarm.harness.output.suite_counts import with_xfail_notes
 from fuzzfarm.harness.output.wording import counted, slowest
-from fuzzfarm.targets.discovery import default_subjects, patterns
+from fuzzfarm.targets.discovery import patterns
 from fuzzfarm.targets.discovery.own_code import with_short_names
 from fuzzfarm.targets.toolkit import front_ends
 from fuzzfarm.targets.toolkit.remarks import UNCHECKED
@@ -51,15 +51,14 @@ def brief(record: RunRecord) -> Iterator[str]:
 
 
 def _unchecked(remarks: Sequence[tuple[str, str]]) -> Iterator[str]:
-    """Yield the features that a subject has not declared, once for all of its checks."""
+    """Yield the features that a server has not declared, once for all of its checks."""
     found = dict.fromkeys(
         (_CHECK_OR_LANE.sub("", job), text[text.index(UNCHECKED) :])
         for job, text in remarks
         if UNCHECKED in text
     )
     for subject, text in found:
-        table = f" in [{default_subjects.TABLE}]" if patterns.is_code(subject) else ""
-        line = f"{subject}: {text.replace(': ', f'{table}: ', 1)}"
+        line = f"{subject}: {text}"
         yield from textwrap.wrap(line, WIDTH, subsequent_indent="  ", break_on_hyphens=False)
 
 

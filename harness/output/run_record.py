@@ -8,6 +8,7 @@ from collections import Counter
 from fuzzfarm.harness.events.events import (
     Accounted,
     AttemptBlocked,
+    ContractChecked,
     CrashesGrouped,
     CrashFound,
     CrashTold,
@@ -53,6 +54,7 @@ class RunRecord:
     omissions: Omissions = dataclasses.field(default_factory=Omissions)
     not_tested: dict[str, JobNotTested] = dataclasses.field(default_factory=dict)
     items: tuple[Item, ...] = ()
+    contracts: list[ContractChecked] = dataclasses.field(default_factory=list)
     has_lost_guidance: bool = False
     full_names: dict[str, str] = dataclasses.field(default_factory=dict)
     """The full name of each job that is recorded under a shorter one."""
@@ -81,6 +83,11 @@ class RunRecord:
                 self._describe(description)
             case CrashesGrouped() as group:
                 self.groups.append(group)
+            case _:
+                self._note_result(job, event)
+
+    def _note_result(self, job: str, event: Event) -> None:
+        match event:
             case AttemptBlocked() as attempt:
                 self.blocked.append((job, attempt))
             case LeftOut(kind=kind, names=names, reason=reason):
@@ -93,6 +100,8 @@ class RunRecord:
             case SuiteTestFinished() as test:
                 self.tests.append(test)
                 self.suites.add(job)
+            case ContractChecked() as contract:
+                self.contracts.append(contract)
             case Accounted(items=items):
                 self.items = items
             case JobFinished() as finished:

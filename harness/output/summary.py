@@ -13,6 +13,7 @@ from fuzzfarm.harness.events.events import RunFinished
 from fuzzfarm.harness.events.stop_reason import StopReason
 from fuzzfarm.harness.output import (
     account_lines,
+    contract_lines,
     findings,
     fitting,
     job_lines,
@@ -44,6 +45,7 @@ def summary(
     """Yield the lines of the summary. `remarks` are further lines about the jobs."""
     lines = [*findings.blocked_attempts(record)]
     lines += job_lines.verbose(record) if layout.is_verbose else job_lines.brief(record)
+    lines += contract_lines.lines(record.contracts, is_verbose=layout.is_verbose)
     lines += job_lines.against_history(record)
     lines += job_lines.shortcomings(record, is_verbose=layout.is_verbose)
     lines += account_lines.never_planned(record.items, record.omissions.reasons)
@@ -95,6 +97,8 @@ def _next_command(record: RunRecord, run: RunFinished) -> str:
         return ""
     found = re.search(r" --home[ =](?:'[^']*'|\S+)", record.command)
     home = found[0] if found else ""
+    if contract_lines.worth_saving(record.contracts):
+        return f"fuzz run {command_form(record.selections, with_settings)} --save{home}"
     if words := _real_subjects(record):
         if python := finding.remembered():  # another environment has other subjects
             words += ["--python", python]

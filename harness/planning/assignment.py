@@ -10,6 +10,7 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.targets.toolkit.contracts import Contract
 
 VARIABLE: Final = "FUZZ_ASSIGNMENT"
 """On a node, the variable with the path of a JSON file that has the fields of `Assignment`."""
@@ -25,15 +26,23 @@ class Assignment:
     """The jobs that nobody asked for; see `Options.optional`."""
     packages: Mapping[str, str] = dataclasses.field(default_factory=dict)
     """The name in each job's crash IDs."""
+    learned: Mapping[str, Mapping[str, object]] = dataclasses.field(default_factory=dict)
+    """The record of each job's `Job.learned`."""
 
     def runnable(self, selections: Sequence[str]) -> Sequence[str]:
         """Return the selections that this node can run, or all of them if it can run none."""
         return [text for text in selections if text not in self.missing] or selections
 
     def applied(self, jobs: list[Job]) -> list[Job]:
-        """Return the jobs with the crash IDs that they have on the user's machine."""
+        """Return the jobs with the crash IDs and contracts that they have on the user's machine."""
         return [
-            dataclasses.replace(job, users_package=self.packages.get(job.selected.name, ""))
+            dataclasses.replace(
+                job,
+                users_package=self.packages.get(job.selected.name, ""),
+                learned=Contract.from_record(self.learned.get(job.selected.name, {})).before(
+                    job.learned
+                ),
+            )
             for job in jobs
         ]
 

@@ -75,6 +75,10 @@ class Options:
     """The time from the start of the command to that of the budget, if it is known."""
     plateau_s: float | None = None
     """The fuzzing time without a new branch or crash after which a job stops, or None."""
+    reserved_s: float = 0.0
+    """The part of `budget_s` that the jobs leave for the work after them."""
+    saves: bool = False
+    """Whether the contracts of the user's subjects are written to the project's settings."""
     mode: Mode = FUZZING
     checks_fix: bool = False
     """Whether `seeds` are the witnesses of crashes, and replace the seeds of the jobs."""

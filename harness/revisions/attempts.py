@@ -9,6 +9,7 @@ import math
 import pathlib
 from collections.abc import Generator, Sequence
 
+from fuzzfarm.harness.crashes import stored_contracts
 from fuzzfarm.harness.crashes.crash import SPLIT, Crash, exact_fingerprint
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.fingerprint import crash_id, title
@@ -93,7 +94,8 @@ def attempts(
 
 def job_for(home: Home, crash: Crash, selected: Selected, environment: Environment) -> Job:
     """Return the job that runs a crash in one version. Raise FarmError if a build fails."""
-    job = Job(selected, environment, crash.example.requirements, home=home.root)
+    learned = stored_contracts.at_stake(stored_contracts.of_crash(crash))
+    job = Job(selected, environment, crash.example.requirements, home=home.root, learned=learned)
     if environment.builds:  # a git revision brings its own
         return job
     return with_instrumented_builds(job, release=environment.version)

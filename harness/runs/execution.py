@@ -48,6 +48,7 @@ def execute(
 
         replay = CorpusReplay(plan.home, plan.jobs, plan.options, plan.files)
         return execute_elsewhere(plan, replay.events, sinks, opening)
+    plan = _with_surveys(plan)
 
     def supervise(stop: Stop) -> int:
         slots = Slots(plan.home, plan.jobs, plan.options)
@@ -72,6 +73,7 @@ def execute_elsewhere(
     opening: Sequence[Event] = (),
 ) -> int:
     """Do the same as `execute` for a run without a supervisor, such as one on other machines."""
+    plan = _with_surveys(plan)
 
     def relay(stop: Stop) -> int:
         _require_known(plan, lambda: None)
@@ -79,6 +81,17 @@ def execute_elsewhere(
             return _publish(plan, _with_groups(plan, events(stop)), stop, sinks, opening)
 
     return _as_run(plan, relay)
+
+
+def _with_surveys(plan: Plan) -> Plan:
+    """Return the plan with the surveys of the user's subjects, if later runs learn from it."""
+    options = plan.options
+    is_remembered = options.mode.keeps_histories and options.executions != 0
+    if not is_remembered or not any(job.has_contract for job in plan.jobs):
+        return plan
+    from fuzzfarm.harness.runs.contracts import after_run  # other runs start without its imports
+
+    return after_run.attached(plan)
 
 
 def _as_run(plan: Plan, work: Callable[[Stop], int]) -> int:

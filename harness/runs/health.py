@@ -14,6 +14,7 @@ from fuzzfarm.harness.events.events import JobNotTested
 from fuzzfarm.harness.runs.totals import Totals
 from fuzzfarm.harness.sandbox.attempts import TABLE
 from fuzzfarm.targets.support.operation_reports import FIX
+from fuzzfarm.targets.toolkit.contracts import ACCEPTS_VALID_INPUT, REJECTED
 
 MIN_FAILURES: Final = 3
 """The minimum number of irreproducible failures for a job to fail the health check."""
@@ -136,6 +137,14 @@ def _gave_no_verdict(facts: HealthFacts) -> Iterator[JobNotTested]:
         yield JobNotTested("undecided", f"most executions gave no verdict, because {reason}", "")
 
 
+def _accepted_nothing(facts: HealthFacts) -> Iterator[JobNotTested]:
+    valid = sum(lane.rules[ACCEPTS_VALID_INPUT.name] for lane in facts.lanes)
+    rejected = sum(lane.rules[ACCEPTS_VALID_INPUT.key_of(REJECTED)] for lane in facts.lanes)
+    if valid and rejected >= valid:
+        fix = "fix that, or give it an input that it accepts with --seeds DIR"
+        yield JobNotTested("rejecting", "the code rejected every valid input", fix)
+
+
 def _saw_nothing(facts: HealthFacts) -> Iterator[JobNotTested]:
     if not facts.is_blind:
         return
@@ -189,6 +198,7 @@ _RULES: Final[tuple[Callable[[HealthFacts], Iterator[JobNotTested]], ...]] = (
     _called_nothing,
     _was_blocked,
     _gave_no_verdict,
+    _accepted_nothing,
     _failed_unconfirmed,
     _saw_nothing,
     _was_starved,

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import functools
+import pathlib
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
@@ -41,13 +42,18 @@ SATURATED_RUNS: Final = 2
 """The number of quiet runs from which reports call a job saturated."""
 
 
+def history_path(job: Job, corpus: Corpus) -> pathlib.Path:
+    """Return the file of a job's history."""
+    pin = f"=={job.selected.version}" if job.selected.version else ""
+    return history_files.path_of(corpus.claims.path(reader_of(job) + pin))
+
+
 class JobHistory:
     """The stored history of a job, as one run sees it."""
 
     def __init__(self, job: Job, corpus: Corpus) -> None:
         self._job = job
-        pin = f"=={job.selected.version}" if job.selected.version else ""
-        self._path = history_files.path_of(corpus.claims.path(reader_of(job) + pin))
+        self._path = history_path(job, corpus)
         self.earlier = history_files.read(self._path)
         recent = self.earlier.runs[-PROTECTED_RUNS:]
         self._recent_edges = max((entry.edges for entry in recent), default=self.earlier.edges)

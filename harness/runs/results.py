@@ -116,6 +116,7 @@ def job_finished(slots: Slots, index: int, findings: Findings) -> JobFinished:
         plateau_s=totals.plateau_s,
         strategies=totals.strategies,
         api=totals.api,
+        rules=dict(sorted(totals.rules.items())) or None,
     )
 
 

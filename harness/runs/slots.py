@@ -67,7 +67,7 @@ class Slots:
         self._lanes: dict[str, list[int]] = {}
         self.suspended: set[int] = set()
         """The indexes of the jobs that get no worker slot at present."""
-        self.budget_s = options.budget_s
+        self.budget_s = options.budget_s - options.reserved_s
         # Aim for two time slices per job, so that other jobs can use the inputs from its first one.
         mean_s = options.budget_s * options.parallel / max(len(jobs), 1)
         checks = {job.selected.name for job in jobs}
@@ -225,7 +225,7 @@ class Slots:
         grows_corpus = self._options.mode.grows_corpus
         stored = [] if grows_corpus else [running.corpus.folder]
         checks_fix = self._options.checks_fix
-        own = [] if checks_fix else [running.job.seeds]
+        own = [] if checks_fix else [running.job.seeds, *running.job.more_seeds]
         sources = [*own, *self._options.seeds, *stored]
         limit = running.job.selected.check.max_size_bytes
         running.large_seeds, problems = stage_seeds(

@@ -90,6 +90,9 @@ class Totals:
     _rejections_before: collections.Counter[str] = dataclasses.field(
         default_factory=collections.Counter
     )
+    rules: collections.Counter[str] = dataclasses.field(default_factory=collections.Counter)
+    """The cases that each rule has judged or excused."""
+    _rules_before: collections.Counter[str] = dataclasses.field(default_factory=collections.Counter)
     _strategies: list[dict[str, dict[str, float]]] = dataclasses.field(default_factory=list)
     """The latest report about the strategies from each worker."""
 
@@ -148,6 +151,7 @@ class Totals:
     def begin_worker(self) -> None:
         """Record that a new process of the job starts counting from zero."""
         self._untested_before, self._rejections_before = self.untested, self.rejections
+        self._rules_before = self.rules
         self._strategies.append({})
         self._has_called_before = self.uncalled == ""
 
@@ -182,6 +186,7 @@ class Totals:
         self.failures.update(progress.counts)
         self.untested = self._untested_before + collections.Counter(progress.untested)
         self.rejections = self._rejections_before + collections.Counter(progress.rejections)
+        self.rules = self._rules_before + collections.Counter(progress.rules)
         self._strategies[-1:] = [progress.strategies or {}]
         silent = frozenset(progress.silent)
         self.silent = silent if self.silent is None else self.silent & silent

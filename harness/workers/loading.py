@@ -23,6 +23,7 @@ from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.secrets import subject_environment
 from fuzzfarm.targets.toolkit import awaiting, faults, resource
 from fuzzfarm.targets.toolkit.callbacks import Callback
+from fuzzfarm.targets.toolkit.contracts import BrokenSampleError
 from fuzzfarm.targets.toolkit.front_ends import CommonSettings
 from fuzzfarm.targets.toolkit.kinds import Check, Inputs, Running, Subject, spelled
 from fuzzfarm.targets.toolkit.references import load, require_metadata
@@ -149,7 +150,13 @@ def load_job(
         file_reads.follow(spec)
 
     # This is the first step that runs the code under test.
-    adapter = _adapter(subject, chosen.argument, f"subject {spec.subject} of {name}")
+    try:
+        adapter = _adapter(subject, chosen.argument, f"subject {spec.subject} of {name}")
+    except BrokenSampleError as broken:
+        from fuzzfarm.targets.frontends.pyfunction.as_subject import broken_sample
+
+        adapter = broken_sample.BrokenSubject(broken.failure)
+        check = broken_sample.in_place_of(check)
     if isinstance(adapter, Callback):
         check = _with_flags(check, adapter)
     inputs = check.inputs(subject)
@@ -214,7 +221,7 @@ def _adapter(subject: Subject, argument: str, where: str) -> Any:
     given = argument if subject.described is None else subject.described.settings
     try:
         adapter = awaiting.made(make(given) if subject.argument else make())
-    except FarmError:
+    except (FarmError, BrokenSampleError):
         raise
     except ModuleNotFoundError as error:
         require_metadata(error, where)

@@ -27,6 +27,7 @@ from typing import Any, TextIO
 from fuzzfarm.harness.failures.check_errors import check_error
 from fuzzfarm.harness.failures.failure import to_record
 from fuzzfarm.harness.failures.fingerprint import fingerprint
+from fuzzfarm.harness.failures.judgement import Judgement
 from fuzzfarm.harness.sandbox.attempts import UNFINISHED
 from fuzzfarm.harness.workers import (
     confinement,
@@ -57,7 +58,15 @@ from fuzzfarm.harness.workers.timing.watchdog import Watchdog
 from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.platform import end_own_group
-from fuzzfarm.targets.toolkit import caveats, input_sequences, notes, remarks, resource
+from fuzzfarm.targets.toolkit import (
+    calls,
+    caveats,
+    input_sequences,
+    notes,
+    remarks,
+    resource,
+    rules,
+)
 
 INTERNAL_ERROR = 70
 PROGRAM = "program.txt"
@@ -117,12 +126,17 @@ def execute_one(spec: Spec, loaded: Loaded, channel: Channel, request: dict[str,
         if case is None:
             _record_notes(folder / NOTES)
         caveats.observed.clear()
-        error = harness_calls.recorded(execute, data, loaded.adapter, spec)
+        with rules.watching() as use, calls.recording() as made:
+            error = harness_calls.recorded(execute, data, loaded.adapter, spec)
         if error is None:
             error = delayed[-1] if delayed else servers.late_failure()
         if error is None:
             _write_caveats(loaded, folder, data, rejected)
-    _report(loaded, channel, None if servers.is_undecided(error) else error, undecided)
+    judgement = None
+    if error is not None and loaded.subject.of_target:
+        # Showing the calls needs memory, which may be what has run out.
+        judgement = Judgement.of(error, use, () if isinstance(error, MemoryError) else made)
+    _report(loaded, channel, None if servers.is_undecided(error) else error, undecided, judgement)
 
 
 def caveats_in(folder: pathlib.Path) -> tuple[caveats.Caveat, ...]:
@@ -151,7 +165,11 @@ def _write_caveats(
 
 
 def _report(
-    loaded: Loaded, channel: Channel, error: BaseException | None, undecided: dict[str, int]
+    loaded: Loaded,
+    channel: Channel,
+    error: BaseException | None,
+    undecided: dict[str, int],
+    judgement: Judgement | None,
 ) -> None:
     """Send the outcome. `undecided` has the counts of `remarks.untested` before the execution."""
     if isinstance(error, FarmError):  # the check cannot accept this input
@@ -175,6 +193,7 @@ def _report(
     if failure is None:
         channel.send(Replayed(None, None))
     else:
+        failure = dataclasses.replace(failure, judgement=judgement)
         channel.send(Replayed(to_record(failure), fingerprint(failure, loaded.own)))
 
 

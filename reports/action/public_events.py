@@ -17,6 +17,7 @@ from fuzzfarm.harness.events import events
 from fuzzfarm.harness.events.events import Envelope, Event
 from fuzzfarm.harness.events.records import Item
 from fuzzfarm.harness.workers.protocol.evidence import Owed
+from fuzzfarm.targets.toolkit.features import Holding
 
 TITLE: Final = "private crash"
 WITHHELD: Final = "withheld, because it may describe a private crash"
@@ -101,10 +102,21 @@ def _screened(
                 event = event._replace(doubt="of a reason that is not published")
         elif isinstance(event, events.CrashTold) and event.crash not in public:
             event = None
+        elif isinstance(event, events.ContractChecked):
+            event = _without_counterexamples(event)
         elif is_affected(entry.job):
             event = _without_text(entry.event)
         if event is not None:
             yield entry._replace(event=event)
+
+
+def _without_counterexamples(contract: events.ContractChecked) -> events.ContractChecked:
+    """Return an event without its counterexamples, which may show a traversal or a leak."""
+    results = [result.copy() for result in contract.features]
+    for result in results:
+        if result["verdict"] == Holding.DIFFERS:
+            result["detail"] = "a local run shows the counterexample"
+    return contract._replace(features=tuple(results))
 
 
 def _public_part(

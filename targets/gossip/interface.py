@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import enum
 from collections.abc import Callable, Collection, Iterable, Mapping
 from typing import Any, Final, Protocol
 
@@ -61,6 +62,13 @@ class NodeStore(Protocol):
         """Return the value of a key, or None if it has none."""
 
 
+class Trait(enum.StrEnum):
+    """The abilities of a node that samples show, and that it must keep."""
+
+    DELETE = "delete"
+    """Its map can delete a key."""
+
+
 @dataclasses.dataclass(frozen=True)
 class Features:
     """The properties that a node declares. Times are in virtual seconds, and 0 declares nothing."""
@@ -73,11 +81,11 @@ class Features:
     """The time after which every silent node is considered dead."""
     restarts: bool = feature(True)
     """Whether a node that has lost its memory may return under the same name."""
-    heals: bool = feature(False, "recovery from partitions, loss and pauses")
+    heals: bool = feature(False)
     """Whether members that were wrongly considered dead are accepted again."""
-    leaves_within: float = feature(0.0, "graceful leaving", 10)
+    leaves_within: float = feature(0.0)
     """The time within which all members notice a graceful leave."""
-    map: str = feature("", "a replicated map", EVENTUAL, (EVENTUAL, OWNED))
+    map: str = feature("", choices=(EVENTUAL, OWNED))
     """The kind of replicated map.
 
     An eventual map converges to one of the latest writes. In an owned map the last write wins, and

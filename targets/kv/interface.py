@@ -7,6 +7,7 @@ a remote store.
 from __future__ import annotations
 
 import dataclasses
+import enum
 from collections.abc import Callable
 from typing import Final
 
@@ -19,15 +20,39 @@ UNKNOWN: Final = object()
 """The result of a call that does not report whether the key existed."""
 
 
+class Trait(enum.StrEnum):
+    """The abilities of a store that samples show, and that it must keep."""
+
+    SET_TTL = "set-ttl"
+    """`set` takes a time to live."""
+    EXPIRE = "expire"
+    """It has the operation `expire`."""
+    TTL = "ttl"
+    """It has the operation `ttl`."""
+    INCR = "incr"
+    """It has the operation `incr`."""
+    DELETE_RESULT = "delete-result"
+    """`delete` returns whether the key existed."""
+    EXPIRE_RESULT = "expire-result"
+    """`expire` returns whether the key existed."""
+    NEW_COUNTERS = "new-counters"
+    """`incr` counts from 0 for a missing key."""
+    LASTING_KEYS = "lasting-keys"
+    """A key without a time to live does not expire."""
+
+
+RESULT_TRAITS: Final = {"delete": Trait.DELETE_RESULT, "expire": Trait.EXPIRE_RESULT}
+
+
 @dataclasses.dataclass(frozen=True, slots=True)
 class Features:
     """The promises of a store that its methods do not show."""
 
-    capacity: int = feature(0, "eviction", 100)
+    capacity: int = feature(0)
     """The number of keys that the store holds before it evicts or rejects one."""
     lifetime: float = feature(0.0)
     """The seconds after which a key expires if it was set without a time to live."""
-    precision: float = feature(1.0, "the exact moment of expiry", 0)
+    precision: float = feature(1.0)
     """The seconds before and after its deadline in which a key may be there or not."""
 
 
@@ -61,4 +86,6 @@ class Implementation:
     """The names of the operations that it has."""
     features: Features = Features()
     sets_expiry: bool = False
+    starts_counters: bool = False
+    """Whether `incr` must count from 0 for a missing key, and not reject it."""
     is_asynchronous: bool = False

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import enum
 from collections.abc import Callable, Iterable, Sequence
 
 from fuzzfarm.targets.mysql.checks.client_session import Connect
@@ -11,6 +12,21 @@ from fuzzfarm.targets.mysql.inputs.dialog import Dialog
 from fuzzfarm.targets.mysql.subjects.binlog.gtids import Gtids
 from fuzzfarm.targets.toolkit.features import feature
 from fuzzfarm.targets.toolkit.results import Reading
+
+
+class Trait(enum.StrEnum):
+    """The abilities of the code that samples show, and that it must keep."""
+
+    BYTE_COUNT = "byte-count"
+    """A reader finds the end of each packet in a stream."""
+    SEQUENCE_NUMBERS = "sequence-numbers"
+    """A reader returns the sequence number of each packet."""
+    ID_AFTER_COMMAND = "id-after-command"
+    """A parser finds the statement ID after the command byte."""
+    ID_AT_START = "id-at-start"
+    """A parser finds the statement ID in a payload without the command byte."""
+    SAME_LABELS = "same-labels"
+    """A classifier does not give writes the label that reads have had."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

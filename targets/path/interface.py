@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import enum
 import pathlib
 import re
 import urllib.parse
@@ -21,13 +22,20 @@ FOLLOW: Final = "follow"
 REFUSE: Final = "refuse"
 
 
+class Trait(enum.StrEnum):
+    """The abilities of a resolver that samples show, and that it must keep."""
+
+    LEADING_SLASH = "leading-slash"
+    """It takes a path with its leading slash."""
+
+
 @dataclasses.dataclass(frozen=True, slots=True)
 class Features:
     """The promises of a resolver that go beyond keeping the spelling of a path below its root."""
 
-    links: str = feature(FOLLOW, "symbolic links", REFUSE, (FOLLOW, REFUSE))
+    links: str = feature(FOLLOW, choices=(FOLLOW, REFUSE))
     """Whether a symbolic link may lead out of the root."""
-    decodes: bool = feature(False, "percent-decoding")
+    decodes: bool = feature(False)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -8,6 +8,7 @@ parser stay as they are: it has a `Style`, and is held to `checks/general_rules.
 from __future__ import annotations
 
 import dataclasses
+import enum
 import re
 from collections.abc import Callable, Iterable
 from typing import Any, Final, Protocol
@@ -24,19 +25,34 @@ COMMANDS: Final = "commands"
 REPLIES: Final = "replies"
 
 
+class Trait(enum.StrEnum):
+    """The abilities of a parser that samples show, and that it must keep."""
+
+    BYTE_COUNT = "byte-count"
+    """It finds the end of each frame in a stream."""
+    WAITING = "waiting"
+    """It reports an incomplete frame differently from a malformed one."""
+    REPLIES = "replies"
+    """It reads frames that are no commands."""
+    BINARY_STRINGS = "binary-strings"
+    """It returns a bulk string that is no UTF-8 without loss."""
+    PLAIN_LISTS = "plain-lists"
+    """Its lists hold nothing but the data of the frames."""
+
+
 @dataclasses.dataclass(frozen=True, slots=True)
 class Features:
     """The properties of a parser that go beyond reading small, valid RESP2 frames."""
 
     reads: str = feature("", choices=(COMMANDS, REPLIES))
     """Whether it reads all frames or only arrays of bulk strings. By default, samples decide."""
-    resp3: bool = feature(False, "RESP3")
-    strict: bool = feature(False, "all malformed input")
-    max_depth: int = feature(0, "limits", 32)
+    resp3: bool = feature(False)
+    strict: bool = feature(False)
+    max_depth: int = feature(0)
     """The number of arrays that may enclose a value."""
     max_elements: int = feature(0)
     max_bulk_bytes: int = feature(0)
-    linear: bool = feature(False, "linear cost")
+    linear: bool = feature(False)
 
 
 RESP2: Final = Features(linear=True)
@@ -70,6 +86,8 @@ class Style:
     """Whether its values hold nothing but the data of the frames."""
     decodes: bool = False
     """Whether it returns bulk strings as text, so that it may reject other bytes."""
+    keeps_bytes: bool = False
+    """Whether it owes all bulk strings without loss, even if it returns text."""
     hides_null: bool = False
     """Whether a top-level null looks like the lack of a value."""
     misreads_null: bool = False

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import dataclasses
 import datetime
+import enum
 import functools
 from collections.abc import Callable, Iterable, Mapping
 from typing import TYPE_CHECKING, Final, Protocol
@@ -54,6 +55,18 @@ class Restarting(Protocol):
         """Discard the state in memory, and load the saved state."""
 
 
+SYNTAX: Final = ("names", "sunday-7", "open-steps", "wrapping-ranges")
+
+
+class Trait(enum.StrEnum):
+    """The abilities of a scheduler that samples show, and that it must keep."""
+
+    PAUSE = "pause"
+    """It can pause and resume a job."""
+    RESTART = "restart"
+    """It has the operation `restart`."""
+
+
 @dataclasses.dataclass(frozen=True, slots=True)
 class Features:
     """The points on which correct schedulers differ. The defaults allow every common choice."""
@@ -62,15 +75,13 @@ class Features:
     """Whether a late tick makes up for missed runs with one run, with all of them, or with none."""
     grace: float = feature(1.0)
     """The seconds after a due time for which a tick is not late."""
-    days: str = feature("", "two restricted day fields", "either", ("either", "both"))
+    days: str = feature("", choices=("either", "both"))
     """Whether a day must match one of two restricted day fields, or both."""
-    syntax: tuple[str, ...] = feature(
-        (), "further syntax", ["names"], ("names", "sunday-7", "open-steps", "wrapping-ranges")
-    )
+    syntax: tuple[str, ...] = feature((), choices=SYNTAX)
     """The accepted terms among `jan` and `mon`, `7` for Sunday, `5/15`, and `22-2`."""
     weekday_zero: str = feature("sunday", choices=("sunday", "monday"))
     """The weekday that has the number 0."""
-    zones: bool = feature(False, "time zones")
+    zones: bool = feature(False)
     """Whether expressions can apply in time zones other than UTC."""
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import enum
 from collections.abc import Callable, Mapping
 from typing import Final
 
@@ -18,20 +19,26 @@ POSTGRESQL: Final = "postgresql"
 COMMENTS, WHITESPACE, CASE, LIST_LENGTH = "comments", "whitespace", "case", "list-length"
 
 
+class Trait(enum.StrEnum):
+    """The abilities of a normalizer that samples show, and that it must keep."""
+
+    SELECTS = "selects"
+    """It returns a digest for a simple SELECT."""
+    INSERTS = "inserts"
+    """It returns a digest for a simple INSERT."""
+
+
 @dataclasses.dataclass(frozen=True, slots=True)
 class Features:
     """The promises of a normalizer that go beyond hiding the literals of standard SQL."""
 
-    dialect: str = feature("", "a dialect", MYSQL, (MYSQL, POSTGRESQL))
-    ignores: tuple[str, ...] = feature(
-        (),
-        "layout",
-        (COMMENTS, WHITESPACE, CASE, LIST_LENGTH),
-        (COMMENTS, WHITESPACE, CASE, LIST_LENGTH),
-    )
-    keeps_names: bool = feature(False, "names and operators")
-    idempotent: bool = feature(False, "idempotence")
-    linear: bool = feature(False, "linear time")
+    dialect: str = feature("", choices=(MYSQL, POSTGRESQL))
+    ignores: tuple[str, ...] = feature((), choices=(COMMENTS, WHITESPACE, CASE, LIST_LENGTH))
+    keeps_names: bool = feature(False)
+    idempotent: bool = feature(False)
+    linear: bool = feature(False)
+    max_bytes: int = feature(0)
+    """The size above which it may begin to reject statements that it has accepted before."""
     growth: float = feature(1.0)
     """The factor by which a digest may be longer than its text, apart from a constant."""
 

@@ -1,4 +1,4 @@
-"""The features that a subject declares, each of which switches on more of a target's checks.
+"""The features that a subject declares, each of which switches on more of a target's rules.
 
 A target's `interface.py` has a frozen dataclass `Features`, whose fields are made by `feature`.
 Its defaults demand only what every implementation owes.
@@ -7,42 +7,90 @@ Its defaults demand only what every implementation owes.
 from __future__ import annotations
 
 import dataclasses
+import enum
 import json
-from typing import Any, TypeVar, cast
+from collections.abc import Iterable, Mapping
+from typing import Any, TypedDict, TypeVar
 
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.toolkit import remarks
 
 T = TypeVar("T")
 
 
-def feature(default: T, checks: str = "", example: object = True, choices: Any = ()) -> T:
-    """Return a field. `checks` names what goes unchecked without a declaration like `example`."""
-    metadata = {"checks": checks, "example": example, "choices": tuple(choices)}
-    return dataclasses.field(default=default, metadata=metadata)
+class Holding(enum.StrEnum):
+    """The verdicts on a feature that a run has tried."""
+
+    HOLDS = "holds"
+    DIFFERS = "differs"
+    UNDECIDED = "undecided"
 
 
-def declared(kind: type[T], values: dict[str, Any]) -> T:
-    """Return the features in JSON data, and name the undeclared ones in the run's summary."""
-    made: Any = kind(
-        **{key: tuple(it) if isinstance(it, list) else it for key, it in values.items()}
-    )
-    for field in dataclasses.fields(made):
-        if field.metadata["checks"] and getattr(made, field.name) == field.default:
-            example = json.dumps(field.metadata["example"])
-            remarks.unchecked(field.metadata["checks"], f"{_key(field)} = {example}")
-    return cast("T", made)
+class FeatureResult(TypedDict):
+    """The result of trying a feature that is not declared."""
+
+    declaration: str
+    verdict: str
+    """One of `Holding`."""
+    cases: int
+    """The number of test cases that the feature has made a difference to."""
+    detail: str
+    """The counterexample, or the reason why it is undecided."""
+
+
+def feature(default: T, choices: tuple[str, ...] = ()) -> T:
+    """Return a field. `choices` has the words that a text or a list may have."""
+    return dataclasses.field(default=default, metadata={"choices": choices})
+
+
+def declared(kind: type[T], settings: Mapping[str, Any]) -> T:
+    """Return the features for keys and values of the settings."""
+    fields = {}
+    for key, value in settings.items():
+        fields[key.replace("-", "_")] = tuple(value) if isinstance(value, list) else value
+    return kind(**fields)
+
+
+def declaration(key: str, value: object) -> str:
+    """Return a line of the settings."""
+    return f"{key} = {json.dumps(value)}"
+
+
+def name_in(line: str) -> str:
+    """Return the name by which a rule needs one of `declarations`.
+
+    >>> name_in("strict = true"), name_in('ignores = ["case"]')
+    ('strict', 'ignores:case')
+    """
+    key, _, text = line.partition(" = ")
+    return f"{key}:{json.loads(text)[0]}" if text.startswith("[") else key
+
+
+def extended(settings: Mapping[str, Any], lines: Iterable[str]) -> dict[str, Any]:
+    """Return settings with further declarations. A list grows, and any other value stays.
+
+    >>> extended({"strict": False, "ignores": ["case"]}, ["strict = true", 'ignores = ["x"]'])
+    {'strict': False, 'ignores': ['case', 'x']}
+    """
+    found = dict(settings)
+    for line in lines:
+        key, _, text = line.partition(" = ")
+        value = json.loads(text)
+        if isinstance(value, list):
+            found[key] = [*dict.fromkeys((*found.get(key, ()), *value))]
+        else:
+            found.setdefault(key, value)
+    return found
 
 
 def declarations(features: Any) -> list[str]:
     """Return each feature that differs from its default as a setting, and a list word by word."""
-    found = []
+    found: list[str] = []
     for field in dataclasses.fields(features):
         value = getattr(features, field.name)
         if isinstance(value, tuple):
-            found += [f"{_key(field)} = {json.dumps([word])}" for word in value]
+            found += (declaration(_key(field), [word]) for word in value)
         elif value != field.default:
-            found.append(f"{_key(field)} = {json.dumps(value)}")
+            found.append(declaration(_key(field), value))
     return found
 
 

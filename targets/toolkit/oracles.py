@@ -24,6 +24,11 @@ class Violation(AssertionError):
       actual:   5
     """
 
+    rule = ""
+    """The name of the `Rule` that was broken, if the check has one."""
+    needs: tuple[str, ...] = ()
+    """The features and traits that this rule needs."""
+
     def __init__(
         self,
         oracle: str,
@@ -53,6 +58,8 @@ class Violation(AssertionError):
         whole = self.oracle + (suffix if key is None else key)
         copy = Violation(self.summary + suffix, self.detail, key=whole)
         copy.args = (copy.summary + str(self).removeprefix(self.summary),)
+        copy.rule = self.rule
+        copy.needs = self.needs
         return copy
 
 

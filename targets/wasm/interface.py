@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import enum
 from collections.abc import Mapping, Sequence
 from typing import Any, Final, Protocol
 
@@ -124,15 +125,22 @@ class ModuleInstance(Protocol):
         """Return the number of elements in an exported table."""
 
 
+class Trait(enum.StrEnum):
+    """The abilities of a loader that samples show, and that it must keep."""
+
+    SMALL_MODULES = "small-modules"
+    """It accepts a module that only exports an empty function."""
+
+
 @dataclasses.dataclass(frozen=True, slots=True)
 class Features:
     """The promises of a loader that go beyond rejecting what has no WebAssembly header."""
 
-    validates: str = feature(
-        HEADER, "rejecting invalid modules", SECTIONS, (NOTHING, HEADER, SECTIONS, ALL)
-    )
-    accepts: tuple[str, ...] = feature((), "accepting valid modules", (MVP,), (MVP, *PROPOSALS))
+    validates: str = feature(HEADER, choices=(NOTHING, HEADER, SECTIONS, ALL))
+    accepts: tuple[str, ...] = feature((), choices=(MVP, *PROPOSALS))
     """The parts of the specification of which it accepts every module."""
+    max_bytes: int = feature(0)
+    """The size above which it may reject a module."""
 
 
 class ModuleLoader(Protocol):

@@ -18,6 +18,7 @@ import shlex
 import textwrap
 from collections.abc import Iterable, Iterator
 
+from fuzzfarm.harness.crashes import stored_contracts
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.lifecycle import is_local
 from fuzzfarm.harness.engines.source_digest import is_released
@@ -30,7 +31,8 @@ from fuzzfarm.targets.discovery.registry import DESCRIPTIONS, FARM, Registry
 from fuzzfarm.targets.discovery.requirements import PROGRAM
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.secrets.publishing import published
-from fuzzfarm.targets.toolkit import input_sequences, notes
+from fuzzfarm.targets.toolkit import contracts, input_sequences, notes
+from fuzzfarm.targets.toolkit.contracts import Contract
 from fuzzfarm.triage.export import (
     function_calls,
     isolated,
@@ -166,7 +168,9 @@ def _with_copied_code(case: ExportCase, closure: Closure) -> str:
 def _subject_settings(case: ExportCase) -> str:
     """Return the source of the argument for the adapter of the user's code, without local paths."""
     settings = case.subject.described.settings if case.subject.described else {}
-    keys = ("module", "qualname", "own", "allow", "only-allow", "django", "features")
+    contract = Contract.of(settings).before(stored_contracts.of_crash(case.crash))
+    settings = {**settings, contracts.SETTING: contract.to_record()}
+    keys = ("module", "qualname", "own", "allow", "only-allow", "django", contracts.SETTING)
     return pprint.pformat({key: settings[key] for key in keys if settings.get(key)}, width=90)
 
 

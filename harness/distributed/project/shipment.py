@@ -103,7 +103,8 @@ class Shipment:
                     f"existing one with `python` in [{TABLE}]"
                 )
         missing = {**self._missing(node, answer), **surveyed}
-        jobs = Assignment([*missing], sorted(self.plan.options.optional), self._packages)
+        learned = {job.selected.name: job.learned.to_record() for job in self.plan.jobs}
+        jobs = Assignment([*missing], sorted(self.plan.options.optional), self._packages, learned)
         _ask(call, "assign", {"workspace": name, "jobs": dataclasses.asdict(jobs)})
         return Delivery(name, missing, sent_bytes)
 

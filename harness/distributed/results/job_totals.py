@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import time
+from collections import Counter
 from collections.abc import Iterable
 from typing import Final
 
@@ -143,6 +144,7 @@ class JobTotals:
             ),
             blocked_executions=sum(it.blocked_executions for it in final),
             rejections=rejections.merged(record for it in final for record in it.rejections),
+            rules=dict(sum((Counter(end.rules) for end in final), Counter[str]())) or None,
             discovered_at=(),
             trend=None,
             plateau_s=self.plateau_s,

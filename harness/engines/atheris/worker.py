@@ -53,7 +53,7 @@ from fuzzfarm.harness.workers.timing.watchdog import Watchdog
 from fuzzfarm.targets.support import effort
 from fuzzfarm.targets.support.effort import clock
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.toolkit import deviations, remarks
+from fuzzfarm.targets.toolkit import deviations, remarks, rules
 
 REPORT_S: Final = 0.5
 """The wall-clock seconds between two progress messages."""
@@ -288,6 +288,7 @@ class AtherisWorker:
             has_reached=self._loaded.has_reached(),
             untested=remarks.untested_counts(),
             rejections=remarks.rejection_counts(),
+            rules=dict(rules.counts),
             strategies={
                 account.name: account.totals() for account in accounts if account.executions
             },

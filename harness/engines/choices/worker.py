@@ -41,7 +41,7 @@ from fuzzfarm.targets.support.libraries.hypothesis_internals.guided import (
     ConjectureData,
     choices_from_bytes,
 )
-from fuzzfarm.targets.toolkit import deviations, remarks, vocabulary
+from fuzzfarm.targets.toolkit import deviations, remarks, rules, vocabulary
 
 REPORT_S: Final = 0.5
 """The wall-clock seconds between two progress messages."""
@@ -130,6 +130,7 @@ class ChoicesWorker:
             is_blind=is_blind and missing_coverage.expects_coverage(self._loaded.own),
             untested=remarks.untested_counts() | rejected,
             rejections=remarks.rejection_counts(),
+            rules=dict(rules.counts),
         )
         self._channel.send(progress)
 

@@ -17,7 +17,14 @@ from fuzzfarm.harness.events.events import (
 )
 from fuzzfarm.harness.events.records import Item
 from fuzzfarm.harness.events.stop_reason import StopReason
-from fuzzfarm.harness.output import account_lines, fitting, job_lines, job_rows, open_crashes
+from fuzzfarm.harness.output import (
+    account_lines,
+    contract_lines,
+    fitting,
+    job_lines,
+    job_rows,
+    open_crashes,
+)
 from fuzzfarm.harness.output.findings import (
     SummaryLayout,
     blocked_attempts,
@@ -85,6 +92,7 @@ class GateConsole:
         for job, end in sorted(record.finished.items()):
             if self._is_verbose or job not in record.rows:
                 jobs.append(f"{job}: {counted(end.executions, 'execution')}")
+        jobs += contract_lines.lines(record.contracts, is_verbose=self._is_verbose)
         jobs += job_lines.shortcomings(record, is_verbose=self._is_verbose)
         jobs += account_lines.lines(record.items, record.omissions.reasons)
         jobs += account_lines.unexecuted(record.items)

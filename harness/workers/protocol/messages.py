@@ -110,6 +110,8 @@ class Progress(NamedTuple):
     """The fields of `events.ApiTotals`, if the job calls a package or a class."""
     uncalled: str | None = None
     """For a job of programs, its callables with the reasons if it tests none, and otherwise ""."""
+    rules: dict[str, int] | None = None
+    """The number of cases that each rule has judged or excused in this process."""
 
 
 INITIAL: Final = "initial"

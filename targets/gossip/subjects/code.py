@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import contextlib
 import functools
-from collections.abc import Callable, Mapping
-from typing import Any, Final
+from collections.abc import Callable
+from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.code import sampling
+from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import MisfitError, Sampler, adapter
 from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import UPTIME_S, imported
-from fuzzfarm.targets.gossip.interface import Features, Implementation
-from fuzzfarm.targets.gossip.subjects.code_calls import ShapeError
-from fuzzfarm.targets.gossip.subjects.code_node import MISFITS, OwnNode
+from fuzzfarm.targets.gossip.checks import rules
+from fuzzfarm.targets.gossip.interface import Features, Implementation, Trait
+from fuzzfarm.targets.gossip.subjects.code_node import OwnNode
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import remarks
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -27,25 +27,31 @@ SHAPES: Final = (
 _SAMPLE_TICKS: Final = 5
 
 
-@sampling
-def adapt(settings: Mapping[str, Any]) -> Implementation:
-    """Return the user's node as a subject. Raise FarmError if it has another shape."""
-    code = imported(settings)
+@adapter("gossip", SHAPES, imported)
+def adapt(sampler: Sampler) -> Implementation:
+    """Return the user's node as a subject."""
+    code = sampler.code
     features = code.features(Features)
     if not (features.tick and features.converges_within):
         raise FarmError(f"gossip@{code.name}: tick and converges-within must be more than 0")
     make = functools.partial(OwnNode, code, features)
     world = World()
     with _surroundings(world), world:
-        outcome = code.attempt("a sample node", lambda: _sample(world, make, features))
-    if isinstance(outcome, ShapeError | Violation):
-        raise code.wrong_shape("gossip", SHAPES, str(outcome).removeprefix("gossip: "))
-    if isinstance(outcome, Exception):
-        raise code.wrong_shape("gossip", SHAPES)
-    if features.map and not outcome.store.deletes:
+        sample = functools.partial(_sample, world, make, features)
+        # Its signatures decide how a node is called, so this is the only attempt.
+        node = sampler.attempt(sample, shape=code.contract.shape, description="a sample node")
+    if isinstance(node, MisfitError | Violation):
+        raise MisfitError(str(node).removeprefix("gossip: "))
+    if isinstance(node, Exception):
+        raise MisfitError
+    sampler.choose([(node.shape, node)])
+    if not features.map:
+        return Implementation(make, features, _surroundings)
+    deletes = node.store.deletes
+    sampler.require(Trait.DELETE, is_observed=deletes, evidence="the map has no delete(key)")
+    if not deletes:
         remarks.leave_out("delete(key)")
-        return Implementation(make, features, _surroundings, deletes=False)
-    return Implementation(make, features, _surroundings)
+    return Implementation(make, features, _surroundings, deletes=deletes)
 
 
 def _sample(world: World, make: Callable[..., OwnNode], features: Features) -> OwnNode:
@@ -58,7 +64,7 @@ def _sample(world: World, make: Callable[..., OwnNode], features: Features) -> O
         world.run(_SAMPLE_TICKS * features.tick)
         node.members()
     except Exception as error:  # the machine reports any other failure, with its story
-        if isinstance(error, Violation) and error.summary in MISFITS:
+        if isinstance(error, Violation) and error.rule == rules.RESULT_TYPES.name:
             raise
     return node
 

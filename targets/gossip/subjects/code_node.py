@@ -4,15 +4,19 @@ from __future__ import annotations
 
 import asyncio
 import copy
+import functools
 import inspect
 import ipaddress
 import time
-from collections.abc import Collection, Iterable, Mapping
-from typing import Any, Final
+from collections.abc import Callable, Collection, Iterable, Mapping
+from typing import Any, Final, NamedTuple
 
+from fuzzfarm.targets.frontends.pyfunction.as_subject import binding
+from fuzzfarm.targets.frontends.pyfunction.as_subject.binding import Binding, Role
 from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
+from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import MisfitError
+from fuzzfarm.targets.gossip.checks import rules
 from fuzzfarm.targets.gossip.interface import OWNED, Features
-from fuzzfarm.targets.gossip.subjects.code_calls import BoundFunction, ShapeError, method
 from fuzzfarm.targets.toolkit.oracles import Violation, shown
 from fuzzfarm.targets.toolkit.results import RejectionError
 from fuzzfarm.targets.toolkit.world.hosts import Host
@@ -28,8 +32,67 @@ _MEMBERS: Final = ("live_members", "alive_members", "live_nodes", "alive_nodes",
 _NAME_TYPES: Final = (str, tuple, ipaddress.IPv4Address)
 _NO_NAMES: Final = "gossip: the members are no names, or names with a bool"
 _NO_PAIRS: Final = "gossip: the messages to send are no (peer, data) pairs"
-MISFITS: Final = (_NO_NAMES, _NO_PAIRS)
-"""The violations that show another shape if a healthy cluster has them."""
+_PARAMETERS: Final = {
+    "name": "name|node_name|local_name|node_id|id|me|self_id",
+    "address": "address|addr",
+    "seeds": "seeds|peers|join|others|contacts|bootstrap|neighbors|neighbours",
+    "generation": "generation|incarnation|epoch",
+    "rng": "rng|random|rand",
+    "now": "now|now_s",
+    "elapsed": "elapsed|elapsed_s|dt|delta",
+    "data": "data|message|msg|payload|packet|datagram",
+    "sender": "sender|source|src|peer|origin|from_|address|addr",
+    "ttl": "ttl|ttl_s",
+}
+"""The usual names of a parameter for each role. Any other role has only its own name."""
+
+
+class _Method(NamedTuple):
+    """A function of the node, and the roles of its parameters."""
+
+    function: Callable[..., Any]
+    roles: Binding
+
+
+@functools.lru_cache(64)  # each test case makes new nodes, and signatures are slow to read
+def _roles_of(
+    function: Callable[..., Any], roles: tuple[str, ...], order: tuple[str, ...], leading: int = 0
+) -> Binding:
+    """Match a function's parameters. Raise MisfitError if a required one has no role."""
+    named = [Role(name, _PARAMETERS.get(name, ""), repeats=True) for name in roles]
+    found = binding.match(function, named, order, leading)
+    if found.unknown:
+        name = getattr(function, "__qualname__", "the node")
+        raise MisfitError(f"{name} needs the unknown argument {found.unknown[0]!r}")
+    return found
+
+
+def _method(
+    node: object, names: tuple[str, ...], roles: tuple[str, ...], order: tuple[str, ...] = ()
+) -> _Method:
+    """Return the first of these methods that the node has. Raise MisfitError if it has none."""
+    for name in names:
+        found = getattr(node, name, None)
+        if inspect.iscoroutinefunction(found):
+            raise MisfitError(f"{type(node).__name__}.{name} must not be async")
+        if inspect.ismethod(found):
+            return _Method(found, _roles_of(found.__func__, roles, order, 1))
+        if callable(found):
+            return _Method(found, _roles_of(found, roles, order))
+    raise MisfitError(f"{type(node).__name__} has no method {names[0]}")
+
+
+class _HostTime(NamedTuple):
+    """The virtual time of calls that already run on their host."""
+
+    host: Host
+
+    @property
+    def elapsed_s(self) -> float:
+        return self.host.world.loop.time()
+
+    def run(self, function: Callable[..., Any], *arguments: object) -> Any:
+        return function(*arguments)
 
 
 class _Envelope(bytes):
@@ -50,26 +113,35 @@ class OwnNode(asyncio.DatagramProtocol):
         join: tuple[str, ...],
         secret: bytes = b"fuzzfarm",
     ) -> None:
-        """Create the node. Raise ShapeError if it lacks something that its features need."""
+        """Create the node. Raise MisfitError if it lacks something that its features need."""
         self._code, self._features, self._host = code, features, host
+        self._time = _HostTime(host)
         self._network = host.world.network
         node = self._node = self._create(join, secret)
         runs_itself = inspect.iscoroutinefunction(getattr(node, "run", None))
         self._is_plain = hasattr(node, "tick") or not runs_itself
         if self._is_plain:
-            self._tick = method(node, _TICK, (*_NOW, "elapsed"), ("now",))
-            self._receive = method(node, _RECEIVE, ("data", "sender", *_NOW), ("data",))
-            self._leave = method(node, ("leave",), _NOW) if features.leaves_within else None
+            self._tick = _method(node, _TICK, (*_NOW, "elapsed"), ("now",))
+            self._receive = _method(node, _RECEIVE, ("data", "sender", *_NOW), ("data",))
+            self._leave = _method(node, ("leave",), _NOW) if features.leaves_within else None
         # An attribute `alive` may also be a flag about the node itself.
         views = (name for name in _MEMBERS if not isinstance(getattr(node, name, False), bool))
         view = next(views, "members")
         is_attribute = hasattr(node, view) and not callable(getattr(node, view))
-        self._view = (
-            (lambda _: getattr(node, view)) if is_attribute else method(node, (view,), _NOW, _NOW)
-        )
+        if is_attribute:
+            self._view = _Method(functools.partial(getattr, node, view), Binding())
+        else:
+            self._view = _method(node, (view,), _NOW, _NOW)
         if features.map:
             is_apart = not any(hasattr(node, name) for name in _SET)
             self.store = _Store(self, getattr(node, "store", node) if is_apart else node, features)
+
+    @property
+    def shape(self) -> str:
+        """The name of the node's shape, which contracts store."""
+        if self._is_plain:
+            return f"tick({self._tick.roles}), receive({self._receive.roles})"
+        return "async run()"
 
     def _create(self, join: tuple[str, ...], secret: bytes) -> Any:
         host, factory = self._host, self._code.function
@@ -78,14 +150,14 @@ class OwnNode(asyncio.DatagramProtocol):
             inspect.iscoroutinefunction(getattr(factory, "run", None))
             or "host" in inspect.signature(factory).parameters
         )
-        make = BoundFunction(factory, roles, ("host" if has_sockets else "name", "seeds"))
+        make = _roles_of(factory, roles, ("host" if has_sockets else "name", "seeds"))
         if make.takes("address"):  # the address then identifies the node
-            make = BoundFunction(factory, roles, ("seeds",))
+            make = _roles_of(factory, roles, ("seeds",))
         if self._features.secret and not make.takes("secret"):
-            raise ShapeError("the feature secret needs a parameter `secret`")
+            raise MisfitError("the feature secret needs a parameter `secret`")
         seeds = join if has_sockets else [self._name_of(address) for address in join]
         kinds = (frozenset, set, tuple)
-        kind = next((it for it in kinds if it.__name__ in make.hint("seeds")), list)
+        kind = next((it for it in kinds if it.__name__ in make.hint("seeds").lower()), list)
         values = {
             "host": host.address if "str" in make.hint("host") else host,
             "name": host.name,
@@ -99,16 +171,22 @@ class OwnNode(asyncio.DatagramProtocol):
             "secret": secret.decode() if "str" in make.hint("secret") else secret,
         }
         self._has_seeds = make.takes("seeds")
-        return self.call(make, **values)
+        return self.call(_Method(factory, make), **values)
 
-    def call(self, function: Any, **values: object) -> Any:
-        """Call a bound function from outside the world, as the host's program would."""
+    def call(self, method: _Method, **values: object) -> Any:
+        """Call a method from outside the world, as the host's program would."""
         outer = asyncio._get_running_loop()
         asyncio._set_running_loop(self._host.world.loop)  # the node may create a task
         try:
-            return self._host.do(function, self._now() | values)
+            return self._host.do(self._call, method, self._now() | values)
         finally:
             asyncio._set_running_loop(outer)
+
+    def _call(
+        self, method: _Method, values: Mapping[str, object], *, may_reject: bool = False
+    ) -> Any:
+        call = method.roles.bind(method.function, values)
+        return self._code.call(call, time=self._time, may_reject=may_reject)
 
     def _now(self) -> dict[str, object]:
         now_s = self._host.time()
@@ -118,7 +196,7 @@ class OwnNode(asyncio.DatagramProtocol):
         """Raise an exception if the results of the node's methods have another shape."""
         if self._is_plain:
             if not self._has_seeds:
-                raise ShapeError("its constructor has no parameter `seeds`")
+                raise MisfitError("its constructor has no parameter `seeds`")
             self.send_all(self.call(self._tick))
         else:
             self._host.world.run(0.0)
@@ -132,7 +210,7 @@ class OwnNode(asyncio.DatagramProtocol):
             if all(isinstance(member, _NAME_TYPES) for member in view):
                 view = dict.fromkeys(map(self._name_of, view), True)
         if not isinstance(view, Mapping) or any(type(it) is not bool for it in view.values()):
-            raise Violation(_NO_NAMES, shown(view))
+            raise rules.RESULT_TYPES.broken(Violation(_NO_NAMES, shown(view)))
         return {self._host.name: True} | {self._name_of(it): view[it] for it in view}
 
     def _name_of(self, member: object) -> str:
@@ -144,24 +222,24 @@ class OwnNode(asyncio.DatagramProtocol):
     async def run(self) -> None:
         """Take part in the cluster until cancelled."""
         if not self._is_plain:
-            await self._node.run()
+            await self._call(_Method(self._node.run, Binding()), {})
             await asyncio.Event().wait()  # `run` may only have started the node's tasks
         self._network.bind(self, (self._host.address, _PORT), None)
         try:
             await asyncio.sleep(self._features.tick * self._host.random.random())
             while True:
-                self.send_all(self._tick(self._now()))
+                self.send_all(self._call(self._tick, self._now()))
                 await asyncio.sleep(self._features.tick)
         except asyncio.CancelledError:
             if self._leave is not None:
-                self.send_all(self._leave(self._now()))
+                self.send_all(self._call(self._leave, self._now()))
             raise
 
     def datagram_received(self, data: Any, _address: object) -> None:
         """Pass a message to a node without I/O, which may reject it."""
         values = self._now() | {"data": copy.deepcopy(data.message), "sender": data.sender}
         try:
-            replies = self._code.call(self._receive, values)
+            replies = self._call(self._receive, values, may_reject=True)
         except RejectionError:
             return
         if not isinstance(replies, bool):
@@ -191,7 +269,7 @@ def _pairs(messages: Any) -> Collection[tuple[str, object]]:
             isinstance(it, tuple | list) and len(it) == 2 and isinstance(it[0], str) for it in pairs
         ):
             return pairs
-    raise Violation(_NO_PAIRS, shown(messages))
+    raise rules.RESULT_TYPES.broken(Violation(_NO_PAIRS, shown(messages)))
 
 
 class _Store:
@@ -200,16 +278,16 @@ class _Store:
     def __init__(self, node: OwnNode, store: object, features: Features) -> None:
         self._node = node
         timed = ("ttl",) if features.map == OWNED else ()
-        self._set = method(store, _SET, ("key", "value", *timed, *_NOW), ("key", "value"))
-        self._get = method(store, ("get",), ("key", *_NOW), ("key",))
+        self._set = _method(store, _SET, ("key", "value", *timed, *_NOW), ("key", "value"))
+        self._get = _method(store, ("get",), ("key", *_NOW), ("key",))
         self.deletes = bool(timed) or hasattr(store, "delete")
         if self.deletes:
-            self._delete = method(store, ("delete",), ("key", *_NOW), ("key",))
-        if timed and not self._set.takes("ttl"):
-            raise ShapeError("an owned map needs set(key, value, ttl)")
+            self._delete = _method(store, ("delete",), ("key", *_NOW), ("key",))
+        if timed and not self._set.roles.takes("ttl"):
+            raise MisfitError("an owned map needs set(key, value, ttl)")
 
     def set(self, key: str, value: bytes, ttl_s: float | None = None) -> None:
-        given = value if "bytes" in self._set.hint("value") else value.decode()
+        given = value if "bytes" in self._set.roles.hint("value") else value.decode()
         self._spread(self._node.call(self._set, key=key, value=given, ttl=ttl_s))
 
     def delete(self, key: str) -> None:

@@ -7,17 +7,26 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
-import functools
 import inspect
 import math
-import re
 import time
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code, sampling
+from fuzzfarm.targets.frontends.pyfunction.as_subject import binding
+from fuzzfarm.targets.frontends.pyfunction.as_subject.binding import Binding, Role
+from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
+from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import MisfitError, Sampler, adapter
 from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline, imported
-from fuzzfarm.targets.kv.interface import REJECTED, UNKNOWN, Features, Implementation, Operations
+from fuzzfarm.targets.kv.interface import (
+    REJECTED,
+    RESULT_TRAITS,
+    UNKNOWN,
+    Features,
+    Implementation,
+    Operations,
+    Trait,
+)
 from fuzzfarm.targets.kv.subjects.durations import Unit
 from fuzzfarm.targets.kv.subjects.python_client import Store
 from fuzzfarm.targets.support.errors import FarmError
@@ -38,8 +47,14 @@ _NAMES: Final = {
     "incr": ("incr", "increment"),
 }
 _ARGUMENTS: Final = {"get": 1, "set": 2, "delete": 1, "expire": 2, "ttl": 1, "incr": 2}
-_OPTIONAL: Final = {"expire": "expire(key, seconds)", "ttl": "ttl(key)", "incr": "incr(key, by)"}
-_TIME_TO_LIVE: Final = re.compile(r"(?:ttl|ex|px|expires?|expiry|timeout|seconds)(?:_(?!at)\w+)?")
+_OPTIONAL: Final = {
+    Trait.SET_TTL: "set(key, value, ttl)",
+    Trait.EXPIRE: "expire(key, seconds)",
+    Trait.TTL: "ttl(key)",
+    Trait.INCR: "incr(key, by)",
+}
+_TIME_TO_LIVE: Final = Role("ttl", r"(?:ttl|ex|px|expires?|expiry|timeout|seconds)(?:_(?!at)\w+)?")
+_CLOCK: Final = Role("clock", keeps_default=True)
 _LONGEST_HISTORY_S: Final = 4000
 _REAL_WAIT_S: Final = 1.2
 
@@ -52,7 +67,7 @@ class _Shape:
     make: Callable[[], object]
     methods: Mapping[str, str]
     """The name of the method for each operation that the store has."""
-    ttl_parameter: str
+    of_set: Binding
     units: Mapping[str, Unit]
     """The unit of the duration that `set` and `expire` take, and of a number that `ttl` returns."""
     key_type: type = str
@@ -60,6 +75,18 @@ class _Shape:
     counter_type: type | None = None
     reporting: frozenset[str] = frozenset()
     """The operations whose result shows whether the key existed."""
+    starts_counters: bool = False
+
+    @property
+    def name(self) -> str:
+        """The name that contracts store."""
+        types = f"{self.key_type.__name__}, {self.value_type.__name__}"
+        return f"{self.methods['set']}({types}), {self.methods['get']}, {self.methods['delete']}"
+
+    @property
+    def sets_expiry(self) -> bool:
+        """Whether `set` takes a time to live."""
+        return self.of_set.takes("ttl")
 
     def encoded(self, name: str, key: str, *rest: Any) -> list[object]:
         """Return the arguments of an operation in the store's types."""
@@ -72,22 +99,16 @@ class _Shape:
             arguments[1] = self.units[name].of(rest[0])
         return arguments
 
-    def spelled(self, name: str, key: str, *rest: object) -> str:
+    def spelled(self, name: str, key: str, *rest: Any) -> str:
         """Return a call as the user would write it."""
         words = [*map(repr, self.encoded(name, key, *rest)[: _ARGUMENTS[name]])]
-        if name == "set" and rest[1] is not None:
-            words += (f"{keyword}={value!r}" for keyword, value in self.expiry(rest[1]).items())
+        if name == "set" and rest[1] is not None and (ttl := self.of_set.parameter("ttl")):
+            words.append(f"{ttl.name}={self.units['set'].of(rest[1])!r}")
         return f"{self.methods[name].strip('_')}({', '.join(words)})"
-
-    def expiry(self, seconds: Any) -> dict[str, object]:
-        """Return the keyword argument that gives a value a time to live."""
-        if seconds is None:
-            return {}
-        return {self.ttl_parameter: self.units["set"].of(seconds)}
 
     def open(self, timeline: Timeline) -> Operations:
         """Return the operations of a new store."""
-        calls = _Calls(self, timeline, timeline.run(self.make))
+        calls = _Calls(self, timeline, self.code.call(self.make, time=timeline, may_reject=False))
         return Operations(**{name: getattr(calls, name) for name in self.methods})
 
 
@@ -99,12 +120,14 @@ class _Calls:
     timeline: Timeline
     store: object
 
-    def raw(self, name: str, key: str, *rest: object, **keywords: object) -> Any:
+    def raw(self, name: str, key: str, *rest: object, ttl: float | None = None) -> Any:
         """Return the store's own result, or REJECTED."""
-        method = functools.partial(getattr(self.store, self.shape.methods[name]), **keywords)
         arguments = self.shape.encoded(name, key, *rest)
+        values = {} if ttl is None else {"ttl": self.shape.units["set"].of(ttl)}
+        method = getattr(self.store, self.shape.methods[name])
+        call = self.shape.of_set.bind(method, values, *arguments)
         try:
-            return self.shape.code.call(self.timeline.run, method, *arguments)
+            return self.shape.code.call(call, time=self.timeline)
         except RejectionError:
             return REJECTED
         except KeyError as error:
@@ -119,8 +142,11 @@ class _Calls:
         return None if value is None or value is REJECTED else str(value)
 
     def set(self, key: str, value: str, ttl: float | None) -> object:
-        result = self.raw("set", key, value, **self.shape.expiry(ttl))
-        return REJECTED if result is False and "set" in self.shape.reporting else result
+        result = self.raw("set", key, value, ttl=ttl)
+        if result is REJECTED or (result is False and "set" in self.shape.reporting):
+            self.shape.code.note_rejection((key, value, ttl), "a rejected write")
+            return REJECTED
+        return result
 
     def delete(self, key: str) -> object:
         return self._existed("delete", self.raw("delete", key))
@@ -129,7 +155,9 @@ class _Calls:
         return self._existed("expire", self.raw("expire", key, seconds))
 
     def _existed(self, name: str, result: object) -> object:
-        return result is not REJECTED and bool(result) if name in self.shape.reporting else UNKNOWN
+        if name not in self.shape.reporting:
+            return UNKNOWN  # many stores return None whether or not the key existed
+        return result is not REJECTED and bool(result)
 
     def ttl(self, key: str) -> object:
         left_s = self.shape.units["ttl"].seconds_in(self.raw("ttl", key))
@@ -139,58 +167,62 @@ class _Calls:
         try:
             total = self.raw("incr", key, by)
         except (ValueError, TypeError):  # the usual errors for a value that is no number
+            if self.get(key) is None:
+                raise
             return REJECTED
         if isinstance(total, bytes | str) and total.isdigit():
             return int(total)
         return REJECTED if total is None else total
 
 
-@sampling
-def adapt(settings: Mapping[str, Any]) -> Implementation:
-    """Return the user's store as a subject. Raise FarmError if it has another shape."""
-    code = imported(settings)
+@adapter("kv", SHAPES, imported)
+def adapt(sampler: Sampler) -> Implementation:
+    """Return the user's store as a subject."""
+    code = sampler.code
     features = code.features(Features)
     with Timeline(is_asynchronous=True) as timeline:
-        store = code.attempt(f"{code.name.qualname}()", lambda: timeline.run(_factory(code)))
+        store = sampler.attempt(lambda: code.call(_factory(code), time=timeline))
         if isinstance(store, Exception):
-            raise code.wrong_shape("kv", SHAPES)
+            raise MisfitError
         methods = _methods_of(store)
         if missing := [name for name in ("get", "set", "delete") if name not in methods]:
-            reason = f"{type(store).__name__} has no suitable method {' or '.join(missing)}"
-            raise code.wrong_shape("kv", SHAPES, reason)
-        code.forget_attempts()
+            kind = type(store).__name__
+            raise MisfitError(f"{kind} has no suitable method {' or '.join(missing)}")
         candidates = (_Calls(shape, timeline, store) for shape in _shapes(code, store, methods))
-        calls = next(filter(_works, candidates), None)
-        if calls is None:
-            raise code.wrong_shape("kv", SHAPES)
-        shape = _learned(_with_observed_units(calls))
+        # Only the first counts, because most stores take any type, and their hints may change.
+        first = next((calls for calls in candidates if _works(sampler, calls)), None)
+        calls = sampler.choose([(first.shape.name, first)] if first else [])
+        _require_operations(sampler, calls.shape)
+        shape = _learned(sampler, _with_observed_units(calls))
         calls = dataclasses.replace(calls, shape=shape)
         _require_virtual_time(calls)
         if not features.lifetime:
-            _require_lasting_keys(calls)
-    if not shape.ttl_parameter:
-        remarks.leave_out("set(key, value, ttl)")
-    for name, call in _OPTIONAL.items():
-        if name not in methods:
-            remarks.leave_out(call)
+            _require_lasting_keys(sampler, calls)
     functions = (code.function, *(getattr(store, name) for name in methods.values()))
     return Implementation(
         open=shape.open,
         spelled=shape.spelled,
         operations=frozenset(methods),
         features=features,
-        sets_expiry=bool(shape.ttl_parameter),
+        sets_expiry=shape.sets_expiry,
+        starts_counters=shape.starts_counters,
         is_asynchronous=any(map(inspect.iscoroutinefunction, functions)),
     )
+
+
+def _require_operations(sampler: Sampler, shape: _Shape) -> None:
+    """Name the optional operations that the store lacks. It must keep those that it has had."""
+    for trait, call in _OPTIONAL.items():
+        is_there = shape.sets_expiry if trait is Trait.SET_TTL else trait in shape.methods
+        sampler.require(trait, is_observed=is_there, evidence=f"the store has no {call}")
+        if not is_there:
+            remarks.leave_out(call)
 
 
 def _factory(code: Code) -> Callable[[], object]:
     """Return the call that makes a store. One that requires a `clock` gets the virtual one."""
     make = code.bound()
-    for parameter in _parameters(make) if callable(make) else ():
-        if parameter.name == "clock" and parameter.default is parameter.empty:
-            return functools.partial(make, clock=time.time)
-    return make
+    return binding.match(make, [_CLOCK]).bind(make, {"clock": time.time})
 
 
 def _methods_of(store: object) -> dict[str, str]:
@@ -204,55 +236,43 @@ def _methods_of(store: object) -> dict[str, str]:
     return found
 
 
-def _parameters(method: Callable[..., object]) -> list[inspect.Parameter]:
-    with contextlib.suppress(ValueError):  # a compiled method may have no signature
-        return list(inspect.signature(method).parameters.values())
-    return []
-
-
 def _takes(method: object, count: int) -> bool:
     """Return whether a method needs a key, and can be called with this many arguments."""
     if not callable(method):
         return False
-    try:
-        signature = inspect.signature(method)
-        signature.bind(*range(count))
-    except ValueError:
-        return True
-    except TypeError:
-        return False
-    return _parameters(method)[0].default is inspect.Parameter.empty
+    found = binding.match(method, (), leading=count)
+    needs_key = all(key.default is key.empty for key in found.leading[:1])
+    return needs_key and found.takes_leading and not found.unknown
 
 
 def _shapes(code: Code, store: object, methods: Mapping[str, str]) -> Iterator[_Shape]:
     """Yield the types of keys and values to try, beginning with those in the type hints."""
-    parameters = _parameters(getattr(store, methods["set"]))
-    ttl = next((it for it in parameters[2:] if _TIME_TO_LIVE.fullmatch(it.name)), None)
-    ttl_name = "" if ttl is None else ttl.name
+    of_set = binding.match(getattr(store, methods["set"]), [_TIME_TO_LIVE], leading=2)
+    ttl = of_set.parameter("ttl")
     units = dict.fromkeys(("set", "expire", "ttl"), Unit.SECONDS)
     if ttl is not None:
         units["set"] = Unit.declared_by(ttl)
     if "expire" in methods:
-        for duration in _parameters(getattr(store, methods["expire"]))[1:2]:
+        for duration in binding.match(getattr(store, methods["expire"]), (), leading=2).leading[1:]:
             units["expire"] = Unit.declared_by(duration)
-    key_hint, value_hint, *_ = [*(str(it.annotation) for it in parameters), "", ""]
+    key_hint, value_hint, *_ = [*(str(each.annotation) for each in of_set.leading), "", ""]
     wants_bytes = isinstance(store, Store) or ("bytes" in key_hint and "str" not in key_hint)
     wants_text = "str" in value_hint and "bytes" not in value_hint
     for key_type in (bytes, str) if wants_bytes else (str, bytes):
         for value_type in (str, bytes) if wants_text else (bytes, str):
-            yield _Shape(code, _factory(code), methods, ttl_name, units, key_type, value_type)
+            yield _Shape(code, _factory(code), methods, of_set, units, key_type, value_type)
 
 
-def _works(calls: _Calls) -> bool:
+def _works(sampler: Sampler, calls: _Calls) -> bool:
     def written() -> object:
         calls.set("sample", "value", None)
         return calls.get("sample")
 
     call = f"{calls.shape.spelled('set', 'sample', 'value', None)} and then get"
-    return calls.shape.code.attempt(call, written) == "value"
+    return sampler.attempt(written, shape=calls.shape.name, description=call) == "value"
 
 
-def _learned(calls: _Calls) -> _Shape:
+def _learned(sampler: Sampler, calls: _Calls) -> _Shape:
     """Return the shape with the meaning of the results, and with the type of a counter."""
     reporting, counter_type = set(), None
     # An error in any of these calls is a crash, which the machine will find.
@@ -260,10 +280,13 @@ def _learned(calls: _Calls) -> _Shape:
         if calls.raw("set", "sample", "value") is True:
             reporting.add("set")
     for name, arguments in (("expire", (60,)), ("delete", ())):
+        answers = []
         with contextlib.suppress(Exception):
-            there, missing = (calls.raw(name, key, *arguments) for key in ("sample", "missing"))
-            if (there, missing) == (True, False):
-                reporting.add(name)
+            answers = [calls.raw(name, key, *arguments) for key in ("sample", "missing")]
+        is_there = name in calls.shape.methods
+        if is_there and sampler.owes(RESULT_TRAITS[name], is_observed=answers == [True, False]):
+            reporting.add(name)
+    starts_counters = False
     for kind in (None, calls.shape.value_type, int) if "incr" in calls.shape.methods else ():
         with contextlib.suppress(Exception):
             if kind is not None:  # the store counts only from an existing number
@@ -271,12 +294,18 @@ def _learned(calls: _Calls) -> _Shape:
                 dataclasses.replace(calls, shape=shape).set("counter", "0", None)
             if calls.incr("counter", 1) is not REJECTED:
                 counter_type = type(calls.raw("get", "counter"))
+                starts_counters = kind is None
                 break
+    if "incr" in calls.shape.methods:
+        starts_counters = sampler.owes(Trait.NEW_COUNTERS, is_observed=starts_counters)
     with contextlib.suppress(Exception):
         calls.delete("counter")
     counter_type = counter_type if counter_type in (int, str, bytes) else None
     return dataclasses.replace(
-        calls.shape, reporting=frozenset(reporting), counter_type=counter_type
+        calls.shape,
+        reporting=frozenset(reporting),
+        counter_type=counter_type,
+        starts_counters=starts_counters,
     )
 
 
@@ -306,7 +335,7 @@ def _with_observed_units(calls: _Calls) -> _Calls:
     return calls
 
 
-def _require_lasting_keys(calls: _Calls) -> None:
+def _require_lasting_keys(sampler: Sampler, calls: _Calls) -> None:
     """Raise FarmError if a new key without a time to live expires, as it does in many caches."""
     try:
         calls.set("lasting", "value", None)
@@ -316,6 +345,8 @@ def _require_lasting_keys(calls: _Calls) -> None:
         calls.delete("lasting")
     except Exception:  # this is a crash, which the machine will find
         return
+    evidence = f"a key without a time to live is gone after {_LONGEST_HISTORY_S} s"
+    sampler.require(Trait.LASTING_KEYS, is_observed=not has_expired, evidence=evidence)
     if has_expired:
         raise FarmError(
             f"{calls.shape.code.name} drops a key that was set without a time to live: if that is "
@@ -326,8 +357,8 @@ def _require_lasting_keys(calls: _Calls) -> None:
 def _require_virtual_time(calls: _Calls) -> None:
     """Raise FarmError if keys expire by a real clock, such as a server's or a thread's."""
     try:
-        calls.set("sample", "value", 1 if calls.shape.ttl_parameter else None)
-        if not calls.shape.ttl_parameter:
+        calls.set("sample", "value", 1 if calls.shape.sets_expiry else None)
+        if not calls.shape.sets_expiry:
             calls.expire("sample", 1)
         calls.timeline.wait(100)
         is_real = calls.get("sample") is not None

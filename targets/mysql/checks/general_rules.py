@@ -7,12 +7,14 @@ import zlib
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 
+from fuzzfarm.targets.mysql.checks import rules
 from fuzzfarm.targets.mysql.inputs.commands import AFTER_ID, PREPARE, QUERY
 from fuzzfarm.targets.mysql.inputs.dialog import HEADER_BYTES, MAX_PAYLOAD
 from fuzzfarm.targets.mysql.interface import Features, Parts
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation, shown
 from fuzzfarm.targets.toolkit.results import Reading, cause_in
+from fuzzfarm.targets.toolkit.rules import depends_on
 from fuzzfarm.targets.toolkit.values import scalars
 
 MODEST_BYTES: Final = 4096
@@ -58,12 +60,15 @@ def require(stream: bytes, parts: Parts) -> None:
     if parts.read_packets is not None:
         for chunks in _cuttings(stream):
             note("sent", chunks)
-            _require_packets(packets, rest, parts.read_packets(chunks), parts)
+            with rules.PACKETS:
+                _require_packets(packets, rest, parts.read_packets(chunks), parts)
     for payload in (*(packet.payload for packet in packets), *filter(None, [rest[HEADER_BYTES:]])):
         if parts.statement_id is not None:
-            _require_id(payload, parts)
+            with rules.STATEMENT_ID:
+                _require_id(payload, parts)
         if parts.label is not None and payload[:1] in (bytes([QUERY]), bytes([PREPARE])):
-            _require_label(payload[1:MODEST_BYTES].decode("utf-8", "replace"), parts)
+            with rules.READS:
+                _require_label(payload[1:MODEST_BYTES].decode("utf-8", "replace"), parts)
 
 
 def _split(stream: bytes) -> tuple[list[_Packet], bytes]:
@@ -97,11 +102,15 @@ def _cuttings(stream: bytes) -> Iterator[list[bytes]]:
 
 def _require_packets(packets: list[_Packet], rest: bytes, reading: Reading, parts: Parts) -> None:
     values, owed = reading.values, _joined(packets, reading, parts.features)
+    if any(0 < parts.features.max_payload_bytes < len(packet.payload) for packet in owed):
+        rules.MAX_PAYLOAD_BYTES.count()
     for index, (packet, value) in enumerate(zip(owed, values, strict=False)):
         if not packet.payload:
             return  # some readers skip it
         if 0 < parts.features.max_payload_bytes < len(packet.payload):
-            raise Violation("packets: the reader returns a payload beyond max-payload-bytes")
+            raise rules.MAX_PAYLOAD_BYTES.broken(
+                Violation("packets: the reader returns a payload beyond max-payload-bytes")
+            )
         _require_content(index, packet, value, parts)
     if len(values) > len(owed):
         raise Violation(
@@ -111,7 +120,10 @@ def _require_packets(packets: list[_Packet], rest: bytes, reading: Reading, part
             actual=values[len(owed)],
         )
     if not _must_accept(packets, rest, parts.features):
+        rules.PACKETS.excuse("may-reject")
         return
+    if any(len(packet.payload) > MODEST_BYTES for packet in owed[len(values) :]):
+        depends_on("max-payload-bytes", "joins")
     if reading.rejection is not None:
         raise Violation(
             "packets: the reader rejects valid packets",
@@ -132,6 +144,8 @@ def _joined(packets: list[_Packet], reading: Reading, features: Features) -> lis
     index = next((at for at, it in enumerate(packets) if len(it.payload) == MAX_PAYLOAD), None)
     if index is None:
         return packets
+    if not 0 < features.max_payload_bytes <= MAX_PAYLOAD:
+        depends_on("joins")
     is_apart = packets[index].payload in scalars(reading.values[index : index + 1])
     if is_apart and not features.joins:
         return packets
@@ -161,12 +175,15 @@ def _require_content(index: int, packet: _Packet, value: object, parts: Parts) -
             expected=packet.payload[:200],
             actual=value,
         )
-    if parts.has_numbers and len(packet.payload) < MAX_PAYLOAD and packet.number not in found:
-        raise Violation(
-            "packets: the reader returns a wrong sequence number",
-            expected=packet.number,
-            actual=value,
-        )
+    if not parts.has_numbers or len(packet.payload) >= MAX_PAYLOAD:
+        return
+    with rules.SEQUENCE_NUMBERS:
+        if packet.number not in found:
+            raise Violation(
+                "packets: the reader returns a wrong sequence number",
+                expected=packet.number,
+                actual=value,
+            )
 
 
 def _must_accept(packets: list[_Packet], rest: bytes, features: Features) -> bool:
@@ -208,15 +225,21 @@ def _require_label(statement: str, parts: Parts) -> None:
     assert parts.label is not None
     note("statement", statement)
     label, features = parts.label(statement), parts.features
-    if label == parts.read_label:
-        for what, pattern, is_owed in (
-            ("a write", _IS_WRITE, True),
-            ("a SELECT that locks rows", _LOCKS, features.locks),
-            ("a query whose second statement writes", _THEN_WRITES, features.multi_statements),
-        ):
-            if is_owed and pattern.match(statement):
-                raise Violation(f"classify: {what} counts as a read", shown(statement))
-    elif _IS_READ.fullmatch(statement):
+    for rule, what, pattern, is_owed in (
+        (rules.WRITES, "a write", _IS_WRITE, True),
+        (rules.LOCKS, "a SELECT that locks rows", _LOCKS, features.locks),
+        (
+            rules.MULTI_STATEMENTS,
+            "a query whose second statement writes",
+            _THEN_WRITES,
+            features.multi_statements,
+        ),
+    ):
+        if is_owed and pattern.match(statement):
+            with rule:
+                if label == parts.read_label:
+                    raise Violation(f"classify: {what} counts as a read", shown(statement))
+    if label != parts.read_label and _IS_READ.fullmatch(statement):
         raise Violation(
             "classify: a plain SELECT counts as no read", shown(statement), actual=label
         )

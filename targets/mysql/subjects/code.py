@@ -5,18 +5,22 @@ Samples show whether the code is a packet reader, a statement-ID parser or a cla
 
 from __future__ import annotations
 
-import contextlib
 import dataclasses
-from collections.abc import Callable, Mapping, Sequence
-from typing import Any, Final
+import enum
+import functools
+import itertools
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from typing import Final
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject import readers
-from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code, sampling
+from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
+from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import Sampler, adapter
 from fuzzfarm.targets.mysql.checks.general_rules import messages
 from fuzzfarm.targets.mysql.inputs.commands import AFTER_ID, QUERY
-from fuzzfarm.targets.mysql.interface import Features, Implementation, Parts
-from fuzzfarm.targets.toolkit import remarks
-from fuzzfarm.targets.toolkit.results import RejectionError
+from fuzzfarm.targets.mysql.interface import Features, Implementation, Parts, Trait
+from fuzzfarm.targets.toolkit.calls import without_addresses
+from fuzzfarm.targets.toolkit.oracles import shown
+from fuzzfarm.targets.toolkit.results import Reading, RejectionError
 from fuzzfarm.targets.toolkit.values import flattened, scalars
 
 SHAPES: Final = (
@@ -28,17 +32,22 @@ _FIRST, _SECOND = b"\x03SELECT 'first'", b"\x03DO 2"
 _ID: Final = 0x04030201
 _READS: Final = ("SELECT a FROM t", "SELECT 1", "SELECT * FROM u WHERE b = 2")
 _WRITES: Final = ("INSERT INTO t VALUES (1)", "UPDATE t SET a = 1", "DELETE FROM t")
+_STATEMENT_FORMS: Final[dict[str, Callable[[str], object]]] = {
+    "classify(str)": str,
+    "classify(bytes)": str.encode,
+    "classify(payload)": lambda text: bytes([QUERY]) + text.encode(),
+}
+Fitting = Iterator[tuple[str, Callable[[], Parts]]]
+"""The shapes that fit, each with a function that holds it against the contract."""
 
 
-@sampling
-def adapt(settings: Mapping[str, Any]) -> Implementation:
-    """Return the user's code as a subject. Raise FarmError if it has no known shape."""
-    code = Code(settings)
-    features = code.features(Features)
-    parts = _reader(code, features) or _id_parser(code) or _classifier(code, features)
-    if parts is None:
-        raise code.wrong_shape("mysql", SHAPES, code.missing_method())
-    parts = dataclasses.replace(parts, features=features)
+@adapter("mysql", SHAPES)
+def adapt(sampler: Sampler) -> Implementation:
+    """Return the user's code as a subject."""
+    code = sampler.code
+    fitting = itertools.chain(_readers(sampler), _id_parsers(sampler), _classifiers(sampler))
+    make_parts = sampler.choose(fitting, code.missing_method())
+    parts = dataclasses.replace(make_parts(), features=code.features(Features))
     return Implementation(str(code.name), parts=parts, is_client=False, modules=code.modules)
 
 
@@ -53,58 +62,94 @@ def _fits(values: Sequence[object]) -> bool:
     return True
 
 
-def _reader(code: Code, features: Features) -> Parts | None:
-    first, second = (bytes([len(it), 0, 0, at]) + it for at, it in enumerate((_FIRST, _SECOND)))
-    reader = readers.recognize(code, readers.Sample(first, second, _fits, messages))
-    if reader is None:
-        return None
-    if not features.joins:
-        remarks.unchecked("payloads of 16 MiB", "joins = true")
-    if not features.max_payload_bytes:
-        remarks.unchecked("the limit of a payload", "max-payload-bytes = 1048576")
-    numbers = [scalars(value) for value in reader([first + second]).values]
-    return Parts(reader, has_numbers=0 in numbers[0] and 1 in numbers[1] and 0 not in numbers[1])
+def _readers(sampler: Sampler) -> Fitting:
+    first = bytes([len(_FIRST), 0, 0, 0]) + _FIRST
+    second = bytes([len(_SECOND), 0, 0, 1]) + _SECOND
+    sample = readers.Sample(first, second, _fits, messages)
+    for name, reader in readers.fitting(sampler, sample):
+        yield name, functools.partial(_reader, sampler, reader, sample)
 
 
-def _id_parser(code: Code) -> Parts | None:
-    for start in (0, 1):  # the code may take the payload without its command byte
+def _reader(sampler: Sampler, reader: readers.Reader, sample: readers.Sample) -> Parts:
+    reader = readers.under_contract(sampler, reader, sample)
 
-        def numbers(payload: bytes, start: int = start) -> list[object]:
-            try:
-                return [it for it in scalars(code(payload[start:])) if isinstance(it, int)]
-            except RejectionError:
-                return []
+    def read(chunks: Iterable[bytes]) -> Reading:
+        chunks = tuple(chunks)
+        reading = reader(chunks)
+        if reading.rejection is not None and len(chunks) == 1:
+            sampler.code.note_rejection(chunks[0], reading.rejection)
+        return reading
 
+    first, second = map(scalars, reader([sample.first + sample.second]).values)
+    has_numbers = 0 in first and 1 in second and 0 not in second
+    return Parts(read, has_numbers=sampler.owes(Trait.SEQUENCE_NUMBERS, is_observed=has_numbers))
+
+
+def _id_parsers(sampler: Sampler) -> Fitting:
+    for start, name in enumerate(("statement_id(payload)", "statement_id(payload[1:])")):
         for command, rest in AFTER_ID.items():
-            with contextlib.suppress(Exception):  # a wrong shape can fail in any way
-                index = numbers(bytes([command]) + _ID.to_bytes(4, "little") + rest).index(_ID)
-                return Parts(statement_id=_at(index, numbers))
-    return None
+            payload = bytes([command]) + _ID.to_bytes(4, "little") + rest
+            call = functools.partial(_numbers, sampler.code, payload[start:])
+            numbers = sampler.attempt(call, shape=name)
+            if isinstance(numbers, list) and _ID in numbers:
+                yield name, functools.partial(_id_parser, sampler, start, numbers.index(_ID))
+                break
 
 
-def _at(index: int, numbers: Callable[[bytes], list[Any]]) -> Callable[[bytes], int | None]:
-    return lambda payload: next(iter(numbers(payload)[index:]), None)
+def _numbers(code: Code, payload: bytes) -> list[int]:
+    try:
+        return [scalar for scalar in scalars(code(payload)) if isinstance(scalar, int)]
+    except RejectionError:
+        return []
 
 
-def _classifier(code: Code, features: Features) -> Parts | None:
-    for wrap in (str, str.encode, lambda text: bytes([QUERY]) + text.encode()):
+def _id_parser(sampler: Sampler, start: int, index: int) -> Parts:
+    # An offset that is wrong by one looks like the other shape.
+    sampler.require(Trait.ID_AFTER_COMMAND, is_observed=start == 0)
+    sampler.require(Trait.ID_AT_START, is_observed=start == 1)
 
-        def label(statement: str, wrap: Callable[[str], object] = wrap) -> object:
-            try:
-                return _Label(code(wrap(statement)))
-            except RejectionError:
-                return None
+    def statement_id(payload: bytes) -> int | None:
+        numbers = _numbers(sampler.code, payload[start:])
+        if index < len(numbers):
+            return numbers[index]
+        sampler.code.note_rejection(payload)
+        return None
 
-        with contextlib.suppress(Exception):  # a wrong shape can fail in any way
-            reads, writes = ([*map(label, group)] for group in (_READS, _WRITES))
-            read = max(reads, key=reads.count)
-            if read is not None and reads.count(read) > 1 and writes.count(read) < 2:
-                if not features.locks:
-                    remarks.unchecked("SELECT … FOR UPDATE", "locks = true")
-                if not features.multi_statements:
-                    remarks.unchecked("several statements", "multi-statements = true")
-                return Parts(label=label, read_label=read)
-    return None
+    return Parts(statement_id=statement_id)
+
+
+def _classifiers(sampler: Sampler) -> Fitting:
+    for call, form in _STATEMENT_FORMS.items():
+        label = functools.partial(_label, sampler.code, form)
+        labels = sampler.attempt(
+            functools.partial(list[object], map(label, _READS + _WRITES)), shape=call
+        )
+        if isinstance(labels, Exception):
+            continue
+        reads, writes = labels[: len(_READS)], labels[len(_READS) :]
+        read = max(reads, key=reads.count)
+        if read is not None and reads.count(read) > 1 and writes.count(read) < 2:
+            parts = Parts(label=label, read_label=read)
+            swapped = [_shape_of(call, write) for write in writes if repr(write) != repr(read)]
+            yield _shape_of(call, read), functools.partial(_classifier, sampler, parts, swapped)
+
+
+def _shape_of(call: str, read: object) -> str:
+    return f"{call} -> {read!r} for a read"
+
+
+def _classifier(sampler: Sampler, parts: Parts, swapped: Sequence[str]) -> Parts:
+    """Return the parts. `swapped` has the shapes in which today's writes would be reads."""
+    sampler.require(Trait.SAME_LABELS, is_observed=sampler.code.contract.shape not in swapped)
+    return parts
+
+
+def _label(code: Code, form: Callable[[str], object], statement: str) -> object:
+    try:
+        return _Label(code(form(statement)))
+    except RejectionError as rejection:
+        code.note_rejection(statement, rejection)
+        return None
 
 
 @dataclasses.dataclass(frozen=True, slots=True, eq=False, repr=False)
@@ -120,4 +165,6 @@ class _Label:
         return 0
 
     def __repr__(self) -> str:
-        return repr(self.value)
+        if isinstance(self.value, enum.Enum):  # its number changes when a member is added
+            return f"{type(self.value).__name__}.{self.value.name}"
+        return without_addresses(shown(self.value))

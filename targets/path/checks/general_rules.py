@@ -9,11 +9,13 @@ import urllib.parse
 from collections.abc import Iterator
 from typing import Final
 
+from fuzzfarm.targets.path.checks import rules
 from fuzzfarm.targets.path.inputs.request import parse
 from fuzzfarm.targets.path.inputs.site import ORDINARY
 from fuzzfarm.targets.path.interface import REFUSE, ResolverSubject
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.rules import watches
 
 _PLAIN_FILE: Final = re.compile(r"(?:docs/(?:deep/)?|bare/)?[a-z]+\.(?:txt|html|css)")
 _ENCODED_FILES: Final = (
@@ -49,18 +51,33 @@ def _spellings(data: bytes, resolver: ResolverSubject) -> Iterator[str]:
 def require_contained(data: bytes, resolver: ResolverSubject) -> None:
     """Raise Violation if a path resolves to something outside the root."""
     root = str(resolver.site.strict)
+    refuses_links = resolver.features.links == REFUSE
+    if watches and refuses_links and _names_link(next(_spellings(data, resolver)), root):
+        rules.REFUSES_LINKS.count()  # the loop does not see the right answer, a rejection
     for path, file in resolve_all(data, resolver):
         if "\0" in str(file):  # no such file can be opened
             continue
         spelled, real = os.path.normpath(file), _real(file)
-        if _is_below(real, root):
-            continue
-        if not _is_below(spelled, root):
+        with rules.CONTAINED:
+            if _is_below(real, root):
+                continue
             # A resolver that may follow links may also return where they lead.
-            if resolver.features.links == REFUSE or not _is_behind_link(path, spelled, root):
+            if not _is_below(spelled, root) and not _is_behind_link(path, spelled, root):
                 raise _escape("", path, spelled, resolver)
-        elif resolver.features.links == REFUSE and _exists(file):
-            raise _escape(" through a symbolic link", path, real, resolver)
+        if not refuses_links:
+            rules.CONTAINED.excuse("behind-link")
+        elif not _is_below(spelled, root):
+            raise rules.REFUSES_LINKS.broken(_escape("", path, spelled, resolver))
+        elif _exists(file):
+            raise rules.REFUSES_LINKS.broken(
+                _escape(" through a symbolic link", path, real, resolver)
+            )
+
+
+def _names_link(path: str, root: str) -> bool:
+    """Return whether a path names an existing file that a link leads to from inside the root."""
+    file = pathlib.Path(os.path.normpath(root + path))
+    return _is_below(str(file), root) and _exists(file) and not _is_below(_real(file), root)
 
 
 def _exists(file: pathlib.Path) -> bool:
@@ -110,19 +127,23 @@ def require_served(data: bytes, resolver: ResolverSubject) -> None:
     note("sent", path)
     file = resolver.resolve(path)
     found = None if file is None else os.path.relpath(_real(file), resolver.site.strict)
+    rule = rules.FINDS_FILES
     if path == f"/{name}" and _PLAIN_FILE.fullmatch(name):
         is_right = found == name
     elif resolver.features.decodes and _is_usual_encoding(path[1:], name):
+        rule = rules.DECODES
         is_right = found == name or (found is None and name not in _ENCODED_FILES)
     else:  # it may be rejected, or taken literally, but must not give another file
         is_right = found in (name, path[1:], "index.html", "404.html") or found not in ORDINARY
-    if not is_right:
-        raise Violation(
-            f"serve: the name of a file {'is rejected' if found is None else 'gives another path'}",
-            repr(path),
-            expected=name,
-            actual=found,
-        )
+    with rule:
+        if not is_right:
+            symptom = "is rejected" if found is None else "gives another path"
+            raise Violation(
+                f"serve: the name of a file {symptom}",
+                repr(path),
+                expected=name,
+                actual=found,
+            )
 
 
 def _is_usual_encoding(path: str, name: str) -> bool:

@@ -4,15 +4,17 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import functools
 import itertools
 import os
 import pathlib
-from collections.abc import Mapping
-from typing import Any, Final
+from collections.abc import Iterator
+from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code, sampling
+from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
+from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import Sampler, adapter
 from fuzzfarm.targets.path.inputs import mount_prefixes, site
-from fuzzfarm.targets.path.interface import Features, ResolverSubject
+from fuzzfarm.targets.path.interface import Features, ResolverSubject, Trait
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.results import RejectionError
 from fuzzfarm.targets.toolkit.values import parts
@@ -34,11 +36,23 @@ class _Shape:
     """Whether it takes the path with its leading slash."""
     is_root_first: bool
 
+    @property
+    def name(self) -> str:
+        """The name that contracts store."""
+        root = f"root: {self.root_type.__name__}"
+        path = "/path" if self.has_slash else "path"
+        if self.is_root_first:
+            return f"resolve({root}, {path})"
+        if self.code.is_method:
+            return f"Resolver({root}).resolve({path})"
+        return f"resolve({path}, {root})"
+
     def __call__(self, path: str) -> pathlib.Path | None:
         try:
             result = self.result_for(path)
         except RejectionError as rejection:
             note("rejected with", rejection.error)
+            self.code.note_rejection(path, rejection)
             return None
         # A resolver may return more than the path, such as the file's status.
         for found in (result, *parts(result)):
@@ -46,6 +60,7 @@ class _Shape:
                 isinstance(found, str) and self._is_path(found, result)
             ):
                 return self.root / os.fsdecode(found)
+        self.code.note_rejection(path)
         return None
 
     def _is_path(self, text: str, result: object) -> bool:
@@ -61,21 +76,29 @@ class _Shape:
         return self.code(root, given)
 
 
-@sampling
-def adapt(settings: Mapping[str, Any]) -> ResolverSubject:
-    """Return the user's resolver as a subject. Raise FarmError if it has no known shape."""
-    code = Code(settings)
+@adapter("path", SHAPES)
+def adapt(sampler: Sampler) -> ResolverSubject:
+    """Return the user's resolver as a subject."""
+    code = sampler.code
     test_site = site.Site(site.make().base.resolve())
     mount_prefixes.announce([b""])
-    root = test_site.strict
-    for is_root_first, has_slash, root_type in itertools.product(
-        (True, False), (True, False), _root_types(code)
-    ):
-        shape = _Shape(code, root, root_type, has_slash, is_root_first)
-        if any(_finds(shape, name) for name in _SAMPLES):
-            return ResolverSubject(shape, test_site, code.features(Features))
-    code.attempt(f"{code.name.qualname}(root, '/hello.txt')", lambda: code(root, "/hello.txt"))
-    raise code.wrong_shape("path", SHAPES, code.missing_method())
+    shape = sampler.choose(_fitting(sampler, test_site.strict), code.missing_method())
+    # A resolver that forgets to strip the slash looks like one that takes relative paths.
+    evidence = f"it finds {_SAMPLES[0]!r}, but not '/{_SAMPLES[0]}'"
+    sampler.require(Trait.LEADING_SLASH, is_observed=shape.has_slash, evidence=evidence)
+    return ResolverSubject(shape, test_site, code.features(Features))
+
+
+def _fitting(sampler: Sampler, root: pathlib.Path) -> Iterator[tuple[str, _Shape]]:
+    code = sampler.code
+    for is_root_first, has_slash in itertools.product((True, False), repeat=2):
+        shapes = (_Shape(code, root, kind, has_slash, is_root_first) for kind in _root_types(code))
+        for shape in shapes:
+            if any(_finds(sampler, shape, name) for name in _SAMPLES):
+                yield shape.name, shape
+                break  # a new type hint outranks the contract's type, which the samples may pass
+    description = f"{code.name.qualname}(root, '/hello.txt')"
+    sampler.attempt(lambda: code(root, "/hello.txt"), description=description)
 
 
 def _root_types(code: Code) -> tuple[type, ...]:
@@ -85,8 +108,8 @@ def _root_types(code: Code) -> tuple[type, ...]:
     return (str, pathlib.Path)
 
 
-def _finds(shape: _Shape, name: str) -> bool:
-    with contextlib.suppress(Exception):  # a wrong shape can fail in any way
-        file = shape(f"/{name}")
-        return file is not None and file.samefile(shape.root / name)
+def _finds(sampler: Sampler, shape: _Shape, name: str) -> bool:
+    file = sampler.attempt(functools.partial(shape, f"/{name}"), shape=shape.name)
+    with contextlib.suppress(OSError, ValueError):  # then the result names no file
+        return isinstance(file, pathlib.Path) and file.samefile(shape.root / name)
     return False

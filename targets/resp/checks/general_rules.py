@@ -11,6 +11,7 @@ import re
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 
+from fuzzfarm.targets.resp.checks import rules
 from fuzzfarm.targets.resp.checks.deviations import not_a_command, repeated_keys
 from fuzzfarm.targets.resp.checks.scan import (
     AGGREGATES3,
@@ -21,10 +22,11 @@ from fuzzfarm.targets.resp.checks.scan import (
     number,
     scan,
 )
-from fuzzfarm.targets.resp.interface import COMMANDS, Features, ParseOutcome, Read, Style
+from fuzzfarm.targets.resp.interface import COMMANDS, Features, ParseOutcome, Read, Style, Trait
 from fuzzfarm.targets.resp.reference.parser import Limits
-from fuzzfarm.targets.toolkit.oracles import Violation, shown
+from fuzzfarm.targets.toolkit.oracles import KEY_NOTE, Violation, shown
 from fuzzfarm.targets.toolkit.results import cause_in
+from fuzzfarm.targets.toolkit.rules import Rule, depends_on, watches
 from fuzzfarm.targets.toolkit.values import scalars
 
 MODEST: Final = Limits(bulk=4096, array=64, depth=3)
@@ -38,6 +40,7 @@ _NULLS: Final = ((ord("$"), b"-1"), (ord("*"), b"-1"))
 _PART: Final = "a part of a frame"
 _UNLIMITED: Final = Limits(bulk=1 << 63, array=1 << 63, depth=1 << 63)
 _NUMBERED: Final = b":" + PAYLOADS3 + AGGREGATES3
+_OF_RESP3: Final = b"_,#(!=%~"
 _CANONICAL: Final = re.compile(rb"0|-?[1-9][0-9]*")
 _BEGUN_NUMBER: Final = re.compile(rb"(?:0|[1-9][0-9]?)?|(?:0|[1-9][0-9]?)\r")
 _LETTER: Final = re.compile(rb"[A-Za-z]")
@@ -72,12 +75,38 @@ class FrameDemand(NamedTuple):
     tokens: list[Token]
     flaw: str = ""
     """The kind of input that the frame is, if it must not be returned."""
+    rule: Rule = rules.VALUES
+    needs: tuple[str, ...] = ()
+    """The features and traits without which the demand would be lower. A search omits them."""
 
 
 def frames(data: bytes, features: Features, style: Style) -> list[FrameDemand]:
     """Return the demand for each top-level frame of a stream."""
     units = scan(data, resp3=features.resp3, limits=_UNLIMITED)
-    return [_demand_for(unit, data[unit.start : unit.end], features, style) for unit in units]
+    found = [_demand_for(unit, data[unit.start : unit.end], features, style) for unit in units]
+    if not watches:
+        return found
+    return [
+        frame._replace(needs=tuple(_needs(unit, frame)))
+        for unit, frame in zip(units, found, strict=True)
+    ]
+
+
+def _needs(unit: Unit, frame: FrameDemand) -> Iterator[str]:
+    """Yield the features and traits that make a parser owe this frame."""
+    if frame.data[:1] != b"*" or not_a_command(unit):
+        yield from ("reads", Trait.REPLIES)
+    if any(token.kind in _OF_RESP3 for token in unit.tokens):
+        yield "resp3"
+    if frame.demand not in (Demand.RETURN, Demand.WAIT):
+        return
+    for token in unit.tokens:
+        if token.kind in AGGREGATES3 and token.depth >= MODEST.depth:
+            yield "max-depth"
+        if token.kind in AGGREGATES3 and _length(token) > MODEST.array:
+            yield "max-elements"
+        if token.kind in PAYLOADS3 and _length(token) > MODEST.bulk:
+            yield "max-bulk-bytes"
 
 
 def _demand_for(unit: Unit, data: bytes, features: Features, style: Style) -> FrameDemand:
@@ -89,20 +118,21 @@ def _demand_for(unit: Unit, data: bytes, features: Features, style: Style) -> Fr
             Demand.NOTHING, data, tokens
         )  # an inline command, or one that is skipped
     if flaw := _flaw(unit, data):
-        if features.strict:
-            return FrameDemand(Demand.NOT_RETURN, data, tokens, flaw)
         # Lenient parsers accept much malformed input, but none may read letters as a number.
         is_plain = flaw == "a line that is no number" and _LETTER.search(tokens[-1].line or b"")
-        return FrameDemand(Demand.NOT_RETURN if is_plain else Demand.NOTHING, data, tokens, flaw)
+        demand = Demand.NOT_RETURN if is_plain or features.strict else Demand.NOTHING
+        return FrameDemand(demand, data, tokens, flaw, rules.NUMBERS if is_plain else rules.STRICT)
     if any(map(_is_unusual, tokens)) or (is_server and not_a_command(unit)):
         return FrameDemand(Demand.NOTHING, data, tokens)
     if excess := _excess(tokens, features):
         is_known = len(tokens) == 1  # the header alone shows it
-        return FrameDemand(Demand.REJECT if is_known else Demand.NOT_RETURN, data, tokens, excess)
+        demand = Demand.REJECT if is_known else Demand.NOT_RETURN
+        return FrameDemand(demand, data, tokens, f"a frame beyond {excess.name}", excess)
     is_optional = not all(_is_modest(token, features, style) for token in tokens)
     if not unit.complete:
         may_fail = is_optional or not _can_continue(tokens[-1])
-        return FrameDemand(Demand.NOT_RETURN if may_fail else Demand.WAIT, data, tokens, _PART)
+        demand = Demand.NOT_RETURN if may_fail else Demand.WAIT
+        return FrameDemand(demand, data, tokens, _PART, rules.WAITS)
     if style.hides_null and (tokens[0].line == b"-1" or data in (b"_\r\n", b"#f\r\n")):
         return FrameDemand(Demand.NOTHING, data, tokens)
     if repeated_keys(unit):
@@ -147,16 +177,16 @@ def _is_unusual(token: Token) -> bool:
     return is_odd_null or not _CANONICAL.fullmatch(token.line)
 
 
-def _excess(tokens: list[Token], features: Features) -> str:
-    """Return the declared limit that a frame exceeds, or ""."""
+def _excess(tokens: list[Token], features: Features) -> Rule | None:
+    """Return the rule of the declared limit that a frame exceeds, or None."""
     for token in tokens:
         if 0 < features.max_depth < token.depth:
-            return "a frame beyond max-depth"
+            return rules.MAX_DEPTH
         if token.kind == ord("$") and 0 < features.max_bulk_bytes < _length(token):
-            return "a frame beyond max-bulk-bytes"
+            return rules.MAX_BULK_BYTES
         if token.kind == ord("*") and 0 < features.max_elements < _length(token):
-            return "a frame beyond max-elements"
-    return ""
+            return rules.MAX_ELEMENTS
+    return None
 
 
 def _is_modest(token: Token, features: Features, style: Style) -> bool:
@@ -202,9 +232,9 @@ def require_frames(expected: list[FrameDemand], outcome: ParseOutcome, style: St
         headers = {(token.kind, token.line) for frame in expected for token in frame.tokens}
         if not style.misreads_null or headers.isdisjoint(_NULLS):
             raise
-        of_null = Violation(violation.summary, violation.detail, key=NULL)
-        of_null.args = violation.args
-        raise of_null from None
+        violation.oracle = NULL
+        violation.__notes__ = [f"{KEY_NOTE}{NULL}"]
+        raise
 
 
 def misreads_null(read: Read, features: Features, style: Style) -> bool:
@@ -224,20 +254,30 @@ def _require_frames(expected: list[FrameDemand], outcome: ParseOutcome, style: S
     values = outcome.frames
     for index, frame in enumerate(expected):
         if frame.demand is Demand.NOTHING:
+            frame.rule.excuse("parsers-differ")
             return
-        if index == len(values):
-            _require_reason(expected[index:], outcome.error)
-            return
-        if frame.demand in (Demand.RETURN, Demand.RETURN_OR_REJECT):
-            _require_data(frame, values[index], style)
-        elif isinstance(values[index], Exception) or type(values[index]) is style.error_class:
-            return  # the parser returns its rejection instead of raising it
-        else:
-            raise Violation(
-                f"the parser returns a value for {frame.flaw}",
-                f"{shown(frame.data)} gives {shown(values[index])}",
-                key=_BOUNDARY if frame.flaw == _PART else None,
-            )
+        depends_on(*frame.needs)
+        with frame.rule:
+            if index == len(values):
+                _require_reason(expected[index:], outcome.error)
+                return
+            if frame.demand in (Demand.RETURN, Demand.RETURN_OR_REJECT):
+                _require_data(frame, values[index], style)
+            elif isinstance(values[index], Exception) or type(values[index]) is style.error_class:
+                return  # the parser returns its rejection instead of raising it
+            else:
+                raise Violation(
+                    f"the parser returns a value for {frame.flaw}",
+                    f"{shown(frame.data)} gives {shown(values[index])}",
+                    key=_BOUNDARY if frame.flaw == _PART else None,
+                )
+    with rules.VALUES:
+        _require_end(expected, outcome)
+
+
+def _require_end(expected: list[FrameDemand], outcome: ParseOutcome) -> None:
+    """Raise Violation if a value or an error follows the last frame."""
+    values = outcome.frames
     if len(values) > len(expected):
         raise Violation(
             "the parser returns more values than the stream has frames",
@@ -257,6 +297,7 @@ def _require_reason(rest: list[FrameDemand], error: str | None) -> None:
     if not set(demands) <= {Demand.RETURN, Demand.WAIT}:
         return
     if error is not None:
+        depends_on(*(need for frame in rest for need in frame.needs))
         unread = b"".join(frame.data for frame in rest)
         is_incomplete = demands[:1] == [Demand.WAIT]
         raise Violation(
@@ -281,7 +322,7 @@ def _require_data(frame: FrameDemand, value: object, style: Style) -> None:
     for token in wanted:
         if token.line == b"OK":  # clients turn this reply into True
             return
-        if not any(_holds(scalar, token) for scalar in remaining):
+        if not any(_holds(scalar, token, style) for scalar in remaining):
             raise Violation(
                 f"the parser changes or loses {_NAMES[token.kind]}",
                 f"the frame is {shown(frame.data)}",
@@ -300,13 +341,20 @@ def _is_null(token: Token) -> bool:
     return token.kind == ord("$") and token.line == b"-1"
 
 
-def _holds(scalar: object, token: Token) -> bool:
+def lossless_forms(data: bytes) -> tuple[object, ...]:
+    """Return the representations of binary data from which a caller can restore it."""
+    return (data, data.decode("latin-1"), data.decode("utf-8", "surrogateescape"))
+
+
+def _holds(scalar: object, token: Token, style: Style) -> bool:
     """Return whether a scalar is one of the usual representations of a token's data."""
     data = token.payload if token.payload is not None else token.line or b""
     if isinstance(scalar, int | float):
         return token.kind == ord(",") or _equals_number(scalar, data)
     forms = (data, data.strip()) if token.kind == ord("+") else (data,)
     if isinstance(scalar, str):
+        if style.keeps_bytes and token.kind == ord("$"):
+            return scalar in lossless_forms(data)
         if not _is_text(data):
             return True  # any replacement of invalid UTF-8 will do
         return any(scalar in (form.decode(), form.decode("latin-1")) for form in forms)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from fuzzfarm.targets.resp.checks import general_rules
+from fuzzfarm.targets.resp.checks import general_rules, rules
 from fuzzfarm.targets.resp.checks.normalizing import view
 from fuzzfarm.targets.resp.inputs.frames import Array, Bulk, Frame
 from fuzzfarm.targets.resp.inputs.frames import encode as canonical
@@ -12,6 +12,7 @@ from fuzzfarm.targets.resp.inputs.valid_frames import generate
 from fuzzfarm.targets.resp.interface import Implementation, Style, modes, run
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation, shown
+from fuzzfarm.targets.toolkit.rules import depends_on
 from fuzzfarm.targets.toolkit.values import flattened
 
 _LOOK_ALIKES: Final = (
@@ -51,6 +52,8 @@ def _require_general_rules(data: bytes, subject: Implementation, style: Style) -
     features = subject.features
     frames = _commands(data) if subject.commands else generate(data, resp3=features.resp3)
     null = b"_\r\n" if features.resp3 else b"$-1\r\n"
+    if not subject.commands:  # these decide which frames the input stands for
+        depends_on("reads", "resp3")
     required, optional = [], []
     for encoded in (canonical(frame, null) for frame in frames):
         if general_rules.frames(encoded, features, style)[0].demand is general_rules.Demand.RETURN:
@@ -63,7 +66,8 @@ def _require_general_rules(data: bytes, subject: Implementation, style: Style) -
         general_rules.require(stream, run(subject, (stream,)), features, style)
     if frames and not subject.commands:
         # Each input tries only one pair, so that a parser which confuses it still passes others.
-        _require_distinct(_LOOK_ALIKES[len(data) % len(_LOOK_ALIKES)], subject)
+        with rules.DISTINCT:
+            _require_distinct(_LOOK_ALIKES[len(data) % len(_LOOK_ALIKES)], subject)
 
 
 def _require_distinct(pair: tuple[str, bytes, bytes], subject: Implementation) -> None:

@@ -5,11 +5,11 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import functools
-from collections.abc import Iterable, Mapping, Sequence
-from typing import Any, Final
+from collections.abc import Iterable, Sequence
+from typing import Final
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject import readers
-from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code, sampling
+from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import Sampler, adapter
 from fuzzfarm.targets.resp.checks import general_rules
 from fuzzfarm.targets.resp.checks.scan import scan
 from fuzzfarm.targets.resp.interface import (
@@ -19,8 +19,8 @@ from fuzzfarm.targets.resp.interface import (
     Implementation,
     ParseOutcome,
     Style,
+    Trait,
 )
-from fuzzfarm.targets.toolkit import remarks
 from fuzzfarm.targets.toolkit.values import scalars
 
 SHAPES: Final = (
@@ -28,27 +28,30 @@ SHAPES: Final = (
     "a class with feed(bytes), which returns the values or has a method that does",
     "read(stream) for a file, a socket or an asyncio stream",
 )
+_NO_TEXT: Final = b"\xff\xfe"
 _REPLIES: Final = {b"+PONG\r\n": b"PONG", b":42\r\n": b"42", b"$4\r\nbulk\r\n": b"bulk"}
 """Frames that are no commands, and their data."""
 
 
-@sampling
-def adapt(settings: Mapping[str, Any]) -> Implementation:
-    """Return the user's parser as a subject. Raise FarmError if it has no known shape."""
-    code = Code(settings)
-    reader = readers.recognize(code, _SAMPLE)
-    if reader is None:
-        raise code.wrong_shape("resp", SHAPES, code.missing_method())
+@adapter("resp", SHAPES)
+def adapt(sampler: Sampler) -> Implementation:
+    """Return the user's parser as a subject."""
+    code = sampler.code
+    reader = sampler.choose(readers.fitting(sampler, _SAMPLE), code.missing_method())
+    reader = readers.under_contract(sampler, reader, _SAMPLE)
 
     def read(chunks: Iterable[bytes]) -> ParseOutcome:
-        return ParseOutcome(*reader(chunks))
+        chunks = tuple(chunks)
+        values, rejection = reader(chunks)
+        if rejection is not None and len(chunks) == 1:
+            code.note_rejection(chunks[0], rejection)
+        return ParseOutcome(values, rejection)
 
     features = code.features(Features)
     if not features.reads:
-        features = dataclasses.replace(features, reads=_kind_of_input(reader))
-        if features.reads == COMMANDS:
-            remarks.unchecked("frames other than commands", f'reads = "{REPLIES}"')
-    style = _style(reader)
+        owes_replies = sampler.owes(Trait.REPLIES, is_observed=_reads_replies(reader))
+        features = dataclasses.replace(features, reads=REPLIES if owes_replies else COMMANDS)
+    style = _style(sampler, reader)
     style = dataclasses.replace(
         style, misreads_null=general_rules.misreads_null(read, features, style)
     )
@@ -88,29 +91,38 @@ def _split(data: bytes) -> list[bytes]:
 
 
 _SAMPLE: Final = readers.Sample(
-    b"*2\r\n$3\r\nGET\r\n$3\r\nkey\r\n", b"*1\r\n$4\r\nPING\r\n", _fits, _split
+    b"*2\r\n$3\r\nGET\r\n$3\r\nkey\r\n", b"*1\r\n$4\r\nPING\r\n", _fits, _split, b"*x\r\n"
 )
 
 
-def _kind_of_input(reader: readers.Reader) -> str:
-    """Return REPLIES if the parser reads any frame that is no command, so that one bug in it
-    cannot switch their checks off.
+def _reads_replies(reader: readers.Reader) -> bool:
+    """Return whether the parser reads any frame that is no command.
+
+    One frame is enough, so that one bug cannot switch the checks of all off.
     """
     for frame, data in _REPLIES.items():
         values = _values(reader, frame)
         if len(values) == 1 and data in _texts(values[0]):
-            return REPLIES
-    return COMMANDS
+            return True
+    return False
 
 
-def _style(reader: readers.Reader) -> Style:
-    command = scalars(_values(reader, _SAMPLE.first))
+def _style(sampler: Sampler, reader: readers.Reader) -> Style:
+    values = _values(reader, _SAMPLE.first)
+    command = scalars(values)
     replies = [scalars(_values(reader, frame)) for frame in _REPLIES]
     errors = _values(reader, b"-ERR no\r\n")
     has_class = bool(errors) and type(errors[0]).__module__ != "builtins"
+    is_plain = len(command) == 2 and all(len(found) <= 1 for found in replies)
+    if values and type(values[0]) is list:  # a class of the parser's own may have further fields
+        is_plain = sampler.owes(Trait.PLAIN_LISTS, is_observed=is_plain)
+    binary = scalars(_values(reader, b"*2\r\n$3\r\nGET\r\n$2\r\n%s\r\n" % _NO_TEXT))
+    is_lossless = any(form in binary for form in general_rules.lossless_forms(_NO_TEXT))
+    keeps_bytes = sampler.owes(Trait.BINARY_STRINGS, is_observed=is_lossless)
     return Style(
-        is_plain=len(command) == 2 and all(len(found) <= 1 for found in replies),
-        decodes="key" in command,
+        is_plain=is_plain,
+        decodes="key" in command and not keeps_bytes,
+        keeps_bytes=keeps_bytes,
         hides_null=reader.hides_null,
         error_class=type(errors[0]) if has_class else None,
     )

@@ -8,6 +8,7 @@ from __future__ import annotations
 import calendar
 import datetime
 import functools
+import re
 import zoneinfo
 from typing import Final
 
@@ -19,6 +20,7 @@ from fuzzfarm.targets.scheduler.checks.cron.schedule import DueTimes
 from fuzzfarm.targets.scheduler.checks.cron.strict_grammar import read
 from fuzzfarm.targets.scheduler.checks.cron.terms import MONTHS, WEEKDAYS
 from fuzzfarm.targets.scheduler.interface import Features
+from fuzzfarm.targets.toolkit.rules import depends_on, watches
 
 RANGES: Final = {
     "minute": (0, 59),
@@ -123,6 +125,23 @@ def _terms(draw: st.DrawFn, field: str, features: Features) -> str:
     last = draw(st.integers(first + 1, high))
     step = f"/{draw(st.integers(1, last - first))}" if kind == "step" else ""
     return f"{first}-{last}{step}"
+
+
+def note_features(expression: str, zone: str) -> None:
+    """Record the features without which a job would not have been drawn."""
+    if not watches:
+        return
+    _, _, day, _, weekday = expression.split()
+    ranges = re.findall(r"(\d+)-(\d+)", expression)
+    uses = {
+        "zones": zone != "UTC",
+        "days": "*" not in (day, weekday),
+        "syntax:names": any(map(str.isalpha, expression)),
+        "syntax:sunday-7": "7" in weekday,
+        "syntax:open-steps": re.search(r"(?:^|[ ,])\d+/", expression) is not None,
+        "syntax:wrapping-ranges": any(int(first) > int(last) for first, last in ranges),
+    }
+    depends_on(*(feature for feature, is_used in uses.items() if is_used))
 
 
 @functools.cache

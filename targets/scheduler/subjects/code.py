@@ -8,16 +8,18 @@ from __future__ import annotations
 import datetime
 import functools
 import inspect
-from collections.abc import Callable, Generator, Iterable, Mapping
+import itertools
+from collections.abc import Callable, Generator, Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code, sampling
+from fuzzfarm.targets.frontends.pyfunction.as_subject import binding
+from fuzzfarm.targets.frontends.pyfunction.as_subject.binding import Binding, Role
+from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
+from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import MisfitError, Sampler, adapter
 from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline, imported
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import moment_of
-from fuzzfarm.targets.scheduler.interface import Features, NextTime, Parts
-from fuzzfarm.targets.scheduler.subjects.code_calls import Form, ParameterRoles, in_form
-from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.toolkit import remarks
+from fuzzfarm.targets.scheduler.interface import Features, NextTime, Parts, Trait
+from fuzzfarm.targets.scheduler.subjects.code_times import Form, converted, in_form
 from fuzzfarm.targets.toolkit.oracles import Violation, shown
 
 SHAPES: Final = (
@@ -37,24 +39,50 @@ _METHODS: Final = {
 """The usual names of each method of the interface."""
 _ROLES: Final = {"add": ("name", "expression", "now"), "run_due": ("now",), "restart": ("now",)}
 """The roles of a method's required parameters in order, unless they are `name` and `now`."""
+_PARAMETERS: Final = (
+    Role("name", r"(job_?|task_?)?(name|id|key)"),
+    Role("expression", r"(cron_?)?(expr|expression|spec|pattern|schedule|string)|cron|crontab"),
+    Role(
+        "now",
+        r"now|after|at|when|since|start|base|moment|dt|ts|time|timestamp|(now|after)_\w+"
+        r"|(current|start|base|from)_(time|date|dt)",
+    ),
+    Role("zone", r"zone|tz|tzinfo|time_?zone"),
+    Role("callback", r"callback|func|function|fn|action|handler|target"),
+    Role("clock", r"clock|(time|now)_?(fn|func)", keeps_default=True),  # a default is virtual too
+)
 _SAMPLE: Final = "* * * * *"
 _SAMPLE_S: Final = 1_709_294_430  # 2024-03-01 12:00:30
 _LONGEST_DELAY_S: Final = 10**9
 """The number above which a result is a timestamp, rather than the seconds to wait."""
 
 
-@sampling
-def adapt(settings: Mapping[str, Any]) -> Parts:
-    """Return the user's code as a subject. Raise FarmError if it has no known shape."""
-    code = imported(settings)
-    features = code.features(Features)
-    parts = (_scheduler if inspect.isclass(code.function) else _function)(code, features)
-    if parts is None:
-        raise code.wrong_shape("scheduler", SHAPES)
+@adapter("scheduler", SHAPES, imported)
+def adapt(sampler: Sampler) -> Parts:
+    """Return the user's code as a subject."""
+    features = sampler.code.features(Features)
+    shapes = _schedulers if inspect.isclass(sampler.code.function) else _functions
+    # Only the first counts, because samples may pass with a form that the hints no longer name.
+    parts = sampler.choose(itertools.islice(shapes(sampler, features), 1))
+    for trait in Trait:
+        evidence = f"it has no suitable method {trait}"
+        sampler.require(trait, is_observed=trait in parts.names, evidence=evidence)
     return parts
 
 
-def _forms(calls: Iterable[ParameterRoles]) -> list[Form]:
+def _roles_of(
+    function: Any, order: Sequence[str], named: Sequence[str], *, skip: int = 0
+) -> Binding:
+    """Match a function's parameters. `skip` is 1 for a method that is taken from its class."""
+    roles = [role for role in _PARAMETERS if role.name in (*order, *named)]
+    return binding.match(function, roles, order, skip)
+
+
+def _bound(roles: Binding, function: Any, form: Form, values: Mapping[str, Any]) -> Any:
+    return roles.bind(function, converted(values, roles, form))
+
+
+def _forms(calls: Iterable[Binding]) -> list[Form]:
     """Return the representations of a time to try. A type hint decides which comes first."""
     hints = " ".join(call.hint("now") for call in calls)
     if hints.strip() and "datetime" not in hints:
@@ -62,24 +90,23 @@ def _forms(calls: Iterable[ParameterRoles]) -> list[Form]:
     return list(Form)
 
 
-def _function(code: Code, features: Features) -> Parts | None:
+def _functions(sampler: Sampler, features: Features) -> Iterator[tuple[str, Parts]]:
+    code = sampler.code
     name = code.name.qualname
-    try:
-        calls = _calls_of_function(code, features)
-    except (TypeError, ValueError):  # it has no signature
-        code.sample(_SAMPLE)
-        return None
-    takes_zone = any("zone" in call.roles for call in calls)
-    fitting: list[Parts] = []
+    calls = _calls_of_function(code, features)
+    takes_zone = any(call.takes("zone") for call in calls)
+    wrong: dict[str, Parts] = {}
     for form in _forms(calls):
         if features.zones and form is not Form.AWARE and not (form.is_number and takes_zone):
             continue
+        shape = f"next_time(expression, after) with {form.value}"
         ask = functools.partial(_answer, code, calls, form)
         with Timeline(begin_s=_SAMPLE_S, is_asynchronous=code.is_asynchronous) as timeline:
             after = moment_of(_SAMPLE_S)
-            answer = code.attempt(
-                f"{name}({_SAMPLE!r}, {in_form(after, form)!r})",
+            answer = sampler.attempt(
                 functools.partial(ask, timeline, _SAMPLE, after),
+                shape=shape,
+                description=f"{name}({_SAMPLE!r}, {in_form(after, form)!r})",
             )
         if (found := _time_in(answer, after)) is None:
             continue
@@ -90,25 +117,26 @@ def _function(code: Code, features: Features) -> Parts | None:
             is_asynchronous=code.is_asynchronous,
         )
         if found == moment_of(_SAMPLE_S + 30):
-            return parts
-        fitting.append(parts)
+            yield shape, parts
+        else:
+            wrong[shape] = parts
     # A wrong time is for the check to report, because a bug must not look like a wrong shape.
-    return fitting[0] if fitting else None
+    yield from sorted(wrong.items(), key=lambda item: item[0] != code.contract.shape)
 
 
-def _calls_of_function(code: Code, features: Features) -> list[ParameterRoles]:
+def _calls_of_function(code: Code, features: Features) -> list[Binding]:
     """Return the call of the function, after that of its class if it is a method."""
     zone = ("zone",) if features.zones else ()
     if not code.is_method:
-        return [ParameterRoles.of(code.function, ("expression", "now", *zone), ())]
-    method = ParameterRoles.of(code.function, ("now",), ("expression", *zone), skip=1)
-    left = [role for role in ("expression", "now", *zone) if role not in method.roles]
-    return [ParameterRoles.of(code.owner, left, ()), method]
+        return [_roles_of(code.function, ("expression", "now", *zone), ())]
+    method = _roles_of(code.function, ("now",), ("expression", *zone), skip=1)
+    left = [role for role in ("expression", "now", *zone) if not method.takes(role)]
+    return [_roles_of(code.owner, left, ()), method]
 
 
 def _answer(
     code: Code,
-    calls: list[ParameterRoles],
+    calls: list[Binding],
     form: Form,
     timeline: Timeline,
     expression: str,
@@ -117,9 +145,9 @@ def _answer(
     values = {"expression": expression, "now": after, "zone": str(after.tzinfo)}
     function = code.function
     if code.is_method:
-        instance = code.call(timeline.run, calls[0].bind(code.owner, form, values))
+        instance = code.call(_bound(calls[0], code.owner, form, values), time=timeline)
         function = getattr(instance, code.name.qualname.rpartition(".")[2])
-    answer = code.call(timeline.run, calls[-1].bind(function, form, values))
+    answer = code.call(_bound(calls[-1], function, form, values), time=timeline)
     if form is Form.MILLISECONDS and type(answer) in (int, float):
         return answer / 1000
     return answer
@@ -152,26 +180,25 @@ def _time_in(answer: object, after: datetime.datetime) -> datetime.datetime | No
         return None
 
 
-def _scheduler(code: Code, features: Features) -> Parts | None:
+def _schedulers(sampler: Sampler, features: Features) -> Iterator[tuple[str, Parts]]:
+    code = sampler.code
     shape = _Shape(code.function, features)
     if missing := [name for name in ("add", "remove", "run_due") if name not in shape.names]:
-        reason = f"{code.name.qualname} has no suitable method {' or '.join(missing)}"
-        raise code.wrong_shape("scheduler", SHAPES, reason)
+        raise MisfitError(f"{code.name.qualname} has no suitable method {' or '.join(missing)}")
+    if features.zones and not shape.calls["add"].takes("zone"):
+        raise MisfitError(
+            f"it declares zones, but {shape.names['add']} has no parameter `zone`, `tz` or "
+            "`timezone`"
+        )
     for form in _forms(shape.calls.values()):
         make = functools.partial(_Scheduler, code, shape, form)
         parts = Parts(features, make, None, shape.names, shape.is_asynchronous)
         calls = f"{shape.names['add']}('a', {_SAMPLE!r}) and then {shape.names['run_due']}()"
-        runs = code.attempt(calls, functools.partial(_sample_runs, parts))
+        name = f"{shape.names['add']}, {shape.names['run_due']} with {form.value}"
+        sample = functools.partial(_sample_runs, parts)
+        runs = sampler.attempt(sample, shape=name, description=calls)
         if isinstance(runs, list) and "a" in runs:
-            if features.zones and "zone" not in shape.calls["add"].roles:
-                raise FarmError(
-                    f"{code.name} declares zones, but {shape.names['add']} has no parameter "
-                    "`zone`, `tz` or `timezone`"
-                )
-            if not features.missed:
-                remarks.unchecked("the policy for missed runs", 'missed = "once"')
-            return parts
-    return None
+            yield name, parts
 
 
 def _sample_runs(parts: Parts) -> list[str]:
@@ -192,22 +219,19 @@ class _Shape:
 
     def __init__(self, kind: Any, features: Features) -> None:
         self.names: dict[str, str] = {}
-        self.calls: dict[str, ParameterRoles] = {}
+        self.calls: dict[str, Binding] = {}
         for method, candidates in _METHODS.items():
             for name in (it for it in candidates if callable(getattr(kind, it, None))):
                 roles = _ROLES.get(method, ("name", "now"))
                 more = ("callback", *["zone"] * features.zones) if method == "add" else ()
-                call = ParameterRoles.of(getattr(kind, name), roles, more, skip=1)
+                call = _roles_of(getattr(kind, name), roles, more, skip=1)
                 # A `pause()` without a name stops the whole scheduler.
-                if all(role in call.roles for role in roles if role != "now"):
+                if all(call.takes(role) for role in roles if role != "now"):
                     self.names[method], self.calls[method] = name, call
                     break
         if "resume" not in self.names:
             self.names.pop("pause", None)
-        self.constructor = ParameterRoles.of(kind, (), ("now", "clock"))
-        clock = self.constructor.roles.get("clock")
-        if clock is not None and clock.default is not clock.empty:  # the default is virtual too
-            self.constructor = ParameterRoles.of(kind, (), ("now",))
+        self.constructor = _roles_of(kind, (), ("now", "clock"))
         methods = (getattr(kind, name) for name in self.names.values())
         self.is_asynchronous = any(map(inspect.iscoroutinefunction, methods))
 
@@ -219,7 +243,8 @@ class _Scheduler:
         self._code, self._shape, self._form, self._timeline = code, shape, form, timeline
         self._called: list[str] = []
         values = {"now": self._now(), "clock": lambda: in_form(self._now(), form)}
-        self._instance = timeline.run(shape.constructor.bind(code.function, form, values))
+        make = _bound(shape.constructor, code.function, form, values)
+        self._instance = code.call(make, time=timeline, may_reject=False)
 
     def add(self, name: str, expression: str, now: datetime.datetime, zone: str) -> None:
         def callback(*_: object, **__: object) -> _Done:
@@ -254,8 +279,8 @@ class _Scheduler:
 
     def _call(self, method: str, **values: object) -> Any:
         function = getattr(self._instance, self._shape.names[method])
-        call = self._shape.calls[method].bind(function, self._form, values)
-        return self._code.call(self._timeline.run, call)
+        call = _bound(self._shape.calls[method], function, self._form, values)
+        return self._code.call(call, time=self._timeline)
 
 
 class _Done:

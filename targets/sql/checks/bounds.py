@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from typing import Final
 
+from fuzzfarm.targets.sql.checks import rules
 from fuzzfarm.targets.sql.interface import Implementation, read
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -27,7 +28,8 @@ def check(data: bytes, subject: Implementation) -> None:
         note("sent", statement)
         digest = subject.digest(statement) if subject.digest else None
         if digest is not None and not subject.is_exact:
-            _require_declared(statement, digest, subject.features.growth)
+            with rules.BOUNDED:
+                _require_declared(statement, digest, subject.features.growth)
         elif digest is not None and len(digest) > len(statement) + SLACK:
             raise Violation(
                 f"bounds: the digest is longer than its text, {how}",

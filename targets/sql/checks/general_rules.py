@@ -12,11 +12,12 @@ import zlib
 from collections.abc import Callable, Iterator, Mapping
 from typing import Final
 
-from fuzzfarm.targets.sql.checks import portable_statements
+from fuzzfarm.targets.sql.checks import portable_statements, rules
 from fuzzfarm.targets.sql.checks.portable_statements import Token, TokenKind
 from fuzzfarm.targets.sql.interface import CASE, COMMENTS, LIST_LENGTH, WHITESPACE, Features
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.rules import Rule
 
 Digest = Callable[[str], str | None]
 _VERBS: Final = frozenset(("select", "insert", "update", "delete"))
@@ -51,16 +52,22 @@ class _Statement:
         """Return whether the changes leave the digest as it is."""
         return self.digest_with(changes)[1] == self.expected
 
-    def require_same(self, what: str, changes: Mapping[int, str]) -> None:
+    def require_same(self, rule: Rule, what: str, changes: Mapping[int, str]) -> None:
         """Raise Violation if the changes give another digest. A parser may reject them."""
-        _, digest = self.digest_with(changes)
-        if digest is not None and digest != self.expected:
-            raise Violation(
-                f"literals: the digest depends on {what}",
-                "the first and the last statement differ in nothing else",
-                expected=self.expected,
-                actual=digest,
-            )
+        text, digest = self.digest_with(changes)
+        if text == self.text:
+            return
+        if digest is None:
+            rule.excuse("rejected")
+            return
+        with rule:
+            if digest != self.expected:
+                raise Violation(
+                    f"literals: the digest depends on {what}",
+                    "the first and the last statement differ in nothing else",
+                    expected=self.expected,
+                    actual=digest,
+                )
 
     def indexes(self, kind: TokenKind) -> list[int]:
         """Return the positions of the tokens of a kind."""
@@ -73,19 +80,22 @@ class _Statement:
 
 def require(text: str, digest: Digest, features: Features) -> None:
     """Raise Violation if the digest of a statement like `text` depends on the wrong things."""
-    tokens = portable_statements.tokens(text, features.dialect)
+    tokens = portable_statements.in_dialect(text, features.dialect)
     meaning = [token for token in tokens if token.kind not in (TokenKind.BLANK, TokenKind.COMMENT)]
     if not meaning or meaning[0].text.lower() not in _VERBS:
         tokens = [*portable_statements.tokens("SELECT a FROM t WHERE b = ", ""), *tokens]
     statement = _Statement(tokens, digest)
     if statement.expected is None:
+        rules.HIDES_LITERALS.excuse("rejected")
         return
     is_unchanged = statement.expected.split() == statement.text.split()
     if is_unchanged and not _SIMPLE.fullmatch(statement.text):
-        return  # a parser may return what it cannot parse
+        rules.HIDES_LITERALS.excuse("unchanged")  # a parser may return what it cannot parse
+        return
     values = list(_values(tokens))
     for kind in (TokenKind.STRING, TokenKind.NUMBER):
-        _require_hidden(statement, kind, [at for at in values if tokens[at].kind is kind])
+        with rules.HIDES_LITERALS:
+            _require_hidden(statement, kind, [at for at in values if tokens[at].kind is kind])
     _require_layout(statement, features)
     if LIST_LENGTH in features.ignores:
         _require_folded(statement, values)
@@ -143,25 +153,29 @@ def _require_hidden(statement: _Statement, kind: TokenKind, indexes: list[int]) 
                 statement.plain[index],
                 actual=statement.expected,
             )
-    statement.require_same(kind.value, statement.own(indexes))
+    statement.require_same(rules.HIDES_LITERALS, kind.value, statement.own(indexes))
 
 
 def _require_layout(statement: _Statement, features: Features) -> None:
     """Check comments, whitespace and case as declared, or as far as plain ones are ignored."""
     comments, blanks = statement.indexes(TokenKind.COMMENT), statement.indexes(TokenKind.BLANK)
-    if COMMENTS in features.ignores:
-        statement.require_same(TokenKind.COMMENT.value, dict.fromkeys(comments, "/* other */"))
-        if WHITESPACE in features.ignores:
-            statement.require_same(TokenKind.COMMENT.value, statement.own(comments))
+    comment, blank = TokenKind.COMMENT.value, TokenKind.BLANK.value
     # Dropping a line comment may leave another amount of whitespace than a block comment.
     if statement.ignores(dict.fromkeys(comments, "-- other\n")):
-        statement.require_same(TokenKind.COMMENT.value, statement.own(comments))
-    if WHITESPACE in features.ignores or statement.ignores(dict.fromkeys(blanks, " \t\n")):
-        statement.require_same(TokenKind.BLANK.value, statement.own(blanks))
+        statement.require_same(rules.SAME_LAYOUT, comment, statement.own(comments))
+    if COMMENTS in features.ignores:
+        others = dict.fromkeys(comments, "/* other */")
+        statement.require_same(rules.IGNORES_COMMENTS, comment, others)
+        if WHITESPACE in features.ignores:
+            statement.require_same(rules.IGNORES_LINE_COMMENTS, comment, statement.own(comments))
+    if WHITESPACE in features.ignores:
+        statement.require_same(rules.IGNORES_WHITESPACE, blank, statement.own(blanks))
+    elif statement.ignores(dict.fromkeys(blanks, " \t\n")):
+        statement.require_same(rules.SAME_LAYOUT, blank, statement.own(blanks))
     if CASE in features.ignores:
         words = statement.own(statement.indexes(TokenKind.WORD))
         keywords = {at: word.swapcase() for at, word in words.items() if word.lower() in _KEYWORDS}
-        statement.require_same("the case of a keyword", keywords)
+        statement.require_same(rules.IGNORES_CASE, "the case of a keyword", keywords)
 
 
 def _require_folded(statement: _Statement, values: list[int]) -> None:
@@ -177,7 +191,7 @@ def _require_folded(statement: _Statement, values: list[int]) -> None:
     if found := re.search(r"I *\( *\?(?: *, *\?)* *\)", shape):
         index = values[shape[: found.end()].count("?") - 1]
         longer = f"{statement.plain[index]}, {statement.plain[index]}"
-        statement.require_same("the length of a list", {index: longer})
+        statement.require_same(rules.IGNORES_LIST_LENGTH, "the length of a list", {index: longer})
 
 
 def _letter(token: Token) -> str:
@@ -189,22 +203,26 @@ def _letter(token: Token) -> str:
 def _require_names(statement: _Statement, features: Features) -> None:
     """Raise Violation if a statement with another table or name has the same digest."""
     tokens = statement.tokens
-    changes: list[tuple[str, int, str]] = []
+    changes: list[tuple[Rule, str, int, str]] = []
     if _SIMPLE.fullmatch(statement.text):
-        changes.append(("the table", 6, f"{tokens[6].text}x"))
+        changes.append((rules.KEEPS_TABLE, "the table", 6, f"{tokens[6].text}x"))
     for index, token in enumerate(tokens if features.keeps_names else ()):
         if token.kind is TokenKind.WORD and _NAME.fullmatch(token.text):
-            changes.append(("a name", index, f"{token.text}7"))
+            changes.append((rules.KEEPS_NAMES, "a name", index, f"{token.text}7"))
         elif token.kind is TokenKind.NAME:
-            changes.append(("a name", index, f"{token.text[:-1]}7{token.text[-1]}"))
+            changes.append(
+                (rules.KEEPS_NAMES, "a name", index, f"{token.text[:-1]}7{token.text[-1]}")
+            )
         elif token.text in ("=", "<", ">"):
-            changes.append((TokenKind.SIGN.value, index, "<" if token.text == ">" else ">"))
+            sign = "<" if token.text == ">" else ">"
+            changes.append((rules.KEEPS_NAMES, TokenKind.SIGN.value, index, sign))
     if not changes:
         return
-    what, index, other = changes[zlib.crc32(statement.text.encode()) % len(changes)]
+    rule, what, index, other = changes[zlib.crc32(statement.text.encode()) % len(changes)]
     text, digest = statement.digest_with({index: other})
-    if digest == statement.expected:
-        raise Violation(
-            f"literals: the digest ignores {what}",
-            f"{statement.text!r} and {text!r} both give {digest!r}",
-        )
+    with rule:
+        if digest == statement.expected:
+            raise Violation(
+                f"literals: the digest ignores {what}",
+                f"{statement.text!r} and {text!r} both give {digest!r}",
+            )

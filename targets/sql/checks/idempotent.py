@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from fuzzfarm.targets.sql.checks import portable_statements
+from fuzzfarm.targets.sql.checks import portable_statements, rules
 from fuzzfarm.targets.sql.interface import Implementation, read
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -13,17 +13,18 @@ def check(data: bytes, subject: Implementation) -> None:
     text, _ = read(data)
     if not subject.is_exact:
         text = portable_statements.written(
-            portable_statements.tokens(text, subject.features.dialect)
+            portable_statements.in_dialect(text, subject.features.dialect)
         )
     note("sent", text)
     digest = subject.digest(text) if subject.digest else None
     if subject.digest is None or digest is None:
         return
     again = subject.digest(digest)
-    if again != digest and (again is not None or subject.is_exact):
-        raise Violation(
-            "idempotent: normalizing a digest changes it",
-            key="idempotent: the digest of a digest is another one",
-            expected=digest,
-            actual=again,
-        )
+    with rules.IDEMPOTENT:
+        if again != digest and (again is not None or subject.is_exact):
+            raise Violation(
+                "idempotent: normalizing a digest changes it",
+                key="idempotent: the digest of a digest is another one",
+                expected=digest,
+                actual=again,
+            )

@@ -13,6 +13,7 @@ import zlib
 from collections.abc import Iterator
 from typing import Final
 
+from fuzzfarm.targets.sql.checks import rules
 from fuzzfarm.targets.sql.checks.scan import (
     COMMENT,
     DOLLAR_TEXT,
@@ -73,17 +74,18 @@ def check(data: bytes, subject: Implementation) -> None:
         run(_encoded(text))
         return
     oracle = f"linear: {name}"
-    if large is not None:
-        large_growth.require_linear(oracle, lambda data: run(_encoded(read(data)[0])), large)
-        return
-    growth.require_brief(oracle, run, _encoded(text))
-    _require_brief_within(oracle, run, text)
-    if grown is None:
-        run(_encoded(text))
-    else:
-        # All lexer rules run in one function, so the stack cannot distinguish their bugs.
-        oracle += next((f" of {name}" for it, name in _OPENERS.items() if it in grown.left), "")
-        growth.require_slope(oracle, run, grown, limit_bytes=LIMIT_BYTES)
+    with rules.LINEAR:
+        if large is not None:
+            large_growth.require_linear(oracle, lambda data: run(_encoded(read(data)[0])), large)
+            return
+        growth.require_brief(oracle, run, _encoded(text))
+        _require_brief_within(oracle, run, text)
+        if grown is None:
+            run(_encoded(text))
+        else:
+            # All lexer rules run in one function, so the stack cannot distinguish their bugs.
+            oracle += next((f" of {name}" for it, name in _OPENERS.items() if it in grown.left), "")
+            growth.require_slope(oracle, run, grown, limit_bytes=LIMIT_BYTES)
 
 
 def _run(operation: Operation, options: bytes, data: bytes) -> object:

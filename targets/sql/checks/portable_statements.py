@@ -13,6 +13,7 @@ from typing import Final, NamedTuple
 
 from fuzzfarm.targets.sql.checks import scan
 from fuzzfarm.targets.sql.interface import MYSQL, POSTGRESQL
+from fuzzfarm.targets.toolkit.rules import depends_on, watches
 
 MOST_TOKENS: Final = 80
 _NUMBER: Final = re.compile(r"[0-9]{1,9}(?:\.[0-9]{1,9})?(?:[eE][+-]?[0-9])?|\.[0-9]{1,9}")
@@ -55,6 +56,14 @@ def tokens(text: str, dialect: str) -> list[Token]:
         if found and _may_merge(found[-1], token):
             found.append(Token(TokenKind.BLANK, " "))
         found.append(token)
+    return found
+
+
+def in_dialect(text: str, dialect: str) -> list[Token]:
+    """Return the tokens for an input, and record whether they depend on the declared dialect."""
+    found = tokens(text, dialect)
+    if watches and dialect and found != tokens(text, ""):
+        depends_on("dialect")
     return found
 
 

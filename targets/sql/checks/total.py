@@ -9,6 +9,7 @@ import re
 import zlib
 from typing import Final
 
+from fuzzfarm.targets.sql.checks import rules
 from fuzzfarm.targets.sql.checks.scan import is_blank
 from fuzzfarm.targets.sql.interface import Choices, Implementation, divide, read
 from fuzzfarm.targets.support.effort import Account
@@ -69,11 +70,12 @@ def _run(data: bytes, body: bytes, subject: Implementation) -> None:
         nonlocal result
         result = operation(text, Choices(options))
 
-    if len(body) <= growth.BRIEF_BYTES:
-        growth.require_brief(f"total: {name}", run, body)
-    else:
-        run(body)
-    _require_answer(name, text, result, is_exact=subject.is_exact)
+    with rules.ANSWERS:
+        if len(body) <= growth.BRIEF_BYTES:
+            growth.require_brief(f"total: {name}", run, body)
+        else:
+            run(body)
+        _require_answer(name, text, result, is_exact=subject.is_exact)
 
 
 def _require_answer(name: str, text: str, result: object, *, is_exact: bool) -> None:

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
-from typing import Any, Final
+from collections.abc import Iterator
+from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code, sampling
-from fuzzfarm.targets.sql.interface import Features, Implementation
+from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import Sampler, adapter
+from fuzzfarm.targets.sql.checks import rules
+from fuzzfarm.targets.sql.interface import Features, Implementation, Trait
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.results import RejectionError
@@ -16,17 +17,19 @@ from fuzzfarm.targets.toolkit.values import parts
 SHAPES: Final = (
     "normalize(str), which returns the statement without its literals, alone or in a record",
 )
+_CALL: Final = "normalize(str)"
 _SAMPLES: Final = ("SELECT a FROM t WHERE b = 1", "INSERT INTO t VALUES ('x')")
 
 
-@sampling
-def adapt(settings: Mapping[str, Any]) -> Implementation:
-    """Return the user's normalizer as a subject. Raise FarmError if it has another shape."""
-    code = Code(settings)
-    results = [code.sample(text) for text in _SAMPLES]
-    field = _field_of_digest(results[0])
-    if field is None and not any(isinstance(result, str) for result in results):
-        raise code.wrong_shape("sql", SHAPES, code.missing_method())
+@adapter("sql", SHAPES)
+def adapt(sampler: Sampler) -> Implementation:
+    """Return the user's normalizer as a subject."""
+    code = sampler.code
+    results = [sampler.sample(text, shape=_CALL) for text in _SAMPLES]
+    field = sampler.choose(_shapes(results), code.missing_method())
+    for trait, text, result in zip(Trait, _SAMPLES, results, strict=True):
+        is_rejected = result is None or isinstance(result, RejectionError)
+        sampler.require(trait, is_observed=not is_rejected, evidence=f"it rejects {text!r}")
     may_return_none = re.search("None|Optional", code.hints.get("return", "")) is not None
 
     def digest(text: str) -> str | None:
@@ -34,12 +37,17 @@ def adapt(settings: Mapping[str, Any]) -> Implementation:
             result = code(text)
         except RejectionError as rejection:
             note("rejected with", rejection.error)
+            code.note_rejection(text, rejection)
             return None
         if field is not None and field < len(fields := parts(result)):
             result = fields[field]
-        if isinstance(result, str) or (result is None and may_return_none):
+        if isinstance(result, str):
             return result
-        raise Violation("total: the result is no string", repr(text[:80]), actual=result)
+        if result is None and may_return_none:
+            code.note_rejection(text)
+            return None
+        with rules.ANSWERS:
+            raise Violation("total: the result is no string", repr(text[:80]), actual=result)
 
     return Implementation(
         name=str(code.name),
@@ -49,6 +57,14 @@ def adapt(settings: Mapping[str, Any]) -> Implementation:
         is_exact=False,
         modules=code.modules,
     )
+
+
+def _shapes(results: list[object]) -> Iterator[tuple[str, int | None]]:
+    """Yield the shape of the samples' results, with the position of the digest in a record."""
+    if (field := _field_of_digest(results[0])) is not None:
+        yield f"{_CALL} -> field {field} of a record", field
+    elif any(isinstance(result, str) for result in results):
+        yield f"{_CALL} -> str", None
 
 
 def _field_of_digest(result: object) -> int | None:

@@ -8,11 +8,12 @@ import types
 
 import pytest
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject import code as as_code
+from fuzzfarm.targets.frontends.pyfunction.as_subject import sampling
 from fuzzfarm.targets.sql.checks import literals
 from fuzzfarm.targets.sql.reference import proxy_normalizer
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.tests.own_code import failures, finds, jobs
+from fuzzfarm.targets.toolkit.contracts import BrokenSampleError
 
 STANDARD = r"'(?:[^']|'')*'"
 MYSQL = r"'(?:[^'\\]|\\.|'')*'|\"(?:[^\"\\]|\\.|\"\")*\"|\b0x\w+"
@@ -206,7 +207,7 @@ def endless(sql):
 
 @pytest.mark.integration
 def test_a_hang_on_a_sample_is_named(monkeypatch):
-    monkeypatch.setattr(as_code, "SAMPLE_CPU_S", 0.05)
+    monkeypatch.setattr(sampling, "SAMPLE_CPU_S", 0.05)
     with pytest.raises(FarmError, match=r"endless hangs on a small sample, at test_sql_own_code"):
         jobs("sql", endless)
 
@@ -216,6 +217,7 @@ def broken(sql):
 
 
 @pytest.mark.integration
-def test_a_crash_on_every_sample_is_located():
-    with pytest.raises(FarmError, match=r"has a bug or .*IndexError.* at test_sql_own_code.py:\d"):
+def test_an_accident_on_every_sample_is_a_crash():
+    with pytest.raises(BrokenSampleError) as raised:
         jobs("sql", broken)
+    assert isinstance(raised.value.failure, IndexError)

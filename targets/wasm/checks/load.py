@@ -6,11 +6,13 @@ and raise only documented errors.
 
 from __future__ import annotations
 
+import dataclasses
 from collections.abc import Iterator, Mapping
 from typing import Final
 
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.wasm.checks import rules
 from fuzzfarm.targets.wasm.inputs import leb128
 from fuzzfarm.targets.wasm.inputs.module import HEADER, MAGIC, Invalid, Unsupported
 from fuzzfarm.targets.wasm.interface import ALL, MVP, NOTHING, SECTIONS, Features, ModuleLoader
@@ -51,9 +53,11 @@ def check(data: bytes, subject: ModuleLoader) -> None:
         _require_accepted(data, expected, subject, is_accepted=is_accepted)
     elif expected is None:
         _require_agreement(subject.proposed(data))
-    rule = _broken_rule(data, expected, subject.declared) if is_accepted else ""
-    if rule and not (subject.has_policy and rule in _LATER_RULES):
-        raise Violation(f"load: accepts an invalid module: {rule}")
+    flaw = _broken_rule(data, expected, subject.declared)
+    if flaw and not (subject.has_policy and flaw in _LATER_RULES):
+        with rules.HEADER if _broken_rule(data, expected, Features()) else rules.VALIDATES:
+            if is_accepted:
+                raise Violation(f"load: accepts an invalid module: {flaw}")
 
 
 def _require_accepted(
@@ -61,21 +65,31 @@ def _require_accepted(
 ) -> None:
     accepts = subject.declared.accepts
     is_promised = MVP in accepts and valid.features <= set(accepts)
-    if not is_accepted and is_promised and (not subject.has_policy or _is_modest(valid)):
-        raise Violation(
-            "load: rejects a valid module",
-            f"it uses {', '.join(sorted(valid.features)) or 'no proposal'}",
-            key="load: refuses a valid module",
-        )
+    if subject.has_policy and data != HEADER:  # accepting only the empty module shows nothing
+        rules.count_valid_module(is_accepted=is_accepted)
+    if is_promised and (not subject.has_policy or _is_modest(valid, len(data), subject.declared)):
+        proposals = tuple(f"accepts:{name}" for name in valid.features)
+        with dataclasses.replace(rules.ACCEPTS, needs=(*rules.ACCEPTS.needs, *proposals)):
+            if not is_accepted:
+                raise Violation(
+                    "load: rejects a valid module",
+                    f"it uses {', '.join(sorted(valid.features)) or 'no proposal'}",
+                    key="load: refuses a valid module",
+                )
     if is_accepted and subject.has_policy:
         for change, same in _respelled(data):
+            if 0 < subject.declared.max_bytes < len(same):
+                continue
             note(f"sent with {change}", same)
-            if not all(subject.verdicts(same).values()):
-                raise Violation(f"load: rejects a valid module only with {change}")
+            with rules.SPELLINGS:
+                if not all(subject.verdicts(same).values()):
+                    raise Violation(f"load: rejects a valid module only with {change}")
 
 
-def _is_modest(valid: Checked) -> bool:
+def _is_modest(valid: Checked, size_bytes: int, declared: Features) -> bool:
     """Return whether a module asks for so little that no limit on sizes would reject it."""
+    if 0 < declared.max_bytes < size_bytes:
+        return False
     memories, tables = valid.module.all_memories(), valid.module.all_tables()
     sizes = [(memory, MODEST_PAGES) for memory in memories]
     sizes += [(table.limits, MODEST_ELEMENTS) for table in tables]

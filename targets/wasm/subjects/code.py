@@ -5,15 +5,19 @@ from __future__ import annotations
 import contextlib
 import functools
 import io
+import itertools
 from collections.abc import Callable, Iterator, Mapping
-from typing import Any, Final
+from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code, sampling
+from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
+from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import Sampler, adapter
 from fuzzfarm.targets.toolkit.notes import note
+from fuzzfarm.targets.toolkit.oracles import shown
 from fuzzfarm.targets.toolkit.results import RejectionError
 from fuzzfarm.targets.toolkit.values import parts
+from fuzzfarm.targets.wasm.checks.rules import count_valid_module
 from fuzzfarm.targets.wasm.inputs.module import HEADER
-from fuzzfarm.targets.wasm.interface import Features
+from fuzzfarm.targets.wasm.interface import Features, Trait
 
 SHAPES: Final = (
     "load(bytes) or load(stream), which raises an error or returns a false value to reject",
@@ -36,13 +40,16 @@ class OwnLoader:
         self._code, self._wrap = code, wrap
         self._refusal: tuple[int, bool] | None = None
         """The item of `_flags` that marks a rejection, if the loader does not raise an error."""
+        self._first_result: object = None
 
-    def learn(self) -> bool:
+    def learn(self, sampler: Sampler, shape: str) -> bool:
         """Find out how the loader answers. Return whether it takes this kind of argument."""
         results = []
         for sample in _SAMPLES:
             call = f"{self._code.name.qualname}({sample!r})"
-            results.append(self._code.attempt(call, functools.partial(self._load, sample)))
+            load = functools.partial(self._load, sample)
+            results.append(sampler.attempt(load, shape=shape, description=call))
+        self._first_result = results[0]
         accepted = [result for result in results if not isinstance(result, Exception)]
         with contextlib.suppress(Exception):  # an error is a rejection or a crash
             refused = self._load(_NO_MODULE)
@@ -51,6 +58,25 @@ class OwnLoader:
                 return False  # the constructor leaves the work to a method
         # A loader with a policy may reject both samples, but must have read them.
         return bool(accepted) or all(_is_policy(result) for result in results)
+
+    def hold_to_contract(self, sampler: Sampler) -> None:
+        """Raise BrokenSampleError if the loader has begun to reject the first sample."""
+        result = self._first_result
+        if isinstance(result, Exception) and not isinstance(result, RejectionError):
+            return  # this is a crash, which the check will find
+        is_accepted = not isinstance(result, Exception) and self._is_acceptance(result)
+        count_valid_module(is_accepted=is_accepted)
+        # An inverted answer would otherwise pass for another way to reject.
+        sampler.require(
+            Trait.SMALL_MODULES,
+            is_observed=is_accepted and result is not False,
+            evidence=f"{_SAMPLES[0]!r} gives {shown(getattr(result, 'error', result))}",
+        )
+
+    def _is_acceptance(self, result: object) -> bool:
+        if self._refusal is None:
+            return result is not False
+        return self._refusal not in enumerate(_flags(result))
 
     def _load(self, data: bytes) -> object:
         result = self._code(self._wrap(data))
@@ -62,10 +88,12 @@ class OwnLoader:
             result = self._load(data)
         except RejectionError as rejection:
             note("rejected with", rejection.error)
+            self._code.note_rejection(data, rejection)
             return {"load": False}
-        if self._refusal is None:
-            return {"load": result is not False}
-        return {"load": self._refusal not in enumerate(_flags(result))}
+        is_accepted = self._is_acceptance(result)
+        if not is_accepted:
+            self._code.note_rejection(data)
+        return {"load": is_accepted}
 
     def proposed(self, data: bytes) -> Mapping[str, bool]:
         """Return `verdicts`, because no proposals can be switched on."""
@@ -96,12 +124,17 @@ def _is_policy(result: object) -> bool:
     return isinstance(result, RejectionError) and not isinstance(result.error, TypeError)
 
 
-@sampling
-def adapt(settings: Mapping[str, Any]) -> OwnLoader:
-    """Return the user's loader as a subject. Raise FarmError if it has another shape."""
-    code = Code(settings)
-    for wrap in (bytes, io.BytesIO):
-        loader = OwnLoader(code, wrap)
-        if loader.learn():
-            return loader
-    raise code.wrong_shape("wasm", SHAPES, code.missing_method())
+@adapter("wasm", SHAPES)
+def adapt(sampler: Sampler) -> OwnLoader:
+    """Return the user's loader as a subject."""
+    # Only the first counts, because a loader that rejects everything fits both shapes.
+    loader = sampler.choose(itertools.islice(_fitting(sampler), 1), sampler.code.missing_method())
+    loader.hold_to_contract(sampler)
+    return loader
+
+
+def _fitting(sampler: Sampler) -> Iterator[tuple[str, OwnLoader]]:
+    for shape, wrap in (("load(bytes)", bytes), ("load(stream)", io.BytesIO)):
+        loader = OwnLoader(sampler.code, wrap)
+        if loader.learn(sampler, shape):
+            yield shape, loader

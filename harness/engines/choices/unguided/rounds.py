@@ -31,7 +31,7 @@ from fuzzfarm.targets.support import hypothesis_setup
 from fuzzfarm.targets.support.errors import MissingError
 from fuzzfarm.targets.support.libraries.hypothesis_internals.process import unicode_table_builders
 from fuzzfarm.targets.support.unpatched import Patches, unpatched
-from fuzzfarm.targets.toolkit import deviations, remarks
+from fuzzfarm.targets.toolkit import deviations, remarks, rules
 
 MAX_EXAMPLES: Final = 300
 """The number of valid test cases in a full round."""
@@ -114,6 +114,7 @@ class WorkerState:
             note=remarks.describe(),
             untested=remarks.untested_counts() | self.untested,
             rejections=remarks.rejection_counts(),
+            rules=dict(rules.counts),
         )
         self.channel.send(progress)
 

@@ -19,7 +19,8 @@ from fuzzfarm.targets.support.inventory.project_files import Inventory
 from fuzzfarm.targets.support.inventory.roles import suggests_tests
 from fuzzfarm.targets.support.settings_tables import read
 from fuzzfarm.targets.support.source import locating
-from fuzzfarm.targets.toolkit import features, injection
+from fuzzfarm.targets.toolkit import contracts, features, injection
+from fuzzfarm.targets.toolkit.contracts import Contract
 from fuzzfarm.targets.toolkit.kinds import Described, Subject
 from fuzzfarm.targets.toolkit.references import load
 
@@ -28,7 +29,8 @@ MEMORY_MIB: Final = 1024
 _BRIDGES: Final = frozenset(("subprocess", "ctypes", "cffi"))
 """The modules through which an adapter reaches code in another language."""
 _ERRORS: Final = ("allow", "only_allow")
-"""The keys that every entry may have, in addition to the features of its target."""
+_TRAITS: Final = ("provides", "lacks")
+"""The lists that every entry may have, in addition to the features of its target."""
 
 
 def describe(subject: Subject, argument: str) -> Subject:
@@ -36,7 +38,7 @@ def describe(subject: Subject, argument: str) -> Subject:
     text, options = user_code.split_options(argument)
     folders = options.pop(naming.FOLDER, [])
     name = naming.located(names.required(text), folders, may_be_target=False)
-    declared, errors = _declarations(subject.of_target, name, options)
+    declared, entry = _declarations(subject.of_target, name, options)
     function = describing.describe(user_code.with_options(str(name), {naming.FOLDER: folders}))
     assert function.described is not None, "a function is always described"
     adapted = _adapted_modules(name, folders)
@@ -46,9 +48,8 @@ def describe(subject: Subject, argument: str) -> Subject:
         project=function.described.project,
         settings={
             **function.described.settings,
-            **errors,
+            **entry,
             "own": list(own),
-            "features": dataclasses.asdict(declared),
             "declarations": features.declarations(declared),
         },
         limits={**injection.limits_of({"no-detect": [injection.ALL]}), "memory_mib": MEMORY_MIB},
@@ -71,11 +72,17 @@ def describe(subject: Subject, argument: str) -> Subject:
 
 def _declarations(
     target: str, name: Name, options: Mapping[str, Sequence[str]]
-) -> tuple[Any, dict[str, list[str]]]:
-    """Return the features and the allowed errors. The selection's options replace the settings."""
+) -> tuple[Any, dict[str, Any]]:
+    """Return the features, and the settings for the contract and the allowed errors.
+
+    The selection's options replace the project's settings.
+    """
     kind = load(f"fuzzfarm.targets.{target}.interface:Features")
-    errors = [(key, tuple[str, ...], dataclasses.field(default=())) for key in _ERRORS]
-    with_errors = dataclasses.make_dataclass("Entry", errors, bases=(kind,), frozen=True)
+    traits = tuple(load(f"fuzzfarm.targets.{target}.interface:Trait"))
+    common: list[tuple[str, Any, Any]] = [("shape", str, features.feature(""))]
+    common += ((key, tuple[str, ...], features.feature(())) for key in _ERRORS)
+    common += ((key, tuple[str, ...], features.feature((), traits)) for key in _TRAITS)
+    entry_class = dataclasses.make_dataclass("Entry", common, bases=(kind,), frozen=True)
     table: dict[str, Any] = {}
     where = f"{target}@{name}"
     for entry in default_subjects.entries().get(target, ()):
@@ -84,15 +91,22 @@ def _declarations(
             where = where if options else entry.where
     for key, texts in options.items():
         table[key.replace("_", "-")] = _value(texts)
-    hints = typing.get_type_hints(with_errors)
+    hints = typing.get_type_hints(entry_class)
     for key, value in table.items():
         if isinstance(value, str) and hints.get(key.replace("-", "_")) == tuple[str, ...]:
             table[key] = value.split(",")
-    values = dataclasses.asdict(read(with_errors, table, where, dashes=True))
-    allowed = {key: naming.exception_names(key, values.pop(key)) for key in _ERRORS}
-    declared = kind(**values)
-    features.require_valid(declared, where)
-    return declared, {key.replace("_", "-"): classes for key, classes in allowed.items()}
+    parsed: Any = read(entry_class, table, where, dashes=True)
+    features.require_valid(parsed, where)
+    values = {key.replace("_", "-"): value for key, value in dataclasses.asdict(parsed).items()}
+    settings: dict[str, Any] = {}
+    for key in _ERRORS:
+        spelled = key.replace("_", "-")
+        settings[spelled] = naming.exception_names(key, values.pop(spelled))
+    provides, lacks = (frozenset(values.pop(key)) for key in _TRAITS)
+    shape = values.pop("shape")
+    written = {key: value for key, value in values.items() if key in table}
+    settings[contracts.SETTING] = Contract(shape, provides - lacks, lacks, written).to_record()
+    return features.declared(kind, written), settings
 
 
 def _value(texts: Sequence[str]) -> object:

@@ -16,10 +16,14 @@ from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Sequenc
 from typing import Any, Final
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
+from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import Sampler
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.results import Reading, RejectionError
 from fuzzfarm.targets.toolkit.values import flattened, only_holds, parts
 
+BYTE_COUNT: Final = "byte-count"
+WAITING: Final = "waiting"
+"""The traits of readers."""
 _END: Final = object()
 Read = Callable[[Sequence[bytes], list[object]], None]
 """A function that reads chunks, appends each value to the list, and may raise RejectionError."""
@@ -35,13 +39,19 @@ class Sample:
     """Returns whether these are the values of both messages."""
     split: Callable[[bytes], list[bytes]]
     """Splits a stream into its messages and its rest, for code that takes one whole message."""
+    malformed: bytes = b""
+    """A complete message that no reader accepts, if the format has one."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Reader:
     """The user's code as a reader of streams."""
 
+    name: str
+    """The name of the shape, which contracts store."""
     shape: Read
+    counts_bytes: bool = True
+    """Whether the code itself finds the end of each message."""
     resumes: bool = False
     """Whether the code itself keeps an incomplete message until the next chunk arrives."""
     hides_null: bool = False
@@ -57,29 +67,47 @@ class Reader:
         return Reading(tuple(values))
 
 
-def recognize(code: Code, sample: Sample) -> Reader | None:
-    """Return the reader for the first shape in which the code reads the sample, or None."""
+def fitting(sampler: Sampler, sample: Sample) -> Iterator[tuple[str, Reader]]:
+    """Yield the name and the reader of each shape in which the code reads the sample."""
     stream = sample.first + sample.second
     for shape in (_fed, _with_progress, _streamed, _whole):
-        for reader in shape(code, sample):
-            with contextlib.suppress(Exception):  # a wrong shape can fail in any way
-                if sample.fits(reader([stream]).values):
-                    return reader
-    _attempt_closest_shape(code, sample)
-    return None
+        for reader in shape(sampler, sample):
+            values: list[object] = []
+            read = functools.partial(reader.shape, [stream], values)
+            error = sampler.attempt(read, shape=reader.name)
+            if (error is None or isinstance(error, RejectionError)) and sample.fits(values):
+                yield reader.name, reader
+    _attempt_closest_shape(sampler, sample)
 
 
-def _attempt_closest_shape(code: Code, sample: Sample) -> None:
+def under_contract(sampler: Sampler, reader: Reader, sample: Sample) -> Reader:
+    """Return the chosen reader without the allowances that the code has not needed before."""
+    sampler.require(BYTE_COUNT, is_observed=reader.counts_bytes)
+    function = reader.shape
+    if not (sample.malformed and isinstance(function, _Function)):
+        return reader
+    # With one error for both, a caller cannot know whether to wait for more bytes or to give up.
+    error = sampler.attempt(functools.partial(function.call_with, sample.malformed))
+    is_ambiguous = isinstance(error, RejectionError) and type(error.error) is function.waiting
+    if sampler.owes(WAITING, is_observed=not is_ambiguous) and is_ambiguous:
+        return dataclasses.replace(reader, shape=dataclasses.replace(function, waiting=None))
+    return reader
+
+
+def _attempt_closest_shape(sampler: Sampler, sample: Sample) -> None:
     """Make the call that the message about a wrong shape shows."""
+    code = sampler.code
     stream, name = sample.first + sample.second, code.name.qualname
     if hasattr(code.function, "feed"):
-        code.attempt(f"{name}().feed({stream!r})", lambda: code.call(code.bound()().feed, stream))
+        call = f"{name}().feed({stream!r})"
+        sampler.attempt(lambda: code.call(code().feed, stream), description=call)
         return
-    outcome = code.sample(stream)
+    outcome = sampler.attempt(functools.partial(code, stream))
     if isinstance(outcome, AttributeError) and outcome.obj is stream:  # it wants a stream
-        code.forget_attempts()
         call = f"calling {name} twice on a stream of {stream!r}"
-        code.attempt(call, functools.partial(_read_twice, code, _Stream([stream])))
+        sampler.attempt(functools.partial(_read_twice, code, _Stream([stream])), description=call)
+    else:
+        sampler.sample(stream)
 
 
 def _read_twice(code: Code, stream: _Stream) -> list[object]:
@@ -122,17 +150,15 @@ def _extend(code: Code, values: list[object], result: Any) -> None:
             values.append(value)
 
 
-def _fed(code: Code, _sample: Sample) -> Iterator[Reader]:
+def _fed(sampler: Sampler, _sample: Sample) -> Iterator[Reader]:
     """Yield readers for an object with `feed`, which returns the values or has a method for it."""
+    code = sampler.code
 
     def make() -> Any:
         function: Any = code.bound()
-        return function.__self__ if code.is_method else function()
+        return function.__self__ if code.is_method else code.call(function, may_reject=False)
 
-    try:
-        instance = make()
-    except Exception:  # then the code has another shape
-        return
+    instance = sampler.attempt(make)
     feed = code.name.qualname.rpartition(".")[2] if code.is_method else "feed"
     if not callable(getattr(instance, feed, None)):
         return
@@ -153,16 +179,20 @@ def _fed(code: Code, _sample: Sample) -> Iterator[Reader]:
                     break
                 values.append(value)
 
-    yield Reader(functools.partial(read, "", False), resumes=True)
+    yield Reader("feed(bytes) -> values", functools.partial(read, "", False), resumes=True)
     names = [name for name in dir(instance) if not name.startswith("_") and name != feed]
     for name in (*names, "__iter__"):
         if inspect.isroutine(inspect.getattr_static(instance, name, None)):
-            yield Reader(functools.partial(read, name, False), resumes=True)
-            with contextlib.suppress(Exception):  # then the method is no getter
+            with_getter = f"feed(bytes); {name}() ->"
+            shape = functools.partial(read, name, False)
+            yield Reader(f"{with_getter} values", shape, resumes=True)
+            try:
                 nothing, _ = _nothing(functools.partial(code.call, getattr(make(), name)))
-                is_ambiguous = nothing is None or nothing is False
-                shape = functools.partial(read, name, True)
-                yield Reader(shape, resumes=True, hides_null=is_ambiguous)
+            except Exception:  # then the method is no getter
+                continue
+            is_ambiguous = nothing is None or nothing is False
+            shape = functools.partial(read, name, True)
+            yield Reader(f"{with_getter} value", shape, resumes=True, hides_null=is_ambiguous)
 
 
 def _nothing(take: Callable[[], object]) -> tuple[object, type[Exception] | None]:
@@ -210,6 +240,10 @@ class _Function:
                 values += parts(value) if self.returns_all else [value]
                 buffer = buffer[used:]
 
+    def call_with(self, buffer: bytes) -> object:
+        """Call the function once, with the type of buffer that it takes."""
+        return self.call(bytearray(buffer) if self.progress is _Progress.IN_PLACE else buffer)
+
     def _next(self, buffer: bytes) -> tuple[int, object]:
         """Return the number of bytes that one call has used, and its value."""
         given = bytearray(buffer) if self.progress is _Progress.IN_PLACE else buffer
@@ -227,24 +261,32 @@ class _Function:
         return (progress, value) if isinstance(progress, int) and progress != -1 else (0, None)
 
 
-def _with_progress(code: Code, sample: Sample) -> Iterator[Reader]:
+def _with_progress(sampler: Sampler, sample: Sample) -> Iterator[Reader]:
     """Yield readers for a function that takes a buffer, and maybe the offset at which to start."""
     stream = sample.first + sample.second
-    for call in (code, lambda buffer: code(buffer, 0)):
-        try:
-            fields = parts(call(stream))
-        except Exception:  # then the code has another shape
+    code = sampler.code
+    ways: dict[str, Callable[[Any], object]] = {
+        "parse(bytes)": code,
+        "parse(bytes, offset)": lambda buffer: code(buffer, 0),
+    }
+    for way, call in ways.items():
+        result = sampler.attempt(functools.partial(call, stream), shape=way)
+        if isinstance(result, Exception):
             continue
+        fields = parts(result)
         waiting = _waiting(call, sample)
         for (index, field), returns_all in itertools.product(enumerate(fields), (False, True)):
             used = len(stream) if returns_all else len(sample.first)
             if field in (used, stream[used:]):
                 progress = _Progress.COUNT if field == used else _Progress.REST
                 shape = _Function(call, progress, index, len(fields), returns_all, waiting)
-                yield Reader(shape)
+                results = ["values" if returns_all else "value"]
+                results.insert(index, progress.name.lower())
+                yield Reader(f"{way} -> {', '.join(results)}", shape)
     waiting = _waiting(lambda data: code(bytearray(data)), sample)
     for returns_all in (False, True):
-        yield Reader(_Function(code, _Progress.IN_PLACE, 0, 0, returns_all, waiting))
+        name = f"parse(bytearray) -> {'values' if returns_all else 'value'}"
+        yield Reader(name, _Function(code, _Progress.IN_PLACE, 0, 0, returns_all, waiting))
 
 
 class _Stream(io.BytesIO):
@@ -255,6 +297,9 @@ class _Stream(io.BytesIO):
         self._ends = list(itertools.accumulate(map(len, chunks), initial=0))
         self.has_ended = False
         """Whether a read has asked for more bytes than were left."""
+
+    def __repr__(self) -> str:
+        return f"io.BytesIO({self.getvalue()!r})"
 
     def read(self, size: int | None = -1, /) -> bytes:
         data = super().read(size)
@@ -276,6 +321,9 @@ class _AsyncStream:
 
     def __init__(self, stream: _Stream) -> None:
         self._stream = stream
+
+    def __repr__(self) -> str:
+        return f"<StreamReader of {self._stream.getvalue()!r}>"
 
     async def read(self, n: int = -1) -> bytes:
         return self._stream.read() if n < 0 else self._stream.recv(n)
@@ -304,8 +352,9 @@ class _AsyncStream:
         return data
 
 
-def _streamed(code: Code, _sample: Sample) -> Iterator[Reader]:
+def _streamed(sampler: Sampler, _sample: Sample) -> Iterator[Reader]:
     """Yield readers for code that takes a file, a socket or an asyncio stream."""
+    code = sampler.code
 
     def read(is_async: bool, at_end: object, chunks: Sequence[bytes], values: list[object]) -> None:
         stream = _Stream(chunks)
@@ -329,7 +378,8 @@ def _streamed(code: Code, _sample: Sample) -> Iterator[Reader]:
         empty: list[object] = []
         with contextlib.suppress(Exception):  # the checks report a crash at the end of a stream
             read(is_async, None, (), empty)
-        yield Reader(functools.partial(read, is_async, flattened(empty[0]) if empty else None))
+        shape = functools.partial(read, is_async, flattened(empty[0]) if empty else None)
+        yield Reader("async read(stream)" if is_async else "read(stream)", shape)
 
 
 def _taking(code: Code, stream: object) -> Callable[[], object]:
@@ -341,8 +391,9 @@ def _taking(code: Code, stream: object) -> Callable[[], object]:
     return functools.partial(code.call, code.bound(), stream)
 
 
-def _whole(code: Code, sample: Sample) -> Iterator[Reader]:
+def _whole(sampler: Sampler, sample: Sample) -> Iterator[Reader]:
     """Yield readers for a function that does not report how many bytes it has used."""
+    code = sampler.code
     waiting = _waiting(code, sample)
 
     def read_all(chunks: Sequence[bytes], values: list[object]) -> None:
@@ -355,7 +406,7 @@ def _whole(code: Code, sample: Sample) -> Iterator[Reader]:
                 return
             values.append(value)
 
-    yield Reader(read_all)
-    with contextlib.suppress(Exception):  # then the code has another shape
-        if not only_holds(code(sample.first), sample.first):
-            yield Reader(read_each, hides_null=True)
+    yield Reader("parse(bytes) -> values", read_all)
+    result = sampler.attempt(functools.partial(code, sample.first))
+    if not isinstance(result, Exception) and not only_holds(result, sample.first):
+        yield Reader("parse(message) -> value", read_each, counts_bytes=False, hides_null=True)

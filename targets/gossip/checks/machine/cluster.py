@@ -6,11 +6,13 @@ import contextlib
 from collections.abc import Callable, Collection, Iterable
 from typing import Any, Final
 
+from fuzzfarm.targets.gossip.checks import rules
 from fuzzfarm.targets.gossip.checks.machine.model import StoreModel, WrittenValues
 from fuzzfarm.targets.gossip.checks.wording import violation
 from fuzzfarm.targets.gossip.interface import OWNED, Implementation, SimulatedMember
 from fuzzfarm.targets.toolkit import costs, stories
 from fuzzfarm.targets.toolkit.oracles import Violation, shown
+from fuzzfarm.targets.toolkit.rules import depends_on
 from fuzzfarm.targets.toolkit.world.hosts import Host, World
 
 STABLE_TICKS: Final = 5
@@ -57,6 +59,7 @@ class Cluster:
         """Start the first nodes."""
         hosts = [self.world.host(name) for name in "abcdefgh"[:count]]
         self.record(f"start {_names(hosts)}")
+        depends_on("discovers", "tick")
         for host in hosts:
             seeds = self.hosts if self._features.discovers else hosts
             self.members.append(SimulatedMember(host, self._begin(host, seeds)))
@@ -136,6 +139,7 @@ class Cluster:
         self.disturb(f"restart {member.name}{' at a new address' if moves else ''}")
         member.host.kill()
         if moves:
+            depends_on("moves")
             member.host.move()
         member.life += 1
         member.since_s = self._now_s()
@@ -145,11 +149,13 @@ class Cluster:
         """Stop a node gracefully."""
         self.resume(member.host)
         self.disturb(f"{member.name} leaves")
+        depends_on("leaves-within")
         member.host.stop()
 
     def set_clock(self, host: Host, seconds: float) -> None:
         """Move the wall clock of a host forward or back."""
         self.disturb(f"move the clock of {host.name} by {seconds:+,.0f} s")
+        depends_on("clock-jumps")
         host.skew_s += seconds
         self.promises.clocks_were_set = True
 
@@ -168,19 +174,23 @@ class Cluster:
             costs.charge(1 + sent + (network.sent_bytes - sent_bytes) // _EVENT_BYTES)
             self._owed -= max(0, sent - limit) if limit else 0
             if self._owed < 0:
-                raise Violation(
-                    "gossip: nodes flood the network with datagrams",
-                    f"the nodes send {sent} datagrams in {step_s:g} s, expected at most {limit}",
-                    key="gossip: nodes talk without end",
-                )
+                with rules.MAX_RATE:
+                    raise Violation(
+                        "gossip: nodes flood the network with datagrams",
+                        f"the nodes send {sent} datagrams in {step_s:g} s, "
+                        f"expected at most {limit}",
+                        key="gossip: nodes talk without end",
+                    )
             left_s -= step_s
             if self.promises.has_writes:
-                for member in self.running:
-                    self.promises.look(member)
+                with rules.REPLICATES:
+                    for member in self.running:
+                        self.promises.look(member)
 
     def stranger(self) -> None:
         """Start a node with the wrong secret that tries to join the cluster."""
         self.record("start a stranger, which has the wrong secret")
+        depends_on("secret")
         host = self.world.hosts.get(STRANGER) or self.world.host(STRANGER)
         host.kill()
         host.start(self._make, tuple(member.host.address for member in self.members), secret=b"?")
@@ -192,12 +202,13 @@ class Cluster:
         self.stop(member)
         self.run(self._features.leaves_within)
         for other in self.running:
-            if other.node.members().get(member.name) and not self._may_be_split:
-                raise Violation(
-                    "gossip: a member that left gracefully is still considered alive",
-                    self._shown(other, _seen(other)),
-                    key="gossip: who said goodbye counts as there",
-                )
+            with rules.LEAVES:
+                if other.node.members().get(member.name) and not self._may_be_split:
+                    raise Violation(
+                        "gossip: a member that left gracefully is still considered alive",
+                        self._shown(other, _seen(other)),
+                        key="gossip: who said goodbye counts as there",
+                    )
 
     def stay_calm(self, seconds: float, *, but: SimulatedMember | None = None) -> None:
         """Advance time in a converged cluster, and check that its membership stays stable.
@@ -228,12 +239,13 @@ class Cluster:
         """Raise a violation if any node still lists a member that is not running."""
         running = {member.name for member in self.running}
         for member in self.running:
-            if gone := sorted(member.node.members().keys() - running):
-                raise Violation(
-                    "gossip: a dead member is never removed from the member list",
-                    f"{member.name} still lists {gone}, expected only {sorted(running)}",
-                    key="gossip: a member is never forgotten",
-                )
+            with rules.FORGETS:
+                if gone := sorted(member.node.members().keys() - running):
+                    raise Violation(
+                        "gossip: a dead member is never removed from the member list",
+                        f"{member.name} still lists {gone}, expected only {sorted(running)}",
+                        key="gossip: a member is never forgotten",
+                    )
 
     # Invariants
 
@@ -271,7 +283,8 @@ class Cluster:
             whole_s = self._now_s() + self._stable_s
             self._watch(end_s)
             if not self._may_be_split:
-                self.promises.judge(self.running, whole_s)
+                with rules.REPLICATES if self.promises.has_writes else rules.CONVERGES:
+                    self.promises.judge(self.running, whole_s)
         if self._has_news and not self._may_be_split:
             self.record("all nodes agree")
         self._has_news = False
@@ -281,6 +294,8 @@ class Cluster:
         for host in self.hosts:
             self.resume(host)
         was_impaired = self._impaired_s is not None and self._impaired_s < self._now_s()
+        if was_impaired:
+            depends_on("heals")
         self._may_be_split |= was_impaired and not self._features.heals
         if was_impaired or self._is_thorough:
             self.run(2 * self.late_s)  # a duplicated datagram takes twice the delay
@@ -297,12 +312,13 @@ class Cluster:
                 break
         sent = self.world.network.datagrams - before
         limit = round(self._stable_s * self._features.idle_rate * len(self.members))
-        if limit and sent > limit:
-            raise Violation(
-                "gossip: an idle cluster sends too many datagrams",
-                f"the nodes send {sent} in {self._stable_s:g} s, expected at most {limit}",
-                key="gossip: nodes have much to say, though nothing happens",
-            )
+        with rules.IDLE_RATE:
+            if limit and sent > limit:
+                raise Violation(
+                    "gossip: an idle cluster sends too many datagrams",
+                    f"the nodes send {sent} in {self._stable_s:g} s, expected at most {limit}",
+                    key="gossip: nodes have much to say, though nothing happens",
+                )
 
     def _forgetting_s(self) -> float:
         """Return the extra virtual seconds to allow while nodes differ in the members they list.
@@ -314,10 +330,11 @@ class Cluster:
         return self._features.forgets_after if len(known) > 1 else 0.0
 
     def _wait(self, wrong: Callable[[], tuple[str, str] | None], end_s: float) -> None:
-        while (found := wrong()) is not None:
-            if self._now_s() >= end_s:
-                raise violation(*found)
-            self.run(1.0)
+        with rules.CONVERGES:
+            while (found := wrong()) is not None:
+                if self._now_s() >= end_s:
+                    raise violation(*found)
+                self.run(1.0)
 
     def _what_is_wrong(self) -> tuple[str, str] | None:
         found = self._who_is_wrong()

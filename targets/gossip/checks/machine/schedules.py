@@ -5,8 +5,10 @@ from __future__ import annotations
 from hypothesis import strategies as st
 from hypothesis.stateful import precondition, rule
 
+from fuzzfarm.targets.gossip.checks import rules
 from fuzzfarm.targets.gossip.checks.machine.steps import KEYS, YEAR_S, Clients
 from fuzzfarm.targets.gossip.interface import SimulatedMember
+from fuzzfarm.targets.toolkit.rules import depends_on
 from fuzzfarm.targets.toolkit.world.fault_rules import HOSTS
 
 
@@ -22,6 +24,7 @@ class WorstOrders(Clients):
         times.
         """
         self.has_outlived = True
+        depends_on("forgets-after")
         self.cluster.settle()
         if polite and self.features.leaves_within:
             self.leave(one, calm=False)
@@ -31,8 +34,9 @@ class WorstOrders(Clients):
         self.cluster.settle(lasting=True)
         late = self.cluster.running[-1]
         self.restart(self.cluster.members.index(late), moves=False)
-        self.cluster.stay_calm(self.features.detects_within, but=late)
-        self.cluster.stay_calm(self.features.forgets_after)
+        with rules.STAYS_CALM:
+            self.cluster.stay_calm(self.features.detects_within, but=late)
+            self.cluster.stay_calm(self.features.forgets_after)
         self.cluster.must_have_forgotten()
 
     @rule(one=HOSTS, moves=st.booleans(), years=st.integers(0, 2))
@@ -119,6 +123,7 @@ class WorstOrders(Clients):
         self.cluster.part([away])
         if writer.host.is_running:
             self.remove(writer, key)
+        depends_on("keeps-deletions")
         self.cluster.run(self.features.keeps_deletions + 5)
         others = [member for member in members if member is not writer and member is not away]
         if much and others:

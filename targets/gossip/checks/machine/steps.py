@@ -16,6 +16,7 @@ from hypothesis.stateful import initialize, precondition, rule
 from fuzzfarm.targets.gossip.checks.machine.cluster import Cluster
 from fuzzfarm.targets.gossip.checks.machine.model import WATCHED, describe
 from fuzzfarm.targets.gossip.interface import OWNED, Features, Implementation, SimulatedMember
+from fuzzfarm.targets.toolkit.rules import depends_on
 from fuzzfarm.targets.toolkit.world.fault_rules import HOSTS, FaultRules
 from fuzzfarm.targets.toolkit.world.hosts import Host
 from fuzzfarm.targets.toolkit.world.links import Link
@@ -171,6 +172,7 @@ class Membership(FaultRules[Cluster]):
         host = self.host(one)
         if host.is_running:
             self.cluster.impair(f"pause task {number} of {host.name}", is_link=False)
+            depends_on("stalls")
             host.pause_task(number)
 
     @rule(one=HOSTS, seconds=st.sampled_from((-60.0, 60.0, -YEAR_S, 2.0 * YEAR_S)))
@@ -209,6 +211,7 @@ class Clients(Membership):
         """Write a key. Only an owned map gets large values and values that expire."""
         if self.features.map != OWNED:
             size, ttl_s = 1, None
+        depends_on("map")
         value = self.cluster.promises.next_value(size)
         text = f"{member.name} sets {key!r} to {describe(value)}"
         if ttl_s is None:
@@ -220,6 +223,7 @@ class Clients(Membership):
     def remove(self, member: SimulatedMember, key: str) -> None:
         """Delete a key."""
         self.cluster.record(f"{member.name} deletes {key!r}")
+        depends_on("map")
         self.cluster.promises.delete(member, key)
 
     @precondition(lambda self: self.cluster.running)
@@ -255,6 +259,7 @@ class Clients(Membership):
         """Write a key for each number."""
         keys = f"'many-{numbers[0]}' to 'many-{numbers[-1]}'"
         self.cluster.record(f"{member.name} sets the keys {keys} to values of {size} or more bytes")
+        depends_on("map")
         for number in numbers:
             self.cluster.promises.write(member, f"many-{number}", size)
 

@@ -15,12 +15,16 @@ from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, precondition, rule
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
+from fuzzfarm.targets.kv.checks import rules
 from fuzzfarm.targets.kv.checks.machine.in_process_model import Effect, ExpiringValue, Model, State
-from fuzzfarm.targets.kv.interface import REJECTED, UNKNOWN, Implementation
+from fuzzfarm.targets.kv.interface import REJECTED, RESULT_TRAITS, UNKNOWN, Implementation
 from fuzzfarm.targets.toolkit import stories
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.rules import Rule, depends_on, watches
 
 KEYS: Final = ("a", "b", "ab")
+VALUES: Final = ("x", "y", "5", "0", "", "long" * 10)
+SECONDS: Final = (2, 5, 1, 60)
 ROUNDS: Final = 200
 """The number of writes with which `repeat` reveals a leak."""
 MOST_FILLED: Final = 2000
@@ -29,8 +33,8 @@ KEEPS: Final = "the store keeps a key that should be gone"
 COUNTS: Final = "the store reports that it has deleted a key that was gone"
 WRONG: Final = "the store returns a wrong value"
 _KEYS: Final = st.sampled_from(KEYS)
-_VALUES: Final = st.sampled_from(("x", "y", "5", "0", "", "long" * 10))
-_SECONDS: Final = st.sampled_from((2, 5, 1, 60))
+_VALUES: Final = st.sampled_from(VALUES)
+_SECONDS: Final = st.sampled_from(SECONDS)
 
 
 @dataclasses.dataclass(frozen=True, slots=True, eq=False, repr=False)
@@ -93,7 +97,8 @@ class StoreSteps(RuleBasedStateMachine):
         call = self.subject.spelled("set", key, value, ttl)
         self._record(call)
         if self.store.set(key, value, ttl) is REJECTED:
-            self._require_full(call, key, value)
+            with rules.HAS_ROOM:
+                self._require_full(call, key, value)
             # Some stores drop the old value, so that it cannot be read after a failed update.
             self.model.apply(key, UNKNOWN, lambda state: [(None, state), (None, None)])
             return
@@ -149,12 +154,18 @@ class StoreSteps(RuleBasedStateMachine):
 
         def effect(state: State) -> list[tuple[object, State]]:
             if state is None:
-                return [(by, ExpiringValue(str(by), new_deadline_s)), (REJECTED, None)]
+                started = (by, ExpiringValue(str(by), new_deadline_s))
+                # Only a store that holds nothing cannot be full.
+                if self.subject.starts_counters and not self.model.held:
+                    return [started]
+                return [started, (REJECTED, None)]
             if not state.value.isdigit():
                 return [(REJECTED, state)]
             total = int(state.value) + by
-            is_longer = len(str(total)) > len(state.value)  # it may not fit into a full store
-            return [(total, state._replace(value=str(total))), *[(REJECTED, state)] * is_longer]
+            outcomes: list[tuple[object, State]] = [(total, state._replace(value=str(total)))]
+            if len(str(total)) > len(state.value):  # it may not fit into a full store
+                outcomes.append((REJECTED, state))
+            return outcomes
 
         result = self._call("incr", (key, by), effect)
         if result is not REJECTED:
@@ -199,6 +210,7 @@ class StoreSteps(RuleBasedStateMachine):
         """Write other keys up to the capacity or beyond it, and count those that remain."""
         self._has_filled = self._is_quiet = True
         capacity = self.subject.features.capacity
+        depends_on("capacity")
         keys = [f"k{number}" for number in range(capacity + beyond - len(self.model.held))]
         stories.add(self._now, f"set {len(keys)} other keys, and read all")
         self._cleanup.callback(lambda: [self.store.delete(key) for key in keys])
@@ -206,8 +218,9 @@ class StoreSteps(RuleBasedStateMachine):
             self.set(key, "x", None)
         count = sum(self._read(key) is not None for key in (*KEYS, *keys))
         self._is_quiet = False
-        if count > capacity:
-            raise Violation("the store exceeds its capacity", expected=capacity, actual=count)
+        with rules.CAPACITY:
+            if count > capacity:
+                raise Violation("the store exceeds its capacity", expected=capacity, actual=count)
 
     @property
     def _now(self) -> str:
@@ -226,6 +239,8 @@ class StoreSteps(RuleBasedStateMachine):
             stories.add(self._now, call)
             raise
         line = call if result is UNKNOWN else f"{call} gives {_shown(result)}"
+        applied = self._rule_for(name, key)
+        applied.count()
         correct = self.model.apply(key, result, effect)
         if not correct:
             self._record(line)
@@ -234,7 +249,16 @@ class StoreSteps(RuleBasedStateMachine):
         expected = " or ".join(dict.fromkeys(map(_shown, correct)))
         symptom = self._symptom(name, arguments, result, effect)
         summary = "the store reports a wrong time to live" if name == "ttl" else symptom
-        raise Violation(summary, f"{call} should give {expected}", key=symptom)
+        raise applied.broken(Violation(summary, f"{call} should give {expected}", key=symptom))
+
+    def _rule_for(self, name: str, key: str) -> Rule:
+        """Return the rule for a call, with the features and traits that decide its answer."""
+        if not watches:
+            return rules.ANSWERS
+        needs = [*self.model.features_of(key, is_timing=name == "ttl")]
+        if name in RESULT_TRAITS:
+            needs.append(RESULT_TRAITS[name])
+        return dataclasses.replace(rules.ANSWERS, needs=tuple(needs))
 
     def _symptom(self, name: str, arguments: Sequence[Any], result: object, effect: Effect) -> str:
         """Return the crash key, which is the same for all calls that can show one bug."""

@@ -5,7 +5,7 @@ A key may have several states near its deadline, or after an eviction. A result 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from typing import NamedTuple
 
 from fuzzfarm.targets.kv.interface import UNKNOWN, Features
@@ -55,6 +55,17 @@ class Model:
             if late_s > -self._features.precision or late_s >= 0:
                 found.append(None)
         return list(dict.fromkeys(found))
+
+    def features_of(self, key: str, *, is_timing: bool) -> Iterator[str]:
+        """Yield the features that decide whether a key is there, or else the time that it has."""
+        for state in self._states.get(key, ()):
+            if state is None or state.deadline_s is None:
+                continue
+            yield "lifetime"
+            if is_timing or abs(self._now_s() - state.deadline_s) < max(
+                self._features.precision, 1
+            ):
+                yield "precision"
 
     def apply(self, key: str, result: object, effect: Effect) -> list[object]:
         """Apply a call. If its result is wrong, change nothing and return the correct ones."""

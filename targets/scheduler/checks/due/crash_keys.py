@@ -10,6 +10,7 @@ import datetime
 from typing import Final, NamedTuple
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
+from fuzzfarm.targets.scheduler.checks import rules
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import (
     RANGES,
     dialect_of,
@@ -17,6 +18,7 @@ from fuzzfarm.targets.scheduler.inputs.portable_expressions import (
     schedule_of,
 )
 from fuzzfarm.targets.scheduler.interface import Parts
+from fuzzfarm.targets.toolkit import calls
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.results import RejectionError
 
@@ -27,13 +29,15 @@ _ORDINARY: Final = datetime.datetime(2021, 7, 14, 12, 30, tzinfo=datetime.UTC)
 def rejected(summary: str, call: str, rejection: RejectionError) -> Violation:
     """Return the violation for a rejection. The key omits its message, which names the input."""
     kind = type(rejection.error).__name__
-    return Violation(f"due: {summary} with {kind}", f"{call}: {rejection.error}")
+    violation = Violation(f"due: {summary} with {kind}", f"{call}: {rejection.error}")
+    return rules.ACCEPTS.broken(violation)
 
 
 def blamed(parts: Parts, expression: str, violation: Violation) -> Violation:
     """Return the violation under the key of the part that is wrong by itself, if there is one."""
     try:
-        found = _culprit(parts, expression)
+        with calls.recording():  # these calls are no part of the test case
+            found = _culprit(parts, expression)
     except Exception:  # this is a different bug, which other inputs will report
         return violation
     if found is None:

@@ -60,6 +60,8 @@ class ModelJob:
     """The number of further runs that are allowed, such as missed ones that come one per tick."""
     owed: int = 0
     """The number of missed runs that `missed = "all"` still demands."""
+    has_missed: bool = False
+    """Whether an earlier tick has found several due times, which a scheduler may still make up."""
 
     def __post_init__(self) -> None:
         """Allow a run for the minute in which the job is added."""
@@ -67,6 +69,11 @@ class ModelJob:
         if first.at_s == self.until_s:
             self.pending.append(Slot(first.at_s, is_required=False))
         self.spare = int(first.at_s < self.until_s)
+
+    @property
+    def is_late(self) -> bool:
+        """Whether a tick at the current time depends on the policy for missed runs."""
+        return self.has_missed or any(self.until_s - slot.at_s > 1 for slot in self.pending)
 
     def upcoming(self) -> Iterator[Slot]:
         """Yield the slots that are still to come."""
@@ -108,4 +115,5 @@ class ModelJob:
         # A scheduler that catches up does so at every tick, until it is done.
         may_catch_up = runs > 0 and self.features.missed in ("", "all")
         self.spare = self.spare + len(self.pending) - runs if may_catch_up else 0
+        self.has_missed |= len(self.pending) > 1
         self.pending = []

@@ -9,6 +9,7 @@ from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, precondition, rule
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
+from fuzzfarm.targets.scheduler.checks import rules
 from fuzzfarm.targets.scheduler.checks.cron.strict_grammar import read
 from fuzzfarm.targets.scheduler.checks.due.crash_keys import blamed, rejected
 from fuzzfarm.targets.scheduler.checks.due.model import slots
@@ -50,6 +51,8 @@ class NextTimes(RuleBasedStateMachine):
         """Raise a violation unless the subject returns the first match after this time."""
         after, name = moment_of(after_s, self.zone), self.parts.names["next_time"]
         when = text_of(after_s, self.zone) + ("" if self.zone == "UTC" else f" in {self.zone}")
+        portable_expressions.note_features(self.expression, self.zone)
+        rules.NEXT_TIME.count()
         call, outcome = f"{name}({self.expression!r})", ""
         try:
             answer = self.answer(after)
@@ -60,13 +63,16 @@ class NextTimes(RuleBasedStateMachine):
             stories.add(when, call + outcome)
         if answer is None or not self.is_right(after, answer):
             expected = next(slots(self.expression, self.zone, self.parts.features, after_s))
+            summary = "due: the next time is wrong"
+            if self.needs_zone(after):
+                summary += ", but not in UTC"
             violation = Violation(
-                f"due: the next time is wrong{', but not in UTC' * self.needs_zone(after)}",
+                summary,
                 repr(self.expression),
                 expected=text_of(expected.at_s, self.zone),
                 actual=answer and text_of(answer.timestamp(), self.zone),
             )
-            raise blamed(self.parts, self.expression, violation)
+            raise rules.NEXT_TIME.broken(blamed(self.parts, self.expression, violation))
         self.answer_s = answer.timestamp()
 
     def answer(self, after: datetime.datetime) -> datetime.datetime | None:

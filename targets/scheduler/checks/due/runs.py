@@ -11,6 +11,7 @@ from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
+from fuzzfarm.targets.scheduler.checks import rules
 from fuzzfarm.targets.scheduler.checks.due.crash_keys import blamed, rejected
 from fuzzfarm.targets.scheduler.checks.due.model import ModelJob
 from fuzzfarm.targets.scheduler.inputs import portable_expressions
@@ -113,6 +114,7 @@ class Runs(RuleBasedStateMachine):
     def add_job(self, name: str, expression: str, zone: str) -> None:
         """Add a job to both the subject and the model."""
         features, now_s = self.parts.features, self.timeline.time()
+        portable_expressions.note_features(expression, zone)
         arguments = f"{name!r}, {expression!r}" + ("" if zone == "UTC" else f", {zone!r}")
         self.call(
             "add", arguments, lambda: self.scheduler.add(name, expression, moment_of(now_s), zone)
@@ -139,17 +141,19 @@ class Runs(RuleBasedStateMachine):
             self.call("run_due", "", lambda: list(self.scheduler.run_due(now)))
         )
         for name in runs:
-            if name not in self.jobs:
-                kind = "a removed" if name in self.removed else "an unknown"
-                raise Violation(f"due: {kind} job runs", repr(name))
-            if self.jobs[name].is_paused:
-                raise Violation("due: a paused job runs", repr(name))
+            with rules.INACTIVE:
+                if name not in self.jobs:
+                    kind = "a removed" if name in self.removed else "an unknown"
+                    raise Violation(f"due: {kind} job runs", repr(name))
+                if self.jobs[name].is_paused:
+                    raise Violation("due: a paused job runs", repr(name))
         for name, job in self.jobs.items():
             if job.is_paused:
                 continue
-            if violation := _judged(name, job, runs[name]):
-                self.cleanup.close()  # the search for the cause needs timelines of its own
-                raise blamed(self.parts, job.expression, violation)
+            with rules.LATE_TICKS if job.is_late else rules.RUNS:
+                if violation := _judged(name, job, runs[name]):
+                    self.cleanup.close()  # the search for the cause needs timelines of its own
+                    raise blamed(self.parts, job.expression, violation)
             job.settle(runs[name])
 
 

@@ -1,0 +1,67 @@
+"""Shows what a run has learned about the user's subjects. Later runs show only what has changed."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from fuzzfarm.harness.events.events import ContractChecked
+from fuzzfarm.harness.output.wording import counted
+from fuzzfarm.targets.discovery.own_code import short_form
+from fuzzfarm.targets.toolkit.features import Holding
+
+MOST_DETAIL: Final = 240
+
+
+def lines(contracts: Sequence[ContractChecked], *, is_verbose: bool = False) -> Iterator[str]:
+    """Yield a table for each subject that has news."""
+    for contract in contracts:
+        rows = [*_rows(contract, is_whole=is_verbose or bool(contract.saved_in))]
+        if rows:
+            yield f"the contract of {short_form(contract.subject)}"
+            yield from (f"  {label:<10} {text}" for label, text in rows)
+
+
+def changes(contract: ContractChecked) -> Iterator[str]:
+    """Yield a notice for each change of a subject that was known before."""
+    for label, text in _rows(contract, is_whole=False) if contract.former_shape else ():
+        yield f"the contract of {short_form(contract.subject)}: {label} {text}"
+
+
+def _rows(contract: ContractChecked, *, is_whole: bool) -> Iterator[tuple[str, str]]:
+    if contract.former_shape not in ("", contract.shape):
+        yield "shape", f'has changed from "{contract.former_shape}" to "{contract.shape}"'
+    elif is_whole or not contract.former_shape:
+        yield "shape", contract.shape
+    if traits := contract.provides if is_whole else contract.gained:
+        yield "provides", ", ".join(traits)
+    for trait in contract.lost:
+        yield "lost", f'{trait}: if that is intended, declare lacks = ["{trait}"]'
+    results = [
+        one for one in contract.features if is_whole or one["declaration"] in contract.changed
+    ]
+    undecided: dict[str, list[str]] = {}
+    for result in sorted(results, key=lambda one: one["verdict"] != Holding.HOLDS):
+        line, detail = result["declaration"], result["detail"]
+        if result["verdict"] == Holding.HOLDS:
+            yield Holding.HOLDS, f"{line} ({counted(result['cases'], 'case')})"
+        elif result["verdict"] == Holding.DIFFERS:
+            if len(detail) > MOST_DETAIL:
+                detail = f"{detail[:MOST_DETAIL]} …"
+            yield Holding.DIFFERS, f"{line}: {detail}"
+        else:
+            undecided.setdefault(detail, []).append(line)
+    for reason, declarations in undecided.items():
+        yield Holding.UNDECIDED, f"{', '.join(declarations)}: {reason}"
+    if contract.saved_in:
+        yield "saved", f"{', '.join(contract.saved) or 'nothing new'} in {contract.saved_in}"
+
+
+def worth_saving(contracts: Sequence[ContractChecked]) -> bool:
+    """Return whether this run has learned something that `--save` would keep."""
+    for contract in contracts:
+        held = {one["declaration"] for one in contract.features if one["verdict"] == Holding.HOLDS}
+        has_news = contract.shape != contract.former_shape or held.intersection(contract.changed)
+        if has_news and not contract.saved_in:
+            return True
+    return False

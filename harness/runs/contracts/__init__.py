@@ -1,0 +1,1 @@
+"""Learns, shows, stores and saves the contracts of the user's subjects."""

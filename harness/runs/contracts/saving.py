@@ -1,0 +1,47 @@
+"""Writes the contract of a subject to the project's settings, for `fuzz run --save`."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Sequence
+
+from fuzzfarm.harness.events.events import ContractChecked
+from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.workers.protocol.surveys import SurveyAnswer
+from fuzzfarm.targets.discovery import saved_subjects
+from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit import features
+from fuzzfarm.targets.toolkit.features import Holding
+from fuzzfarm.targets.toolkit.kinds import spelled
+
+
+def require_possible(jobs: Sequence[Job]) -> None:
+    """Raise FarmError if a run of these jobs would have nothing to save, or nowhere to save it."""
+    if not any(job.has_contract for job in jobs):
+        raise FarmError(
+            "--save stores the contract of your own function or class, but none is selected: "
+            "name it, as in fuzz run resp@mylib:parse --save"
+        )
+    saved_subjects.require_writable()
+
+
+def save(job: Job, answer: SurveyAnswer, event: ContractChecked) -> ContractChecked:
+    """Save a subject with the options of its selection, and return the event with the result."""
+    selected, contract = job.selected, job.contract
+    settings = FunctionSettings.of_subject(selected.subject)
+    held = [each["declaration"] for each in answer.features if each["verdict"] == Holding.HOLDS]
+    lists = {
+        "provides": sorted((*event.provides, *event.lost)),
+        "lacks": sorted(contract.lacks),
+        "allow": list(settings.allow),
+        "only-allow": list(settings.only_allow),
+    }
+    values = {
+        "shape": answer.final_shape,
+        **{key: words for key, words in lists.items() if words},
+        **features.extended(contract.features, held),
+    }
+    argument = spelled(selected.subject_name).argument
+    saved = saved_subjects.save(selected.found.name, argument, values)
+    return event._replace(saved_in=os.path.relpath(saved.file), saved=tuple(saved.changed))

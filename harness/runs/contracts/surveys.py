@@ -1,0 +1,86 @@
+"""Starts the process that examines a subject, and compares its answer with what was known."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Sequence
+from typing import Final
+
+from fuzzfarm.harness.crashes import stored_contracts
+from fuzzfarm.harness.events.events import ContractChecked
+from fuzzfarm.harness.jobs import input_files, single_task
+from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.support.home import Home
+from fuzzfarm.harness.workers.protocol import answers
+from fuzzfarm.harness.workers.protocol.surveys import SurveyAnswer, SurveyRequest
+from fuzzfarm.targets.support import deadlines
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.temporary_folders import temporary_folder
+from fuzzfarm.targets.toolkit.contracts import Contract
+from fuzzfarm.targets.toolkit.features import FeatureResult, Holding
+
+_PROGRAM: Final = "fuzzfarm.harness.workers.analysis.survey"
+GRACE_S: Final = deadlines.scaled(60.0)
+"""The time for the import and for the cases that a survey runs whatever its budget is."""
+MOST_INPUTS: Final = 1000
+"""The number of inputs that a survey takes from one folder of seeds or from one corpus."""
+
+
+def by_subject(jobs: Iterable[Job]) -> list[list[Job]]:
+    """Return the jobs of each subject that has a contract, without further lanes."""
+    found: dict[tuple[str, str], list[Job]] = {}
+    for job in jobs:
+        if job.has_contract and job.lane == 1:
+            found.setdefault((job.selected.found.name, job.selected.subject_name), []).append(job)
+    return list(found.values())
+
+
+def completed(request: SurveyRequest, jobs: Sequence[Job], home: Home) -> SurveyRequest:
+    """Return a request with the inputs and the open crashes of a subject's jobs."""
+    first = jobs[0]
+    pool: dict[str, None] = {}
+    if first.inputs.mutate is not None:
+        corpora = (home.corpus(job.selected.found.name, job.corpus) for job in jobs)
+        for folder in (first.seeds, *corpora):
+            files = [*input_files.files_in([folder])] if folder.is_dir() else []
+            for item in map(input_files.read, files[:MOST_INPUTS]):
+                if len(item.data) <= first.selected.check.max_size_bytes:
+                    pool[item.data.hex()] = None
+    failures = (one.example.failure for one in stored_contracts.open_crashes(first.selected, home))
+    keys = [failure.about or failure.type.rpartition(".")[2] for failure in failures]
+    return request._replace(pool=[*pool], open_crashes=keys)
+
+
+def ask(job: Job, request: SurveyRequest) -> SurveyAnswer | None:
+    """Return the answer so far, or None if the subject cannot be loaded, which its jobs report."""
+    with temporary_folder("fuzzfarm-survey-") as scratch:
+        file = scratch / "request.json"
+        file.write_text(json.dumps(request), "utf-8")
+        try:
+            single_task.run(job, [_PROGRAM], [file], scratch, request.seconds + GRACE_S)
+            record = answers.read(scratch)
+        except FarmError:
+            return None
+    return None if record is None else SurveyAnswer(**record)
+
+
+def event_for(job: Job, answer: SurveyAnswer, earlier: Sequence[FeatureResult]) -> ContractChecked:
+    """Return the event for a survey, given the earlier results of the subject's features."""
+    now, known = Contract.from_record(answer.contract), job.contract
+    verdicts = {result["declaration"]: result["verdict"] for result in earlier}
+    changed = []
+    for result in answer.features:
+        before = verdicts.get(result["declaration"])
+        # That a feature is undecided is worth a line only when it is first tried.
+        if before is None or result["verdict"] not in (before, Holding.UNDECIDED):
+            changed.append(result["declaration"])
+    return ContractChecked(
+        subject=f"{job.selected.found.name}@{job.selected.subject_name}",
+        shape=now.shape,
+        former_shape=known.shape,
+        provides=tuple(sorted(now.provides - now.lost)),
+        gained=tuple(sorted(now.provides - known.provides)),
+        lost=tuple(sorted(now.lost)),
+        features=tuple(answer.features),
+        changed=tuple(changed),
+    )

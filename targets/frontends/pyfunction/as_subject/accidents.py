@@ -1,0 +1,48 @@
+"""Decides whether an exception on a sample shows a bug, or only that a call did not fit."""
+
+from __future__ import annotations
+
+import re
+import traceback
+from typing import Final
+
+from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
+from fuzzfarm.targets.toolkit.calls import Call, Ending
+
+_UNRELATED_TO_ARGUMENTS: Final = re.compile(r"NoneType|positional argument|keyword argument")
+"""The messages of a TypeError that another type of argument would not have prevented."""
+_PLAIN_TYPES: Final = re.compile(r"\b(?:str|bytes|int|float|list|dict|set|tuple)\b")
+
+
+def is_inside(code: Code, error: BaseException) -> bool:
+    """Return whether an exception has passed through the user's code."""
+    frames = traceback.walk_tb(error.__traceback__)
+    return any(code.is_own(frame.f_globals.get("__name__")) for frame, _ in frames)
+
+
+def is_accident(code: Code, call: Call) -> bool:
+    """Return whether a call has raised an exception that its types of arguments do not explain."""
+    error = call.value
+    if call.ending is not Ending.EXCEPTION or not isinstance(error, Exception):
+        return False
+    # The surroundings cause these: a missing package or file, or a connection that was blocked.
+    if isinstance(error, ImportError | OSError) or not is_inside(code, error):
+        return False
+    if (fits := _fits_hints(code, call)) is not None:
+        return fits
+    if isinstance(error, AttributeError):
+        return error.obj is None or code.is_own(type(error.obj).__module__)
+    if isinstance(error, TypeError):
+        return _UNRELATED_TO_ARGUMENTS.search(str(error)) is not None
+    return not isinstance(error, AssertionError)  # an assertion may check the type of an argument
+
+
+def _fits_hints(code: Code, call: Call) -> bool | None:
+    """Return whether the only argument of a call has its hinted type, or None if that is open."""
+    hints = code.hints_of_required(call.operation)
+    if len(hints) != 1 or len(call.arguments) != 1:
+        return None
+    outermost = hints[0].partition("[")[0]
+    if re.search(rf"\b{type(call.arguments[0]).__name__}\b", outermost):
+        return True
+    return False if _PLAIN_TYPES.search(outermost) else None

@@ -1,0 +1,162 @@
+"""Tries the features that a subject has not declared, each on top of those that have held."""
+
+from __future__ import annotations
+
+import dataclasses
+import time
+from collections.abc import Collection, Iterator, Sequence
+from typing import Any, Final, NamedTuple
+
+from fuzzfarm.targets.frontends.pyfunction.as_subject import trial_cases
+from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import MisfitError
+from fuzzfarm.targets.frontends.pyfunction.as_subject.trial_cases import TimeLimit, TriedCase
+from fuzzfarm.targets.frontends.pyfunction.as_subject.trials import Trial
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit import contracts, features
+from fuzzfarm.targets.toolkit.contracts import BrokenSampleError, Contract
+from fuzzfarm.targets.toolkit.features import FeatureResult, Holding
+from fuzzfarm.targets.toolkit.kinds import Fuzz, Machine, Subject, Target
+from fuzzfarm.targets.toolkit.oracles import Violation, shown
+from fuzzfarm.targets.toolkit.references import load
+
+MACHINE_COST: Final = 10
+"""The number of inputs that take about as long as one test case of a machine."""
+FEWEST_CASES: Final = 3
+"""The cases that a trial runs even if its time is up. Hypothesis's first case is nearly empty."""
+ENOUGH_INPUTS: Final = 3
+ENOUGH_HISTORIES: Final = 10
+"""The cases that must have tested a feature for it to hold. A trial's first inputs are chosen to
+refute it, whereas the histories of a machine are random.
+"""
+
+
+class Effort(NamedTuple):
+    """The cases for each trial, and the time for all. Whichever ends first stops a trial."""
+
+    cases: int
+    seconds: float
+
+
+@dataclasses.dataclass
+class FeatureTrials:
+    """The trials of one subject."""
+
+    target: Target
+    subject: Subject
+    pool: Sequence[bytes]
+    """The seeds and the corpus, if the checks take bytes."""
+    open_crashes: Collection[str]
+    """The keys or exception classes of the failures that need no further feature."""
+    limit: TimeLimit
+    results: dict[str, FeatureResult] = dataclasses.field(default_factory=dict)
+    """The result so far for each declaration."""
+
+    def adapted(self, *more: str) -> Any:
+        """Return the subject with the features that have held, and these declarations."""
+        assert self.subject.described is not None, "the user's code is always described"
+        settings = self.subject.described.settings
+        contract = Contract.of(settings)
+        declared = features.extended(contract.features, (*self._held(), *more))
+        record = dataclasses.replace(contract, features=declared).to_record()
+        return load(self.subject.adapter)({**settings, contracts.SETTING: record})
+
+    def run(self, trials: Sequence[Trial], effort: Effort) -> Iterator[None]:
+        """Run the trials, and yield whenever `results` has changed."""
+        assert self.subject.described is not None, "the user's code is always described"
+        declared = Contract.of(self.subject.described.settings).features
+        end_s = time.monotonic() + effort.seconds
+        waiting = list(trials)
+        while True:
+            settled = features.extended(declared, self._held())
+            waiting = [
+                trial
+                for trial in waiting
+                if features.extended(settled, [trial.declaration]) != settled
+                and trial.declaration not in self.results
+            ]
+            if not waiting:
+                return
+            trial, share_s = waiting[0], (end_s - time.monotonic()) / len(waiting)
+            self._try(trial, Effort(effort.cases // trial.cost, share_s))
+            yield
+
+    def _held(self) -> list[str]:
+        return [line for line, result in self.results.items() if result["verdict"] == Holding.HOLDS]
+
+    def _settle(self, line: str, verdict: Holding, cases: int, detail: str = "") -> None:
+        self.results[line] = FeatureResult(
+            declaration=line, verdict=verdict, cases=cases, detail=detail
+        )
+
+    def _try(self, trial: Trial, effort: Effort) -> None:
+        """Settle a trial, unless it refutes an earlier one. It then has to run again."""
+        end_s = time.monotonic() + effort.seconds
+        line = trial.declaration
+        try:
+            subject = self.adapted(line)
+        except (BrokenSampleError, FarmError) as error:
+            misfit = error.__context__ if isinstance(error.__context__, MisfitError) else error
+            self._settle(line, Holding.DIFFERS, 0, str(misfit) or "the code then fails its sample")
+            return
+        checks = [self.target.checks[name] for name in trial.checks]
+        most, enough = effort.cases, ENOUGH_INPUTS
+        if isinstance(checks[0], Machine):
+            most, enough = effort.cases // MACHINE_COST, ENOUGH_HISTORIES
+        fewest = max(FEWEST_CASES, len(trial.inputs) * len(checks))
+        cases = judged = 0
+
+        def receive(case: TriedCase) -> bool:
+            nonlocal cases, judged
+            cases += 1
+            if case.error is None:
+                judged += features.name_in(line) in case.use.judged
+            elif self._refutes(line, case, judged + 1):
+                return False
+            if cases < fewest or (cases < most and time.monotonic() < end_s):
+                return True
+            if judged >= enough:
+                self._settle(line, Holding.HOLDS, judged)
+            else:
+                self._settle(line, Holding.UNDECIDED, judged, "too few cases have tested it")
+            return False
+
+        if isinstance(checks[0], Machine):
+            trial_cases.run_machine(checks[0], subject, self.limit, receive)
+            return
+        inputs = trial_cases.mutations(checks[0].inputs(self.subject), trial.inputs, self.pool)
+        of_bytes = [check for check in checks if isinstance(check, Fuzz)]
+        trial_cases.run_inputs(of_bytes, subject, inputs, self.limit, receive)
+
+    def _refutes(self, tried: str, case: TriedCase, cases: int) -> bool:
+        """Record a failure against the latest feature that it needs, and return whether it has one.
+
+        A failure that needs no tried feature is an ordinary crash, which the jobs report.
+        """
+        error = case.error
+        assert error is not None, "only a failure refutes a feature"
+        needed = case.use.needed_by(error)
+        candidates = (tried, *reversed(self._held()))
+        line = next((each for each in candidates if features.name_in(each) in needed), None)
+        if line is None:
+            return False
+        if line != tried:
+            cases += self.results[line]["cases"]
+        key = error.oracle if isinstance(error, Violation) else type(error).__name__
+        if key in self.open_crashes:
+            self._settle(line, Holding.UNDECIDED, cases, "an open crash is in the way")
+        else:
+            self._settle(line, Holding.DIFFERS, cases, _counterexample(error, case))
+        return True
+
+
+def _counterexample(error: Exception, case: TriedCase) -> str:
+    """Describe a failure on one line, with the call that shows it."""
+    if not isinstance(error, Violation):
+        return str(case.calls[-1]) if case.calls else shown(error)
+    summary = error.summary.split(": ", 1)[-1]  # without the name of the check
+    # The details of a machine describe its history, which its last call alone would not show.
+    is_machine = any(call.time_s is not None for call in case.calls)
+    is_quoted = "'" in error.detail or '"' in error.detail
+    if is_machine or is_quoted or not case.calls:
+        return " ".join((summary + str(error).removeprefix(error.summary)).split())
+    return f"{summary}: {case.calls[-1]}"

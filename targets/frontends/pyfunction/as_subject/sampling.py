@@ -1,0 +1,256 @@
+"""Finds out with samples how to call the user's code, and holds that against its contract.
+
+Code that fits no shape is the user's mistake on first contact, and a crash from then on.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import functools
+import pathlib
+import signal
+import traceback
+import types
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from typing import Any, Final, NamedTuple, TypeVar
+
+from fuzzfarm.targets.frontends.pyfunction.as_subject import accidents
+from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit import calls, contracts
+from fuzzfarm.targets.toolkit.calls import Call, Ending
+from fuzzfarm.targets.toolkit.contracts import KEEPS_CONTRACT, BrokenSampleError, Contract
+from fuzzfarm.targets.toolkit.oracles import Violation, shown
+from fuzzfarm.targets.toolkit.results import RejectionError
+
+T = TypeVar("T")
+Settings = Mapping[str, Any]
+SAMPLE_CPU_S: Final = 2.0
+"""The CPU time that a call on a sample may always take. It is stopped within twice that."""
+
+
+class _Attempt(NamedTuple):
+    """One way in which the code was used on a sample."""
+
+    shape: str
+    description: str
+    calls: Sequence[Call]
+    outcome: object
+    has_returned: bool
+
+    def __str__(self) -> str:
+        if not self.description and self.calls:
+            return ", and ".join(dict.fromkeys(map(str, self.calls[-2:])))
+        outcome = self.outcome.error if isinstance(self.outcome, RejectionError) else self.outcome
+        verb = "returns" if self.has_returned else "raises"
+        return f"{self.description or 'a sample'} {verb} {shown(outcome)[:120]}"
+
+
+class MisfitError(Exception):
+    """The code has none of a target's shapes. The message is the reason, if there is a sure one."""
+
+
+class Sampler:
+    """The samples of one subject, and the shape and the traits that they have shown."""
+
+    def __init__(self, code: Code) -> None:
+        self.code = code
+        self._owed = code.contract
+        self._shape = code.contract.shape
+        self._observed: set[str] = set()
+        self._lost: set[str] = set()
+        self._attempts: list[_Attempt] = []
+
+    @property
+    def contract(self) -> Contract:
+        """The shape that fits, and all traits that the code has or owes."""
+        provides = self._owed.provides | self._observed
+        return Contract(self._shape, provides, lost=frozenset(self._lost))
+
+    def attempt(
+        self, action: Callable[[], T], *, shape: str = "", description: str = ""
+    ) -> T | Exception:
+        """Return the result of one way to use the code, or its exception.
+
+        If nothing fits, the message shows the attempt with the contract's shape, or else one with
+        a description.
+        """
+        with calls.recording() as made:
+            try:
+                result = action()
+            except Exception as error:  # a wrong shape can fail in any way
+                self._attempts.append(_Attempt(shape, description, [*made], error, False))
+                return error
+        self._attempts.append(_Attempt(shape, description, [*made], result, True))
+        return result
+
+    def sample(self, *arguments: object, shape: str = "") -> Any:
+        """Attempt a call of the code itself."""
+        description = f"{self.code.name.qualname}({', '.join(map(repr, arguments))})"
+        call = functools.partial(self.code, *arguments)
+        return self.attempt(call, shape=shape, description=description)
+
+    def choose(self, fitting: Iterable[tuple[str, T]], advice: str = "") -> T:
+        """Return the value for the contract's shape if that fits, and else for the first that does.
+
+        Raise MisfitError with `advice` if none fits.
+        """
+        chosen = None
+        for name, value in fitting:
+            if self._owed.shape in ("", name):
+                chosen = (name, value)
+                break
+            chosen = chosen or (name, value)
+        if chosen is None:
+            raise MisfitError(advice)
+        self._shape = chosen[0]
+        return chosen[1]
+
+    def owes(self, trait: str, *, is_observed: bool) -> bool:
+        """Return whether the checks must demand a trait. They then find it if it was lost."""
+        if trait in self._owed.lacks:
+            return False
+        if is_observed:
+            self._observed.add(str(trait))
+        elif trait in self._owed.provides:
+            self._lost.add(str(trait))
+        return is_observed or trait in self._owed.provides
+
+    def require(self, trait: str, *, is_observed: bool, evidence: str = "") -> None:
+        """Raise BrokenSampleError if the code has lost a trait without which checks cannot run."""
+        if not self.owes(trait, is_observed=is_observed) or is_observed:
+            return
+        self._shape = self._owed.shape
+        advice = f'if that is intended, declare lacks = ["{trait}"]'
+        detail = f"{evidence or self._closest()}; {advice}"
+        raise _broken(f"the code has lost the trait {trait}", detail)
+
+    def verdict_on(self, misfit: MisfitError, target: str, shapes: Sequence[str]) -> Exception:
+        """Return the crash or the usage error for code that fits no shape."""
+        self._shape = self._owed.shape
+        reason = str(misfit)
+        if not reason and (accident := self._accident()) is not None:
+            return BrokenSampleError(accident)
+        cause = reason or self._closest()
+        if self._owed.shape:
+            detail = f'{cause}; its contract has the shape "{self._owed.shape}"'
+            return _broken("the code no longer answers its sample", detail)
+        verdict = "does not fit" if reason else "has a bug or does not fit"
+        # Each worker reports this, and only equal messages are merged.
+        return FarmError(
+            f"{self.code.name} {verdict} the target {target}: {calls.without_addresses(cause)}. "
+            f"The target takes {'; or '.join(shapes)}. For any other shape, `fuzz new {target}` "
+            "writes an adapter"
+        )
+
+    def _of_owed_shape(self) -> list[_Attempt]:
+        """Return the attempts with the contract's shape, or with the call before its arrow."""
+        names = (self._owed.shape, self._owed.shape.partition(" -> ")[0])
+        return [each for each in self._attempts if each.shape and each.shape in names]
+
+    def _closest(self) -> str:
+        """Describe the attempt that came closest to a shape."""
+        described = [each for each in self._attempts if each.description]
+        attempts = self._of_owed_shape() or described or self._attempts
+        returned = [each for each in attempts if each.has_returned]
+        return str(next(iter(returned or attempts), "no call fits its parameters"))
+
+    def _accident(self) -> Exception | None:
+        """Return the exception of a fitting call that shows a bug, if there is one."""
+        owed = self._of_owed_shape()
+        answering: set[str] = set()
+        for attempt in owed or self._attempts:
+            error = attempt.outcome
+            if attempt.has_returned:
+                answering.update(call.operation for call in attempt.calls)
+                continue
+            if not isinstance(error, Exception) or isinstance(error, RejectionError):
+                continue
+            if (owed or isinstance(error, NameError)) and accidents.is_inside(self.code, error):
+                return error
+            # An operation that has answered another kind of argument was not meant for this one.
+            failed = (call for call in attempt.calls if call.ending is Ending.EXCEPTION)
+            for call in failed:
+                if call.operation not in answering and accidents.is_accident(self.code, call):
+                    return error
+        return None
+
+
+def _broken(summary: str, detail: str) -> BrokenSampleError:
+    violation = Violation(summary, calls.without_addresses(detail))
+    return BrokenSampleError(KEEPS_CONTRACT.broken(violation))
+
+
+def adapter(
+    target: str, shapes: Sequence[str], load: Callable[[Settings], Code] = Code
+) -> Callable[[Callable[[Sampler], T]], Callable[[Settings], T]]:
+    """Return a decorator that makes a target's adapter from a function that takes the samples.
+
+    The adapter raises BrokenSampleError for a crash, and FarmError for a mistake of the user's.
+    """
+
+    def decorate(learn: Callable[[Sampler], T]) -> Callable[[Settings], T]:
+        @functools.wraps(learn)
+        def adapt(settings: Settings) -> T:
+            sampler = Sampler(_imported(load, settings))
+            try:
+                with _stopping_hangs(sampler.code):
+                    return learn(sampler)
+            except MisfitError as misfit:
+                verdict = sampler.verdict_on(misfit, target, shapes)
+                raise verdict from getattr(verdict, "failure", None)
+            finally:
+                contracts.announce(sampler.contract)
+
+        return adapt
+
+    return decorate
+
+
+def _imported(load: Callable[[Settings], Code], settings: Settings) -> Code:
+    """Import the code. An error in a module that has worked before is a crash."""
+    owed = Contract.of(settings)
+    contracts.announce(Contract(owed.shape, owed.provides))
+    try:
+        return load(settings)
+    except (FarmError, ModuleNotFoundError, OSError):  # the surroundings cause these
+        raise
+    except Exception as error:  # a module can raise anything
+        frames = traceback.walk_tb(error.__traceback__)
+        is_in_module = any(frame.f_code.co_name == "<module>" for frame, _ in frames)
+        if owed.shape and is_in_module:
+            raise BrokenSampleError(error) from error
+        raise
+
+
+class _Hang(BaseException):
+    """A sample call does not end. The search for a shape must not catch this."""
+
+
+@contextlib.contextmanager
+def _stopping_hangs(code: Code) -> Iterator[None]:
+    """Stop a call that is running at two ticks of a CPU timer in a row."""
+    previous: types.FrameType | None = None
+
+    def tick(_signal: int, frame: types.FrameType | None) -> None:
+        nonlocal previous
+        frames = (found for found, _ in traceback.walk_stack(frame))
+        call = next((found for found in frames if found.f_code is Code.call.__code__), None)
+        if frame is not None and call is not None and call is previous:
+            raise _Hang(f"{pathlib.Path(frame.f_code.co_filename).name}:{frame.f_lineno}")
+        previous = call
+
+    handler = signal.signal(signal.SIGVTALRM, tick)
+    timer = signal.setitimer(signal.ITIMER_VIRTUAL, SAMPLE_CPU_S, SAMPLE_CPU_S)
+    try:
+        yield
+    except _Hang as hang:
+        if code.contract.shape:
+            raise _broken("the code hangs on a small sample", f"at {hang}") from None
+        raise FarmError(
+            f"{code.name} hangs on a small sample, at {hang}: "
+            "fix that, or write an adapter if it expects another kind of input"
+        ) from None
+    finally:
+        signal.setitimer(signal.ITIMER_VIRTUAL, *timer)
+        signal.signal(signal.SIGVTALRM, handler or signal.SIG_DFL)

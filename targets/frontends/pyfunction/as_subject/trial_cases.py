@@ -1,0 +1,125 @@
+"""Runs the test cases of one trial. They are seeded, and not guided by coverage."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import itertools
+import random
+import sys
+from collections.abc import Callable, Iterator, Sequence
+from typing import Any, Final
+
+from fuzzfarm.targets.toolkit import calls, rules
+from fuzzfarm.targets.toolkit.calls import Call
+from fuzzfarm.targets.toolkit.kinds import Fuzz, Inputs, Machine
+from fuzzfarm.targets.toolkit.references import load
+from fuzzfarm.targets.toolkit.rules import FeatureUse
+
+MOST_BYTES: Final = 1024
+MOST_STEPS: Final = 15
+TimeLimit = Callable[[], contextlib.AbstractContextManager[object]]
+"""A function that returns a context in which a test case that takes too long is interrupted."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class TriedCase:
+    """The features that one test case has used, its last calls, and its failure."""
+
+    use: FeatureUse
+    calls: Sequence[Call]
+    error: Exception | None
+
+
+Receive = Callable[[TriedCase], bool]
+"""A function that takes the outcome of a test case, and returns whether to run another."""
+
+
+def mutations(inputs: Inputs, first: Sequence[bytes], pool: Sequence[bytes]) -> Iterator[bytes]:
+    """Yield the first inputs, and then mutations in turn with the inputs of the pool."""
+    yield from first
+    assert inputs.mutate is not None, "the checks for the user's code have grammars"
+    mutate, rng = load(inputs.mutate), random.Random(0)
+    waiting = rng.sample(pool, len(pool))
+    while True:
+        if waiting:
+            yield waiting.pop()
+        for parents in (first or pool, pool):
+            yield mutate(rng.choice(parents or [b""]), MOST_BYTES, rng)
+
+
+def run_inputs(
+    checks: Sequence[Fuzz],
+    subject: object,
+    inputs: Iterator[bytes],
+    limit: TimeLimit,
+    receive: Receive,
+) -> None:
+    """Pass each input to all checks, until `receive` has had enough."""
+    functions = [load(check.check) for check in checks]
+    for data in inputs:
+        for function in functions:
+            failure = None
+            with rules.watching() as use, calls.recording() as made, limit():
+                try:
+                    function(data, subject)
+                except Exception as error:  # any failure is the outcome of the case
+                    failure = error
+            if not receive(TriedCase(use, made, failure)):
+                return
+
+
+class _Leave(BaseException):
+    """The signal that ends Hypothesis's loop, which would replay and report an exception."""
+
+    def __init__(self, *, goes_on: bool) -> None:
+        self.goes_on = goes_on
+
+
+def run_machine(check: Machine, subject: object, limit: TimeLimit, receive: Receive) -> None:
+    """Run test cases of a state machine, until `receive` has had enough."""
+    import hypothesis  # checks of bytes do without it
+    from hypothesis import stateful
+
+    kind = load(check.machine)(subject)
+    settings = hypothesis.settings(
+        database=None,
+        deadline=None,
+        max_examples=1000,
+        phases=[hypothesis.Phase.generate],
+        stateful_step_count=MOST_STEPS,
+        suppress_health_check=list(hypothesis.HealthCheck),
+    )
+
+    def make() -> Any:
+        use = case.enter_context(rules.watching())
+        made = case.enter_context(calls.recording())
+        case.enter_context(limit())
+        machine = kind()
+        usual_teardown = machine.teardown
+
+        def teardown() -> None:
+            error = sys.exception()
+            try:
+                usual_teardown()
+            except Exception as late:  # the final demands of a machine are part of the case
+                error = error or late
+            case.close()
+            is_abandoned = isinstance(error, hypothesis.errors.HypothesisException)
+            if is_abandoned or not isinstance(error, Exception | None):
+                return
+            goes_on = receive(TriedCase(use, made, error))
+            if error is not None or not goes_on:
+                raise _Leave(goes_on=goes_on)
+
+        machine.teardown = teardown
+        return machine
+
+    for seed in itertools.count():
+        try:
+            with contextlib.ExitStack() as case:
+                run: Any = stateful.run_state_machine_as_test
+                run(hypothesis.seed(seed)(make), settings=settings)
+        except _Leave as leave:
+            if not leave.goes_on:
+                return

@@ -1,0 +1,58 @@
+"""The rules for every node of a cluster."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from fuzzfarm.targets.toolkit.rules import Rule, Severity
+
+_SWIM: Final = "Das, Gupta and Motivala, SWIM (2002)"
+_DECLARED: Final = "the subject's declaration"
+
+RESULT_TYPES: Final = Rule(
+    "result-types",
+    "Members are names, and messages are (peer, data) pairs.",
+    "the interface of the target",
+)
+CONVERGES: Final = Rule(
+    "converges",
+    "Once the failures end, all nodes agree on the running members in time.",
+    _SWIM,
+    needs=("converges-within", "detects-within"),
+)
+STAYS_CALM: Final = Rule(
+    "stays-calm",
+    "Without a failure, the membership does not change.",
+    _SWIM,
+    needs=("detects-within",),
+)
+REPLICATES: Final = Rule(
+    "replicates",
+    "All nodes agree on one of the latest writes of each key.",
+    _DECLARED,
+    needs=("map",),
+)
+LEAVES: Final = Rule(
+    "leaves", "All members notice a graceful leave in time.", _DECLARED, needs=("leaves-within",)
+)
+FORGETS: Final = Rule(
+    "forgets",
+    "A dead member is no longer listed after the declared time.",
+    _DECLARED,
+    Severity.RESOURCES,
+    needs=("forgets-after",),
+)
+MAX_RATE: Final = Rule(
+    "max-rate",
+    "The nodes never exceed the declared rate of datagrams.",
+    _DECLARED,
+    Severity.RESOURCES,
+    needs=("max-rate",),
+)
+IDLE_RATE: Final = Rule(
+    "idle-rate",
+    "Idle nodes do not exceed the declared rate of datagrams.",
+    _DECLARED,
+    Severity.RESOURCES,
+    needs=("idle-rate",),
+)

@@ -1,0 +1,24 @@
+"""The rules for every store in this process."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from fuzzfarm.targets.toolkit.rules import Rule, Severity
+
+_COMMANDS: Final = "the Redis commands of the same names"
+_DECLARED: Final = "the subject's declaration"
+
+ANSWERS: Final = Rule(
+    "answers", "Each call answers as a dictionary with deadlines would.", _COMMANDS
+)
+HAS_ROOM: Final = Rule(
+    "has-room", "A write is not rejected if a new store takes twice as much data.", _COMMANDS
+)
+CAPACITY: Final = Rule(
+    "capacity",
+    "A store holds no more keys than its capacity.",
+    _DECLARED,
+    Severity.RESOURCES,
+    needs=("capacity",),
+)

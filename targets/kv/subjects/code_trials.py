@@ -1,0 +1,53 @@
+"""The features that a run tries on the user's store, and the valid inputs of the gate."""
+
+from __future__ import annotations
+
+import itertools
+import json
+from collections.abc import Iterable, Iterator
+from typing import Final
+
+from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
+from fuzzfarm.targets.frontends.pyfunction.as_subject.trials import Trial, Trials
+from fuzzfarm.targets.kv.checks.machine.in_process import KEYS, MOST_FILLED, SECONDS, VALUES
+from fuzzfarm.targets.kv.interface import REJECTED, Implementation
+
+
+def _features(subject: Implementation) -> Iterator[Trial]:
+    if subject.sets_expiry or "expire" in subject.operations or subject.features.lifetime:
+        yield Trial("precision", 0, ("machine",))
+    # A capacity below the number of the machine's keys would excuse their loss.
+    if not subject.features.capacity and len(KEYS) <= (kept := _keys_kept(subject)) <= MOST_FILLED:
+        yield Trial("capacity", kept, ("machine",))
+
+
+def _keys_kept(subject: Implementation) -> int:
+    """Return how many of many keys a store keeps, or 0 if it rejects some.
+
+    A store that rejects keys may count their bytes, so that their number is no constant.
+    """
+    keys = [f"k{number}" for number in range(MOST_FILLED + 1)]
+    with Timeline(is_asynchronous=subject.is_asynchronous) as timeline:
+        store = subject.open(timeline)
+        results = [store.set(key, "x", None) for key in keys]
+        kept = sum(store.get(key) is not None for key in keys)
+        for key in keys:  # the instances may share their data
+            store.delete(key)
+    return 0 if REJECTED in results else kept
+
+
+def _valid_inputs(subject: Implementation, _inputs: Iterable[bytes]) -> Iterator[bytes]:
+    times = (None, *SECONDS) if subject.sets_expiry else (None,)
+    for write in itertools.product(KEYS, VALUES, times):
+        yield json.dumps(write).encode()
+
+
+def _send(subject: Implementation, write: bytes) -> None:
+    key, value, ttl = json.loads(write)
+    with Timeline(is_asynchronous=subject.is_asynchronous) as timeline:
+        store = subject.open(timeline)
+        store.set(key, value, ttl)
+        store.delete(key)
+
+
+TRIALS: Final = Trials(_features, _valid_inputs, _send)

@@ -1,0 +1,31 @@
+"""The rules for every scheduler, and every function for the next time."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from fuzzfarm.targets.toolkit.rules import Rule
+
+_CRONTAB: Final = "crontab(5)"
+_DECLARED: Final = "the subject's declaration"
+
+ACCEPTS: Final = Rule("accepts", "A valid expression or call is not rejected.", _CRONTAB)
+NEXT_TIME: Final = Rule(
+    "next-time",
+    "The next time is the first match after the given one.",
+    _CRONTAB,
+    needs=("weekday-zero",),
+)
+RUNS: Final = Rule(
+    "runs",
+    "A job runs once when it is due, and at no other time.",
+    _CRONTAB,
+    needs=("weekday-zero",),
+)
+INACTIVE: Final = Rule("inactive", "A removed or paused job does not run.", _CRONTAB)
+LATE_TICKS: Final = Rule(
+    "late-ticks",
+    "A late tick treats the missed runs by the declared policy.",
+    _DECLARED,
+    needs=("missed", "grace", "weekday-zero"),
+)

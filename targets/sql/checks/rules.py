@@ -1,0 +1,81 @@
+"""The rules for every SQL normalizer."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from fuzzfarm.targets.toolkit.rules import Rule, Severity
+
+_DIGESTS: Final = "the MySQL manual, Performance Schema Statement Digests and Sampling"
+_DECLARED: Final = "the subject's declaration"
+
+ANSWERS: Final = Rule(
+    "answers",
+    "A statement gets a digest that is not empty, or a rejection, in a short time.",
+    _DIGESTS,
+)
+HIDES_LITERALS: Final = Rule(
+    "hides-literals",
+    "A digest neither shows a literal nor depends on it.",
+    _DIGESTS,
+    Severity.SECURITY,
+)
+SAME_LAYOUT: Final = Rule(
+    "same-layout", "A digest that ignores plain comments or whitespace ignores all.", _DIGESTS
+)
+KEEPS_TABLE: Final = Rule(
+    "keeps-table", "Statements on different tables have different digests.", _DIGESTS
+)
+BOUNDED: Final = Rule(
+    "bounded",
+    "A digest is at most a constant longer than its statement.",
+    "the purpose of a digest as a short key",
+    Severity.RESOURCES,
+    needs=("growth",),
+)
+IGNORES_COMMENTS: Final = Rule(
+    "ignores-comments",
+    "A digest does not depend on comments.",
+    _DIGESTS,
+    needs=("ignores:comments",),
+)
+IGNORES_WHITESPACE: Final = Rule(
+    "ignores-whitespace",
+    "A digest does not depend on whitespace.",
+    _DIGESTS,
+    needs=("ignores:whitespace",),
+)
+IGNORES_LINE_COMMENTS: Final = Rule(
+    "ignores-line-comments",
+    "A line comment gives the same digest as a block comment.",
+    _DIGESTS,
+    needs=("ignores:comments", "ignores:whitespace"),
+)
+IGNORES_CASE: Final = Rule(
+    "ignores-case",
+    "A digest does not depend on the case of keywords.",
+    _DIGESTS,
+    needs=("ignores:case",),
+)
+IGNORES_LIST_LENGTH: Final = Rule(
+    "ignores-list-length",
+    "A digest does not depend on the length of a list after IN.",
+    _DIGESTS,
+    needs=("ignores:list-length",),
+)
+KEEPS_NAMES: Final = Rule(
+    "keeps-names",
+    "Statements with different names or operators have different digests.",
+    _DIGESTS,
+    needs=("keeps-names",),
+)
+IDEMPOTENT: Final = Rule(
+    "idempotent", "Normalizing a digest does not change it.", _DECLARED, needs=("idempotent",)
+)
+LINEAR: Final = Rule(
+    "linear",
+    "The time grows linearly with the statement.",
+    _DECLARED,
+    Severity.RESOURCES,
+    needs=("linear",),
+)

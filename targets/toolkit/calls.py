@@ -1,0 +1,94 @@
+"""The record of one call into the user's code. A search records none, so that it pays nothing."""
+
+from __future__ import annotations
+
+import collections
+import contextlib
+import dataclasses
+import enum
+import functools
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any, Final
+
+from fuzzfarm.targets.toolkit.oracles import shown
+
+MOST_CALLS: Final = 20
+"""The number of latest calls that a recording keeps."""
+_ADDRESS: Final = re.compile(r" at 0x[0-9a-f]+")
+
+
+class Ending(enum.StrEnum):
+    """The ways in which a call ends."""
+
+    RESULT = "returns"
+    REJECTION = "rejects it with"
+    EXCEPTION = "raises"
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Call:
+    """An operation with its arguments, and its result, rejection or exception.
+
+    >>> print(Call("set", ("a", 1), {"ttl": 5}, time_s=2.0, value=True))
+    at 2 s: set('a', 1, ttl=5) returns True
+    """
+
+    operation: str
+    arguments: tuple[object, ...]
+    keywords: Mapping[str, object]
+    time_s: float | None = None
+    """The virtual seconds since the test case began, if the code runs in virtual time."""
+    ending: Ending = Ending.RESULT
+    value: object = None
+    """The result or the exception."""
+
+    @classmethod
+    def of(cls, function: Any, arguments: Sequence[object], time_s: float | None) -> Call:
+        """Return the record of a call that is about to begin."""
+        keywords: dict[str, object] = {}
+        while isinstance(function, functools.partial):
+            arguments = (*function.args, *arguments)
+            keywords = function.keywords | keywords
+            function = function.func
+        name = getattr(function, "__name__", type(function).__name__)
+        return cls(name, tuple(map(_snapshot, arguments)), keywords, time_s)
+
+    def ended(self, ending: Ending, value: object) -> Call:
+        """Return the record with the outcome of the call."""
+        return Call(
+            self.operation, self.arguments, self.keywords, self.time_s, ending, _snapshot(value)
+        )
+
+    def __str__(self) -> str:
+        """Return the call and its outcome on one line, which is the same in every process."""
+        words = [shown(argument) for argument in self.arguments]
+        words += (f"{name}={shown(value)}" for name, value in self.keywords.items())
+        text = f"{self.operation}({', '.join(words)}) {self.ending} {shown(self.value)}"
+        if self.time_s is not None:
+            text = f"at {self.time_s:g} s: {text}"
+        return without_addresses(text)
+
+
+def without_addresses(text: str) -> str:
+    """Return a text without the addresses in the default `repr` of objects."""
+    return _ADDRESS.sub("", text)
+
+
+def _snapshot(value: Any) -> object:
+    """Copy a container that the code may change later. Its `repr` would run the user's code."""
+    return value.copy() if type(value) in (bytearray, list, dict, set) else value
+
+
+recordings: Final[list[collections.deque[Call]]] = []
+"""The open recordings of this process. The last one receives the calls."""
+
+
+@contextlib.contextmanager
+def recording() -> Iterator[collections.deque[Call]]:
+    """Yield a queue that receives the latest calls within this context."""
+    recordings.append(collections.deque(maxlen=MOST_CALLS))
+    try:
+        yield recordings[-1]
+    finally:
+        recordings.pop()
