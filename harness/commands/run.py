@@ -54,7 +54,7 @@ ALL = "List every crash in the summary, instead of one for each group."
 VERBOSE = "Also print whole values, and each job with its statistics and rejected inputs."
 SAVE = (
     "Write your function or class to pyproject.toml, with its shape and the features that hold. "
-    "Trying them takes up to 40 s more for each subject."
+    "Trying them takes up to a minute more for each subject."
 )
 METRICS = "Serve Prometheus metrics on 127.0.0.1:PORT during the run."
 

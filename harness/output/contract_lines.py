@@ -8,6 +8,7 @@ from typing import Final
 from fuzzfarm.harness.events.events import ContractChecked
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.targets.discovery.own_code import short_form
+from fuzzfarm.targets.toolkit import features
 from fuzzfarm.targets.toolkit.features import Holding
 
 MOST_DETAIL: Final = 240
@@ -60,7 +61,7 @@ def _rows(contract: ContractChecked, *, is_whole: bool) -> Iterator[tuple[str, s
 def worth_saving(contracts: Sequence[ContractChecked]) -> bool:
     """Return whether this run has learned something that `--save` would keep."""
     for contract in contracts:
-        held = {one["declaration"] for one in contract.features if one["verdict"] == Holding.HOLDS}
+        held = set(features.held(contract.features))
         has_news = contract.shape != contract.former_shape or held.intersection(contract.changed)
         if has_news and not contract.saved_in:
             return True

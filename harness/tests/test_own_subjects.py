@@ -192,8 +192,9 @@ def test_the_setting_decides_a_bare_run_and_its_features_add_checks(farm):
     output = farm.fuzz("run", *SHORT).stdout
     assert checks_in(farm) == ["sql:bounds", "sql:idempotent", "sql:literals", "sql:total"]
     assert "tested your code\n" in output
-    assert output.count("not checked, unless declared") == 1
-    assert "idempotence" not in output.partition("not checked")[2]
+    assert output.count("the contract of sql@edge:normalize") == 1
+    assert "keeps-names = true" in output
+    assert "idempotent = true" not in output
 
 
 @pytest.mark.integration

@@ -9,12 +9,14 @@ from __future__ import annotations
 import dataclasses
 import enum
 import json
-from collections.abc import Iterable, Mapping
-from typing import Any, TypedDict, TypeVar
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from typing import Any, Final, TypedDict, TypeVar
 
 from fuzzfarm.targets.support.errors import FarmError
 
 T = TypeVar("T")
+BLOCKED: Final = "an open crash is in the way"
+"""The reason why a feature is undecided if it fails as the subject does without it."""
 
 
 class Holding(enum.StrEnum):
@@ -35,6 +37,16 @@ class FeatureResult(TypedDict):
     """The number of test cases that the feature has made a difference to."""
     detail: str
     """The counterexample, or the reason why it is undecided."""
+
+
+def held(results: Iterable[FeatureResult]) -> list[str]:
+    """Return the declarations that hold."""
+    return [result["declaration"] for result in results if result["verdict"] == Holding.HOLDS]
+
+
+def last_needed(lines: Sequence[str], needs: Collection[str]) -> str | None:
+    """Return the declaration to blame for a failure. Those before it have held without it."""
+    return next((line for line in reversed(lines) if name_in(line) in needs), None)
 
 
 def feature(default: T, choices: tuple[str, ...] = ()) -> T:

@@ -18,7 +18,8 @@ from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.planning.obligations import not_tested
 from fuzzfarm.harness.planning.options import ENDLESS_S
 from fuzzfarm.harness.planning.planning import Plan
-from fuzzfarm.harness.runs.contracts import saving, surveys
+from fuzzfarm.harness.planning.request import RunRequest
+from fuzzfarm.harness.runs.contracts import rehearsal, saving, surveys
 from fuzzfarm.harness.runs.job_history import history_path
 from fuzzfarm.harness.support import signals
 from fuzzfarm.harness.workers.protocol.evidence import Owed
@@ -36,8 +37,11 @@ MOST_S: Final = 10.0
 FEWEST_CASES: Final = 300
 MOST_CASES: Final = 5000
 """The bounds on the test cases for each feature."""
-SAVING_S: Final = 40.0
-"""The most time for a subject with `--save`, because a wrong declaration gives false alarms."""
+SAVING_CASES: Final = 2000
+SAVING_S: Final = 20.0
+"""The effort for a subject with `--save`, where a wrong verdict would cause false alarms. The
+guided run that confirms the trials takes at most that time, too.
+"""
 
 
 def attached(plan: Plan) -> Plan:
@@ -93,7 +97,7 @@ class _Review:
         if is_stopped or end.stop_reason.is_error or not is_tested:
             return SurveyRequest(0, 0.0)
         if options.saves:
-            return SurveyRequest(MOST_CASES, SAVING_S)
+            return SurveyRequest(SAVING_CASES if options.executions else MOST_CASES, SAVING_S)
         if options.executions:  # counted work repeats, so the time is only a safeguard
             cases = max(round(SHARE * options.executions), FEWEST_CASES)
             return SurveyRequest(min(cases, MOST_CASES), MOST_S)
@@ -105,8 +109,13 @@ class _Review:
 
     def _survey(self, jobs: Sequence[Job], request: SurveyRequest) -> Iterator[Event]:
         home, first = self._plan.home, jobs[0]
+        request = surveys.completed(request, jobs, home)
         with progress.phase("trying the features that are not declared"):
-            answer = surveys.ask(first, surveys.completed(request, jobs, home))
+            answer = surveys.ask(first, request)
+            if answer is not None and answer.final_shape and self._plan.options.saves:
+                run = self._rehearsal(jobs)
+                results = rehearsal.confirmed(first, answer.features, run, request.open_crashes)
+                answer = answer._replace(features=results)
         if answer is None or answer.is_broken:
             self._note_unsaved(first, "the code does not pass its sample")
             return
@@ -130,8 +139,23 @@ class _Review:
             yield events.Noticed("some features were not tried, because a test case did not end")
         yield self._saved(first, answer, event) if self._plan.options.saves else event
 
+    def _rehearsal(self, jobs: Sequence[Job]) -> RunRequest:
+        """Return the request for a run that continues this one for one subject."""
+        home, options = self._plan.home, self._plan.options
+        # Further features change the meaning of a machine's stored test cases.
+        of_bytes = (job for job in jobs if job.inputs.mutate is not None)
+        corpora = (home.corpus(job.selected.found.name, job.corpus) for job in of_bytes)
+        return RunRequest(
+            seconds=min(options.budget_s, SAVING_S),
+            executions=options.executions,
+            jobs=options.parallel,
+            seed=options.seed,
+            pins=jobs[0].with_,
+            seeds=tuple(folder for folder in (*corpora, *options.seeds) if folder.is_dir()),
+        )
+
     def _saved(self, job: Job, answer: SurveyAnswer, event: ContractChecked) -> ContractChecked:
-        if not answer.final_shape:
+        if not answer.final_shape or signals.received():
             self._note_unsaved(job, "its features were not all tried")
             return event
         try:

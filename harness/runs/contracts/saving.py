@@ -12,7 +12,6 @@ from fuzzfarm.targets.discovery import saved_subjects
 from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import features
-from fuzzfarm.targets.toolkit.features import Holding
 from fuzzfarm.targets.toolkit.kinds import spelled
 
 
@@ -30,7 +29,7 @@ def save(job: Job, answer: SurveyAnswer, event: ContractChecked) -> ContractChec
     """Save a subject with the options of its selection, and return the event with the result."""
     selected, contract = job.selected, job.contract
     settings = FunctionSettings.of_subject(selected.subject)
-    held = [each["declaration"] for each in answer.features if each["verdict"] == Holding.HOLDS]
+    held = features.held(answer.features)
     lists = {
         "provides": sorted((*event.provides, *event.lost)),
         "lacks": sorted(contract.lacks),

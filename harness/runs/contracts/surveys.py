@@ -8,6 +8,7 @@ from typing import Final
 
 from fuzzfarm.harness.crashes import stored_contracts
 from fuzzfarm.harness.events.events import ContractChecked
+from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.jobs import input_files, single_task
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.support.home import Home
@@ -47,8 +48,12 @@ def completed(request: SurveyRequest, jobs: Sequence[Job], home: Home) -> Survey
                 if len(item.data) <= first.selected.check.max_size_bytes:
                     pool[item.data.hex()] = None
     failures = (one.example.failure for one in stored_contracts.open_crashes(first.selected, home))
-    keys = [failure.about or failure.type.rpartition(".")[2] for failure in failures]
-    return request._replace(pool=[*pool], open_crashes=keys)
+    return request._replace(pool=[*pool], open_crashes=[*map(key_of, failures)])
+
+
+def key_of(failure: Failure) -> str:
+    """Return the key of a violation, or the name of an exception's class."""
+    return failure.about or failure.type.rpartition(".")[2]
 
 
 def ask(job: Job, request: SurveyRequest) -> SurveyAnswer | None:

@@ -8,22 +8,22 @@ from typing import Final
 from fuzzfarm.targets.frontends.pyfunction.as_subject.trials import Trial, Trials
 from fuzzfarm.targets.gossip.interface import EVENTUAL, Implementation
 
-_VALUES: Final = {
-    "heals": True,
-    "leaves-within": 10,
-    "map": EVENTUAL,
-    "secret": True,
-    "discovers": True,
-    "moves": True,
-    "stalls": True,
-    "clock-jumps": True,
-}
-"""The features with a usual value. The others are numbers that only the node's author knows."""
+_VALUES: Final = (
+    ("heals", True, ("part", "cut", "pause")),
+    ("map", EVENTUAL, ("write", "write_at_once", "take_turns", "delete", "fail_early", "part")),
+    ("leaves-within", 10, ("leave", "upgrade")),
+    ("secret", True, ("stranger",)),
+    ("clock-jumps", True, ("set_clock", "kill", "restart")),
+    ("moves", True, ("restart", "kill")),
+    ("stalls", True, ("hold_up", "resume")),
+    ("discovers", True, ("part", "kill", "restart")),
+)
+"""The features that have a usual value, each with its rules. Only an author knows the others."""
 
 
 def _features(_subject: Implementation) -> Iterator[Trial]:
-    for key, value in _VALUES.items():
-        yield Trial(key, value, ("machine",), cost=3)
+    for key, value, steps in _VALUES:
+        yield Trial(key, value, ("machine",), steps=(*steps, "settle"), cost=3)
 
 
 TRIALS: Final = Trials(_features)

@@ -18,7 +18,8 @@ _LOCKS: Final = ("FOR UPDATE", "FOR SHARE", "LOCK IN SHARE MODE")
 
 
 def _query(statement: str, growth: int = 0) -> bytes:
-    return dialog.write(b"", [(bytes([QUERY]) + statement.encode(), growth)])
+    data = dialog.write(b"", [(bytes([QUERY]) + statement.encode(), growth)])
+    return dialog.enlarged(data) if growth >= LARGE else data
 
 
 def _parts(subject: Implementation) -> Parts:

@@ -9,16 +9,17 @@ from fuzzfarm.targets.frontends.pyfunction.as_subject.trials import Trial, Trial
 from fuzzfarm.targets.scheduler.interface import SYNTAX, Parts
 
 _CHECKS: Final = ("due",)
+_MANY_JOBS: Final = ("add", "remove", "tick_on_time", "ask")
 
 
 def _features(parts: Parts) -> Iterator[Trial]:
     if parts.scheduler is not None:
         for policy in ("once", "all", "skip"):
-            yield Trial("missed", policy, _CHECKS)
+            yield Trial("missed", policy, _CHECKS, steps=("tick", "restart"))
     for days in ("either", "both"):
-        yield Trial("days", days, _CHECKS)
+        yield Trial("days", days, _CHECKS, steps=_MANY_JOBS)
     for word in SYNTAX:
-        yield Trial("syntax", [word], _CHECKS)
+        yield Trial("syntax", [word], _CHECKS, steps=_MANY_JOBS)
     yield Trial("zones", True, _CHECKS)
 
 

@@ -23,6 +23,8 @@ MACHINE_COST: Final = 10
 """The number of inputs that take about as long as one test case of a machine."""
 FEWEST_CASES: Final = 3
 """The cases that a trial runs even if its time is up. Hypothesis's first case is nearly empty."""
+MORE_FOR_RARE: Final = 3
+"""The factor by which a trial is extended while too few of its cases have tested the feature."""
 ENOUGH_INPUTS: Final = 3
 ENOUGH_HISTORIES: Final = 10
 """The cases that must have tested a feature for it to hold. A trial's first inputs are chosen to
@@ -77,20 +79,23 @@ class FeatureTrials:
             if not waiting:
                 return
             trial, share_s = waiting[0], (end_s - time.monotonic()) / len(waiting)
-            self._try(trial, Effort(effort.cases // trial.cost, share_s))
+            self._try(trial, Effort(effort.cases // trial.cost, share_s), end_s)
             yield
 
     def _held(self) -> list[str]:
-        return [line for line, result in self.results.items() if result["verdict"] == Holding.HOLDS]
+        return features.held(self.results.values())
 
     def _settle(self, line: str, verdict: Holding, cases: int, detail: str = "") -> None:
         self.results[line] = FeatureResult(
             declaration=line, verdict=verdict, cases=cases, detail=detail
         )
 
-    def _try(self, trial: Trial, effort: Effort) -> None:
-        """Settle a trial, unless it refutes an earlier one. It then has to run again."""
-        end_s = time.monotonic() + effort.seconds
+    def _try(self, trial: Trial, effort: Effort, end_s: float) -> None:
+        """Settle a trial, unless it refutes an earlier one. It then has to run again.
+
+        A rare feature may take time from later trials, up to the monotonic time `end_s`.
+        """
+        began_s = time.monotonic()
         line = trial.declaration
         try:
             subject = self.adapted(line)
@@ -112,7 +117,9 @@ class FeatureTrials:
                 judged += features.name_in(line) in case.use.judged
             elif self._refutes(line, case, judged + 1):
                 return False
-            if cases < fewest or (cases < most and time.monotonic() < end_s):
+            factor = 1 if judged >= enough else MORE_FOR_RARE
+            has_time = time.monotonic() < min(began_s + factor * effort.seconds, end_s)
+            if cases < fewest or (cases < factor * most and has_time):
                 return True
             if judged >= enough:
                 self._settle(line, Holding.HOLDS, judged)
@@ -121,7 +128,7 @@ class FeatureTrials:
             return False
 
         if isinstance(checks[0], Machine):
-            trial_cases.run_machine(checks[0], subject, self.limit, receive)
+            trial_cases.run_machine(checks[0], subject, trial.steps, self.limit, receive)
             return
         inputs = trial_cases.mutations(checks[0].inputs(self.subject), trial.inputs, self.pool)
         of_bytes = [check for check in checks if isinstance(check, Fuzz)]
@@ -134,16 +141,14 @@ class FeatureTrials:
         """
         error = case.error
         assert error is not None, "only a failure refutes a feature"
-        needed = case.use.needed_by(error)
-        candidates = (tried, *reversed(self._held()))
-        line = next((each for each in candidates if features.name_in(each) in needed), None)
+        line = features.last_needed([*self._held(), tried], case.use.needed_by(error))
         if line is None:
             return False
         if line != tried:
             cases += self.results[line]["cases"]
         key = error.oracle if isinstance(error, Violation) else type(error).__name__
         if key in self.open_crashes:
-            self._settle(line, Holding.UNDECIDED, cases, "an open crash is in the way")
+            self._settle(line, Holding.UNDECIDED, cases, features.BLOCKED)
         else:
             self._settle(line, Holding.DIFFERS, cases, _counterexample(error, case))
         return True

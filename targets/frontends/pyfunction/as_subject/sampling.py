@@ -199,6 +199,8 @@ def adapter(
             except MisfitError as misfit:
                 verdict = sampler.verdict_on(misfit, target, shapes)
                 raise verdict from getattr(verdict, "failure", None)
+            except SystemExit as error:
+                raise _broken("the code exits on a small sample", shown(error)) from error
             finally:
                 contracts.announce(sampler.contract)
 

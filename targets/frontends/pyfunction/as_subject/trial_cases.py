@@ -76,12 +76,19 @@ class _Leave(BaseException):
         self.goes_on = goes_on
 
 
-def run_machine(check: Machine, subject: object, limit: TimeLimit, receive: Receive) -> None:
+def run_machine(
+    check: Machine, subject: object, steps: Sequence[str], limit: TimeLimit, receive: Receive
+) -> None:
     """Run test cases of a state machine, until `receive` has had enough."""
     import hypothesis  # checks of bytes do without it
     from hypothesis import stateful
 
+    from fuzzfarm.targets.support.libraries.hypothesis_internals.machines import rule_names
+
     kind = load(check.machine)(subject)
+    if steps:
+        others = set(rule_names(kind)).difference(steps)
+        kind = type(kind.__name__, (kind,), dict.fromkeys(others))
     settings = hypothesis.settings(
         database=None,
         deadline=None,

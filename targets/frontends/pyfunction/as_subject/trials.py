@@ -22,6 +22,8 @@ class Trial:
     checks: tuple[str, ...]
     inputs: Sequence[bytes] = ()
     """Inputs that test the feature, and that mutations make too rarely."""
+    steps: tuple[str, ...] = ()
+    """The rules of a machine that bear on the feature, if its other rules only take time."""
     cost: int = 1
     """The number of usual test cases that take as long as one of this trial."""
 

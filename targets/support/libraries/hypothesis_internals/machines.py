@@ -56,6 +56,12 @@ def start(definition: Definition, data: Any) -> Any:
     return machine
 
 
+def rule_names(kind: type) -> list[str]:
+    """Return the names of the rules of a state machine class, or none if they cannot be found."""
+    marker = getattr(stateful, "RULE_MARKER", "")
+    return [name for name in dir(kind) if hasattr(getattr(kind, name, None), marker)]
+
+
 def rules_in_order(machine: Any) -> list[MachineRule]:
     """Return the rules of a state machine by the index that selects them."""
     rules = machine._rules_strategy.rules

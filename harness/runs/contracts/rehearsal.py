@@ -1,0 +1,77 @@
+"""Fuzzes a subject with the features that `--save` is about to declare.
+
+Their trials are not guided by coverage. Without this run, a counterexample that only the guided
+search finds would be the first alarm of the next night.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import json
+from collections.abc import Collection, Sequence
+from typing import Final
+
+from fuzzfarm.harness.crashes import store
+from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.failures.failure import Failure
+from fuzzfarm.harness.jobs.plan import Job
+from fuzzfarm.harness.planning.request import RunRequest
+from fuzzfarm.harness.runs import api
+from fuzzfarm.harness.runs.contracts.surveys import key_of
+from fuzzfarm.harness.support import signals
+from fuzzfarm.harness.support.home import Home
+from fuzzfarm.targets.support import user_code
+from fuzzfarm.targets.support.temporary_folders import temporary_folder
+from fuzzfarm.targets.toolkit import features
+from fuzzfarm.targets.toolkit.features import FeatureResult, Holding
+from fuzzfarm.targets.toolkit.kinds import spelled
+
+MOST_ROUNDS: Final = 2
+"""The number of runs. A second one is needed because one crash ID can hide two features."""
+
+
+def confirmed(
+    job: Job, tried: Sequence[FeatureResult], request: RunRequest, open_crashes: Collection[str]
+) -> list[FeatureResult]:
+    """Return the results without the features that a run like `request` refutes."""
+    results = {result["declaration"]: result for result in tried}
+    for _ in range(MOST_ROUNDS):
+        held = features.held(results.values())
+        if not held or signals.received():
+            break
+        run = dataclasses.replace(request, selections=(_selection(job, held),))
+        for failure in _failures(run):
+            needs = failure.judgement.needs if failure.judgement else ()
+            if line := features.last_needed(held, needs):
+                verdict, detail = Holding.DIFFERS, _counterexample(failure)
+                if key_of(failure) in open_crashes:
+                    verdict, detail = Holding.UNDECIDED, features.BLOCKED
+                results[line] = {**results[line], "verdict": verdict, "detail": detail}
+        if features.held(results.values()) == held:
+            break
+    return list(results.values())
+
+
+def _selection(job: Job, held: Sequence[str]) -> str:
+    name, options = user_code.split_options(spelled(job.selected.subject_name).argument)
+    for key, value in features.extended(job.contract.features, held).items():
+        words = value if isinstance(value, list | tuple) else [value]
+        options[key] = [word if isinstance(word, str) else json.dumps(word) for word in words]
+    return f"{job.selected.found.name}@{user_code.with_options(name, options)}"
+
+
+def _failures(request: RunRequest) -> list[Failure]:
+    """Return the failures of a run in a state directory of its own."""
+    with temporary_folder("fuzzfarm-rehearsal-") as folder:
+        with api.run(dataclasses.replace(request, home=str(folder))) as run:
+            for _ in run:
+                if signals.received():
+                    break
+        crashes = store.crashes(Home(folder))
+        return [crash.example.failure for crash in crashes if isinstance(crash, Crash)]
+
+
+def _counterexample(failure: Failure) -> str:
+    parts = [" ".join(failure.message.split())] if failure.kind == "oracle" else []
+    parts += failure.judgement.calls[-1:] if failure.judgement else ()
+    return "; ".join(parts)
