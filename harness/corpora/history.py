@@ -5,6 +5,7 @@ from __future__ import annotations
 import dataclasses
 from typing import Any, Final, NamedTuple
 
+from fuzzfarm.harness.corpora.baseline import Baseline
 from fuzzfarm.targets.toolkit.contracts import Contract
 from fuzzfarm.targets.toolkit.features import FeatureResult
 
@@ -78,6 +79,7 @@ class History:
     """The latest runs, oldest first."""
     last_find: Discovery | None = None
     """The effort at the latest new crash or new branch, whichever input has reached it."""
+    baseline: Baseline = dataclasses.field(default_factory=Baseline)
     job: str = ""
     code: str = ""
     """The version and the digest of the code that the latest run tested."""

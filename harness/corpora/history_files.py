@@ -9,6 +9,7 @@ import pathlib
 from collections.abc import Iterator
 from typing import Any, Final
 
+from fuzzfarm.harness.corpora.baseline import baseline_from
 from fuzzfarm.harness.corpora.history import (
     MOST_DISCOVERIES,
     MOST_RUNS,
@@ -83,6 +84,7 @@ def from_record(record: dict[str, Any]) -> History:
         loaded=int(_number(record.get("loaded", 0))),
         runs=[_entry(values) for values in record.get("runs", [])[-MOST_RUNS:]],
         last_find=None if last_find is None else _point(last_find),
+        baseline=baseline_from(record.get("baseline")),
         job=str(record.get("job", "")),
         code=str(record.get("code", "")),
         files={str(path): str(digest) for path, digest in dict(record.get("files", {})).items()},

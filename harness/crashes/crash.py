@@ -13,7 +13,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any, TypeVar
 
 from fuzzfarm.harness.crashes import samples, stored_meanings, witnesses
-from fuzzfarm.harness.crashes.facts import Bisection, Example, Gap, Issue, Return, Seen
+from fuzzfarm.harness.crashes.facts import Bisection, Example, Gap, Issue, Return, Seen, Widening
 from fuzzfarm.harness.crashes.lifecycle import SETTLED, STATES, Trial, state, version_key
 from fuzzfarm.harness.crashes.occurrence import Occurrence
 from fuzzfarm.harness.crashes.samples import Sample
@@ -78,6 +78,8 @@ class Crash:
     """The other inputs that have shown the crash."""
     reported_return: Return | None = None
     """The latest return that a fuzzing run has reported in its verdict."""
+    widening: Widening | None = None
+    """The latest evidence that the ID has come to cover a further bug."""
 
     @property
     def gap(self) -> Gap | None:
@@ -378,6 +380,7 @@ def merge(a: Crash, b: Crash) -> Crash:
         samples=_merged_samples(a, b, better.example),
         witnesses=_merged_witnesses(a, b, better.example),
         reported_return=max(filter(None, (a.reported_return, b.reported_return)), default=None),
+        widening=max(filter(None, (a.widening, b.widening)), default=None),
         last_gap=max(filter(None, (a.last_gap, b.last_gap)), key=dataclasses.astuple, default=None),
     )
 

@@ -37,6 +37,7 @@ def to_json(crash: Crash) -> dict[str, Any]:
         **({"unverified": crash.gap.reason} if crash.gap else {}),
         **({"last_gap": plain(crash.last_gap)} if crash.last_gap else {}),
         **({"reported_return": plain(crash.reported_return)} if crash.reported_return else {}),
+        **({"widening": plain(crash.widening)} if crash.widening else {}),
         "reproduced": crash.reproduced,
         "replay": crash.replay,
         "size_bytes": len(crash.data),

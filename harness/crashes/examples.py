@@ -43,6 +43,8 @@ def as_successor(latest: Crash, known: Crash) -> Crash:
     """
     if not latest.example.failed:
         return latest
+    if known.widening and known.is_open and latest.data != known.data:
+        return latest  # a smaller input may belong to the other bug under this ID
     example = dataclasses.replace(latest.example, replaced_s=known.example.replaced_s)
     if known.state == "fixed" and merge(known, latest).is_open and latest.data != known.data:
         example = with_example(known, example).example

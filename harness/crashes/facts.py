@@ -146,3 +146,14 @@ class Return:
 
     time_s: float
     version: str = ""
+
+
+@dataclasses.dataclass(frozen=True, slots=True, order=True)
+class Widening:
+    """The failure of an input that had passed on earlier code, under the ID of a known crash."""
+
+    time_s: float
+    shown: str
+    """The input as one masked line."""
+    source: str
+    """A digest of the code on which the input has failed."""

@@ -33,7 +33,7 @@ from fuzzfarm.harness.crashes.crash import (
     without_secrets,
 )
 from fuzzfarm.harness.crashes.crash_json import to_json
-from fuzzfarm.harness.crashes.facts import Gap, Return
+from fuzzfarm.harness.crashes.facts import Gap, Return, Widening
 from fuzzfarm.harness.crashes.files import Files, InMemory, OnDisk
 from fuzzfarm.harness.crashes.old_evidence import with_evidence
 from fuzzfarm.harness.crashes.scrubbing import scrub
@@ -246,6 +246,7 @@ def _decoded(record: dict[str, Any], files: Files) -> Crash:
         samples=samples.distinct(map(samples.from_record, record.get("samples", ())[:100])),
         last_gap=_gap(record.get("last_gap")),
         reported_return=_return(record.get("reported_return")),
+        widening=_widening(record.get("widening")),
         witnesses=witnesses.kept(map(witnesses.from_record, record.get("witnesses", ())[:100])),
     )
     if not crash.runs:
@@ -278,6 +279,12 @@ def _gap(record: dict[str, Any] | None) -> Gap | None:
 
 def _return(record: dict[str, Any] | None) -> Return | None:
     return None if record is None else Return(_moment(record["time_s"]), str(record["version"]))
+
+
+def _widening(record: dict[str, Any] | None) -> Widening | None:
+    if record is None:
+        return None
+    return Widening(_moment(record["time_s"]), str(record["shown"]), str(record["source"]))
 
 
 def _example(record: dict[str, Any], files: Files) -> Example:

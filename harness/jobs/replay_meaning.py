@@ -13,7 +13,7 @@ from fuzzfarm.harness.jobs.replay import ReplayOutcome
 from fuzzfarm.targets.support.secrets.masking import MASK, mask
 from fuzzfarm.targets.toolkit.caveats import Caveat, Kind
 
-_REBUILT: Final = "# The test or Hypothesis has changed, so the test ran on the stored values:"
+_REBUILT: Final = "# The choices now give other values, so the test ran on the stored values:"
 
 
 def offer(data: bytes, stored: Meaning | None, test: str | None) -> Meaning | None:

@@ -24,14 +24,14 @@ MOST_LINES: Final = 12
 """The number of lines that the field `input` has from the end of a test case."""
 
 
-def describe(crash: Crash, job: Job, suffix: str = "") -> CrashTold:
+def describe(crash: Crash, job: Job, suffix: str = "", command: str = "") -> CrashTold:
     """Return the event that describes a crash, with its smallest input so far.
 
     `suffix` is appended to commands. Outputs read `findings`; the other fields repeat parts of
-    the first finding for programs that read JSON.
+    the first finding for programs that read JSON. `command` replaces the usual replay.
     """
     finding, *others = presenting.all_examples(crash, suffix)
-    finding = dataclasses.replace(finding, command=replay_command(crash, job) + suffix)
+    finding = dataclasses.replace(finding, command=(command or replay_command(crash, job)) + suffix)
     location, package = finding.location, job.selected.subject.package
     failing = location if location and not location.is_check else None
     is_choices = job.usual_engine.inputs.is_choices

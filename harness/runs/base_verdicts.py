@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import collections
+import dataclasses
 from collections.abc import Collection, Generator, Iterator
 
 from fuzzfarm.harness.crashes import rulings, store
-from fuzzfarm.harness.crashes.cause_groups.acceptance import acceptance_of
 from fuzzfarm.harness.events.events import Event, Noticed
 from fuzzfarm.harness.failures.frames import is_library
 from fuzzfarm.harness.jobs import replay_cases, witness_replays
@@ -19,6 +19,7 @@ from fuzzfarm.harness.runs.confirmation.findings import Findings
 from fuzzfarm.harness.runs.confirmation.reproduction import SURE
 from fuzzfarm.harness.runs.fix_check import shown_input
 from fuzzfarm.harness.runs.run_status import SortedCrashes, sorted_crashes
+from fuzzfarm.harness.runs.widened_crashes import widening_by
 
 
 def compared(
@@ -46,7 +47,7 @@ def compared(
     wider = comparison.widened
     for name, failed in wider.items():
         if twins.get(name) not in (*wider, *comparison.new):
-            yield from _widened(findings, failed)
+            yield from _widened(findings, failed, twins.get(name))
     old = [name for name in comparison.old if name not in wider]
     old += [name for name, first in twins.items() if first in old and name not in wider]
     return sorted_crashes(found, options).with_old(old)
@@ -54,23 +55,35 @@ def compared(
 
 def _as_new(findings: Findings, name: str) -> Iterator[tuple[Job, Event]]:
     before = findings.found[name]
-    event = before._replace(new=before.new or not before.regressed, is_optional=False)
+    event = before._replace(new=before.new or not before.regressed, is_optional=False, accepted="")
     if event != before:
         findings.found[name] = event._replace(doubt="", weakness=0)
         yield findings.jobs[name], findings.found[name]
 
 
-def _widened(findings: Findings, failed: FailedInput) -> Iterator[tuple[Job, Event]]:
+def _is_accepted_by_name(findings: Findings, name: str | None) -> bool:
+    """Return whether a user has accepted this very crash of the run, and not only its group."""
+    if name is None or name not in findings.found:
+        return False
+    decided = rulings.read(rulings.place(findings.jobs[name].selected.found))
+    return decided.acceptance(store.load(findings.home, name)) is not None
+
+
+def _widened(
+    findings: Findings, failed: FailedInput, twin: str | None
+) -> Iterator[tuple[Job, Event]]:
     """Report an input that passes on the base. Unless its crash is accepted, that crash is new."""
     job, crash = failed.job, failed.as_crash(findings.home)
     text = f"now also fails for an input that passes on the base: {shown_input(crash)}"
-    before = findings.found.get(crash.id)
     decided = rulings.read(rulings.place(job.selected.found))
-    if acceptance_of(crash, decided) or (before and before.accepted):
+    is_named = any(_is_accepted_by_name(findings, name) for name in (crash.id, twin))
+    if is_named or decided.acceptance(crash):
         yield job, Noticed(f"{crash.id} is accepted, but {text}")
         return
     yield from ((job, event) for event in findings.confirm(failed, job, SURE))
+    widening = widening_by(crash)
     crash = witness_replays.make_example(findings.home, crash.id, failed)
+    store.add(findings.home, crash.id, lambda known: dataclasses.replace(known, widening=widening))
     yield job, Noticed(f"{crash.id} counts as new, because it {text}")
     yield from _as_new(findings, crash.id)
     yield job, describe(crash, job, findings.suffix)

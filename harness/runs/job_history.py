@@ -9,6 +9,7 @@ from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
 from fuzzfarm.harness.corpora import code_changes, history_files
+from fuzzfarm.harness.corpora.baseline import Baseline
 from fuzzfarm.harness.corpora.code_changes import ChangeNearness
 from fuzzfarm.harness.corpora.corpora import reader_of
 from fuzzfarm.harness.corpora.corpus import Corpus
@@ -78,6 +79,10 @@ class JobHistory:
         """Return how long a worker may replay its corpus without a pause."""
         usual_s = self.earlier.runs[-1].active_s if self.earlier.runs else 0.0
         return LOAD_SHARE * min(max(equal_s, usual_s), budget_s)
+
+    def replace_baseline(self, baseline: Baseline) -> None:
+        """Set the baseline that `add` stores."""
+        self.earlier.baseline = baseline
 
     def admit(self, verdicts: Mapping[str, str], edges: int) -> Mapping[str, str]:
         """Return the verdicts on stored inputs that count now that the job has so many branches.

@@ -191,7 +191,8 @@ def run_finished(
     decides_news = options.mode.decides_novelty and not reason.is_error
     if decides_news:
         targets = (job.selected.found for job in findings.jobs.values())
-        changes = novelty.count_as_known(findings.home, findings.found, targets, findings.kept)
+        proven = findings.kept | findings.widened
+        changes = novelty.count_as_known(findings.home, findings.found, targets, proven)
         yield from ((findings.jobs[crash], event) for crash, event in changes)
     crashes = sorted_crashes(findings.found, options)
     # A check that fails before it calls the subject has not found a bug in the subject.

@@ -54,6 +54,7 @@ from fuzzfarm.harness.runs.searches import Searches
 from fuzzfarm.harness.runs.slots import Slots
 from fuzzfarm.harness.runs.steering import Steering
 from fuzzfarm.harness.runs.time_sharing import TimeSharing
+from fuzzfarm.harness.runs.widened_crashes import WidenedCrashes
 from fuzzfarm.harness.support.exit_status import InternalError
 from fuzzfarm.harness.support.home import Home, home_option
 from fuzzfarm.harness.workers.protocol import messages
@@ -100,6 +101,8 @@ class Supervisor:
         self._findings = Findings(home, options.run, self._trials, self._suffix)
         self._findings.trusts_store = mode.trusts_store
         self._intake = FailureIntake(self._findings, is_deterministic=mode.is_deterministic)
+        has_baselines = mode.decides_novelty and options.records_returns and not options.checks_fix
+        self._widened = WidenedCrashes(self._findings, self._jobs if has_baselines else ())
         self._corpus_updates = CorpusUpdates(slots)
         self._searches = Searches(slots, self._findings, options.run)
         self._sharing = TimeSharing(slots, self._searches, options)
@@ -403,6 +406,7 @@ class Supervisor:
         findings = self._findings
         if error is None and not self._stop.requested:
             yield from self._settle_fixes()
+            yield from self._envelopes(self._widened.events(self._slots.passed_s()))
         yield from self._envelopes(overtime.unfinished(findings, self._suffix))
         yield from self._envelopes(self._fallback.apply(0.0))
         findings.flush()

@@ -6,6 +6,7 @@ import collections
 import dataclasses
 import hashlib
 import itertools
+import json
 import math
 import pathlib
 import traceback
@@ -16,6 +17,7 @@ from fuzzfarm.harness.failures.case_report import CaseReport, Cause
 from fuzzfarm.harness.failures.check_errors import check_error
 from fuzzfarm.harness.failures.failure import Failure, to_record
 from fuzzfarm.harness.failures.fingerprint import fingerprint, title
+from fuzzfarm.harness.failures.meaning import Meaning, from_record
 from fuzzfarm.harness.failures.unnamed import Variety
 from fuzzfarm.harness.workers import confinement, servers
 from fuzzfarm.harness.workers.failing_inputs import FailingInputs
@@ -34,6 +36,8 @@ RECENT = ".recent"
 """The suffix of the file with the inputs that ran before a failing input."""
 WRITES = ".writes"
 """The suffix of the file with only those of them that have changed the subject's data."""
+VALUES = ".values"
+"""The suffix of the file with the values that a failing test case had in its worker."""
 MAX_RECENT_BYTES = 1 << 18
 LAST_WAIT_S = 2.0
 """The longest wait for a delayed failure. A longer silence could look like a hang of the worker."""
@@ -83,6 +87,8 @@ class FailureRecorder:
         """The fingerprint of the latest error that `keep` got, or None if that was no verdict."""
         self.is_expected: Callable[[BaseException], bool] = lambda _error: False
         """A function that recognizes and counts the failures that the user has declared."""
+        self.values_of: Callable[[BaseException, bytes], Meaning | None] = lambda *_: None
+        """A function that returns the values of a test case that has just failed."""
         self.further = FurtherInputs(is_thorough=False)
         self.takes_smaller = True
         """Whether a smaller input of a known failure is reported."""
@@ -170,7 +176,7 @@ class FailureRecorder:
         self.count(fingerprint)
         new = fingerprint not in self._smallest
         if new or is_sample or self._improves(fingerprint, size):
-            self._report(fingerprint, failure, data)
+            self._report(fingerprint, failure, data, error)
         return fingerprint if new else None
 
     def keep_example(self, error: BaseException, data: bytes, cause: Cause | None = None) -> None:
@@ -178,7 +184,7 @@ class FailureRecorder:
         failure = servers.failure_of(error)
         if cause is not None:
             failure = dataclasses.replace(failure, case=CaseReport(cause=cause))
-        self._report(self.fingerprint_of(error), failure, data)
+        self._report(self.fingerprint_of(error), failure, data, error)
 
     def is_blocked(self, error: BaseException) -> bool:
         """Return whether the error is no verdict, as when the sandbox caused it, and count it.
@@ -258,7 +264,9 @@ class FailureRecorder:
             size, self._smallest[fingerprint], self._reports[fingerprint] <= IMPROVEMENTS
         )
 
-    def _report(self, fingerprint: str, failure: Failure, data: bytes) -> None:
+    def _report(
+        self, fingerprint: str, failure: Failure, data: bytes, error: BaseException
+    ) -> None:
         size = doubts.size(data)
         self._smallest[fingerprint] = min(size, self._smallest.get(fingerprint, size))
         self._reports[fingerprint] = self._reports.get(fingerprint, 0) + 1
@@ -268,6 +276,8 @@ class FailureRecorder:
             path.with_suffix(RECENT).write_bytes(input_sequences.joined(self._before()))
         if self._writes:
             path.with_suffix(WRITES).write_bytes(input_sequences.joined([*self._writes]))
+        if values := self.values_of(error, data):
+            path.with_suffix(VALUES).write_text(json.dumps(dataclasses.asdict(values)), "ascii")
         self._channel.send(FailureSeen(fingerprint, to_record(failure), str(path)))
 
     def _before(self) -> list[bytes]:
@@ -283,6 +293,16 @@ class FailureRecorder:
         counts."""
         counts, self.counts = self.counts, {}
         return counts
+
+
+def recorded_values(occurrence: pathlib.Path | None) -> Meaning | None:
+    """Return the values that a worker has stored, given any other file of the same occurrence."""
+    if occurrence is None:
+        return None
+    try:
+        return from_record(json.loads(occurrence.with_suffix(VALUES).read_bytes()))
+    except (OSError, ValueError):  # most inputs have no such file, and it may be rewritten just now
+        return None
 
 
 def recent_inputs(most: int) -> collections.deque[bytes]:

@@ -99,6 +99,13 @@ class Update(_ForCrashes):
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
+class Widen(_ForCrashes):
+    """Comment that the crash now also fails for an input that passed before."""
+
+    thread: Thread
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
 class Close(_ForCrashes):
     """Close the issue as fixed and comment on it. An already closed issue only gets the comment."""
 
@@ -148,4 +155,4 @@ class Skip(_ForCrashes):
     """The option whose limit holds a new issue back until a later run, or empty."""
 
 
-Action = Create | Relist | Adopt | Update | Close | Reopen | Heal | Private | Skip
+Action = Create | Relist | Adopt | Update | Widen | Close | Reopen | Heal | Private | Skip

@@ -87,6 +87,7 @@ def issue(
     if job := filer.current():
         marked.append(markers.filer(job))
     first, facts, *rest = report(crash, extras)
+    rest = [*filter(None, map(widened, (crash, *others))), *rest]
     if not others or group is None:
         return _fitted(marked, [first, facts, *rest])
     intro = (
@@ -161,6 +162,17 @@ def joined(crashes: Sequence[Crash], number: int) -> str:
     count = counted(len(crashes), "new crash", "es")
     head = f"Added {count} with the same probable cause to the list in #{number}:"
     return "\n".join([head, "", *lines, *more, "", _replay(crashes[0])])
+
+
+def widened(crash: Crash) -> str:
+    """Return the news that a crash fails for an input that passed before, or "" if it has none."""
+    if crash.widening is None:
+        return ""
+    return (
+        f"The crash {code(crash.id)} now also fails for an input that passed before, so a change "
+        f"has probably added another bug:\n\n{code(_cut(crash.widening.shown))}\n\n"
+        f"{markers.widened(crash.widening.source)}"
+    )
 
 
 def closed(crash: Crash, passed: Trial, count: int = 1) -> str:

@@ -18,10 +18,11 @@ from fuzzfarm.triage.github.actions import (
     Private,
     Skip,
     Update,
+    Widen,
 )
 from fuzzfarm.triage.github.group_decisions import regrouped
 from fuzzfarm.triage.github.occurrences import OccurrenceTotals
-from fuzzfarm.triage.github.threads import KnownIssues, Thread, ids, matching, place
+from fuzzfarm.triage.github.threads import CrashIssues, KnownIssues, Thread, ids, matching, place
 
 DAY_S = 24 * 3600.0
 
@@ -92,7 +93,8 @@ def decide(candidate: Candidate, view: KnownIssues, rules: FilingRules) -> tuple
     if is_listed and candidate.is_leaving and crash.state != "fixed":
         return (Create(crash, is_leaving=True),)
     if is_listed:  # the issue of a group counts only the occurrences of its first crash
-        return (Skip(crash, found.refusal or "nothing new", found.thread),)
+        skip = Skip(crash, found.refusal or "nothing new", found.thread)
+        return widening(crash, found) or (skip,)
     if found.thread is None:
         fixed = "fixed before it was filed" if crash.state == "fixed" else ""
         why = found.refusal or fixed or candidate.hold
@@ -107,11 +109,29 @@ def decide(candidate: Candidate, view: KnownIssues, rules: FilingRules) -> tuple
         changes = (*changes, update)
     if found.target is found.thread:
         changes = (*changes, *closing.close_or_reopen(crash, found.thread, view, rules))
+    changes = (*changes, *widening(crash, found))
     if found.target is found.thread:
         why = closing.skip_reason(crash, found.thread, rules)
     else:
         why = f"nothing new; #{found.thread.number} is a duplicate of this issue"
     return (*healed, *(changes or (Skip(crash, why, found.target),)))
+
+
+def widening(crash: Crash, found: CrashIssues) -> tuple[Widen, ...]:
+    """Return the comment about an input that has stopped passing, unless the issue has it."""
+    thread = found.target
+    if thread is None or found.refusal or not crash.is_open or has_widening(crash, thread):
+        return ()
+    return (Widen(crash, thread),)
+
+
+def has_widening(crash: Crash, thread: Thread) -> bool:
+    """Return whether an issue needs no comment about an input that has stopped passing."""
+    if crash.widening is None:
+        return True
+    marker = markers.widened(crash.widening.source)
+    texts = (thread.body, *(comment.body for comment in thread.comments or ()))
+    return any(marker in text for text in texts)
 
 
 def adopted(crash: Crash, thread: Thread) -> Thread:

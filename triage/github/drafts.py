@@ -17,6 +17,7 @@ from fuzzfarm.triage.github.actions import (
     Relist,
     Reopen,
     Update,
+    Widen,
 )
 from fuzzfarm.triage.github.body import TargetContent
 from fuzzfarm.triage.github.decisions import adopted
@@ -74,6 +75,8 @@ class Drafter:
                 text = markers.disowned((thread or action.thread).body, crash.id, action.keeper)
             case Update():
                 comment = body.tally(crash, action.total)
+            case Widen():
+                comment = body.widened(crash)
             case Close():
                 comment = body.closed(crash, action.passed, action.count)
             case Reopen():

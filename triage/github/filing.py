@@ -27,10 +27,11 @@ from fuzzfarm.triage.github.actions import (
     Relist,
     Reopen,
     Update,
+    Widen,
 )
 from fuzzfarm.triage.github.body import TargetContent
 from fuzzfarm.triage.github.closing import is_outdated, last_step
-from fuzzfarm.triage.github.decisions import news, plan
+from fuzzfarm.triage.github.decisions import has_widening, news, plan
 from fuzzfarm.triage.github.drafts import Drafter, IssueDraft
 from fuzzfarm.triage.github.lines import Done, describe
 from fuzzfarm.triage.github.retries import RejectedRequest
@@ -169,6 +170,8 @@ class Filing:
                     thread = self._update(action, thread)
                 case Relist():
                     thread = self._relist(action, thread)
+                case Widen():
+                    thread = self._widen(action, thread)
                 case Close():
                     if thread.is_open:
                         thread = self.tracker.edit(thread, state="closed", reason="completed")
@@ -203,6 +206,14 @@ class Filing:
             target, text, lambda posted: posted.body.strip() == text.strip()
         )
         return target if target.number == thread.number else thread
+
+    def _widen(self, action: Widen, thread: Thread) -> Thread:
+        """Post the input that has stopped passing, unless another machine has."""
+        thread = self._reread(thread)
+        if has_widening(action.crash, thread):
+            return thread
+        text = self._draft(action).comment
+        return self.tracker.add_comment(thread, text, lambda posted: posted.body.strip() == text)
 
     def _refreshed(self, thread: Thread) -> Thread:
         """Return the issue with its current body and comments."""

@@ -17,6 +17,7 @@ from fuzzfarm.triage.github.actions import (
     Reopen,
     Skip,
     Update,
+    Widen,
 )
 from fuzzfarm.triage.github.drafts import IssueDraft
 
@@ -65,7 +66,7 @@ def describe(action: Action) -> Done:
     return Done(what, action.crash, number, url, why, action.others)
 
 
-def _change(action: Adopt | Relist | Update | Close | Reopen | Heal) -> tuple[str, str]:
+def _change(action: Adopt | Relist | Update | Widen | Close | Reopen | Heal) -> tuple[str, str]:
     """Return the name and the reason of an action on an existing issue."""
     match action:
         case Adopt():
@@ -79,6 +80,8 @@ def _change(action: Adopt | Relist | Update | Close | Reopen | Heal) -> tuple[st
                 "update",
                 f"seen {total.count:,} times, comment {'edited' if comment else 'added'}",
             )
+        case Widen():
+            return "comment", "an input that passed before fails now"
         case Close(passed=passed, count=count):
             each = f"all {count:,} crashes are fixed: " if count > 1 else ""
             version = passed.version or "the current code"

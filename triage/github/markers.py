@@ -172,6 +172,11 @@ def read_step(body: str, posted_s: float = 0.0) -> StateMarker | None:
     return StateMarker(found[1], found[2], version, committed_s, code, posted_s, replayed_s)
 
 
+def widened(digest: str) -> str:
+    """Return the marker for the news that an input has stopped passing on the code `digest`."""
+    return f"<!-- fuzzfarm widened {_encoded(digest)} -->"
+
+
 def filer(digest: str) -> str:
     """Return the marker that identifies the CI job that has filed an issue."""
     return f"<!-- fuzzfarm filer {digest} -->"

@@ -1,5 +1,6 @@
 """`triage file` against a GitHub stand-in that stores and validates every request."""
 
+import dataclasses
 import json
 import stat
 import time
@@ -9,6 +10,8 @@ from typing import Any
 
 import pytest
 
+from fuzzfarm.harness.crashes import store
+from fuzzfarm.harness.crashes.facts import Widening
 from fuzzfarm.harness.crashes.store import load
 from fuzzfarm.harness.failures.failure import Failure, Frame
 from fuzzfarm.harness.support.home import open_home
@@ -358,3 +361,21 @@ def test_an_error_in_the_attached_test_does_not_stop_the_filing(desk: Desk, monk
     code, _, error = desk.file()
     assert (code, "ZeroDivisionError" in error) == (0, True)
     assert "No stand-alone test" in desk.hub.issues[1]["body"]
+
+
+def widen(desk, crash, source):
+    widening = Widening(time.time(), f"parse({source!r})", source)
+    store.add(desk.home, crash.id, lambda known: dataclasses.replace(known, widening=widening))
+
+
+@pytest.mark.integration
+def test_the_issue_learns_of_each_further_input_once(desk):
+    crash = desk.seen()
+    widen(desk, crash, "first")
+    assert desk.file()[2] == "1 create\n"
+    assert "parse('first')" in desk.hub.issues[1]["body"]
+    assert "passed before" not in desk.file()[1]
+    widen(desk, crash, "second")
+    assert desk.file()[2] == "1 comment\n"
+    assert any("parse('second')" in comment["body"] for comment in desk.hub.comments.values())
+    assert "passed before" not in desk.file()[1]

@@ -1,7 +1,7 @@
 """Carries the histories of jobs through a corpus remote.
 
 `<sha256>.history` holds all of them as compressed JSON. A writer merges the objects that it finds
-into a new one before it removes them, so concurrent writers lose no run. No verdict depends on a
+into a new one before it removes them, so concurrent writers lose no run. A run can do without a
 history, so a damaged object is ignored.
 """
 

@@ -21,6 +21,8 @@ def acceptance_of(crash: Crash, decided: Rulings) -> Accepted | None:
     # A crash that has had a fix of its own has a cause of its own.
     if decided.keeps_apart(crash) or not crash.is_open or crash.state == "regressed":
         return None
+    if crash.widening is not None:  # the accepted bug did not make its input fail
+        return None
     from fuzzfarm.harness.crashes.cause_groups.causes import (
         match,  # most runs need no rules for groups
     )

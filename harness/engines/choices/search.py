@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import functools
 import mmap
@@ -9,7 +10,7 @@ import os
 import random
 import time
 import traceback
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Final
 
 from fuzzfarm.harness.engines.choices import cases
@@ -23,11 +24,13 @@ from fuzzfarm.harness.engines.choices.failures.examples import (
 )
 from fuzzfarm.harness.engines.choices.failures.study import Study
 from fuzzfarm.harness.engines.choices.feedback import Feedback, branch_of
+from fuzzfarm.harness.engines.choices.meaning import failing_values
 from fuzzfarm.harness.engines.choices.provider import ChoiceRecorder
 from fuzzfarm.harness.engines.choices.shrink import Shrunk
 from fuzzfarm.harness.engines.choices.trees import Value
 from fuzzfarm.harness.failures import ownership
 from fuzzfarm.harness.failures.case_report import Cause
+from fuzzfarm.harness.failures.meaning import Meaning
 from fuzzfarm.harness.workers.context import WorkerContext
 from fuzzfarm.harness.workers.failure_recorder import FailureRecorder, let_go
 from fuzzfarm.harness.workers.instrumentation.jumps import JumpTracer
@@ -36,6 +39,7 @@ from fuzzfarm.harness.workers.protocol.messages import InternalError
 from fuzzfarm.targets.support.hypothesis_setup import pass_over_own_modules
 from fuzzfarm.targets.support.libraries.hypothesis_internals.guided import (
     ConjectureData,
+    choices_from_bytes,
     choices_to_bytes,
 )
 from fuzzfarm.targets.toolkit import vocabulary
@@ -226,11 +230,36 @@ class CaseSearch:
             self._shrinking_executions += self.explorer.executions - before
 
     def _report(self, shrunk: Shrunk, cause: Cause | None) -> None:
-        if cause is None and not self._name:
-            self._around.recorder.keep(shrunk.error, shrunk.input)
-        else:
-            self._around.recorder.keep_example(shrunk.error, shrunk.input, cause or Cause())
+        with self._reporting_values():
+            if cause is None and not self._name:
+                self._around.recorder.keep(shrunk.error, shrunk.input)
+            else:
+                self._around.recorder.keep_example(shrunk.error, shrunk.input, cause or Cause())
         self._smaller(choices_to_bytes(shrunk.choices))
+
+    @contextlib.contextmanager
+    def _reporting_values(self) -> Iterator[None]:
+        """Within this context, let the recorder, which all tests share, ask this one for values."""
+        recorder = self._around.recorder
+        before = recorder.values_of
+        recorder.values_of = self._values_of
+        try:
+            yield
+        finally:
+            recorder.values_of = before
+
+    def _values_of(self, error: BaseException, data: bytes) -> Meaning | None:
+        # `pytest.fail` and a missing error in `pytest.raises` raise no `Exception`.
+        is_repeatable = is_cheap(error) or type(error).__name__ == "Failed"
+        if not (self._around.finds_causes and is_repeatable):
+            return None
+        encoded = data.removeprefix(self._name)
+        again = ConjectureData.for_choices(choices_from_bytes(encoded) or ())
+        case = self.explorer.case
+        self._around.feedback.begin()  # the two executions must not add up their hit counts
+        return failing_values.recorded(
+            case.state, lambda: case.execute(again), encoded, self._around.context.folder
+        )
 
     def _record(self) -> ChoiceRecorder | None:
         around = self._around
@@ -251,7 +280,8 @@ class CaseSearch:
         if self._around.recorder.is_blocked(error):
             return None
         try:
-            return self._record_failure(error, data)
+            with self._reporting_values():
+                return self._record_failure(error, data)
         except BaseException:  # our own bug must not look like a bug of the subject
             self._around.context.channel.send(InternalError(traceback.format_exc()))
             os._exit(INTERNAL_ERROR)

@@ -49,6 +49,7 @@ from fuzzfarm.harness.runs.confirmation.reproduction import (
 )
 from fuzzfarm.harness.runs.confirmation.witness_collection import WitnessCollection
 from fuzzfarm.harness.support.home import Home
+from fuzzfarm.harness.workers.failure_recorder import recorded_values
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import doubts
 
@@ -62,6 +63,7 @@ class Findings:
     def __init__(self, home: Home, run: str, trials: Trials, suffix: str = "") -> None:
         self.home = home
         self._run = run
+        self.run_folder = home.run(run)
         self._trials = trials
         self.suffix = suffix
         self._known: dict[tuple[str, str], Known] = {}
@@ -85,6 +87,10 @@ class Findings:
         """The regression inputs whose replays gave no verdict, with the IDs of their crashes."""
         self.kept: set[str] = set()
         """The crashes that a regression input shows, whose name may be an earlier ID."""
+        self.widened: set[str] = set()
+        """The crashes with an input that has passed on earlier code."""
+        self.shown: dict[str, CrashTold] = {}
+        """The descriptions of the crashes whose news is another input than their example."""
         self.error: OSError | None = None
         """The error that prevented a crash from being stored."""
         self.trusts_store = False
@@ -128,6 +134,7 @@ class Findings:
         suspect = Suspect(
             job, fingerprint, failure, data, earlier=before, writes=writes, can_wait=can_wait
         )
+        suspect = dataclasses.replace(suspect, values=recorded_values(recent))
         if known is not None and not (is_sample or is_example):
             suspect = dataclasses.replace(suspect, is_spare=known.fails_alone)
         self._trials.add(suspect)
@@ -334,7 +341,8 @@ class Findings:
         for crash in self.found:
             job = self._jobs[crash]
             with contextlib.suppress(FarmError):  # it was removed or merged in the meantime
-                yield job, describe(crashes.load(self.home, crash), job, self.suffix)
+                stored = crashes.load(self.home, crash)
+                yield job, self.shown.get(crash) or describe(stored, job, self.suffix)
 
     def flush(self) -> None:
         """Store the occurrence counts of this run that have not been stored yet."""

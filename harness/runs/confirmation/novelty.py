@@ -75,8 +75,8 @@ def count_as_known(
 ) -> Iterator[tuple[str, CrashFound | Noticed]]:
     """Update `found` for the new IDs of known bugs, and yield the events with their crash IDs.
 
-    The known crash must have failed in this run too, or the new one may come from its fix. Crashes
-    of `kept` regression inputs stay new.
+    The known crash must have failed in this run too, or the new one may come from its fix. The
+    crashes in `kept` stay new: they have a regression input, or an input that passed before.
     """
     failing = [event for event in found.values() if event.failed_again and not event.accepted]
     new = [event.crash for event in failing if event.new and event.crash not in kept]

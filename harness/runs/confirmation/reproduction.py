@@ -16,6 +16,8 @@ from collections.abc import Callable, Hashable, Iterator, Sequence
 
 from fuzzfarm.harness.engines.interface import PASSES_FOR_A_FIX
 from fuzzfarm.harness.failures.failure import Failure
+from fuzzfarm.harness.failures.meaning import Meaning, attached
+from fuzzfarm.harness.jobs import replay_meaning
 from fuzzfarm.harness.jobs.fork_servers import subject_of
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.jobs.replay import Replayer, ReplayOutcome
@@ -76,6 +78,8 @@ class Suspect:
     """A function that returns whether another input shows the crash, so that one try is enough."""
     is_unjudged: bool = False
     """Whether its worker was stopped before it could rank the input."""
+    values: Meaning | None = None
+    """The values that a test case had in its worker, unless `data` carries them already."""
 
     @property
     def most_tries(self) -> int:
@@ -249,10 +253,12 @@ class Trials:
             if outcome is None:
                 continue
             del self._running[trial]
-            if trial.search is None:
-                verdicts += self._handle_outcome(trial, outcome)
-            else:
+            if trial.search is not None:
                 verdicts += self._continue_search(trial, outcome)
+            elif _had_other_values(trial.suspect, outcome):
+                self._queue_with_values(trial)
+            else:
+                verdicts += self._handle_outcome(trial, outcome)
         while self._waiting:
             trial = min(self._waiting, key=self._position)
             # A leak verdict may make optional replays unnecessary, so return it before they start.
@@ -305,6 +311,12 @@ class Trials:
         trial.data, trial.turn = data, next(self._turns)
         trial.stage = max(trial.stage, _Stage.FURTHER)
         self._waiting.append(trial)
+
+    def _queue_with_values(self, trial: _Trial) -> None:
+        """Repeat an attempt with the worker's values, which all further attempts get too."""
+        data = attached(trial.suspect.data, trial.suspect.values)
+        trial.suspect = dataclasses.replace(trial.suspect, data=data, values=None)
+        self._queue_again(trial, data)
 
     def _handle_outcome(self, trial: _Trial, outcome: ReplayOutcome) -> Iterator[Verdict]:
         """Handle the outcome of one replay: yield the verdict, or queue the next attempt."""
@@ -433,6 +445,13 @@ class Trials:
                 self._replayers[key].turn_to(job)
                 return self._replayers[key]
         raise AssertionError("more trials at once than replayers")  # `_has_room` bounds both
+
+
+def _had_other_values(suspect: Suspect, outcome: ReplayOutcome) -> bool:
+    """Return whether a replay has missed a failure because its choices gave other values."""
+    if suspect.values is None or outcome.fingerprint == suspect.fingerprint:
+        return False
+    return outcome.refused is None and replay_meaning.has_changed(suspect.values, outcome)
 
 
 def _is_same(suspect: Suspect, outcome: ReplayOutcome) -> bool:

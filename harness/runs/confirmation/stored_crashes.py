@@ -10,6 +10,7 @@ from fuzzfarm.harness.crashes import pending
 from fuzzfarm.harness.crashes import store as crashes
 from fuzzfarm.harness.crashes.crash import Crash, exact_fingerprint, tried
 from fuzzfarm.harness.crashes.examples import without_examples
+from fuzzfarm.harness.crashes.facts import Example
 from fuzzfarm.harness.events.events import Evidence
 from fuzzfarm.harness.jobs import replay_evidence
 from fuzzfarm.harness.jobs.plan import Job
@@ -97,6 +98,16 @@ class StoredCrashes:
         else:
             crashes.add(self._home, crash.id, lambda known: _still_fixed(known, job, unshown))
         return ""
+
+    def failing_example(self, crash: str) -> Example | None:
+        """Return the example that a crash had before the run, if that still shows it."""
+        rechecks_of_crash = [each for each in self._rechecks.values() if each.crash.id == crash]
+        for recheck in rechecks_of_crash:
+            for verdict in recheck.verdicts:
+                is_example = verdict.suspect.data == recheck.crash.data
+                if is_example and verdict.fingerprint == exact_fingerprint(recheck.crash):
+                    return recheck.crash.example
+        return None
 
     def take_unshown(self) -> list[tuple[Job, list[Unshown]]]:
         """Return and forget the crashes of each job that their examples no longer show."""

@@ -9,6 +9,7 @@ from fuzzfarm.harness.crashes.cause_groups.acceptance import acceptance_of
 from fuzzfarm.harness.crashes.cause_groups.causes import causes_of, evidence_of
 from fuzzfarm.harness.crashes.cause_groups.tests.test_grouping import crash, refusal, violation
 from fuzzfarm.harness.crashes.crash import Trial, tried
+from fuzzfarm.harness.crashes.facts import Widening
 from fuzzfarm.harness.crashes.rulings import Accepted, Rulings
 from fuzzfarm.harness.failures.failure import Failure, Frame
 from fuzzfarm.targets.discovery.registry import discover
@@ -52,6 +53,10 @@ UNCOVERED = {
     "sensitive check": ([raised("KeyError", **SENSITIVE)], raised("TypeError", **SENSITIVE)),
     "other package": ([KEY_ERROR], raised("TypeError", package="another")),
     "chain": ([lacks("GET"), lacks("SET", BUSY)], lacks("DEL", BUSY, "no such key")),
+    "passed before": (
+        [KEY_ERROR],
+        dataclasses.replace(raised("TypeError"), widening=Widening(9.0, "parse(1)", "ab")),
+    ),
     "fixed": ([KEY_ERROR], FIXED),
     "regressed": ([KEY_ERROR], tried(FIXED, Trial("3.0", 10.0, 3, 3))),
 }

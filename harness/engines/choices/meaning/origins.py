@@ -9,6 +9,7 @@ import collections
 import contextlib
 import functools
 import inspect
+import itertools
 import sys
 import types
 from collections.abc import Callable, Sequence
@@ -27,6 +28,8 @@ from fuzzfarm.targets.support.libraries.hypothesis_internals import inspection
 
 MOST_EVENTS: Final = 100_000
 """The number of calls and returns after which a replay stops observing, to keep its time limit."""
+MOST_ELEMENTS: Final = 1000
+"""The number of elements of one strategy among which a stored value is looked for."""
 _UNOBSERVED: Final = frozenset(("hypothesis", "fuzzfarm", *sys.stdlib_module_names))
 _SUSPENDING: Final = inspect.CO_GENERATOR | inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR
 
@@ -48,6 +51,7 @@ class Origins:
         self._strategies: dict[int, tuple[object, str]] = {}
         self._used: dict[int, object] = {}
         self._picked: dict[int, object] = {}
+        self._samplers: dict[int, object] = {}
         self._call: tuple[types.FrameType, Expression, object] | None = None
         self._events = 0
 
@@ -59,7 +63,23 @@ class Origins:
             self._recipes[id(value)] = (value, strategy, inspection.choices_since(data, start))
             if inspection.picks_existing_value(inner):
                 self._picked[id(value)] = value
+                self._samplers[id(inner)] = inner
         return value
+
+    def sampled_like(self, stored: Value) -> object:
+        """Return the only object with a stored content among those that strategies have offered.
+
+        Raise LookupError if there is none, or if several are alike.
+        """
+        found = {}
+        for strategy in self._samplers.values():
+            for element in itertools.islice(inspection.elements_of(strategy), MOST_ELEMENTS):
+                digester = Digester()
+                if digester.of(element) == stored.state and not digester.is_partial:
+                    found[id(element)] = element
+        if len(found) != 1:
+            raise LookupError(stored.name)
+        return found.popitem()[1]
 
     def observe(self, make: Callable[[], Any], *, is_wanted: bool = True) -> Any:
         """Return the result of a function, and if that is wanted, observe its calls."""

@@ -124,6 +124,10 @@ class Supplier:
         return self._origins.observe(lambda: rebuilt(value, self._variables))
 
     def _value(self, value: Value, draw: Callable[[], Any]) -> Any:
+        if not self._is_strict and (value.is_guess or not value.source):
+            # A copy would not do for an object that the code recognizes by its identity.
+            with contextlib.suppress(LookupError):
+                return self._origins.sampled_like(value)
         with contextlib.suppress(LookupError):
             return self._rebuilt(value)
         drawn = draw()

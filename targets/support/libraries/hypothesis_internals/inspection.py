@@ -63,6 +63,11 @@ def picks_existing_value(strategy: Any) -> bool:
     return type(strategy).__name__ in ("SampledFromStrategy", "JustStrategy")
 
 
+def elements_of(strategy: object) -> Sequence[object]:
+    """Return the values of a strategy that picks an existing one."""
+    return getattr(strategy, "elements", ())
+
+
 def wrap_draws(wrap: Callable[[Any], Any]) -> Callable[[], None]:
     """Wrap the method `draw(data, strategy)` of all test cases. Return a function to undo that."""
     module = sys.modules.get("hypothesis.internal.conjecture.data")

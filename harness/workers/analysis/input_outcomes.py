@@ -1,0 +1,152 @@
+"""Runs stored inputs in one process, and records for each its outcome and its meaning.
+
+The arguments are a specification file, the number of inputs that must run, and the seconds
+after which the others are left out. The only input file has one input in hexadecimal on each line.
+Each result is written at once, because the next input may end the process.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import os
+import pathlib
+import shutil
+import signal
+from collections.abc import Callable
+from typing import Final, NamedTuple
+
+from fuzzfarm.harness.failures.fingerprint import fingerprint
+from fuzzfarm.harness.workers import confinement, limits, servers, startup, stored_values
+from fuzzfarm.harness.workers.analysis import time_limit
+from fuzzfarm.harness.workers.analysis.input_meanings import CheckDigests, digest_of_values
+from fuzzfarm.harness.workers.loading import Loaded, load_job
+from fuzzfarm.harness.workers.protocol import answers, case_log
+from fuzzfarm.harness.workers.protocol.spec import Spec, read
+from fuzzfarm.harness.workers.timing.clock import now_s
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit import caveats, notes, remarks, resource
+
+_RESULTS: Final = "results.txt"
+_MEANINGS: Final = "meanings"
+FATAL: Final = "fatal"
+"""The placeholder for the fingerprint of an input that has ended the process."""
+FURTHER_PASSES: Final = 2
+"""The repeats of an input's first pass, which may have been luck."""
+
+
+class InputOutcome(NamedTuple):
+    """The outcome of one input."""
+
+    meaning: str = ""
+    """The digests of the test and of its values, or "" if the input gave no verdict."""
+    fingerprint: str = ""
+    """The fingerprint of the failure, or "" if there was none."""
+
+
+def results_in(folder: pathlib.Path) -> list[InputOutcome]:
+    """Return the results that a process has left, with that of an input that has ended it."""
+    if not (folder / _RESULTS).exists():
+        return []
+    *lines, unfinished = (folder / _RESULTS).read_text("ascii").split("\n")
+    results = [InputOutcome(*json.loads(line.partition(" ")[2])) for line in lines]
+    if unfinished:
+        test = unfinished.partition(" ")[0]
+        results.append(InputOutcome(_meaning_in(folder / _MEANINGS, test), FATAL))
+    return results
+
+
+def _meaning_in(folder: pathlib.Path, test: str) -> str:
+    """Return the digest of a test, followed by that of the values in an execution's folder."""
+    log = case_log.read(folder, b"")
+    if log is not None and not (log.report.meaning and log.report.meaning.steps):
+        return ""  # the test has not received any values
+    report = log.report if log else stored_values.reply_in(folder)
+    return test + digest_of_values(report.meaning if report else None)
+
+
+def main(arguments: list[str]) -> int:
+    """Run the inputs of the job, and write an empty answer at the end."""
+    limits.die_with_parent()
+    limits.no_core_file()
+    spec = read(pathlib.Path(arguments[0]))
+    lines = pathlib.Path(spec.inputs[0]).read_text("ascii").split("\n")
+    resource.every = resource.NEVER  # measurements are slow, and depend on the machine
+    confinement.begin_loading(spec)
+    with contextlib.suppress(FarmError):  # the run itself reports a job that cannot be loaded
+        _run_all(spec, [*map(bytes.fromhex, lines)], int(arguments[1]), float(arguments[2]))
+    answers.write(pathlib.Path(spec.folder), {})
+    os.killpg(os.getpid(), signal.SIGKILL)  # the subject's threads and processes must end too
+    return 0
+
+
+def _run_all(spec: Spec, inputs: list[bytes], required: int, limit_s: float) -> None:
+    folder = pathlib.Path(spec.folder)
+    loaded = load_job(spec, instrumented=False)
+    startup.loaded()
+    tests = CheckDigests(loaded)
+    runner = _InputRunner(loaded, folder / _MEANINGS)
+    confinement.begin_executing(spec, folder)
+    limits.limit_unwatched_memory(loaded.check.memory_mib)
+    time_limit.install()
+    end_s = now_s() + limit_s
+    with (folder / _RESULTS).open("w", encoding="ascii", buffering=1) as file:
+        for number, data in enumerate(inputs):
+            is_new = number >= required
+            if is_new and now_s() > end_s:
+                break
+            test = tests.of(data)
+            print(test, end=" ", file=file, flush=True)
+            print(json.dumps(runner.result_of(data, test, is_new=is_new)), file=file)
+    if loaded.suite is not None:
+        loaded.suite.close()  # this tears the fixtures down
+
+
+class _InputRunner:
+    """The runner of a job's inputs, which records their values in `folder`."""
+
+    def __init__(self, loaded: Loaded, folder: pathlib.Path) -> None:
+        self._loaded = loaded
+        self._folder = folder
+
+    def result_of(self, data: bytes, test: str, *, is_new: bool) -> InputOutcome:
+        """Run an input, and repeat it if it passes for the first time."""
+        shutil.rmtree(self._folder, ignore_errors=True)
+        self._folder.mkdir()
+        caveats.observed.clear()
+        undecided = remarks.untested_counts()
+        failure = self._fingerprint_of(lambda: self._describe(data))
+        meaning = _meaning_in(self._folder, test)
+        if failure:
+            return InputOutcome(meaning, failure)
+        has_run = all(caveat.kind is not caveats.Kind.NOT_RUN for caveat in caveats.observed)
+        if not has_run or remarks.untested_counts() != undecided:
+            return InputOutcome()
+        for _ in range(FURTHER_PASSES if is_new else 0):
+            if self._fingerprint_of(lambda: self._loaded.run(data, self._loaded.adapter)):
+                return InputOutcome()
+        return InputOutcome(meaning)
+
+    def _describe(self, data: bytes) -> None:
+        if self._loaded.case is None:
+            with stored_values.exchanging(self._folder):
+                self._loaded.run(data, self._loaded.adapter)
+            return
+        # Only while notes are recorded does a test case that no longer fits leave a caveat.
+        notes.record_with(lambda _line: None)
+        try:
+            with case_log.writing(self._folder):
+                self._loaded.case.describe(data, lambda _line: None)
+        finally:
+            notes.record_with(None)
+
+    def _fingerprint_of(self, execute: Callable[[], object]) -> str:
+        try:
+            time_limit.start(time_limit.HANG_S)
+            try:
+                execute()
+            finally:
+                time_limit.stop()
+        except BaseException as error:  # any exception from the check is a failure
+            return fingerprint(servers.failure_of(error), self._loaded.own)
+        return ""
