@@ -45,10 +45,17 @@ Fitting = Iterator[tuple[str, Callable[[], Parts]]]
 def adapt(sampler: Sampler) -> Implementation:
     """Return the user's code as a subject."""
     code = sampler.code
-    fitting = itertools.chain(_readers(sampler), _id_parsers(sampler), _classifiers(sampler))
-    make_parts = sampler.choose(fitting, code.missing_method())
+    make_parts = sampler.choose(_fitting(sampler), code.missing_method())
     parts = dataclasses.replace(make_parts(), features=code.features(Features))
     return Implementation(str(code.name), parts=parts, is_client=False, modules=code.modules)
+
+
+def _fitting(sampler: Sampler) -> Fitting:
+    """Return the shapes that fit. Code keeps its task, as a broken parser may seem to classify."""
+    if shape := sampler.code.contract.shape:
+        tasks = {"statement_id": _id_parsers, "classify": _classifiers}
+        return tasks.get(shape.partition("(")[0], _readers)(sampler)
+    return itertools.chain(_readers(sampler), _id_parsers(sampler), _classifiers(sampler))
 
 
 def _fits(values: Sequence[object]) -> bool:

@@ -13,7 +13,7 @@ from fuzzfarm.targets.sql.checks import rules
 from fuzzfarm.targets.sql.checks.scan import is_blank
 from fuzzfarm.targets.sql.interface import Choices, Implementation, divide, read
 from fuzzfarm.targets.support.effort import Account
-from fuzzfarm.targets.toolkit import growth, resource
+from fuzzfarm.targets.toolkit import contracts, growth, resource
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 DEAR_BYTES: Final = 600
@@ -35,6 +35,8 @@ _expensive = Account("expensive texts", FREE_S)
 
 def _allows(text: bytes) -> bool:
     """Return whether this expensive text may run. In a replay it always may."""
+    if contracts.learned().accepted:  # it may be the valid input that only the base accepts
+        return True
     if resource.deterministic and resource.every > 1:
         return zlib.crc32(text) % DEAR_ONE_IN == 0
     return resource.every <= 1 or _expensive.left_s(DEAR_SHARE) >= 0

@@ -65,7 +65,9 @@ class Sampler:
     def contract(self) -> Contract:
         """The shape that fits, and all traits that the code has or owes."""
         provides = self._owed.provides | self._observed
-        return Contract(self._shape, provides, lost=frozenset(self._lost))
+        return Contract(
+            self._shape, provides, accepted=self._owed.accepted, lost=frozenset(self._lost)
+        )
 
     def attempt(
         self, action: Callable[[], T], *, shape: str = "", description: str = ""
