@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import dataclasses
 import pathlib
 import shlex
 import sys
@@ -23,7 +22,7 @@ from fuzzfarm.harness.commands.options.durations import MINUTES, SECONDS
 from fuzzfarm.harness.commands.options.sandbox_option import YES, sandbox_argument
 from fuzzfarm.harness.commands.output import run_console, sinks
 from fuzzfarm.harness.output.listeners import Sink
-from fuzzfarm.harness.planning.planning import Plan, planned
+from fuzzfarm.harness.planning.planning import planned
 from fuzzfarm.harness.planning.request import CRASH_KINDS, POSSIBLE, RunRequest
 from fuzzfarm.harness.runs.execution import execute
 from fuzzfarm.harness.support.subcommands import python_option
@@ -76,7 +75,7 @@ METRICS = "Serve Prometheus metrics on 127.0.0.1:PORT during the run."
 @click.option("--with", "pins", multiple=True, metavar="REQUIREMENT", help=help_texts.WITH)
 @click.option("--seeds", multiple=True, type=pathlib.Path, metavar="DIR", help=SEEDS)
 @selection_options.declared
-@click.option("--save", "saves", is_flag=True, help=SAVE)
+@click.option("--save", is_flag=True, help=SAVE)
 @click.option("--home", type=pathlib.Path, metavar="DIR", help=help_texts.HOME)
 @click.option("--yes", "consent", is_flag=True, help=YES)
 @click.option("--json", "as_json", is_flag=True, help=help_texts.JSON_EVENTS)
@@ -94,7 +93,6 @@ def command(
     junit: pathlib.Path | None,
     metrics_port: int | None,
     fail_on: str,
-    saves: bool,
     **fields: Any,
 ) -> int:
     """Fuzz Python code, fuzz targets in Rust, C, C++ or Go, servers or clusters.
@@ -122,22 +120,11 @@ def command(
         return chosen + _metrics(metrics_port)
 
     if request.cluster is not None:
-        if saves:
-            raise FarmError("--save tries the features on this machine: remove --distribute")
         from fuzzfarm.harness.distributed.coordinator.running import execute_on_cluster
 
         return execute_on_cluster(request, line, _warn, outputs)
     with planned(request, line, _warn) as plan:
-        return execute(_saving(plan) if saves else plan, outputs())
-
-
-def _saving(plan: Plan) -> Plan:
-    from fuzzfarm.harness.runs.contracts import saving  # other runs start without its imports
-
-    if plan.options.executions == 0:
-        raise FarmError("--save needs a run that fuzzes: remove -runs=0 and the input files")
-    saving.require_possible(plan.jobs)
-    return plan._replace(options=dataclasses.replace(plan.options, saves=True))
+        return execute(plan, outputs())
 
 
 def _warn(line: str) -> None:

@@ -21,6 +21,7 @@ from fuzzfarm.harness.events.records import (
     FailingCase,
     Item,
     RejectionCount,
+    RuleCount,
     StrategyTotals,
     Trend,
 )
@@ -400,8 +401,7 @@ class JobFinished(NamedTuple):
     api: ApiTotals | None = None
     trend: Trend | None = None
     """None if the run keeps no history, as a gate does not."""
-    rules: dict[str, int] | None = None
-    """The cases that each rule has judged, and under `RULE excused NAME` those that it excused."""
+    rules: tuple[RuleCount, ...] = ()
 
 
 class DifferenceFound(NamedTuple):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import NotRequired, TypedDict
 
 
@@ -109,3 +110,16 @@ class Item(TypedDict):
     """The exit code that it asks for, which is 0 if it was tested or is only listed."""
     never_succeeded: NotRequired[str]
     """For an operation that was sent but never had status 2xx or 3xx, its most common answer."""
+
+
+class RuleCount(TypedDict):
+    """The number of cases that a rule has judged, or that one of its excuses has covered."""
+
+    name: str
+    """The name of the rule, or `RULE excused NAME`."""
+    cases: int
+
+
+def rule_counts(counts: Mapping[str, int]) -> tuple[RuleCount, ...]:
+    """Return the value of `JobFinished.rules`."""
+    return tuple(RuleCount(name=name, cases=cases) for name, cases in sorted(counts.items()))

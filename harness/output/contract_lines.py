@@ -11,7 +11,7 @@ from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.toolkit import features
 from fuzzfarm.targets.toolkit.features import Holding
 
-MOST_DETAIL: Final = 240
+MOST_DETAIL: Final = 400
 
 
 def lines(contracts: Sequence[ContractChecked], *, is_verbose: bool = False) -> Iterator[str]:

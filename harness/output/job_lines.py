@@ -112,9 +112,13 @@ def shortcomings(record: RunRecord, *, is_verbose: bool = False) -> Iterator[str
             alike = [other for other in refusals if subject_of(other) == subject_of(job)]
             is_shared = len(alike) > 1 and len({refusals[other] for other in alike}) == 1
             remarks.append((subject_of(job) if is_shared else job, f"did not run: {message}"))
-    remarks = list(dict.fromkeys(remarks))
     for job, problem in sorted(problems.items()):
-        remarks.append((job, f"did not test its subject: {problem.text}"))
+        checks = {other.partition("#")[0] for other in record.finished}
+        alike = [other for other in checks if subject_of(other) == subject_of(job)]
+        is_shared = len(alike) > 1 and all(problems.get(other) == problem for other in alike)
+        name = subject_of(job) if is_shared else job
+        remarks.append((name, f"did not test its subject: {problem.text}"))
+    remarks = list(dict.fromkeys(remarks))
     lines = [*record.omissions.lines()]
     if record.rows and not is_verbose:
         lines += _folded(remarks, "job")

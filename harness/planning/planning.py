@@ -159,12 +159,29 @@ def _plan(request: RunRequest, command: str, warn: Callable[[str], None], make: 
         plateau_s=request.until_plateau and float(request.until_plateau),
         optional=optional(jobs) if is_default else assigned.optional_among(jobs),
         fail_on=tuple(request.fail_on),
+        saves=request.save,
     )
+    if request.save:
+        _require_saveable(jobs, executions)
     plan = _with_inputs(Plan(home, jobs, options), arguments)
     # Whatever could not become a job stays in the account, so that the run cannot pass over it.
     lost = broken_targets(registry, () if is_default else selections)
     plan = _with_missing(plan, (*unusable, *missing), lost, mistakes)
     return with_project(plan, registry, is_whole=is_default)
+
+
+def _require_saveable(jobs: Sequence[Job], executions: int | None) -> None:
+    """Raise FarmError if a run would have nothing to save, or nowhere to save it."""
+    from fuzzfarm.targets.discovery import saved_subjects  # other runs start without its imports
+
+    if executions == 0:
+        raise FarmError("--save needs a run that fuzzes: remove -runs=0 and the input files")
+    if not any(job.has_contract for job in jobs):
+        raise FarmError(
+            "--save stores the contract of your own function or class, but none is selected: "
+            "name it, as in fuzz run resp@mylib:parse --save"
+        )
+    saved_subjects.require_writable()
 
 
 def _arguments(texts: Sequence[str], request: RunRequest) -> _Arguments:

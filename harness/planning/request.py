@@ -91,6 +91,8 @@ class RunRequest:
     tls_key: str | os.PathLike[str] | None = None
     insecure_cluster: bool = False
     """Whether a scheduler beyond loopback may be used without TLS."""
+    save: bool = False
+    """Whether the contracts of the user's subjects are written to the project's settings."""
 
     def __post_init__(self) -> None:
         for field in dataclasses.fields(self):
@@ -190,6 +192,8 @@ class RunRequest:
                 f"--until-plateau {typed}: give a duration of at least {LEAST_PLATEAU_S:g} second, "
                 "e.g. --until-plateau 5m"
             )
+        if self.save and self.cluster is not None:
+            raise FarmError("--save tries the features on this machine: remove --distribute")
         if self.jobs is not None and self.jobs < 1:
             raise FarmError(f"--jobs {self.jobs}: give a number of 1 or more")
         if not set(self.fail_on) <= {*CRASH_KINDS, POSSIBLE}:
@@ -225,6 +229,7 @@ _FIELDS: Final[dict[str, tuple[str, tuple[type, ...], str]]] = {
     "roots": ("--root", _PATH, "a list of paths"),
     "no_detect": ("--no-detect", (str,), "a list of strings"),
     "home": ("--home", _PATH, "a path"),
+    "save": ("--save", (bool,), "true or false"),
     "consent": ("--yes", (bool,), "true or false"),
     "fail_on": ("--fail-on", (str,), "a list of strings"),
     "sandbox": ("--no-sandbox", (bool,), "true or false"),

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 
 from fuzzfarm.harness.events.events import Event, JobFinished, JobNotTested, Progress, RunStarted
+from fuzzfarm.harness.events.records import rule_counts
 from fuzzfarm.harness.events.stop_reason import StopReason
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.output import rejections
@@ -116,7 +117,7 @@ def job_finished(slots: Slots, index: int, findings: Findings) -> JobFinished:
         plateau_s=totals.plateau_s,
         strategies=totals.strategies,
         api=totals.api,
-        rules=dict(sorted(totals.rules.items())) or None,
+        rules=rule_counts(totals.rules),
     )
 
 

@@ -15,7 +15,7 @@ OPTION_GROUPS: Final = {
     "Search": "seed seeds engine fault",
     "Functions": "allow only-allow inverse same-as format",
     "Harnesses and tests": "libfuzzer arg pytest",
-    "Output": "verbose all json junit metrics-port fail-on fail-on-old fail-on-known summary",
+    "Output": "verbose all save json junit metrics-port fail-on fail-on-old fail-on-known summary",
     "Environment": "python with home",
     "Distribution": "distribute tls-ca-file tls-cert tls-key insecure-cluster",
     "Safety": "no-sandbox yes root no-detect",

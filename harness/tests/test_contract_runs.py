@@ -61,7 +61,7 @@ class Project:
     def fixed(self):
         done = self.farm.triage("verify", "--all", "--times", "1", "--executions", "50")
         assert done.code in (0, 1, 3), done.stderr
-        return [line for line in done.stdout.splitlines() if line.split()[1:2] == ["fixed"]]
+        return [line for line in done.stdout.splitlines() if line.split()[1:2] == ["fixed:"]]
 
 
 @pytest.mark.parametrize("name", BROKEN)
@@ -184,6 +184,14 @@ def test_features_are_tried_and_only_their_changes_are_shown_later(tmp_path):
     for output in (project.gate(0), project.run(0)):
         assert "differs    multi-statements = true" in output
         assert "locks" not in output
+
+
+def test_a_crash_in_many_cases_leaves_a_feature_undecided(tmp_path):
+    project = Project(
+        tmp_path, "wasm", edit=('asm")', 'asm\\1\\0\\0\\0") and (len(data) == 8 or typo)')
+    )
+    project.run(1)
+    assert "holds" not in project.verdicts().values()
 
 
 def test_a_rule_that_judges_no_case_does_not_hold(tmp_path):

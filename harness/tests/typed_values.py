@@ -38,6 +38,8 @@ def values_of(hint, special=None, within=()):
         return st.one_of(inner)
     if origin is tuple and arguments[-1] is ...:
         return st.just(()) if inner[0].is_empty else st.lists(inner[0], max_size=2).map(tuple)
+    if origin is frozenset:
+        return st.frozensets(*inner, max_size=2)
     if origin is tuple:
         return st.tuples(*inner)
     if origin in (dict, collections.abc.Mapping):

@@ -155,7 +155,7 @@ def load_job(
     except BrokenSampleError as broken:
         from fuzzfarm.targets.frontends.pyfunction.as_subject import broken_sample
 
-        adapter = broken_sample.BrokenSubject(broken.failure)
+        adapter = broken_sample.BrokenSubject(broken)
         check = broken_sample.in_place_of(check)
     if isinstance(adapter, Callback):
         check = _with_flags(check, adapter)

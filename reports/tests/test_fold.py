@@ -12,6 +12,7 @@ from fuzzfarm.harness.events.events import (
     Accounted,
     AttemptBlocked,
     Compared,
+    ContractChecked,
     CrashesGrouped,
     CrashFound,
     CrashTold,
@@ -205,6 +206,7 @@ def map_json(events: list[Event], job: str | None) -> list[str]:
 
 
 SHORTCOMINGS = {
+    "lost delete-result": ContractChecked("kv@m:S", "a", "a", (), (), ("delete-result",), (), ()),
     "the sandbox blocked an attempt to create /a": AttemptBlocked("create", "/a", "s", None, 0, ""),
     "1 package was not instrumented": LeftOut("package", ("fast",), "it is compiled"),
     "not tested: shop.cli: a script": Accounted(

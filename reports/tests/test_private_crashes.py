@@ -368,7 +368,9 @@ def test_an_ssh_key_decrypts(tmp_path, kind) -> None:
 @pytest.mark.parametrize("state", ["flaky", "unconfirmed", "killed"])
 def test_no_message_of_an_affected_check_is_published(state) -> None:
     text, crash = "Marker", "crash-0123456789ab"
+    differing = {"declaration": "strict = true", "verdict": "differs", "cases": 1, "detail": text}
     logged = [
+        events.ContractChecked("resp@m:f", "a", "", (), (), (), (differing,), ()),
         events.Noticed(text),
         events.WorkerDied(1, "SIGSEGV", text),
         events.AttemptBlocked("write", text, "write", text, 6, text),

@@ -31,6 +31,8 @@ class Trait(enum.StrEnum):
     """It has the operation `ttl`."""
     INCR = "incr"
     """It has the operation `incr`."""
+    SET_RESULT = "set-result"
+    """`set` returns True for a write that it has made."""
     DELETE_RESULT = "delete-result"
     """`delete` returns whether the key existed."""
     EXPIRE_RESULT = "expire-result"

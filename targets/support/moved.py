@@ -39,8 +39,8 @@ gossip.checks.wording              gossip.messages  gossip.checks.messages
 gossip.inputs.grammar              gossip.dns  gossip.inputs.dns
 gossip.interface                   gossip.machine.places  gossip.checks.machine.places
 gossip.reference.failure_detector  gossip.reference.detector
-gossip.subjects.code_calls         gossip.subjects.binding
-gossip.subjects.code_node          gossip.subjects.own_node
+gossip.subjects.code_node          gossip.subjects.own_node  gossip.subjects.code_calls
+gossip.subjects.code_node          gossip.subjects.binding
 gossip.subjects.serf               gossip.members.serf  gossip.checks.members.serf
 gossip.subjects.valkey             gossip.members.valkey  gossip.checks.members.valkey
 
@@ -178,6 +178,7 @@ scheduler.interface                      scheduler.implementation
 scheduler.subjects.apscheduler_dates     scheduler.cron.dates  scheduler.checks.cron.dates
 scheduler.subjects.apscheduler_jobs      scheduler.machine.theirs  scheduler.checks.machine.theirs
 scheduler.subjects.apscheduler_triggers  scheduler.cron.triggers  scheduler.checks.cron.triggers
+scheduler.subjects.code_times            scheduler.subjects.code_calls
 scheduler.subjects.croniter_between      scheduler.cron.between  scheduler.checks.cron.between
 scheduler.subjects.croniter_calls        scheduler.cron.calls  scheduler.checks.cron.calls
 scheduler.subjects.croniter_hashes       scheduler.cron.hashes  scheduler.checks.cron.hashes

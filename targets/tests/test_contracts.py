@@ -115,6 +115,8 @@ def test_an_import_that_begins_to_fail_is_a_crash(adapt):
     known = contract_of(adapt, "sql")
     with pytest.raises(BrokenSampleError, match="'re' is not defined"):
         adapt("sql", "import re", "", known)
+    with pytest.raises(BrokenSampleError, match="syntax"):
+        adapt("sql", "import re", "import", known)
     with pytest.raises(ModuleNotFoundError):
         adapt("sql", "import re", "import not_installed_here", known)
 

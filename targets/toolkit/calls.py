@@ -8,13 +8,14 @@ import dataclasses
 import enum
 import functools
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from fuzzfarm.targets.toolkit.oracles import shown
 
 MOST_CALLS: Final = 20
 """The number of latest calls that a recording keeps."""
+BRIEF_VALUE: Final = 80
 _ADDRESS: Final = re.compile(r" at 0x[0-9a-f]+")
 
 
@@ -62,12 +63,24 @@ class Call:
 
     def __str__(self) -> str:
         """Return the call and its outcome on one line, which is the same in every process."""
-        words = [shown(argument) for argument in self.arguments]
-        words += (f"{name}={shown(value)}" for name, value in self.keywords.items())
-        text = f"{self.operation}({', '.join(words)}) {self.ending} {shown(self.value)}"
+        return self._text(shown)
+
+    def brief(self) -> str:
+        """Return that line with each long value cut."""
+        return self._text(_cut)
+
+    def _text(self, show: Callable[[object], str]) -> str:
+        words = [show(argument) for argument in self.arguments]
+        words += (f"{name}={show(value)}" for name, value in self.keywords.items())
+        text = f"{self.operation}({', '.join(words)}) {self.ending} {show(self.value)}"
         if self.time_s is not None:
             text = f"at {self.time_s:g} s: {text}"
         return without_addresses(text)
+
+
+def _cut(value: object) -> str:
+    text = shown(value)
+    return text if len(text) <= BRIEF_VALUE else f"{text[:BRIEF_VALUE]}…"
 
 
 def without_addresses(text: str) -> str:

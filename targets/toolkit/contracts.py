@@ -98,9 +98,11 @@ class Contract:
 class BrokenSampleError(Exception):
     """The code fails on a sample, so that no check can run. `failure` is the crash to report."""
 
-    def __init__(self, failure: Exception) -> None:
-        super().__init__(str(failure))
+    def __init__(self, failure: Exception, sample: str) -> None:
+        super().__init__(f"{failure}: {sample}")
         self.failure = failure
+        self.sample = sample
+        """The calls that show the failure."""
 
 
 _learned = Contract()

@@ -25,9 +25,8 @@ class Violation(AssertionError):
     """
 
     rule = ""
-    """The name of the `Rule` that was broken, if the check has one."""
     needs: tuple[str, ...] = ()
-    """The features and traits that this rule needs."""
+    """The name of the broken `Rule`, if there is one, and the features that it needs."""
 
     def __init__(
         self,
@@ -58,8 +57,6 @@ class Violation(AssertionError):
         whole = self.oracle + (suffix if key is None else key)
         copy = Violation(self.summary + suffix, self.detail, key=whole)
         copy.args = (copy.summary + str(self).removeprefix(self.summary),)
-        copy.rule = self.rule
-        copy.needs = self.needs
         return copy
 
 

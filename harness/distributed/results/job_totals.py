@@ -16,6 +16,7 @@ from fuzzfarm.harness.events.events import (
     Progress,
     SuiteTestFinished,
 )
+from fuzzfarm.harness.events.records import rule_counts
 from fuzzfarm.harness.output import rejections
 from fuzzfarm.harness.runs.estimate import EXHAUSTED, LOADING, estimated
 from fuzzfarm.harness.runs.job_history import JobHistory
@@ -125,6 +126,9 @@ class JobTotals:
     def finished(self, now: Progress, all_active_s: float) -> JobFinished:
         """Return the job's final figures, given its last progress and the time of all jobs."""
         final = [lane.figures for lane in self.lanes if lane.is_final] or [_NOTHING]
+        judged: Counter[str] = Counter()
+        for end in final:
+            judged.update({count["name"]: count["cases"] for count in end.rules})
         # The note and the sample are those of the worker that has seen the most.
         best = max(final, key=lambda it: (it.sampled_executions, it.executions))
         silent = set(best.silent_exemptions)
@@ -144,7 +148,7 @@ class JobTotals:
             ),
             blocked_executions=sum(it.blocked_executions for it in final),
             rejections=rejections.merged(record for it in final for record in it.rejections),
-            rules=dict(sum((Counter(end.rules) for end in final), Counter[str]())) or None,
+            rules=rule_counts(judged),
             discovered_at=(),
             trend=None,
             plateau_s=self.plateau_s,

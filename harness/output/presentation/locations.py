@@ -35,7 +35,8 @@ def checking_frame(failure: Failure) -> Frame | None:
     """Return the innermost frame that is not shared by all checks, if there is one."""
     for frame in reversed(failure.frames):
         is_library = "/python3." in frame.file and not is_built_in(frame)
-        if not (_is_machinery(frame) or is_library or frame.file.startswith("<")):
+        is_generated = frame.file.startswith("<") or frame.module.startswith("hypothesis_temporary")
+        if not (_is_machinery(frame) or is_library or is_generated):
             return frame
     return None
 

@@ -3,26 +3,14 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Sequence
 
 from fuzzfarm.harness.events.events import ContractChecked
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.workers.protocol.surveys import SurveyAnswer
 from fuzzfarm.targets.discovery import saved_subjects
 from fuzzfarm.targets.frontends.pyfunction.settings import FunctionSettings
-from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import features
 from fuzzfarm.targets.toolkit.kinds import spelled
-
-
-def require_possible(jobs: Sequence[Job]) -> None:
-    """Raise FarmError if a run of these jobs would have nothing to save, or nowhere to save it."""
-    if not any(job.has_contract for job in jobs):
-        raise FarmError(
-            "--save stores the contract of your own function or class, but none is selected: "
-            "name it, as in fuzz run resp@mylib:parse --save"
-        )
-    saved_subjects.require_writable()
 
 
 def save(job: Job, answer: SurveyAnswer, event: ContractChecked) -> ContractChecked:

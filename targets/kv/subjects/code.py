@@ -276,9 +276,12 @@ def _learned(sampler: Sampler, calls: _Calls) -> _Shape:
     """Return the shape with the meaning of the results, and with the type of a counter."""
     reporting, counter_type = set(), None
     # An error in any of these calls is a crash, which the machine will find.
-    with contextlib.suppress(Exception):
-        if calls.raw("set", "sample", "value") is True:
-            reporting.add("set")
+    written = sampler.attempt(lambda: calls.raw("set", "sample", "value"))
+    if written is True:
+        reporting.add("set")
+    if not isinstance(written, Exception):
+        evidence = f"{calls.shape.spelled('set', 'sample', 'value', None)} returns {written!r}"
+        sampler.require(Trait.SET_RESULT, is_observed=written is True, evidence=evidence)
     for name, arguments in (("expire", (60,)), ("delete", ())):
         answers = []
         with contextlib.suppress(Exception):

@@ -17,7 +17,7 @@ import dataclasses
 import re
 from typing import Final
 
-from fuzzfarm.targets.path.inputs.site import Site
+from fuzzfarm.targets.path.inputs.site import PREFIX, Site
 
 HOST: Final = b"localhost"
 MAX_HEADERS: Final = 16
@@ -30,6 +30,8 @@ BASE: Final = b"{base}"
 BASE_ENCODED: Final = b"{base%}"
 ETAG: Final = b"{etag}"
 
+_SITE_NAME = PREFIX.encode()
+_OTHER_SITE = re.compile(rb"(?:/\w[\w.-]*){1,16}?/%s\w+" % _SITE_NAME)
 _METHOD = re.compile(rb"([A-Z]{1,16}) ")
 _NAME = re.compile(rb"[!#$%&'*+.^_`|~0-9A-Za-z-]{1,64}")
 
@@ -81,6 +83,9 @@ def parse(data: bytes, site: Site | None = None) -> Request:
     first, *lines = data.split(b"\n")
     method = _METHOD.match(first)
     target = first[method.end() :] if method is not None else first
+    if site is not None and _SITE_NAME in target:
+        # Comparisons teach a worker the folder of its own site, but a replay has another one.
+        target = _OTHER_SITE.sub(lambda _: BASE, target)
     if site is not None and b"{base" in target:
         base = bytes(site.base)
         target = target.replace(BASE, base).replace(BASE_ENCODED, base.replace(b"/", b"%2f"))

@@ -97,8 +97,6 @@ def _fitting(sampler: Sampler, root: pathlib.Path) -> Iterator[tuple[str, _Shape
             if any(_finds(sampler, shape, name) for name in _SAMPLES):
                 yield shape.name, shape
                 break  # a new type hint outranks the contract's type, which the samples may pass
-    description = f"{code.name.qualname}(root, '/hello.txt')"
-    sampler.attempt(lambda: code(root, "/hello.txt"), description=description)
 
 
 def _root_types(code: Code) -> tuple[type, ...]:
@@ -109,7 +107,11 @@ def _root_types(code: Code) -> tuple[type, ...]:
 
 
 def _finds(sampler: Sampler, shape: _Shape, name: str) -> bool:
-    file = sampler.attempt(functools.partial(shape, f"/{name}"), shape=shape.name)
+    path = f"/{name}"
+    description = f"resolving {path if shape.has_slash else name!r}, a file below the root,"
+    file = sampler.attempt(
+        functools.partial(shape, path), shape=shape.name, description=description
+    )
     with contextlib.suppress(OSError, ValueError):  # then the result names no file
         return isinstance(file, pathlib.Path) and file.samefile(shape.root / name)
     return False

@@ -8,6 +8,7 @@ import urllib.parse
 import pytest
 
 from fuzzfarm.targets.path.checks.general_rules import require_served
+from fuzzfarm.targets.path.inputs import request, site
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.tests.own_code import failures, jobs
 
@@ -119,3 +120,9 @@ def is_safe(root, url):
 def test_a_wrong_shape_is_shown_with_the_expected_one():
     with pytest.raises(FarmError, match=r"is_safe\(root, '/hello.txt'\) returns True.*resolve\("):
         jobs("path", is_safe)
+
+
+def test_the_folder_of_another_process_stands_for_this_site():
+    here = site.make()
+    stored = b"//scratch/run-1/fuzzfarm-path-abcd_123/www_private"
+    assert request.parse(stored, here).target == b"/%s/www_private" % bytes(here.base)

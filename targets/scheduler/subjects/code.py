@@ -95,11 +95,12 @@ def _functions(sampler: Sampler, features: Features) -> Iterator[tuple[str, Part
     name = code.name.qualname
     calls = _calls_of_function(code, features)
     takes_zone = any(call.takes("zone") for call in calls)
+    call = "Cron(expression).next_time(after)" if code.is_method else "next_time(expression, after)"
     wrong: dict[str, Parts] = {}
     for form in _forms(calls):
         if features.zones and form is not Form.AWARE and not (form.is_number and takes_zone):
             continue
-        shape = f"next_time(expression, after) with {form.value}"
+        shape = f"{call} with {form.value}"
         ask = functools.partial(_answer, code, calls, form)
         with Timeline(begin_s=_SAMPLE_S, is_asynchronous=code.is_asynchronous) as timeline:
             after = moment_of(_SAMPLE_S)

@@ -7,6 +7,7 @@ import traceback
 from typing import Final
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
+from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.calls import Call, Ending
 
 _UNRELATED_TO_ARGUMENTS: Final = re.compile(r"NoneType|positional argument|keyword argument")
@@ -18,6 +19,19 @@ def is_inside(code: Code, error: BaseException) -> bool:
     """Return whether an exception has passed through the user's code."""
     frames = traceback.walk_tb(error.__traceback__)
     return any(code.is_own(frame.f_globals.get("__name__")) for frame, _ in frames)
+
+
+def is_of_module(error: Exception, module: str) -> bool:
+    """Return whether a module's code is to blame for a failed import, and not its surroundings."""
+    if isinstance(error, SyntaxError):
+        return True
+    if isinstance(error, FarmError | OSError):
+        return False
+    package = module.partition(".")[0]
+    if isinstance(error, ModuleNotFoundError) and not str(error.name).startswith(f"{package}."):
+        return False
+    frames = traceback.walk_tb(error.__traceback__)
+    return any(frame.f_code.co_name == "<module>" for frame, _ in frames)
 
 
 def is_accident(code: Code, call: Call) -> bool:

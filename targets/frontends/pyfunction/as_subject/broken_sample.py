@@ -8,8 +8,10 @@ from __future__ import annotations
 import dataclasses
 from typing import TYPE_CHECKING, Final, NoReturn
 
-from fuzzfarm.targets.toolkit import remarks
+from fuzzfarm.targets.toolkit import remarks, stories
+from fuzzfarm.targets.toolkit.contracts import BrokenSampleError
 from fuzzfarm.targets.toolkit.kinds import Check, Fuzz, Machine
+from fuzzfarm.targets.toolkit.notes import note
 
 if TYPE_CHECKING:
     from hypothesis.stateful import RuleBasedStateMachine
@@ -20,9 +22,14 @@ REASON: Final = "the code fails on its sample: fix that crash"
 class BrokenSubject:
     """The failure of a sample, which was made in this process or in its parent."""
 
-    def __init__(self, failure: Exception) -> None:
-        self._failure = failure
-        self._traceback = failure.__traceback__
+    def __init__(self, broken: BrokenSampleError) -> None:
+        self._sample = broken.sample
+        self._failure = broken.failure
+        self._traceback = broken.failure.__traceback__
+
+    def __repr__(self) -> str:
+        """Return the calls of the sample, which a report shows in place of the input."""
+        return self._sample
 
     def fail(self) -> NoReturn:
         """Raise the failure. The job stays untested even when that crash is known or accepted."""
@@ -41,6 +48,7 @@ def in_place_of(usual: Check) -> Check:
 
 def check(_data: bytes, subject: BrokenSubject) -> None:
     """Raise the failure of the sample."""
+    note("sample", subject)
     subject.fail()
 
 
@@ -51,6 +59,7 @@ def machine(subject: BrokenSubject) -> type[RuleBasedStateMachine]:
     class Sample(RuleBasedStateMachine):
         def __init__(self) -> None:
             super().__init__()
+            stories.add("0 s", repr(subject))
             subject.fail()
 
         @rule()

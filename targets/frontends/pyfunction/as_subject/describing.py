@@ -104,7 +104,7 @@ def _declarations(
         settings[spelled] = naming.exception_names(key, values.pop(spelled))
     provides, lacks = (frozenset(values.pop(key)) for key in _TRAITS)
     shape = values.pop("shape")
-    written = {key: value for key, value in values.items() if key in table}
+    written = {key: table[key] for key in values if key in table}
     settings[contracts.SETTING] = Contract(shape, provides - lacks, lacks, written).to_record()
     return features.declared(kind, written), settings
 

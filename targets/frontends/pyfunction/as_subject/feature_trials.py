@@ -25,6 +25,8 @@ FEWEST_CASES: Final = 3
 """The cases that a trial runs even if its time is up. Hypothesis's first case is nearly empty."""
 MORE_FOR_RARE: Final = 3
 """The factor by which a trial is extended while too few of its cases have tested the feature."""
+MOST_CRASHING: Final = 0.2
+"""The share of cases that may end in an ordinary crash, which can hide their counterexamples."""
 ENOUGH_INPUTS: Final = 3
 ENOUGH_HISTORIES: Final = 10
 """The cases that must have tested a feature for it to hold. A trial's first inputs are chosen to
@@ -108,20 +110,24 @@ class FeatureTrials:
         if isinstance(checks[0], Machine):
             most, enough = effort.cases // MACHINE_COST, ENOUGH_HISTORIES
         fewest = max(FEWEST_CASES, len(trial.inputs) * len(checks))
-        cases = judged = 0
+        cases = judged = crashes = 0
 
         def receive(case: TriedCase) -> bool:
-            nonlocal cases, judged
+            nonlocal cases, judged, crashes
             cases += 1
             if case.error is None:
                 judged += features.name_in(line) in case.use.judged
             elif self._refutes(line, case, judged + 1):
                 return False
+            else:
+                crashes += 1
             factor = 1 if judged >= enough else MORE_FOR_RARE
             has_time = time.monotonic() < min(began_s + factor * effort.seconds, end_s)
             if cases < fewest or (cases < factor * most and has_time):
                 return True
-            if judged >= enough:
+            if crashes > MOST_CRASHING * cases:
+                self._settle(line, Holding.UNDECIDED, judged, features.BLOCKED)
+            elif judged >= enough:
                 self._settle(line, Holding.HOLDS, judged)
             else:
                 self._settle(line, Holding.UNDECIDED, judged, "too few cases have tested it")
@@ -157,11 +163,14 @@ class FeatureTrials:
 def _counterexample(error: Exception, case: TriedCase) -> str:
     """Describe a failure on one line, with the call that shows it."""
     if not isinstance(error, Violation):
-        return str(case.calls[-1]) if case.calls else shown(error)
+        return case.calls[-1].brief() if case.calls else shown(error)
     summary = error.summary.split(": ", 1)[-1]  # without the name of the check
+    whole = " ".join((summary + str(error).removeprefix(error.summary)).split())
     # The details of a machine describe its history, which its last call alone would not show.
     is_machine = any(call.time_s is not None for call in case.calls)
-    is_quoted = "'" in error.detail or '"' in error.detail
-    if is_machine or is_quoted or not case.calls:
-        return " ".join((summary + str(error).removeprefix(error.summary)).split())
-    return f"{summary}: {case.calls[-1]}"
+    has_evidence = any(sign in error.detail for sign in "'\"0123456789")
+    if is_machine or has_evidence or not case.calls:
+        return whole
+    if "\n" in str(error) and len(case.calls) > 1:  # it compares a result with an earlier one
+        return f"{summary}: {case.calls[0].brief()}, but {case.calls[-1].brief()}"
+    return f"{summary}: {case.calls[-1].brief()}"

@@ -25,6 +25,7 @@ from fuzzfarm.targets.toolkit.results import RejectionError
 
 T = TypeVar("T")
 Settings = Mapping[str, Any]
+SHOWN_CALLS: Final = 4
 SAMPLE_CPU_S: Final = 2.0
 """The CPU time that a call on a sample may always take. It is stopped within twice that."""
 
@@ -40,7 +41,7 @@ class _Attempt(NamedTuple):
 
     def __str__(self) -> str:
         if not self.description and self.calls:
-            return ", and ".join(dict.fromkeys(map(str, self.calls[-2:])))
+            return ", and ".join(map(str, self.calls[-SHOWN_CALLS:]))
         outcome = self.outcome.error if isinstance(self.outcome, RejectionError) else self.outcome
         verb = "returns" if self.has_returned else "raises"
         return f"{self.description or 'a sample'} {verb} {shown(outcome)[:120]}"
@@ -124,19 +125,18 @@ class Sampler:
             return
         self._shape = self._owed.shape
         advice = f'if that is intended, declare lacks = ["{trait}"]'
-        detail = f"{evidence or self._closest()}; {advice}"
-        raise _broken(f"the code has lost the trait {trait}", detail)
+        raise _broken(f"the code has lost the trait {trait}", advice, evidence or self._closest())
 
     def verdict_on(self, misfit: MisfitError, target: str, shapes: Sequence[str]) -> Exception:
         """Return the crash or the usage error for code that fits no shape."""
         self._shape = self._owed.shape
         reason = str(misfit)
         if not reason and (accident := self._accident()) is not None:
-            return BrokenSampleError(accident)
+            return accident
         cause = reason or self._closest()
         if self._owed.shape:
-            detail = f'{cause}; its contract has the shape "{self._owed.shape}"'
-            return _broken("the code no longer answers its sample", detail)
+            detail = f'its shape was "{self._owed.shape}"'
+            return _broken("the code no longer answers its sample", detail, cause)
         verdict = "does not fit" if reason else "has a bug or does not fit"
         # Each worker reports this, and only equal messages are merged.
         return FarmError(
@@ -157,8 +157,8 @@ class Sampler:
         returned = [each for each in attempts if each.has_returned]
         return str(next(iter(returned or attempts), "no call fits its parameters"))
 
-    def _accident(self) -> Exception | None:
-        """Return the exception of a fitting call that shows a bug, if there is one."""
+    def _accident(self) -> BrokenSampleError | None:
+        """Return the crash of a fitting call that shows a bug, if there is one."""
         owed = self._of_owed_shape()
         answering: set[str] = set()
         for attempt in owed or self._attempts:
@@ -169,18 +169,18 @@ class Sampler:
             if not isinstance(error, Exception) or isinstance(error, RejectionError):
                 continue
             if (owed or isinstance(error, NameError)) and accidents.is_inside(self.code, error):
-                return error
+                return BrokenSampleError(error, str(attempt))
             # An operation that has answered another kind of argument was not meant for this one.
             failed = (call for call in attempt.calls if call.ending is Ending.EXCEPTION)
             for call in failed:
                 if call.operation not in answering and accidents.is_accident(self.code, call):
-                    return error
+                    return BrokenSampleError(error, str(attempt))
         return None
 
 
-def _broken(summary: str, detail: str) -> BrokenSampleError:
-    violation = Violation(summary, calls.without_addresses(detail))
-    return BrokenSampleError(KEEPS_CONTRACT.broken(violation))
+def _broken(summary: str, detail: str, sample: str) -> BrokenSampleError:
+    violation = KEEPS_CONTRACT.broken(Violation(summary, detail))
+    return BrokenSampleError(violation, calls.without_addresses(sample))
 
 
 def adapter(
@@ -202,7 +202,7 @@ def adapter(
                 verdict = sampler.verdict_on(misfit, target, shapes)
                 raise verdict from getattr(verdict, "failure", None)
             except SystemExit as error:
-                raise _broken("the code exits on a small sample", shown(error)) from error
+                raise _broken("the code exits on a small sample", "", shown(error)) from error
             finally:
                 contracts.announce(sampler.contract)
 
@@ -217,13 +217,9 @@ def _imported(load: Callable[[Settings], Code], settings: Settings) -> Code:
     contracts.announce(Contract(owed.shape, owed.provides))
     try:
         return load(settings)
-    except (FarmError, ModuleNotFoundError, OSError):  # the surroundings cause these
-        raise
     except Exception as error:  # a module can raise anything
-        frames = traceback.walk_tb(error.__traceback__)
-        is_in_module = any(frame.f_code.co_name == "<module>" for frame, _ in frames)
-        if owed.shape and is_in_module:
-            raise BrokenSampleError(error) from error
+        if owed.shape and accidents.is_of_module(error, settings["module"]):
+            raise BrokenSampleError(error, f"import {settings['module']}") from error
         raise
 
 
@@ -250,7 +246,9 @@ def _stopping_hangs(code: Code) -> Iterator[None]:
         yield
     except _Hang as hang:
         if code.contract.shape:
-            raise _broken("the code hangs on a small sample", f"at {hang}") from None
+            raise _broken(
+                "the code hangs on a small sample", "", f"it is still running at {hang}"
+            ) from None
         raise FarmError(
             f"{code.name} hangs on a small sample, at {hang}: "
             "fix that, or write an adapter if it expects another kind of input"
