@@ -43,6 +43,8 @@ class Verified:
     """Whether a change has made some inputs of the crash pass, but not its new example."""
     fix: FixCheck | None = None
     """The evidence, if this verification has shown a fix."""
+    is_untested: bool = False
+    """Whether another failure has kept the input from reaching its check."""
 
 
 def verify(
@@ -69,7 +71,11 @@ def verify(
     (found,) = fix_check.check(home, job, [unshown], effort)
     if found.failed is None:
         fix = found if is_fix and found.gap is None else None
-        return dataclasses.replace(done, crash=found.crash, gap=found.gap, fix=fix)
+        judgements = (outcome.failure.judgement for outcome in outcomes if outcome.failure)
+        is_untested = any(judgement.is_untested for judgement in judgements if judgement)
+        return dataclasses.replace(
+            done, crash=found.crash, gap=found.gap, fix=fix, is_untested=is_untested
+        )
     again = _of_examples(home, found.failed.job, found.crash, times, [])
     if not again.trial.failed:  # only the replay that found it has failed
         trial = dataclasses.replace(again.trial, failed=1, tries=again.trial.tries + 1)

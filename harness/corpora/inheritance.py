@@ -78,7 +78,11 @@ def _take_index(job: Job, home: Home) -> None:
     item, reader = job.selected, reader_of(job)
     claims = Claims(home.corpus(item.found.name, CLAIMS) / job.corpus)
     index = claims.path(reader)
-    if history_files.path_of(index).exists():
+    own = history_files.path_of(index)
+    # A name can return, and its history then lacks the runs under the names in between.
+    others = (path for path in own.parent.glob(f".*{history_files.SUFFIX}") if path != own)
+    since_s = history_files.read(own).time_s
+    if own.exists() and all(history_files.read(path).time_s <= since_s for path in others):
         return
     for name in subject_identity.earlier_names(item, home):
         old = claims.path(name + reader.removeprefix(item.subject_name))
@@ -87,7 +91,7 @@ def _take_index(job: Job, home: Home) -> None:
         history = history_files.read(history_files.path_of(old))
         if history.executions:
             history = dataclasses.replace(history, job=item.name.partition("==")[0])
-            history_files.update(history_files.path_of(index), history)
+            history_files.update(own, history)
 
 
 def _take_regressions(

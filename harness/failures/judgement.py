@@ -24,6 +24,8 @@ class Judgement:
     """The shape and the traits under which the code was judged."""
     calls: tuple[str, ...]
     """The last calls, each with its outcome."""
+    is_untested: bool = False
+    """Whether the failure has kept the check from running, as that of a sample does."""
 
     @classmethod
     def of(cls, error: BaseException, use: FeatureUse, calls: Iterable[Call]) -> Judgement:
@@ -39,7 +41,13 @@ class Judgement:
     def to_record(self) -> dict[str, Any]:
         """Return the judgement as JSON data."""
         contract = self.contract.to_record()
-        return {"rule": self.rule, "needs": self.needs, "contract": contract, "calls": self.calls}
+        return {
+            "rule": self.rule,
+            "needs": self.needs,
+            "contract": contract,
+            "calls": self.calls,
+            "untested": self.is_untested,
+        }
 
     @classmethod
     def from_record(cls, record: dict[str, Any]) -> Judgement:
@@ -49,4 +57,5 @@ class Judgement:
             tuple(map(str, record["needs"])),
             Contract.from_record(record["contract"]),
             tuple(map(str, record["calls"])),
+            bool(record.get("untested")),
         )

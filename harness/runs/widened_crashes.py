@@ -88,6 +88,8 @@ class WidenedCrashes:
         job = running.job
         if not running.totals.executions or running.refused is not None:
             return False
+        if 2 * running.totals.untested.total() > running.totals.executions:
+            return False  # a broken sample fails every input, and the baseline has to outlast that
         if self._findings.crashes_of(job):
             return True
         return (job.selected.found.name, job.package) in self._scopes_with_open_crashes

@@ -136,6 +136,8 @@ def execute_one(spec: Spec, loaded: Loaded, channel: Channel, request: dict[str,
     if error is not None and loaded.subject.of_target:
         # Showing the calls needs memory, which may be what has run out.
         judgement = Judgement.of(error, use, () if isinstance(error, MemoryError) else made)
+        if remarks.untested_counts() != undecided:
+            judgement = dataclasses.replace(judgement, is_untested=True)
     _report(loaded, channel, None if servers.is_undecided(error) else error, undecided, judgement)
 
 

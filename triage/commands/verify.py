@@ -93,7 +93,7 @@ def command(crash_ids: tuple[str, ...], everything: bool, as_json: bool, **given
                 _note_refusal(store, crash, refused, is_stored=not on, as_json=as_json)
                 continue
             click.echo(json.dumps(_record(done)) if as_json else _line(done))
-            if done.gap and not (done.gap.is_allowed or done.others):
+            if done.is_untested or (done.gap and not (done.gap.is_allowed or done.others)):
                 code = max(code, MissingError.exit_code)
             elif done.crash.state == "regressed":
                 code = max(code, 1)

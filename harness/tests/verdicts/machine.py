@@ -13,8 +13,9 @@ from fuzzfarm.harness.tests.verdicts.inputs.project import Kind
 from fuzzfarm.harness.tests.verdicts.inputs.session import InputSession
 from fuzzfarm.harness.tests.verdicts.layouts.session import LAYOUTS, LayoutSession
 from fuzzfarm.harness.tests.verdicts.session import Session, Step
+from fuzzfarm.harness.tests.verdicts.subjects.session import SUBJECTS, SubjectSession
 
-KINDS = (LAYOUTS, *(kind.value for kind in Kind))
+KINDS = (LAYOUTS, *(kind.value for kind in Kind), SUBJECTS)
 COMMANDS_IN_A_SESSION = 12
 
 
@@ -56,6 +57,8 @@ class Maintainer(stateful.RuleBasedStateMachine):
 
 def start(kind: str, folder: pathlib.Path) -> Session:
     """Return a new session of one of `KINDS`."""
+    if kind == SUBJECTS:
+        return SubjectSession(folder)
     return LayoutSession(folder) if kind == LAYOUTS else InputSession(folder, Kind(kind))
 
 

@@ -9,17 +9,18 @@ import shutil
 import sys
 import tempfile
 import time
+from collections.abc import Sequence
 
 from fuzzfarm.harness.tests.verdicts.machine import KINDS, explore, start
 
 
-def search(folder: pathlib.Path, minutes: float, seed: int) -> int:
+def search(folder: pathlib.Path, minutes: float, seed: int, kinds: Sequence[str] = KINDS) -> int:
     """Return the number of mismatches. Each session has the next seed, which decides its kind."""
     deadline_s = time.monotonic() + 60 * minutes
     counts: collections.Counter[str] = collections.Counter()
     mismatches = 0
     while time.monotonic() < deadline_s:
-        kind = KINDS[seed % len(KINDS)]
+        kind = kinds[seed % len(kinds)]
         session = start(kind, folder / str(seed))
         explore(session, seed)
         shutil.rmtree(folder / str(seed))
@@ -36,9 +37,11 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--minutes", type=float, default=10)
     parser.add_argument("--seed", type=int, default=100)
+    parser.add_argument("--kind", action="append", choices=KINDS, help="Run only this kind.")
     options = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="verdicts-") as folder:
-        return 1 if search(pathlib.Path(folder), options.minutes, options.seed) else 0
+        kinds = options.kind or KINDS
+        return 1 if search(pathlib.Path(folder), options.minutes, options.seed, kinds) else 0
 
 
 if __name__ == "__main__":

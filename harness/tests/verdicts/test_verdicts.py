@@ -13,6 +13,7 @@ from fuzzfarm.harness.tests.verdicts.layouts.session import LayoutSession
 from fuzzfarm.harness.tests.verdicts.machine import explore
 from fuzzfarm.harness.tests.verdicts.search import search
 from fuzzfarm.harness.tests.verdicts.session import Session
+from fuzzfarm.harness.tests.verdicts.subjects.session import SubjectSession
 
 COMMANDS = {"run", "diff", "gate", "keep", "accept", "undo", "verify"}
 LIFE_OF_A_BUG = (
@@ -61,6 +62,50 @@ CHANGING_INPUTS = {
         "gate",
     ),
 }
+CHANGING_SUBJECTS = {
+    "a broken sample": (
+        "reject some replies",
+        "run --seed 1",
+        "reject the sample",
+        "gate",
+        "run --seed 1",
+        "run --seed 1",
+        "raise on the sample",
+        "verify",
+        "repair the sample",
+        "change the signature",
+        "reject all replies",
+        "run --seed 1",
+    ),
+    "a worse bug": (
+        "reject some replies",
+        "declare strict",
+        "commit",
+        "run --seed 1",
+        "reject all replies",
+        "move to lab.frames:parse",
+        "verify",
+        "gate",
+        "run --seed 1",
+        "move to lab.wire:parse",
+        "change the signature",
+        "run --seed 1",
+        "read all replies",
+        "withdraw strict",
+        "verify",
+    ),
+    "a limit": (
+        "reject long strings",
+        "gate",
+        "declare the limit",
+        "move to lab.wire:decode",
+        "gate",
+        "read long strings",
+        "run --seed 1",
+        "withdraw the limit",
+        "verify",
+    ),
+}
 
 
 def follow(session: Session, steps: tuple[str, ...]) -> None:
@@ -83,6 +128,12 @@ def test_every_command_agrees_with_the_model_during_the_life_of_a_bug(
 @pytest.mark.parametrize("kind", CHANGING_INPUTS)
 def test_verdicts_follow_the_failing_inputs(kind: Kind, tmp_path: pathlib.Path) -> None:
     follow(InputSession(tmp_path, kind), CHANGING_INPUTS[kind])
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("history", CHANGING_SUBJECTS)
+def test_a_subject_cannot_weaken_its_contract(history: str, tmp_path: pathlib.Path) -> None:
+    follow(SubjectSession(tmp_path), CHANGING_SUBJECTS[history])
 
 
 @pytest.mark.nightly
