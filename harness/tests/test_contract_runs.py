@@ -13,6 +13,8 @@ from fuzzfarm.targets.tests.contract_subjects import SOURCES, edited
 pytestmark = pytest.mark.integration
 SHORT = ("--executions", "100", "--jobs", "1")
 COMMANDS = 'reads = "commands"'
+PATIENT = {"FUZZ_DEADLINE_FACTOR": "20"}
+"""With this, the number of cases ends each trial, even on a busy machine."""
 BROKEN = {"resp": ("end + 2 <=", "end + 2 <"), "kv": ("= value", "= key")}
 SELECTIONS = {"resp": "resp:parse", "sql": "sql:total", "path": "path:total"}
 
@@ -23,7 +25,7 @@ class Project:
     def __init__(self, folder, name, *declarations, edit=()):
         self.name, self.target = name, SOURCES[name][0]
         self.selection = SELECTIONS.get(name, self.target)
-        self.farm = Farm(folder / "home", folder / "project")
+        self.farm = Farm(folder / "home", folder / "project", variables=PATIENT)
         self.farm.project.mkdir()
         self.settings = self.farm.project / "pyproject.toml"
         self.edit(*edit)
@@ -233,6 +235,24 @@ def test_save_adds_what_holds_and_weakens_nothing(tmp_path):
     project.edit(*BROKEN["resp"])
     assert "nothing was saved" in project.run(1, "--save")
     assert project.settings.read_text() == saved
+
+
+def test_a_saved_memory_limit_shows_a_store_that_miscounts(tmp_path):
+    limited = """
+    def __init__(self, max_bytes=10**9):
+        self.values, self.room = {}, max_bytes
+
+    def set(self, key, value):
+        if sum(map(len, self.values.values())) > self.room:
+            raise ValueError("full")
+        self.values[key] = value
+
+    def delete"""
+    project = Project(tmp_path, "kv", edit=("\n    def delete", limited))
+    project.run(0, "--save")
+    assert "max-memory = 2048" in project.settings.read_text()
+    project.edit("\n    def delete", limited.replace("= value", "= value; self.room -= 20"))
+    assert "rejects a write although it has room" in project.run(1)
 
 
 def test_save_adds_a_subject_with_the_options_of_its_selection(tmp_path):

@@ -52,6 +52,8 @@ class Features:
 
     capacity: int = feature(0)
     """The number of keys that the store holds before it evicts or rejects one."""
+    max_memory: int = feature(0)
+    """The bytes that the store is given as its limit, through a parameter such as `max_memory`."""
     lifetime: float = feature(0.0)
     """The seconds after which a key expires if it was set without a time to live."""
     precision: float = feature(1.0)
@@ -90,4 +92,5 @@ class Implementation:
     sets_expiry: bool = False
     starts_counters: bool = False
     """Whether `incr` must count from 0 for a missing key, and not reject it."""
+    takes_memory_limit: bool = False
     is_asynchronous: bool = False

@@ -19,8 +19,6 @@ from fuzzfarm.targets.toolkit.contracts import BrokenSampleError, Contract
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.references import load
 
-# The search for a shape also offers an asyncio stream to a reader that does not await it.
-pytestmark = pytest.mark.filterwarnings("ignore:coroutine .* was never awaited")
 TARGETS = sorted({target for target, _ in SOURCES.values()})
 MANUAL = pathlib.Path(__file__).resolve().parents[2] / "docs/reference/contracts.md"
 CALL = "return frame(data, 0, 0)"

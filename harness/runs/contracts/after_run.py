@@ -24,7 +24,7 @@ from fuzzfarm.harness.runs.job_history import history_path
 from fuzzfarm.harness.support import signals
 from fuzzfarm.harness.workers.protocol.evidence import Owed
 from fuzzfarm.harness.workers.protocol.surveys import SurveyAnswer, SurveyRequest
-from fuzzfarm.targets.support import progress
+from fuzzfarm.targets.support import deadlines, progress
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.contracts import Contract
 from fuzzfarm.targets.toolkit.features import FeatureResult, Holding
@@ -34,11 +34,13 @@ SHARE: Final = 0.08
 LEAST_S: Final = 1.0
 MOST_S: Final = 10.0
 """The bounds on that time for each subject."""
+COUNTED_S: Final = deadlines.scaled(3.0)
+"""The lower bound with `--executions`, where the count should end a trial so that it repeats."""
 FEWEST_CASES: Final = 300
 MOST_CASES: Final = 5000
 """The bounds on the test cases for each feature."""
 SAVING_CASES: Final = 2000
-SAVING_S: Final = 20.0
+SAVING_S: Final = deadlines.scaled(20.0)
 """The effort for a subject with `--save`, where a wrong verdict would cause false alarms. The
 guided run that confirms the trials takes at most that time, too.
 """
@@ -98,9 +100,9 @@ class _Review:
             return SurveyRequest(0, 0.0)
         if options.saves:
             return SurveyRequest(SAVING_CASES if options.executions else MOST_CASES, SAVING_S)
-        if options.executions:  # counted work repeats, so the time is only a safeguard
+        if options.executions:
             cases = max(round(SHARE * options.executions), FEWEST_CASES)
-            return SurveyRequest(min(cases, MOST_CASES), MOST_S)
+            return SurveyRequest(min(cases, MOST_CASES), max(self._time_s(end.wall_s), COUNTED_S))
         return SurveyRequest(MOST_CASES, self._time_s(end.wall_s))
 
     def _time_s(self, run_s: float) -> float:

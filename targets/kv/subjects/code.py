@@ -54,6 +54,7 @@ _OPTIONAL: Final = {
     Trait.INCR: "incr(key, by)",
 }
 _TIME_TO_LIVE: Final = Role("ttl", r"(?:ttl|ex|px|expires?|expiry|timeout|seconds)(?:_(?!at)\w+)?")
+_MEMORY_LIMIT: Final = Role("limit", r"max_?(?:memory|bytes|memory_bytes|size_bytes)|memory_limit")
 _CLOCK: Final = Role("clock", keeps_default=True)
 _LONGEST_HISTORY_S: Final = 4000
 _REAL_WAIT_S: Final = 1.2
@@ -180,6 +181,9 @@ def adapt(sampler: Sampler) -> Implementation:
     """Return the user's store as a subject."""
     code = sampler.code
     features = code.features(Features)
+    takes_memory_limit = binding.match(code.function, [_MEMORY_LIMIT]).takes("limit")
+    if features.max_memory and not takes_memory_limit:
+        raise MisfitError("it declares max-memory, but has no parameter such as `max_memory`")
     with Timeline(is_asynchronous=True) as timeline:
         store = sampler.attempt(lambda: code.call(_factory(code), time=timeline))
         if isinstance(store, Exception):
@@ -206,6 +210,7 @@ def adapt(sampler: Sampler) -> Implementation:
         features=features,
         sets_expiry=shape.sets_expiry,
         starts_counters=shape.starts_counters,
+        takes_memory_limit=takes_memory_limit,
         is_asynchronous=any(map(inspect.iscoroutinefunction, functions)),
     )
 
@@ -222,7 +227,10 @@ def _require_operations(sampler: Sampler, shape: _Shape) -> None:
 def _factory(code: Code) -> Callable[[], object]:
     """Return the call that makes a store. One that requires a `clock` gets the virtual one."""
     make = code.bound()
-    return binding.match(make, [_CLOCK]).bind(make, {"clock": time.time})
+    values: dict[str, object] = {"clock": time.time}
+    if limit := code.features(Features).max_memory:
+        values["limit"] = limit
+    return binding.match(make, [_CLOCK, _MEMORY_LIMIT]).bind(make, values)
 
 
 def _methods_of(store: object) -> dict[str, str]:

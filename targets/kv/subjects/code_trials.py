@@ -12,10 +12,15 @@ from fuzzfarm.targets.frontends.pyfunction.as_subject.trials import Trial, Trial
 from fuzzfarm.targets.kv.checks.machine.in_process import KEYS, MOST_FILLED, SECONDS, VALUES
 from fuzzfarm.targets.kv.interface import REJECTED, Implementation
 
+SMALL_MEMORY: Final = 2048
+"""A limit that the machine's few keys stay far below, unless the store miscounts them."""
+
 
 def _features(subject: Implementation) -> Iterator[Trial]:
     if subject.sets_expiry or "expire" in subject.operations or subject.features.lifetime:
         yield Trial("precision", 0, ("machine",))
+    if subject.takes_memory_limit:
+        yield Trial("max-memory", SMALL_MEMORY, ("machine",))
     # A capacity below the number of the machine's keys would excuse their loss.
     if not subject.features.capacity and len(KEYS) <= (kept := _keys_kept(subject)) <= MOST_FILLED:
         yield Trial("capacity", kept, ("machine",))

@@ -54,13 +54,18 @@ class _Shape:
             note("rejected with", rejection.error)
             self.code.note_rejection(path, rejection)
             return None
-        # A resolver may return more than the path, such as the file's status.
+        file = self.file_in(result)
+        if file is None:
+            self.code.note_rejection(path)
+        return file
+
+    def file_in(self, result: object) -> pathlib.Path | None:
+        """Return the path in a result, which may have more, such as the file's status."""
         for found in (result, *parts(result)):
             if isinstance(found, os.PathLike) or (
                 isinstance(found, str) and self._is_path(found, result)
             ):
                 return self.root / os.fsdecode(found)
-        self.code.note_rejection(path)
         return None
 
     def _is_path(self, text: str, result: object) -> bool:
@@ -108,10 +113,14 @@ def _root_types(code: Code) -> tuple[type, ...]:
 
 def _finds(sampler: Sampler, shape: _Shape, name: str) -> bool:
     path = f"/{name}"
-    description = f"resolving {path if shape.has_slash else name!r}, a file below the root,"
-    file = sampler.attempt(
-        functools.partial(shape, path), shape=shape.name, description=description
+    given = repr(path if shape.has_slash else name)
+    arguments = f"root, {given}" if shape.is_root_first else f"{given}, root"
+    result = sampler.attempt(
+        functools.partial(shape.result_for, path),
+        shape=shape.name,
+        description=f"{shape.code.name.qualname}({arguments})",
     )
+    file = None if isinstance(result, Exception) else shape.file_in(result)
     with contextlib.suppress(OSError, ValueError):  # then the result names no file
-        return isinstance(file, pathlib.Path) and file.samefile(shape.root / name)
+        return file is not None and file.samefile(shape.root / name)
     return False

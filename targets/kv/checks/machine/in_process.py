@@ -189,6 +189,7 @@ class StoreSteps(RuleBasedStateMachine):
     def repeat(self, key: str, value: str, then: str) -> None:
         """Write a key many times. A store that miscounts its size then seems to be full."""
         self._has_repeated = True
+        depends_on("max-memory")
         ttl = 1 if then == "expire" and self.subject.sets_expiry else None
         ending = {"delete": ", and delete it", "expire": ", and let it expire" * bool(ttl)}
         call = self.subject.spelled("set", key, value, ttl)
