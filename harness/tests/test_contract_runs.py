@@ -255,6 +255,18 @@ def test_a_saved_memory_limit_shows_a_store_that_miscounts(tmp_path):
     assert "rejects a write although it has room" in project.run(1)
 
 
+def test_save_keeps_only_the_shape_if_the_trials_end_early(tmp_path):
+    edit = (
+        "(sql):",
+        "(sql):\n    if sql == 'SELECT 1; DELETE FROM t':\n        __import__('os')._exit(1)",
+    )
+    project = Project(tmp_path, "classifier", edit=edit)
+    done = project.farm.fuzz("run", "mysql", *SHORT, "--save")
+    assert "some features were not tried" in done.stdout + done.stderr
+    entry = tomllib.loads(project.settings.read_text())["tool"]["fuzzfarm"]["subjects"]["mysql"]
+    assert entry.keys() == {"code", "shape", "provides"}
+
+
 def test_save_adds_a_subject_with_the_options_of_its_selection(tmp_path):
     project = Project(tmp_path, "statement-id")
     project.settings.unlink()

@@ -138,8 +138,12 @@ class _Review:
             history_files.set_learned(path, _learned(answer, earlier, code))
         event = surveys.event_for(first, answer, earlier.features)
         if request.cases and not answer.final_shape:
-            yield events.Noticed("some features were not tried, because a test case did not end")
-        yield self._saved(first, answer, event) if self._plan.options.saves else event
+            yield events.Noticed("some features were not tried, because the code hangs or crashes")
+        if not request.cases or signals.received():
+            self._note_unsaved(first, "the run was stopped, or has not tested the code")
+        elif self._plan.options.saves:
+            event = self._saved(first, answer, event)
+        yield event
 
     def _rehearsal(self, jobs: Sequence[Job]) -> RunRequest:
         """Return the request for a run that continues this one for one subject."""
@@ -157,9 +161,8 @@ class _Review:
         )
 
     def _saved(self, job: Job, answer: SurveyAnswer, event: ContractChecked) -> ContractChecked:
-        if not answer.final_shape or signals.received():
-            self._note_unsaved(job, "its features were not all tried")
-            return event
+        if not answer.final_shape:  # no guided run has confirmed the features that were tried
+            answer = answer._replace(features=(), final_shape=event.shape)
         try:
             return saving.save(job, answer, event)
         except FarmError as error:

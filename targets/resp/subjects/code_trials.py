@@ -42,7 +42,7 @@ def _rejects(subject: Implementation, frame: Callable[[int], bytes], size: int) 
 def _valid_inputs(subject: Implementation, inputs: Iterable[bytes]) -> Iterator[bytes]:
     """Yield the valid frames, and their beginnings, that the rules allow a parser to reject."""
     assert subject.style is not None, "the user's parser has a style"
-    streams: list[bytes] = []
+    streams = [b"$-1\r\n", b"*-1\r\n"]  # a parser of RESP3 need not know these nulls
     for frame, least, most in _LIMITS.values():
         streams += (frame(1 << bits) for bits in range(least.bit_length(), most.bit_length()))
     streams += (b"*%d\r\n" % count + b"$1\r\na\r\n" * count for count in (128, 512))

@@ -40,7 +40,7 @@ class Trials:
     features: Callable[[Any], Iterable[Trial]]
     """Yields the trials. Each runs with those that have held, and a key keeps its first value.
 
-    No value may excuse what the default demands, because `--save` must not weaken a contract.
+    A limit must not lie below what the default demands, or `--save` would excuse a bug.
     """
     valid_inputs: Callable[[Any, Iterable[bytes]], Iterable[bytes]] = lambda _subject, _inputs: ()
     """Yields valid inputs within the declared limits, given some inputs of the target."""
