@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import textwrap
 from collections.abc import Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.harness.events.events import ContractChecked
+from fuzzfarm.harness.output.job_lines import WIDTH
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.toolkit import features
@@ -20,7 +22,12 @@ def lines(contracts: Sequence[ContractChecked], *, is_verbose: bool = False) -> 
         rows = [*_rows(contract, is_whole=is_verbose or bool(contract.saved_in))]
         if rows:
             yield f"the contract of {short_form(contract.subject)}"
-            yield from (f"  {label:<10} {text}" for label, text in rows)
+        for label, text in rows:
+            start = f"  {label:<10} "
+            indent = " " * (len(start) + 2)
+            yield from textwrap.wrap(
+                start + text, WIDTH, subsequent_indent=indent, break_on_hyphens=False
+            )
 
 
 def changes(contract: ContractChecked) -> Iterator[str]:

@@ -45,7 +45,8 @@ def summary(
     """Yield the lines of the summary. `remarks` are further lines about the jobs."""
     lines = [*findings.blocked_attempts(record)]
     lines += job_lines.verbose(record) if layout.is_verbose else job_lines.brief(record)
-    lines += contract_lines.lines(record.contracts, is_verbose=layout.is_verbose)
+    contracts = [*contract_lines.lines(record.contracts, is_verbose=layout.is_verbose)]
+    lines += contracts
     lines += job_lines.against_history(record)
     lines += job_lines.shortcomings(record, is_verbose=layout.is_verbose)
     lines += account_lines.never_planned(record.items, record.omissions.reasons)
@@ -56,7 +57,8 @@ def summary(
     if command := _next_command(record, run):
         ending.append(f"next: {command}")
     lines, ending = ([*fitting.fitted(part, layout.terminal)] for part in (lines, ending))
-    room = job_rows.VISIBLE_LINES if record.rows else SCREEN_LINES - len(lines)
+    # A contract is shown only once, and must not cost the crashes their details.
+    room = job_rows.VISIBLE_LINES if record.rows else SCREEN_LINES - len(lines) + len(contracts)
     most = sys.maxsize if layout.is_verbose else room - len(ending)
     found = [*fitting.fitted(findings.crashes(record, run, layout, most), layout.terminal)]
     if layout.is_verbose:

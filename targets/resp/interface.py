@@ -7,6 +7,7 @@ parser stay as they are: it has a `Style`, and is held to `checks/general_rules.
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import enum
 import re
@@ -18,6 +19,7 @@ from fuzzfarm.targets.resp.reference.parser import Limits
 from fuzzfarm.targets.toolkit.deviations import Exemption, declare
 from fuzzfarm.targets.toolkit.features import feature
 
+_NO_RULE: Final = contextlib.nullcontext()
 _RESP3_TYPE_BYTE: Final = re.compile(rb"[_,#(!=%~>|]")
 
 
@@ -128,6 +130,8 @@ class Implementation:
     """None if `read` returns frames, which can be compared exactly."""
     require_general_rules: Callable[[bytes, ParseOutcome], None] | None = None
     """The oracle for a parser with a `style`, which raises Violation for a wrong outcome."""
+    cost_rule: contextlib.AbstractContextManager[None] = _NO_RULE
+    """The rule for its cost. As a field, it stays out of the exported tests of other subjects."""
     limits: Limits | None = None
     """The limits of a parser that follows the contract in `scan.py` exactly, and None for
     others."""

@@ -79,6 +79,7 @@ class CommonSettings(Settings):
     """The source files that the compiler has listed for the binary."""
     declarations: Sequence[str] = ()
     """The features that the user has declared for their subject of a built-in target."""
+    allow: Sequence[str] = ()
     only_allow: Sequence[str] = ()
 
 

@@ -119,11 +119,10 @@ def _conditions(job: Job) -> str:
     check = job.selected.check
     subject = job.selected.subject
     settings = CommonSettings.of_subject(subject)
-    allowed = subject.described.settings.get("allow") if subject.described else None
     rules = (
         sorted(settings.declarations),
         settings.only_allow,
-        allowed,
+        settings.allow,
         check.detect,
         sorted(job.contract.lacks),
     )

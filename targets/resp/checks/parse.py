@@ -3,7 +3,6 @@ linearly."""
 
 from __future__ import annotations
 
-from fuzzfarm.targets.resp.checks import rules
 from fuzzfarm.targets.resp.checks.resource_bounds import require_linear, require_small
 from fuzzfarm.targets.resp.checks.scan import Unit, scan
 from fuzzfarm.targets.resp.interface import Implementation, ParseOutcome, modes, run
@@ -38,10 +37,10 @@ def _check(data: bytes, subject: Implementation) -> None:
     # Measuring is far slower than parsing, so a worker samples. A replay measures every input.
     if resource.due():
         units = scan(data, resp3=subject.resp3, limits=subject.limits or CONTRACT)
-        with rules.LINEAR:
+        with subject.cost_rule:
             require_linear(subject, data, units)
     elif resource.due_peak():
-        with rules.LINEAR:
+        with subject.cost_rule:
             require_small(subject, data)
 
 

@@ -10,7 +10,7 @@ from typing import Final
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject import readers
 from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import Sampler, adapter
-from fuzzfarm.targets.resp.checks import general_rules
+from fuzzfarm.targets.resp.checks import general_rules, rules
 from fuzzfarm.targets.resp.checks.scan import scan
 from fuzzfarm.targets.resp.interface import (
     COMMANDS,
@@ -63,6 +63,7 @@ def adapt(sampler: Sampler) -> Implementation:
         require_general_rules=functools.partial(
             general_rules.require, features=features, style=style
         ),
+        cost_rule=rules.LINEAR,
         resumes=reader.resumes,
         modules=code.modules,
     )
