@@ -27,6 +27,12 @@ def folder_of(collect: Reference, subject: Subject, root: pathlib.Path) -> pathl
 
 
 @functools.cache
+def examples_of(examples: Reference, check: str, root: pathlib.Path) -> pathlib.Path:
+    """Return a folder below `root` with one file for each of a check's examples."""
+    return _stored(load(examples)(check), root)
+
+
+@functools.cache
 def merged_dictionary(own: pathlib.Path, format_name: str, root: pathlib.Path) -> pathlib.Path:
     """Return a file below `root` with the words of a dictionary and those of a format.
 

@@ -292,6 +292,17 @@ class Job:
             return collected_seeds.folder_of(self.inputs.collect, self.selected.subject, root)
         return self.selected.found.corpus / self.inputs.seeds
 
+    @property
+    def examples(self) -> tuple[pathlib.Path, ...]:
+        """The folder of the seeds that the target generates for the user's code, if it has one."""
+        examples = self.selected.subject.examples
+        if examples is None or self.home is None:
+            return ()
+        from fuzzfarm.harness.jobs import collected_seeds
+
+        root = self._collected_in(self.home)
+        return (collected_seeds.examples_of(examples, self.selected.check_name, root),)
+
 
 def make_jobs(
     texts: Sequence[str],

@@ -225,7 +225,8 @@ class Slots:
         grows_corpus = self._options.mode.grows_corpus
         stored = [] if grows_corpus else [running.corpus.folder]
         checks_fix = self._options.checks_fix
-        own = [] if checks_fix else [running.job.seeds, *running.job.more_seeds]
+        examples = () if checks_fix else running.job.examples
+        own = [] if checks_fix else [running.job.seeds, *examples, *running.job.more_seeds]
         sources = [*own, *self._options.seeds, *stored]
         limit = running.job.selected.check.max_size_bytes
         running.large_seeds, problems = stage_seeds(
@@ -242,6 +243,8 @@ class Slots:
             running.limit.stored = small + len(running.large_seeds)
             self.problems += [(problem, running.job) for problem in problems]
             return
+        # The examples are so many that they would use up a small number of executions.
+        running.limit.stored = sum(1 for folder in examples for _ in folder.iterdir())
         adopted = screened(running.corpus, running.corpus.prepare(self.sharing(running.corpus)))
         if running.starts_afresh:
             _stage_sample(running, random.Random(self._options.seed))

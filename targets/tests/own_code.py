@@ -1,12 +1,15 @@
 """Runs a built-in target's checks on sample code in this process, as `TARGET@MODULE:NAME` does."""
 
+import importlib
 import random
+from collections.abc import Mapping
 
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.discovery.selection import select
 from fuzzfarm.targets.toolkit import resource
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.references import load
+from fuzzfarm.targets.toolkit.rules import Rule
 
 
 def jobs(target, code, declarations="", adapts=()):
@@ -19,28 +22,37 @@ def jobs(target, code, declarations="", adapts=()):
     return selected, load(subject.adapter)(settings)
 
 
+def errors(target, code, declarations="", executions=400, *, measures=False):
+    """Yield each error with its input, for the examples, the seeds and seeded mutations.
+
+    With `measures`, the checks also measure time and memory.
+    """
+    selected, subject = jobs(target, code, declarations)
+    for job in selected:
+        check = load(job.check.check)
+        for data in _inputs(job, executions):
+            every, resource.every = resource.every, 1 if measures else resource.NEVER
+            try:
+                check(data, subject)
+                continue
+            except Exception as caught:  # any error is a crash of the sample
+                error = caught
+            finally:
+                resource.every = every
+            yield error, data
+
+
 def failures(target, code, declarations="", executions=400, until=None):
-    """Return the failures on the seeds and on seeded mutations by their crash keys.
+    """Return the failures by their crash keys.
 
     The search ends at the first failure whose key begins with `until`.
     """
-    selected, subject = jobs(target, code, declarations)
     found = {}
-    every, resource.every = resource.every, resource.NEVER
-    try:
-        for job in selected:
-            check = load(job.check.check)
-            for data in _inputs(job, executions):
-                try:
-                    check(data, subject)
-                except Violation as violation:
-                    found.setdefault(violation.oracle, f"{violation} for {data!r}")
-                except Exception as error:  # any other error is a crash of the sample
-                    found.setdefault(type(error).__name__, f"{error} for {data!r}")
-                if until is not None and any(key.startswith(until) for key in found):
-                    return found
-    finally:
-        resource.every = every
+    for error, data in errors(target, code, declarations, executions):
+        key = error.oracle if isinstance(error, Violation) else type(error).__name__
+        found.setdefault(key, f"{error} for {data!r}")
+        if until is not None and key.startswith(until):
+            break
     return found
 
 
@@ -50,11 +62,33 @@ def finds(target, code, declarations, key):
     return any(other.startswith(key) for other in found)
 
 
+def breaks(target, code, declarations, rule, *, measures=False):
+    """Return whether a search finds a violation of a rule. Every violation must name one."""
+    for error, data in errors(target, code, declarations, 800, measures=measures):
+        if isinstance(error, Violation):
+            assert error.rule, f"no rule is named by {error} for {data!r}"
+            if error.rule == rule.name:
+                return True
+    return False
+
+
+def rules_of(target):
+    """Return the table of a target's rules, in the order of its module."""
+    found = {}
+    for value in vars(importlib.import_module(f"fuzzfarm.targets.{target}.checks.rules")).values():
+        for rule in value.values() if isinstance(value, Mapping) else (value,):
+            if isinstance(rule, Rule):
+                found[rule.name] = rule
+    return list(found.values())
+
+
 def _inputs(job, executions):
     inputs = job.check.inputs(job.subject)
     folder = job.found.corpus / inputs.seeds
     seeds = [path.read_bytes() for path in sorted(folder.iterdir()) if path.stat().st_size < 2000]
     yield from seeds
+    if job.subject.examples is not None:
+        yield from load(job.subject.examples)(job.check_name)
     mutate, rng = load(inputs.mutate), random.Random(1)
     for _ in range(executions):
         yield mutate(rng.choice(seeds), 1000, rng)

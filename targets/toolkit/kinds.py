@@ -70,6 +70,8 @@ class Fault:
     summary: str
     checks: tuple[str, ...] | None = None
     """The names of the checks that must find the bug. None means that any check may find it."""
+    outside: str = ""
+    """The reason why the same bug in a user's code would not be found, if there is one."""
 
 
 def faults_of(**checks: Mapping[str, str]) -> dict[str, Fault]:
@@ -174,6 +176,11 @@ class Subject:
     """The checks that run on this subject only if a selection names them."""
     reserves_memory: bool = False
     """The default of `Described.reserves_memory` for the user's code."""
+    examples: Reference | None = None
+    """A reference to a function `examples(check)`, which yields further seeds for a check's name.
+
+    They go through the cases of a specification one by one. The function runs in the supervisor.
+    """
 
 
 class Running:
@@ -210,11 +217,13 @@ def code_subject(
     inputs: Inputs | None = None,
     *,
     reserves_memory: bool = False,
+    has_examples: bool = False,
 ) -> Subject:
     """Return the subject through which a built-in target tests the user's function or class.
 
     The target needs `Features` in `interface.py`, and `adapt` in `subjects/code.py`. A check in
-    `by_name` also runs if the user declares the feature of the same name.
+    `by_name` also runs if the user declares the feature of the same name. With `has_examples`, it
+    needs `examples` in `inputs/examples.py`.
     """
     return Subject(
         adapter=f"fuzzfarm.targets.{target}.subjects.code:adapt",
@@ -225,6 +234,7 @@ def code_subject(
         of_target=target,
         by_name=by_name,
         reserves_memory=reserves_memory,
+        examples=f"fuzzfarm.targets.{target}.inputs.examples:examples" if has_examples else None,
     )
 
 

@@ -43,7 +43,10 @@ class Trials:
     A limit must not lie below what the default demands, or `--save` would excuse a bug.
     """
     valid_inputs: Callable[[Any, Iterable[bytes]], Iterable[bytes]] = lambda _subject, _inputs: ()
-    """Yields valid inputs within the declared limits, given some inputs of the target."""
+    """Yields valid inputs within the declared limits, given some inputs of the target.
+
+    Both versions of a change get them. A new rejection is a crash, and any other change is shown.
+    """
     send: Callable[[Any, bytes], object] = lambda _subject, _data: None
     """Passes one valid input to the code, as a check would."""
 
