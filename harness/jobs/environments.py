@@ -39,6 +39,7 @@ from fuzzfarm.targets.support.temporary_folders import temporary_folder
 from fuzzfarm.targets.support.uv_program import uv
 from fuzzfarm.targets.toolkit.kinds import Subject
 
+BRING_FILE = "zz_brought_by_the_farm.pth"
 BROUGHT = (
     "fuzzfarm",
     "atheris",
@@ -102,6 +103,8 @@ class Recipe:
     package: str | None
     finish: Callable[[pathlib.Path], None] | None = None
     limit_s: float = INSTALL_TIMEOUT_S
+    options: tuple[str, ...] = ()
+    """Further options of `uv pip install`."""
 
 
 def keep(folder: pathlib.Path, recipe: Recipe, brings: tuple[pathlib.Path, ...]) -> Environment:
@@ -219,7 +222,15 @@ def _make(folder: pathlib.Path, record: dict[str, Any], recipe: Recipe) -> str |
         making = scratch / "new"
         base = ["venv", "--quiet", "--no-project", "--relocatable", "--python", sys.executable]
         _run([*base, str(making)], VENV_TIMEOUT_S, wanted)
-        install = ["pip", "install", "--quiet", "--python", str(_python(making)), "--"]
+        install = [
+            "pip",
+            "install",
+            "--quiet",
+            *recipe.options,
+            "--python",
+            str(_python(making)),
+            "--",
+        ]
         if wanted:
             _run([*install, *wanted], recipe.limit_s, wanted)
         site_packages = _site_packages(making)
@@ -227,7 +238,7 @@ def _make(folder: pathlib.Path, record: dict[str, Any], recipe: Recipe) -> str |
         # The path is relative to site-packages, so that it survives the move. The file name sorts
         # last, so that all installed packages take precedence.
         up = os.path.relpath(making / BRING, site_packages)
-        (site_packages / "zz_brought_by_the_farm.pth").write_text(f"{up}\n", encoding="utf-8")
+        (site_packages / BRING_FILE).write_text(f"{up}\n", encoding="utf-8")
         if recipe.finish is not None:
             recipe.finish(site_packages)
         version = _installed_version(site_packages, recipe.package)

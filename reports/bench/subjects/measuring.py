@@ -1,0 +1,161 @@
+"""Runs the gate and the baselines on each fault of one package."""
+
+from __future__ import annotations
+
+import dataclasses
+import enum
+import json
+import os
+import pathlib
+import signal
+from collections.abc import Collection, Sequence
+from typing import Final, NamedTuple
+
+from fuzzfarm.harness.planning.project_python import switch
+from fuzzfarm.harness.runs.run_status import FAILED
+from fuzzfarm.reports.bench.harnesses import metering
+from fuzzfarm.reports.bench.subjects import drivers, own_tests, plain_harness, projects, screening
+from fuzzfarm.reports.bench.subjects.catalog import FrozenFault, Package
+from fuzzfarm.reports.bench.subjects.observing import observe
+from fuzzfarm.reports.bench.subjects.projects import Project
+from fuzzfarm.reports.bench.suites.mutations import Fault
+from fuzzfarm.reports.command import fuzz
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.support.temporary_folders import temporary_folder
+
+LONGEST_S: Final = 120.0
+"""The CPU seconds after which a command is stopped, and counts as having found nothing."""
+SAVE_EXECUTIONS: Final = 200
+HARMLESS: Final = "harmless"
+"""The key of the edit that changes no result, and so must pass the gate."""
+
+
+class Tool(enum.StrEnum):
+    """The means of noticing a fault."""
+
+    GATE = "gate"
+    DIFF = "diff"
+    ATHERIS = "atheris"
+    TESTS = "tests"
+
+
+class Verdict(NamedTuple):
+    """The result of one tool for one edit. As for a gate, the exit code 1 means that it noticed."""
+
+    key: str
+    edit: str
+    tool: str
+    exit_code: int
+    cpu_s: float
+
+    @property
+    def is_caught(self) -> bool:
+        """Whether the tool has reported the edit."""
+        return self.exit_code == FAILED
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Bench:
+    """The conditions of a measurement. It resumes from the files in `output`."""
+
+    output: pathlib.Path
+    envs: pathlib.Path
+    tools: Collection[Tool]
+    programs: pathlib.Path | None = None
+    """The folder with the commands of another installation, or None for this one."""
+    executions: int | None = None
+
+    def draw(self, package: Package) -> list[FrozenFault]:
+        """Return new faults for a package."""
+        with temporary_folder("fuzzfarm-drawing-") as scratch:
+            project = projects.create(package, scratch / "project", self.envs)
+            return screening.draw(project, drivers.make_site(scratch / "site"))
+
+    def measure(self, package: Package, frozen: Sequence[FrozenFault]) -> list[Verdict]:
+        """Return the verdicts on a harmless edit and on each fault. Raise FarmError."""
+        project = projects.create(package, self.output / package.name / "project", self.envs)
+        known = project.faults()
+        if lost := [fault.key for fault in frozen if fault.key not in known]:
+            raise FarmError(
+                f"the mutator does not make {lost[0]}: remove {package.pin} from the set's JSON "
+                "file to draw its faults again"
+            )
+        self._save(project)
+        harmless = project.harmless_edit([known[fault.key] for fault in frozen])
+        verdicts = [self._verdict(project, HARMLESS, harmless, Tool.GATE, 0.0)]
+        for key, _ in frozen:
+            gate = self._verdict(project, key, known[key], Tool.GATE, 0.0)
+            verdicts.append(gate)
+            applies = {Tool.DIFF: not gate.is_caught, Tool.TESTS: bool(package.tests)}
+            for tool in self.tools:
+                if applies.get(tool, True):
+                    verdicts.append(self._verdict(project, key, known[key], tool, gate.cpu_s))
+        return verdicts
+
+    def _save(self, project: Project) -> None:
+        """Commit the settings that one `fuzz run --save` on the original code has written."""
+        package, settings = project.package, project.folder / "pyproject.toml"
+        saved, log = project.folder.with_name("saved.toml"), project.folder.with_name("save.log")
+        if not saved.exists():
+            options = ("--save", "--seed", "1", "--executions", str(SAVE_EXECUTIONS))
+            self._run(project, ["run", f"{package.target}@{package.code}", *options], log)
+            if "[tool.fuzzfarm" not in settings.read_text("utf-8"):
+                raise FarmError(f"{package.pin}: fuzz run --save has saved nothing: see {log}")
+            saved.write_bytes(settings.read_bytes())
+        settings.write_bytes(saved.read_bytes())
+        project.commit()
+
+    def _verdict(
+        self, project: Project, key: str, fault: Fault, tool: Tool, seconds: float
+    ) -> Verdict:
+        name = key.rpartition("/")[2].replace(":", "-")
+        stored = project.folder.with_name(f"{name}.{tool}.json")
+        if not stored.exists():
+            log = stored.with_suffix(".log")
+            if tool is Tool.TESTS:
+                exit_code, seconds = own_tests.run(project.package, fault, self.envs, log)
+            elif tool is Tool.ATHERIS:
+                exit_code = FAILED if _atheris_finds(project, fault, seconds) else 0
+            else:
+                with project.edited(fault) as edited:
+                    exit_code, seconds = self._run(edited, self._arguments(edited, tool), log)
+            edit = f"{fault.old.strip()}  ->  {fault.new.strip()}"
+            stored.write_text(json.dumps((key, edit, tool, exit_code, round(seconds, 1))), "utf-8")
+        return Verdict(*json.loads(stored.read_bytes()))
+
+    def _arguments(self, project: Project, tool: Tool) -> list[str]:
+        target = project.package.target
+        if tool is Tool.DIFF:
+            return ["diff", "HEAD", target, "--fail-on", "differences"]
+        budget = ["--executions", str(self.executions)] if self.executions else []
+        return ["gate", target, "--base", "HEAD", *budget]
+
+    def _run(
+        self, project: Project, arguments: Sequence[str], log: pathlib.Path
+    ) -> tuple[int, float]:
+        """Run `fuzz` with a new state directory, and return its exit code and its CPU seconds."""
+        start = [str(self.programs / "fuzz")] if self.programs else fuzz()
+        with temporary_folder("fuzzfarm-state-") as scratch, log.open("wb") as output:
+            options = ["--python", str(project.python), "--jobs", "1", "--home", str(scratch)]
+            command = metering.Command(
+                [*start, *arguments, *options],
+                project.folder,
+                switch.without_farm(dict(os.environ)),
+                stop=((signal.SIGINT, 10.0),),
+                reads_stdout=True,
+            )
+            ran = metering.run(
+                command, lambda _: LONGEST_S, lambda line: output.writelines((line, b"\n"))
+            )
+        return -signal.SIGINT if ran.stopped else ran.exit_code, ran.cpu_s
+
+
+def _atheris_finds(project: Project, fault: Fault, seconds: float) -> bool:
+    """Return whether plain atheris finds a crash that the original does not have."""
+    with project.edited(fault) as faulty:
+        root = drivers.make_site(faulty.folder.with_name("site"))
+        found = plain_harness.fuzz(faulty, root, screening.seeds_of(project.package), seconds)
+        passing = [
+            seen.data for seen in observe(project, root, found.crashing) if not seen.is_crash
+        ]
+        return any(seen.is_crash for seen in observe(faulty, root, passing))

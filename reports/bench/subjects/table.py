@@ -1,0 +1,48 @@
+"""Lays out the scores by package and by target, and lists the faults that survive the gate."""
+
+from __future__ import annotations
+
+import statistics
+from collections.abc import Iterator, Sequence
+
+from fuzzfarm.reports.bench.subjects.catalog import Package
+from fuzzfarm.reports.bench.subjects.measuring import HARMLESS, Tool, Verdict
+
+Results = Sequence[tuple[Package, Sequence[Verdict]]]
+
+
+def survivors(results: Results) -> Iterator[str]:
+    """Yield two lines for each fault that did not fail the gate."""
+    for package, verdicts in results:
+        for verdict in verdicts:
+            if verdict.tool == Tool.GATE and verdict.key != HARMLESS and not verdict.is_caught:
+                yield f"{package.name}: {verdict.key} gives exit code {verdict.exit_code}"
+                yield f"    {verdict.edit}"
+
+
+def scores(results: Results) -> Iterator[str]:
+    """Yield a Markdown table. A package with a false alarm counts as catching no fault."""
+    yield f"| subjects | {' | '.join(Tool)} | false alarms | median CPU s of a gate |"
+    yield "|---|" + "--:|" * (len(Tool) + 2)
+    for target in dict.fromkeys(package.target for package, _ in results):
+        own = [(package, verdicts) for package, verdicts in results if package.target == target]
+        for package, verdicts in own:
+            yield _row(f"{package.name} {package.version}", [verdicts])
+        yield _row(f"**{target}**", [verdicts for _, verdicts in own])
+    yield _row("**all**", [verdicts for _, verdicts in results])
+
+
+def _row(name: str, packages: Sequence[Sequence[Verdict]]) -> str:
+    caught: dict[str, list[bool]] = {tool: [] for tool in Tool}
+    alarms, seconds = 0, []
+    for verdicts in packages:
+        has_alarm = any(verdict.key == HARMLESS and verdict.exit_code for verdict in verdicts)
+        alarms += has_alarm
+        for verdict in verdicts:
+            is_gate = verdict.tool == Tool.GATE
+            if is_gate:
+                seconds.append(verdict.cpu_s)
+            if verdict.key != HARMLESS:
+                caught[verdict.tool].append(verdict.is_caught and not (is_gate and has_alarm))
+    cells = " | ".join(f"{sum(own)} of {len(own)}" if own else "-" for own in caught.values())
+    return f"| {name} | {cells} | {alarms} | {statistics.median(seconds):.0f} |"
