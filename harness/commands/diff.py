@@ -75,8 +75,8 @@ def command(
       fuzz diff main --fail-on differences  # check a pure refactoring
 
     BASE is a branch, a tag, a commit, or a release as PACKAGE==VERSION. The default is the base of
-    `fuzz gate`. Each PACKAGE is a package, a module, MODULE:NAME or a release, and the default is
-    the project's packages.
+    `fuzz gate`. Each PACKAGE is a package, a module, MODULE:NAME, a release, or a parser target
+    such as `sql` for your own subjects. The default is the project's packages and subjects.
 
     Exits with code 1 for a new crash or hang, and for a module that no longer imports.
     """

@@ -140,7 +140,7 @@ def command(**given: Any) -> int:
             fail_on=CRASH_KINDS if arguments.fail_on_known else USUAL_KINDS,
         )
         plan, opening, code = gate.plan(home, options, shares=arguments.executions is None)
-        plan = base_contracts.applied(plan, change)
+        plan = base_contracts.applied(plan, code)
         strict = {job.name for job in plan.jobs if arguments.fail_on_old} - gate.added
         deadline_s = time.monotonic() + limit_s
         own_runs = old_gaps.OldGaps(change, plan.jobs, options)

@@ -10,7 +10,7 @@ from typing import cast
 
 from fuzzfarm.harness.workers.loading import Loaded, LoadRequest
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.toolkit import awaiting
+from fuzzfarm.targets.toolkit import awaiting, mutator_errors
 from fuzzfarm.targets.toolkit.kinds import Fuzz, Schedules, Suite, Wire
 from fuzzfarm.targets.toolkit.references import load
 
@@ -33,6 +33,8 @@ def load_function(loaded: Loaded, request: LoadRequest) -> Loaded:
     mutate = load(loaded.inputs.mutate) if loaded.inputs.mutate else None
     if mutate is not None and mutate in vars(type(loaded.adapter)).values():
         mutate = functools.partial(mutate, loaded.adapter)  # a method of the subject
+    if mutate is not None and mutator_errors.is_ours(loaded.inputs.mutate or ""):
+        mutate = mutator_errors.forgiving(mutate)
     return dataclasses.replace(loaded, run=run, mutate=mutate)
 
 

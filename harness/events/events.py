@@ -258,6 +258,8 @@ class ContractChecked(NamedTuple):
     saved_in: str = ""
     saved: tuple[str, ...] = ()
     """The keys that `--save` has written to the file `saved_in`."""
+    other_results: tuple[str, ...] = ()
+    """In a gate, a call for each way in which the results for valid inputs have changed."""
 
 
 class AttemptBlocked(NamedTuple):

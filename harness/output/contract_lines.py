@@ -14,6 +14,7 @@ from fuzzfarm.targets.toolkit import features
 from fuzzfarm.targets.toolkit.features import Holding
 
 MOST_DETAIL: Final = 400
+MOST_CALLS: Final = 3
 
 
 def lines(contracts: Sequence[ContractChecked], *, is_verbose: bool = False) -> Iterator[str]:
@@ -54,15 +55,20 @@ def _rows(contract: ContractChecked, *, is_whole: bool) -> Iterator[tuple[str, s
         if result["verdict"] == Holding.HOLDS:
             yield Holding.HOLDS, f"{line} ({counted(result['cases'], 'case')})"
         elif result["verdict"] == Holding.DIFFERS:
-            if len(detail) > MOST_DETAIL:
-                detail = f"{detail[:MOST_DETAIL]} …"
-            yield Holding.DIFFERS, f"{line}: {detail}"
+            yield Holding.DIFFERS, f"{line}: {_cut(detail)}"
         else:
             undecided.setdefault(detail, []).append(line)
     for reason, declarations in undecided.items():
         yield Holding.UNDECIDED, f"{', '.join(declarations)}: {reason}"
+    if contract.other_results:
+        yield "results", "have changed, which fails nothing by itself; `fuzz diff` shows more"
+        yield from (("", _cut(call)) for call in contract.other_results[:MOST_CALLS])
     if contract.saved_in:
         yield "saved", f"{', '.join(contract.saved) or 'nothing new'} in {contract.saved_in}"
+
+
+def _cut(detail: str) -> str:
+    return f"{detail[:MOST_DETAIL]} …" if len(detail) > MOST_DETAIL else detail
 
 
 def worth_saving(contracts: Sequence[ContractChecked]) -> bool:

@@ -46,6 +46,8 @@ class Sharing:
     """The number of changed statements that workers can report."""
     untraced: frozenset[str]
     """The jobs that use a changed file whose effect no such statement shows."""
+    work: Mapping[str, int] = dataclasses.field(default_factory=dict)
+    """For each job of the user's subjects, the function calls in a usual execution, or else 0."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

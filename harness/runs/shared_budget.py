@@ -9,6 +9,7 @@ from __future__ import annotations
 import collections
 import enum
 import math
+import statistics
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
@@ -27,6 +28,8 @@ A package needs no probe, because its search calls the changed functions on purp
 COMPILED_FACTOR: Final = 10
 """The executions of a compiled fuzz target that count as one."""
 MIN_EXECUTIONS: Final = 100
+USUAL_WORK: Final = 512
+"""The function calls that one execution of the budget pays for, if the work is counted."""
 
 
 class Claim(enum.IntEnum):
@@ -70,7 +73,8 @@ class SharedBudget:
         others = [running for running in self._jobs if running not in packages]
         for running in packages:
             self._allot(running, executions * (PACKAGE_SHARE if others else 1) / len(packages))
-        traced = sum(bool(running.job.focus) for running in others)
+        # The checks of one subject run the same code, so no probe could choose among them.
+        traced = len({_subject_of(running.job) for running in others if running.job.focus})
         for running in others:
             job, share = running.job, executions / len(others)
             if job.focus and (traced > 1 or _is_suite(job)):
@@ -123,9 +127,28 @@ class SharedBudget:
         if share >= self._executions:
             self._had_all.add(running.job.name)
         cost = running.job.usual_engine.capabilities.execution_cost
+        share *= self._factor_of(running.job)
         share = min(max(share, MIN_EXECUTIONS), self._executions)
         cases = {test: math.ceil(own / cost) for test, own in (by_test or {}).items()}
         running.allot(Allotment(math.ceil(share / cost), cases))
+
+    def _factor_of(self, job: Job) -> float:
+        """Return the factor by which the checks of a subject share its time by their weights."""
+        work = self._sharing.work.get(job.name)
+        if not work:
+            return 1.0
+        checks = [one.job for one in self._jobs if _subject_of(one.job) == _subject_of(job)]
+        mean_weight = statistics.mean(one.selected.check.weight for one in checks)
+        # A power of two stays the same if an environment changes the count a little.
+        rounded = 1 << round(math.log2(work))
+        return job.selected.check.weight / mean_weight * min(USUAL_WORK / rounded, 1.0)
+
+
+def _subject_of(job: Job) -> str:
+    """Return a name that is the same for all jobs of one of the user's subjects."""
+    if job.has_contract:
+        return f"{job.selected.found.name}@{job.selected.subject_name}"
+    return job.name
 
 
 def _is_suite(job: Job) -> bool:

@@ -116,7 +116,8 @@ def _without_counterexamples(contract: events.ContractChecked) -> events.Contrac
     for result in results:
         if result["verdict"] == Holding.DIFFERS:
             result["detail"] = "a local run shows the counterexample"
-    return contract._replace(features=tuple(results))
+    others = ("a local run shows the call",) if contract.other_results else ()
+    return contract._replace(features=tuple(results), other_results=others)
 
 
 def _public_part(

@@ -43,6 +43,8 @@ class Call:
     ending: Ending = Ending.RESULT
     value: object = None
     """The result or the exception."""
+    function: object = dataclasses.field(default=None, compare=False)
+    is_awaited: bool = False
 
     @classmethod
     def of(cls, function: Any, arguments: Sequence[object], time_s: float | None) -> Call:
@@ -53,12 +55,12 @@ class Call:
             keywords = function.keywords | keywords
             function = function.func
         name = getattr(function, "__name__", type(function).__name__)
-        return cls(name, tuple(map(_snapshot, arguments)), keywords, time_s)
+        return cls(name, tuple(map(_snapshot, arguments)), keywords, time_s, function=function)
 
-    def ended(self, ending: Ending, value: object) -> Call:
+    def ended(self, ending: Ending, value: object, *, is_awaited: bool = False) -> Call:
         """Return the record with the outcome of the call."""
-        return Call(
-            self.operation, self.arguments, self.keywords, self.time_s, ending, _snapshot(value)
+        return dataclasses.replace(
+            self, ending=ending, value=_snapshot(value), is_awaited=is_awaited
         )
 
     def __str__(self) -> str:
@@ -98,9 +100,9 @@ recordings: Final[list[collections.deque[Call]]] = []
 
 
 @contextlib.contextmanager
-def recording() -> Iterator[collections.deque[Call]]:
+def recording(most: int = MOST_CALLS) -> Iterator[collections.deque[Call]]:
     """Yield a queue that receives the latest calls within this context."""
-    recordings.append(collections.deque(maxlen=MOST_CALLS))
+    recordings.append(collections.deque(maxlen=most))
     try:
         yield recordings[-1]
     finally:

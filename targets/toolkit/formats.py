@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final
 
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.spelling import did_you_mean
-from fuzzfarm.targets.toolkit import dictionaries
+from fuzzfarm.targets.toolkit import dictionaries, mutator_errors
 from fuzzfarm.targets.toolkit.references import load
 
 if TYPE_CHECKING:
@@ -166,6 +166,10 @@ def samples(name: str, max_size_bytes: int) -> tuple[bytes, ...]:
     from fuzzfarm.targets.toolkit import drawing  # most commands only need the names
 
     form, rng = FORMATS[name], random.Random(0)
-    made = (form.plain(form.loaded().build(drawing.from_random(rng))) for _ in range(GENERATED))
+
+    def generate() -> bytes:
+        return form.plain(form.loaded().build(drawing.from_random(rng)))
+
+    made = (mutator_errors.or_parent(generate, b"") for _ in range(GENERATED))
     unique = dict.fromkeys((*form.seed_inputs(), *made))
     return tuple(data for data in unique if 0 < len(data) <= max_size_bytes)

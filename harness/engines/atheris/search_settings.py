@@ -26,6 +26,8 @@ LEN_CONTROL: Final = 10
 """The default of `-len_control`. With libFuzzer's 100, inputs stay too short for whole words."""
 ENCODING_BYTES: Final = 256
 """The room beyond the largest seed, for the other values that a provider reads."""
+GATE_BYTES: Final = 1024
+"""The size of the largest mutation with which a gate tests the user's subject of a target."""
 SHORT_RUN: Final = 20_000
 """The number of executions below which a run times no large inputs, as one takes seconds."""
 
@@ -45,6 +47,9 @@ class SearchSettings:
             seeds = (entry for folder in spec.seeds for entry in pathlib.Path(folder).iterdir())
             sizes = (it.stat().st_size + ENCODING_BYTES for it in seeds)
             self.max_size = min(companions.max_len(self._flags, sizes), self.max_size)
+        if spec.deterministic and loaded.subject.of_target:
+            # A few long inputs would take most of a gate's time. The long seeds still run once.
+            self.max_size = min(GATE_BYTES, self.max_size)
         self._entries: Sequence[bytes] = ()
         if harness is not None and harness.words is not None:
             self._entries = harness.words

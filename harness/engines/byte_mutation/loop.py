@@ -26,6 +26,7 @@ from fuzzfarm.harness.workers.instrumentation.coverage import (
     features_of,
 )
 from fuzzfarm.targets.support.effort import Account, clock
+from fuzzfarm.targets.toolkit import mutator_errors
 from fuzzfarm.targets.toolkit.generation.fields import Field
 
 Mutation = Callable[[bytes, int], bytes]
@@ -226,7 +227,12 @@ class Search:
         left = depth
         self.parent, began_s = entry, clock.searching_s()
         for _ in range(count):
-            content = mutation(content, limit)
+            try:
+                content = mutation(content, limit)
+            except MemoryError:  # the subject has used up the limit
+                raise
+            except Exception as error:  # any bug of ours must cost only this input
+                mutator_errors.forgive(error)
             data = content if put is None else put(content)[:max_size]
             if is_counting:
                 clear()

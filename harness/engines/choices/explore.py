@@ -35,7 +35,7 @@ from fuzzfarm.targets.support.libraries.hypothesis_internals.guided import (
     Status,
 )
 from fuzzfarm.targets.support.secrets import subject_files
-from fuzzfarm.targets.toolkit import costs
+from fuzzfarm.targets.toolkit import costs, mutator_errors
 
 if TYPE_CHECKING:
     from fuzzfarm.harness.workers.injection.steering import ProbeSteering
@@ -179,7 +179,8 @@ class Explorer:
         entry = self.pool.pick()
         if not entry.is_measured:
             return self.measure(entry)
-        found = self.attempt(self.mutator.mutate(entry))
+        mutant = mutator_errors.or_parent(lambda: self.mutator.mutate(entry), entry.tree.tokens)
+        found = self.attempt(mutant)
         self.mutator.learn(self._new)
         entry.mutants += 1
         entry.repeats += self._repeated

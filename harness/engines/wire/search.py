@@ -15,6 +15,7 @@ from fuzzfarm.harness.engines.wire.operands import Replacements
 from fuzzfarm.harness.engines.wire.pool import PooledSequence, SequencePool
 from fuzzfarm.harness.engines.wire.throttle import Throttle
 from fuzzfarm.harness.engines.wire.trimming import Trimmer
+from fuzzfarm.targets.toolkit import mutator_errors
 from fuzzfarm.targets.toolkit.wire.dialogs import RECEIVE, Dialog
 from fuzzfarm.targets.toolkit.wire.player import Exchange
 
@@ -92,7 +93,7 @@ class WireSearch:
             self._replacements.forget()
             if self._run(entry.dialog).exchange is not None:
                 self._replacements.learn(entry.dialog, self.feedback.comparisons())
-        dialog = self._mutator.mutate(entry.dialog)
+        dialog = mutator_errors.or_parent(lambda: self._mutator.mutate(entry.dialog), entry.dialog)
         counts = _size(dialog) <= entry.size + MOST_GROWTH_BYTES
         entry.spent += self.offer(dialog, counts=counts)
 

@@ -21,15 +21,35 @@ WIDTH, CONTEXT = 200, 30
 """The characters that are shown of a value, and those before its first difference."""
 SHORT: Final = 80
 """The length below which a whole value is shown, instead of the part that differs."""
+SHOWN: Final = 3
+"""The number of examples of a difference."""
+TITLES: Final = {
+    outcomes.CRASH: "{} now crashes",
+    outcomes.HANG: "{} now hangs",
+    outcomes.SLOWER: "{} is much slower",
+    outcomes.REJECTS: "{} rejects input that it accepted",
+    outcomes.RESULT: "{} returns another result",
+    outcomes.STATE: "{} leaves an object in another state",
+    outcomes.WARNS: "{} emits a new warning",
+    outcomes.ACCEPTS: "{} accepts input that it rejected",
+    outcomes.EXCEPTION: "{} raises another exception",
+    outcomes.FIXED: "{} no longer crashes",
+}
 _IMPORTS: Final = ("import ", "from ")
 
 
 def example_of(program: Program, found: Confirmed) -> DiffExample:
     """Return the example for a program. Its last line is the expression or call that differs."""
-    (direction, message, slot, mismatch), before, after = found
     writer = Writer()
-    program = program._replace(lazy={**before.lazy, **after.lazy})
-    *earlier, last = source.with_value(program, slot, writer)
+    program = program._replace(lazy={**found.before.lazy, **found.after.lazy})
+    return of_code(source.with_value(program, found.difference.slot, writer), found, writer)
+
+
+def of_code(lines: Sequence[str], found: Confirmed, writer: Writer | None = None) -> DiffExample:
+    """Return the example for lines of Python, after the imports and the set-up of their writer."""
+    (direction, message, _, mismatch), before, after = found
+    writer = writer or Writer()
+    *earlier, last = lines
     tests: list[tuple[str, ...]]
     if mismatch is not None:
         if all(map(_is_short, found.wholes)):
@@ -58,6 +78,12 @@ def example_of(program: Program, found: Confirmed) -> DiffExample:
     return DiffExample(
         code=code, before=shown[0], after=shown[1], test_before=tests[0], test_after=tests[1]
     )
+
+
+def one_line(example: DiffExample) -> str:
+    """Return the calls of an example with both outcomes, and without the imports."""
+    calls = "; ".join(line.strip() for line in example["code"] if not line.startswith(_IMPORTS))
+    return f"{calls}: {example['after']}, and before: {example['before']}"
 
 
 def _is_short(snapshot: Any) -> bool:

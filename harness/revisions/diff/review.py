@@ -33,9 +33,10 @@ from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.revisions.changed_code import location_of, statements
 from fuzzfarm.harness.revisions.diff import confirmation, groups, intentions
 from fuzzfarm.harness.revisions.diff.confirmation import Confirmed
-from fuzzfarm.harness.revisions.diff.examples import example_of
+from fuzzfarm.harness.revisions.diff.examples import SHOWN, TITLES, example_of
 from fuzzfarm.harness.revisions.diff.groups import DiffGroup, program_of
 from fuzzfarm.harness.revisions.diff.removals import difference_of
+from fuzzfarm.harness.revisions.diff.subjects import ComparedSubjects
 from fuzzfarm.harness.revisions.versions import Base
 from fuzzfarm.harness.runs.run_status import FAILED
 from fuzzfarm.harness.support.home import Home
@@ -46,24 +47,12 @@ from fuzzfarm.targets.frontends.pyfunction.programs.program import COPY, Step
 from fuzzfarm.targets.support import progress
 from fuzzfarm.targets.support.errors import FarmError
 
-EXAMPLES, CANDIDATES = 3, 5
-"""The numbers of examples that a group shows, and of those that are repeated for it."""
+CANDIDATES: Final = 5
+"""The number of examples that are repeated for a group."""
 MOST_GROUPS, MOST_SLOW = 120, 6
 """The numbers of groups that are confirmed, and of those among them that take seconds each."""
 CRASHES, DIFFERENCES, NOTHING = FAIL_ON = ("crashes", "differences", "nothing")
 _COUNTS: Final = ("compared", "reworded", "unstable", "invalid", "unconfirmed", "uncompared")
-_TITLES: Final = {
-    outcomes.CRASH: "{} now crashes",
-    outcomes.HANG: "{} now hangs",
-    outcomes.SLOWER: "{} is much slower",
-    outcomes.REJECTS: "{} rejects input that it accepted",
-    outcomes.RESULT: "{} returns another result",
-    outcomes.STATE: "{} leaves an object in another state",
-    outcomes.WARNS: "{} emits a new warning",
-    outcomes.ACCEPTS: "{} accepts input that it rejected",
-    outcomes.EXCEPTION: "{} raises another exception",
-    outcomes.FIXED: "{} no longer crashes",
-}
 
 
 class ComparedJob(NamedTuple):
@@ -89,6 +78,7 @@ class DiffReview:
     fail_on: str
     began_s: float
     """The Unix time at which the command began."""
+    subjects: ComparedSubjects
     _explained: set[str | None] = dataclasses.field(default_factory=set)
     """The jobs that have given their own reason for not being tested."""
 
@@ -128,8 +118,13 @@ class DiffReview:
                 yield job, JobNotTested("undecided", "no program ran on both versions", "")
             for field in dataclasses.fields(total):
                 getattr(total, field.name).update(getattr(tally, field.name))
+        total.counts["compared"] += self.subjects.inputs
+        total.reached.update(self.subjects.reached)
         yield None, Evidence(Owed.STATEMENT, tuple(map(str, total.reached)), True, "")
         ordered = [event for _, event in sorted(found, key=lambda pair: pair[0])]
+        # A package's search may have found the same difference, and knows if it is intended.
+        known = {event.difference for event in ordered}
+        ordered += (event for event in self.subjects.found if event.difference not in known)
         ordered += (difference_of(*lost, self.accepted) for lost in self.lost)
         unique: dict[str, DifferenceFound] = {}
         for event in sorted(ordered, key=lambda event: event.status != "new"):
@@ -166,7 +161,7 @@ class DiffReview:
         slow, chosen = 0, []
         for group in found[:MOST_GROUPS]:
             if group.direction not in (outcomes.HANG, outcomes.SLOWER):
-                chosen.append((group, (groups.unlike(group.members, CANDIDATES), EXAMPLES)))
+                chosen.append((group, (groups.unlike(group.members, CANDIDATES), SHOWN)))
             elif (slow := slow + 1) <= MOST_SLOW:  # the smallest may be too fast to count
                 chosen.append((group, ([*group.members[:2], *group.members[2:][-1:]], 1)))
         tally.counts["unconfirmed"] += len(found) - len(chosen)
@@ -199,7 +194,7 @@ class DiffReview:
             difference=intentions.id_of(kind, cause),
             direction=direction,
             message=group.message,
-            title=_TITLES[direction].format(_subject_of(program_of(first).steps[-1])),
+            title=TITLES[direction].format(_subject_of(program_of(first).steps[-1])),
             status=status,
             location=location_of(group.cause) if group.cause else "",
             hunks=tuple(dict.fromkeys((cause, *(hunk.digest for hunk in group.shared)))),

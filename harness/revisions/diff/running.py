@@ -25,7 +25,7 @@ from fuzzfarm.harness.planning.planning import Plan, planned, selected
 from fuzzfarm.harness.planning.request import RunRequest
 from fuzzfarm.harness.revisions.affected import Choice, choose
 from fuzzfarm.harness.revisions.changed_code import ChangedCode
-from fuzzfarm.harness.revisions.diff import intentions
+from fuzzfarm.harness.revisions.diff import intentions, subjects
 from fuzzfarm.harness.revisions.diff.review import NOTHING, ComparedJob, DiffReview
 from fuzzfarm.harness.revisions.interfaces import ImportResults, has_callables, lost_names
 from fuzzfarm.harness.revisions.versions import Base, Pair, start
@@ -33,6 +33,7 @@ from fuzzfarm.harness.runs.execution import execute, execute_elsewhere, interrup
 from fuzzfarm.harness.runs.run_status import FAILED, NOT_TESTED
 from fuzzfarm.harness.support.home import Home
 from fuzzfarm.harness.workers.protocol.evidence import Owed
+from fuzzfarm.targets.discovery.own_code import names_target
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.frontends.pyfunction import package_names
 from fuzzfarm.targets.support import progress
@@ -58,16 +59,25 @@ class Diff:
     @progress.phase("preparing both versions")
     def run(self, sinks: Sequence[Callable[[], Sink]]) -> int:
         """Compare the versions, send the events to the sinks, and return the exit code."""
-        accepted, pairs = intentions.accepted(), self._pairs()
+        accepted = intentions.accepted()
+        parsers, others = self._parsers()
+        pairs = self._pairs(others, has_parsers=bool(parsers))
         changes = self.base.changes or Changes(project_root(), self.base.name)
-        choices = choose([pair.job.selected for pair in pairs], (), changes)
+        firsts = [*(pair.job for pair in pairs), *(jobs[0] for jobs in parsers)]
+        choices = choose([job.selected for job in firsts], (), changes)
         elsewhere = {file: old for pair in pairs for file, old in pair.elsewhere().items()}
         code, imports = ChangedCode(changes, choices, elsewhere), ImportResults()
         without_callables: list[str] = []
+        is_needed = bool(self.request.selections) or not pairs
+        compared = subjects.ComparedSubjects(
+            self.base, code.change, accepted, NOT_TESTED if is_needed else 0
+        )
         has_alternatives = len(pairs) > 1 and not self.request.selections
 
         def conclude(results: Results) -> Iterator[Item]:
             yield from imports.items(0 if self.fail_on == NOTHING else FAILED)
+            yield from compared.items
+            results = results._replace(jobs=frozenset((*results.jobs, *compared.jobs)))
             yield from code.items(results, imports.imported)
             for name in without_callables:
                 reason = "it defines no public function or class of its own"
@@ -75,6 +85,9 @@ class Diff:
 
         with temporary_folder("fuzzfarm-diff-") as scratch:
             code.change.focus.write(scratch / "focus.json")
+            for of_parser in parsers:
+                if self._may_differ(of_parser[0], code, choices):
+                    compared.compare(of_parser, self.home, scratch / "focus.json")
             jobs, lost = [], self._lost_packages()
             touched = [pair for pair in pairs if _is_touched(pair, code, choices)]
             for number, pair in enumerate(touched):
@@ -90,7 +103,15 @@ class Diff:
                     else:
                         jobs.append(self._prepared(pair, base, folder))
             review = DiffReview(
-                self.home, self.base, code.change, jobs, lost, accepted, self.fail_on, self.began_s
+                self.home,
+                self.base,
+                code.change,
+                jobs,
+                lost,
+                accepted,
+                self.fail_on,
+                self.began_s,
+                compared,
             )
             return self._compare(review, conclude, sinks)
 
@@ -132,23 +153,51 @@ class Diff:
         before = Inventory(checkout.project).public_packages
         return [(package.name, "") for package in before if package.name not in now]
 
-    def _pairs(self) -> list[Pair]:
+    def _parsers(self) -> tuple[list[list[Job]], list[str]]:
+        """Return the jobs of each selected subject of a parser target, and the other selections."""
+        if not self.request.selections:
+            return subjects.of_settings(self.home, self.warn), []
+        parsers, others = [], []
+        for text in self.request.selections:
+            is_target = names_target(text) and not package_names.recognize(text, {})
+            if is_target and (found := subjects.named(text, self.home)):
+                parsers += found
+            else:
+                others.append(text)
+        return parsers, others
+
+    def _may_differ(self, parser: Job, code: ChangedCode, choices: Sequence[Choice]) -> bool:
+        if self.base.changes is None:
+            return not set(self.base.modules()).isdisjoint(parser.selected.subject.instrument)
+        return any(code.touches(choice.files) for choice in choices if parser.name in choice.jobs)
+
+    def _pairs(self, texts: Sequence[str], *, has_parsers: bool) -> list[Pair]:
         """Return the selected packages. Raise FarmError if the base has none of them."""
-        jobs, _ = make_jobs(self._selections(), discover(names=["pyfunction"]), self.home, (), 1)
+        if self.request.selections and not texts:
+            return []
+        selections = self._selections(texts)
+        if not selections:
+            if has_parsers:
+                return []
+            raise MissingError(
+                "this project has no Python package to compare: name one after the base, as in "
+                "fuzz diff main mylib"
+            )
+        jobs, _ = make_jobs(selections, discover(names=["pyfunction"]), self.home, (), 1)
         pairs = [Pair(job, self.base) for job in jobs]
         if not any(pair.locations for pair in pairs):
             names = ", ".join(job.selected.subject.instrument[0] for job in jobs)
             raise MissingError(f"{self.base.name} does not have {names}: name a later base")
         return pairs
 
-    def _selections(self) -> list[str]:
+    def _selections(self, given: Sequence[str]) -> list[str]:
         found = []
-        for text in (alike for one in self.request.selections for alike in self.base.like(one)):
+        for text in (alike for one in given for alike in self.base.like(one)):
             texts = package_names.recognize(text, {}) or selected((text,), ())
             if not all(front_ends.of(selection).generates_calls for selection in texts):
                 raise FarmError(
-                    f"{text}: fuzz diff compares packages, modules, classes and functions: name "
-                    "one of those, or use fuzz gate"
+                    f"{text}: fuzz diff compares packages, modules, classes and functions, and "
+                    "your own subjects of the parser targets: name one of those, or use fuzz gate"
                 )
             found += [
                 selection.replace("pyfunction:call@", "pyfunction:typed@") for selection in texts
@@ -165,13 +214,7 @@ class Diff:
                     f"checkout, or name the newer release, as in fuzz diff {self.base.name} "
                     f"{self.base.name.partition('==')[0]}==VERSION"
                 )
-        found = found or [*package_names.own_packages(needs_metadata=False).values()]
-        if not found:
-            raise MissingError(
-                "this project has no Python package to compare: name one after the base, as in "
-                "fuzz diff main mylib"
-            )
-        return found
+        return found or [*package_names.own_packages(needs_metadata=False).values()]
 
     def _prepared(self, pair: Pair, base: Side, folder: pathlib.Path) -> ComparedJob:
         """Return the job with its recording and its base."""

@@ -9,6 +9,7 @@ from typing import Final
 from fuzzfarm.harness.events.events import (
     Compared,
     Envelope,
+    JobFinished,
     JobRefused,
     Noticed,
     RunFinished,
@@ -36,6 +37,7 @@ from fuzzfarm.harness.output.run_record import RunRecord
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.harness.support.exit_status import INTERRUPTED
 from fuzzfarm.targets.discovery.own_code import with_short_names
+from fuzzfarm.targets.toolkit import mutator_errors
 
 _ENDS: Final = {
     StopReason.INTERRUPTED: "no verdict: the gate was interrupted",
@@ -68,6 +70,8 @@ class GateConsole:
                 _print_stderr(with_short_names(f"{job}: {message}" if job else message))
             case JobRefused(message=message) if job_lines.is_first_refusal(self._record, job):
                 _print_stderr(f"{job}: cannot run: {with_short_names(message)}")
+            case JobFinished(note=note) if mutator_errors.WARNING in note:
+                _print_stderr(f"{job}: {note}")
             case RunFinished() as finished:
                 self._end(finished)
             case _:

@@ -37,7 +37,7 @@ def by_subject(jobs: Iterable[Job]) -> list[list[Job]]:
 
 
 def completed(request: SurveyRequest, jobs: Sequence[Job], home: Home) -> SurveyRequest:
-    """Return a request with the inputs and the open crashes of a subject's jobs."""
+    """Return a request with the checks, the inputs and the open crashes of a subject's jobs."""
     first = jobs[0]
     pool: dict[str, None] = {}
     if first.inputs.mutate is not None:
@@ -48,7 +48,8 @@ def completed(request: SurveyRequest, jobs: Sequence[Job], home: Home) -> Survey
                 if len(item.data) <= first.selected.check.max_size_bytes:
                     pool[item.data.hex()] = None
     failures = (one.example.failure for one in stored_contracts.open_crashes(first.selected, home))
-    return request._replace(pool=[*pool], open_crashes=[*map(key_of, failures)])
+    checks = [job.selected.check_name for job in jobs]
+    return request._replace(checks=checks, pool=[*pool], open_crashes=[*map(key_of, failures)])
 
 
 def key_of(failure: Failure) -> str:

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import contextlib
 import signal
+from collections.abc import Iterator
 from typing import Final
 
 HANG_S: Final = 2.0
@@ -36,3 +38,13 @@ def stop() -> None:
     """Remove the limit."""
     signal.setitimer(signal.ITIMER_VIRTUAL, 0)
     signal.setitimer(signal.ITIMER_REAL, 0)
+
+
+@contextlib.contextmanager
+def for_one_case() -> Iterator[None]:
+    """Limit the time of a test case that is expected to end."""
+    start(2 * HANG_S)
+    try:
+        yield
+    finally:
+        stop()

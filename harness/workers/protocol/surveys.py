@@ -3,13 +3,28 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple, TypedDict
 
 from fuzzfarm.targets.toolkit.features import FeatureResult
 
+VALID: Final = "valid"
+"""The source of the inputs that a target knows to be valid. The other sources are its checks."""
+
+
+class InputResult(TypedDict):
+    """The answer of one version to one input."""
+
+    rejections: dict[str, str]
+    """The cause of each rejection, by the digest of the argument."""
+    has_failed: bool
+    calls: str
+    """The marshalled `WrittenCall`s in hexadecimal, or "" if they are too many."""
+    points: list[int]
+    """The indexes of the changed statements that ran."""
+
 
 class SurveyRequest(NamedTuple):
-    """The work of a survey. With no cases, it only learns the shape and the traits."""
+    """The work of a survey. It always learns the shape and the traits."""
 
     cases: int
     """The most test cases for each feature."""
@@ -21,6 +36,15 @@ class SurveyRequest(NamedTuple):
     """Seeds and corpus inputs in hexadecimal."""
     open_crashes: Sequence[str] = ()
     """The key or the exception class of each open crash of the subject."""
+    checks: Sequence[str] = ()
+    """The names of the selected checks."""
+    counts_work: bool = False
+    further: int = 0
+    """The mutations that each check adds to a comparison. With 0, it adds no examples either."""
+    inputs: Sequence[str] = ()
+    """The keys of the only inputs to compare."""
+    focus: str = ""
+    """The file with the changed statements to trace."""
 
 
 class SurveyAnswer(NamedTuple):
@@ -30,8 +54,10 @@ class SurveyAnswer(NamedTuple):
     """The record of the shape and the traits."""
     is_broken: bool
     """Whether the code fails on its sample."""
-    valid_inputs: Mapping[str, Mapping[str, str]] | None = None
-    """For each valid input in hexadecimal, the cause of its rejection by its digest, if any."""
+    results: Mapping[str, InputResult] | None = None
+    """The result of each compared input, by the key `SOURCE:HEXADECIMAL`."""
+    work: Mapping[str, int] = {}
+    """The function calls in a usual execution of each check of bytes."""
     features: Sequence[FeatureResult] = ()
     final_shape: str = ""
     """The shape with the features that hold, as zones need aware times. It is set at the end."""

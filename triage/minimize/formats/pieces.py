@@ -81,7 +81,10 @@ class Row:
         Raise ValueError if there are fewer than two or too many, or if they do not concatenate to
         the input.
         """
-        pieces = tuple(self.split(case))
+        try:
+            pieces = tuple(self.split(case))
+        except Exception as error:  # the other formats do without a tokenizer that has a bug
+            raise ValueError(f"no {self.name}") from error
         if not 2 <= len(pieces) <= MAX_PIECES or b"".join(pieces) != case:
             raise ValueError(f"no {self.name}")
         return pieces

@@ -14,6 +14,7 @@ from fuzzfarm.targets.frontends.api.planning.mutations import Mutator
 from fuzzfarm.targets.frontends.api.planning.runs import Order, Run, Task
 from fuzzfarm.targets.frontends.api.planning.stages import Stages
 from fuzzfarm.targets.frontends.api.subjects import Api
+from fuzzfarm.targets.toolkit import mutator_errors
 from fuzzfarm.targets.toolkit.planners import PlanOutcome, Proposal
 
 SYSTEMATIC: Final = 0.6
@@ -117,7 +118,9 @@ class Planner:
             rng.choices(self._pool, k=3), key=lambda it: (it.picks + 3) * len(it.steps) ** 0.5
         )
         entry.picks += 1
-        mutant = self._mutator.mutate(entry.steps, entry.seen)
+        mutant = mutator_errors.or_parent(
+            lambda: self._mutator.mutate(entry.steps, entry.seen), entry.steps
+        )
         if mutant[-1].is_read or rng.random() < 0.4:
             return mutant
         return (

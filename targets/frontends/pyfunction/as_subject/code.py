@@ -107,6 +107,7 @@ class Code:
         Raise RejectionError if it rejects the input. Any other exception is a crash, and passes.
         """
         call = None
+        is_awaited = False
         # A record keeps the arguments alive, which would add to a measured peak of memory.
         if calls.recordings and not tracemalloc.is_tracing():
             call = Call.of(function, arguments, None if time is None else time.elapsed_s)
@@ -116,17 +117,18 @@ class Code:
         try:
             result = labelled(callee.applied, of_callable(function))(function, arguments)
             if may_reject and inspect.isawaitable(result):
+                is_awaited = True
                 result = awaiting.made(result)
         except Exception as error:  # all but rejections are raised again
             rejection = self._rejection(error) if may_reject else None
             if call is not None:
                 ending = Ending.EXCEPTION if rejection is None else Ending.REJECTION
-                calls.recordings[-1].append(call.ended(ending, error))
+                calls.recordings[-1].append(call.ended(ending, error, is_awaited=is_awaited))
             if rejection is None:
                 raise
             raise RejectionError(error, rejection.message) from error
         if call is not None:
-            calls.recordings[-1].append(call.ended(Ending.RESULT, result))
+            calls.recordings[-1].append(call.ended(Ending.RESULT, result, is_awaited=is_awaited))
         return result
 
     def _rejection(self, error: Exception) -> Rejection | None:

@@ -325,6 +325,9 @@ class _AsyncStream:
     def __repr__(self) -> str:
         return f"<StreamReader of {self._stream.getvalue()!r}>"
 
+    def getvalue(self) -> bytes:
+        return self._stream.getvalue()
+
     async def read(self, n: int = -1) -> bytes:
         return self._stream.read() if n < 0 else self._stream.recv(n)
 

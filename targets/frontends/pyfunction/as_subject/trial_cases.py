@@ -10,7 +10,7 @@ import sys
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Final
 
-from fuzzfarm.targets.toolkit import calls, rules
+from fuzzfarm.targets.toolkit import calls, mutator_errors, rules
 from fuzzfarm.targets.toolkit.calls import Call
 from fuzzfarm.targets.toolkit.kinds import Fuzz, Inputs, Machine
 from fuzzfarm.targets.toolkit.references import load
@@ -39,7 +39,7 @@ def mutations(inputs: Inputs, first: Sequence[bytes], pool: Sequence[bytes]) -> 
     """Yield the first inputs, and then mutations in turn with the inputs of the pool."""
     yield from first
     assert inputs.mutate is not None, "the checks for the user's code have grammars"
-    mutate, rng = load(inputs.mutate), random.Random(0)
+    mutate, rng = mutator_errors.forgiving(load(inputs.mutate)), random.Random(0)
     waiting = rng.sample(pool, len(pool))
     while True:
         if waiting:

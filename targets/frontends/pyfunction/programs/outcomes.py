@@ -124,7 +124,7 @@ class Observer:
                 if runner.has_finished
                 else ProgramOutcome(UNFIT, index)
             )
-        message = self._copy(_message_of(cause))
+        message = self._copy(message_of(cause))
         if self._has_other_parameters(runner.steps[index], cause, message):
             return ProgramOutcome(UNFIT, index)
         if isinstance(cause, ModuleNotFoundError) and self._has_text(cause.name):
@@ -170,7 +170,8 @@ class Observer:
             return ...
 
 
-def _message_of(error: BaseException) -> str:
+def message_of(error: BaseException) -> str:
+    """Return the beginning of an error's message."""
     try:
         return str(error).strip().partition("\n")[0][:300]
     except Exception:  # the package's `__str__` may raise

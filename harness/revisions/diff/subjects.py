@@ -1,0 +1,160 @@
+"""Compares the user's subjects of the parser targets with the base, on those targets' inputs."""
+
+from __future__ import annotations
+
+import dataclasses
+import pathlib
+from collections.abc import Callable, Iterator, Sequence
+from typing import Any, Final
+
+from fuzzfarm.harness.changes.hunks import Change, Hunk
+from fuzzfarm.harness.events.events import DifferenceFound
+from fuzzfarm.harness.events.records import Item
+from fuzzfarm.harness.jobs.plan import Job, make_jobs
+from fuzzfarm.harness.planning.obligations import not_tested, was_tested
+from fuzzfarm.harness.revisions import subject_versions
+from fuzzfarm.harness.revisions.changed_code import location_of
+from fuzzfarm.harness.revisions.diff import examples, intentions
+from fuzzfarm.harness.revisions.subject_versions import ChangedCall
+from fuzzfarm.harness.revisions.versions import Base
+from fuzzfarm.harness.runs.contracts import surveys
+from fuzzfarm.harness.support.home import Home
+from fuzzfarm.harness.workers.protocol.evidence import Owed
+from fuzzfarm.harness.workers.protocol.surveys import SurveyRequest
+from fuzzfarm.targets.discovery import default_subjects
+from fuzzfarm.targets.discovery.registry import discover
+from fuzzfarm.targets.frontends.pyfunction.programs import outcomes
+from fuzzfarm.targets.support import deadlines, user_code
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit.kinds import spelled
+
+FURTHER_INPUTS: Final = 200
+"""The number of mutations that each check adds to its examples and to the valid inputs."""
+LIMIT_S: Final = deadlines.scaled(120.0)
+_DOUBT: Final = "it may be malformed"
+
+
+def named(text: str, home: Home) -> list[list[Job]]:
+    """Return the jobs of each of a selection's subjects that is the user's parser."""
+    jobs, _ = make_jobs([text], discover(), home, (), 1)
+    return surveys.by_subject(job for job in jobs if not job.usual_engine.inputs.is_choices)
+
+
+def of_settings(home: Home, warn: Callable[[str], None]) -> list[list[Job]]:
+    """Return the jobs of the project's subjects. A bad entry does not stop the other work."""
+    found: list[list[Job]] = []
+    try:
+        for target, entries in default_subjects.entries().items():
+            for entry in (entry for entry in entries if entry.is_code):
+                found += named(f"{target}@{entry.subject}", home)
+    except FarmError as error:
+        warn(f"some subjects are not compared: {error}")
+    return found
+
+
+@dataclasses.dataclass
+class ComparedSubjects:
+    """The results of one `fuzz diff` for all subjects."""
+
+    base: Base
+    change: Change
+    accepted: list[dict[str, Any]]
+    untested_code: int
+    """The exit code for a subject that cannot be compared."""
+    found: list[DifferenceFound] = dataclasses.field(default_factory=list)
+    items: list[Item] = dataclasses.field(default_factory=list)
+    jobs: set[str] = dataclasses.field(default_factory=set)
+    inputs: int = 0
+    reached: set[int] = dataclasses.field(default_factory=set)
+
+    def compare(self, jobs: Sequence[Job], home: Home, focus: pathlib.Path) -> None:
+        """Add the results of one subject. The folder of the file `focus` takes further files."""
+        job = jobs[0]
+        name = f"{job.selected.found.name}@{_name_of(job)}"
+        request = SurveyRequest(0, LIMIT_S, is_compared=True, further=FURTHER_INPUTS)
+        request = surveys.completed(request, jobs, home)
+        on_base = self._on_base(job, focus.with_name("release"))
+        before = surveys.ask(on_base, request)
+        request = request._replace(focus=str(focus))
+        after = surveys.ask(job, request)
+        if not (before and before.results and after and after.results):
+            version = "today's code" if before and before.results else "the base"
+            reason = f"{version} lacks it, hangs or fails on its sample; see `fuzz gate`"
+            self.items.append(not_tested(Owed.JOB, name, reason, self.untested_code))
+            return
+        self.items.append(was_tested(Owed.JOB, name, "both versions got the target's inputs"))
+        self.jobs.add(job.name)
+        for key, result in after.results.items():
+            if result["calls"] and key in before.results:
+                self.inputs += 1
+                self.reached.update(result["points"])
+        results = before.results, after.results
+        changed = subject_versions.changed_calls((on_base, job), results, request)
+        self.found += differences(jobs, changed, self.change, self.accepted)
+
+    def _on_base(self, job: Job, scratch: pathlib.Path) -> Job:
+        if self.base.changes is not None:
+            return subject_versions.on_commit(job, self.base.changes)
+        described = job.selected.subject.described
+        assert described is not None, "the user's code is always described"
+        folders = (str(self.base.alone(scratch)), *described.folders)
+        return subject_versions.from_folders(job, _name_of(job), folders)
+
+
+def differences(
+    jobs: Sequence[Job],
+    changed: Sequence[ChangedCall],
+    change: Change,
+    accepted: list[dict[str, Any]],
+) -> Iterator[DifferenceFound]:
+    """Yield one difference for the calls of a subject that change in the same way."""
+    groups: dict[tuple[str, str], list[ChangedCall]] = {}
+    for call in sorted(changed, key=_order):
+        difference = call.found.difference
+        groups.setdefault((difference.direction, difference.message), []).append(call)
+    name = _name_of(jobs[0])
+    for (direction, message), all_calls in groups.items():
+        is_valid = all_calls[0].is_valid
+        calls = [call for call in all_calls if call.is_valid == is_valid]
+        hunks = _causes(calls, change)
+        # Without the hunks, accepting one difference would hide those of all later changes.
+        digests = tuple(hunk.digest for hunk in hunks or change.hunks) or (name,)
+        is_accepted = all(
+            intentions.is_accepted(accepted, (direction, message), digest) for digest in digests
+        )
+        distinct = {tuple(call.code): call.found for call in calls}
+        yield DifferenceFound(
+            difference=intentions.id_of((direction, message), digests[0]),
+            direction=direction,
+            message=message,
+            title=examples.TITLES[direction].format(name.partition(":")[2]),
+            status="accepted" if is_accepted else "new",
+            location=location_of(hunks[0]) if hunks else "",
+            hunks=digests,
+            examples=tuple(
+                examples.of_code(code, found)
+                for code, found in [*distinct.items()][: examples.SHOWN]
+            ),
+            doubt="" if is_valid else _DOUBT,
+            is_crash=direction == outcomes.CRASH,
+            is_private=any(job.selected.check.sensitive for job in jobs),
+        )
+
+
+def _name_of(job: Job) -> str:
+    return user_code.split_options(spelled(job.selected.subject_name).argument)[0]
+
+
+def _order(call: ChangedCall) -> tuple[bool, int, int]:
+    urgency = outcomes.DIRECTIONS.index(call.found.difference.direction)
+    return not call.is_valid, urgency, sum(map(len, call.code))
+
+
+def _causes(calls: Sequence[ChangedCall], change: Change) -> list[Hunk]:
+    """Return the hunks that the calls execute, beginning with those that most of them do."""
+    reached = [{change.focus.points[index] for index in call.points} for call in calls]
+
+    def count(hunk: Hunk) -> int:
+        return sum(not points.isdisjoint(hunk.points) for points in reached)
+
+    return sorted(filter(count, change.hunks), key=count, reverse=True)
