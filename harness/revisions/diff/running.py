@@ -159,10 +159,10 @@ class Diff:
             return subjects.of_settings(self.home, self.warn), []
         parsers, others = [], []
         for text in self.request.selections:
-            is_target = names_target(text) and not package_names.recognize(text, {})
-            if is_target and (found := subjects.named(text, self.home)):
-                parsers += found
-            else:
+            found = subjects.named(text, self.home) if names_target(text) else []
+            parsers += found
+            # One of the project's packages may have the name of a target.
+            if not found or text in package_names.own_packages(needs_metadata=False):
                 others.append(text)
         return parsers, others
 

@@ -36,6 +36,8 @@ _DOUBT: Final = "it may be malformed"
 
 def named(text: str, home: Home) -> list[list[Job]]:
     """Return the jobs of each of a selection's subjects that is the user's parser."""
+    if "@" not in text and text.partition(":")[0] not in default_subjects.entries():
+        return []
     jobs, _ = make_jobs([text], discover(), home, (), 1)
     return surveys.by_subject(job for job in jobs if not job.usual_engine.inputs.is_choices)
 

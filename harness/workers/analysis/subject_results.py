@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import functools
 import importlib
 import itertools
@@ -18,7 +17,7 @@ from fuzzfarm.harness.workers.protocol.surveys import VALID, InputResult, Survey
 from fuzzfarm.targets.frontends.pyfunction.as_subject import acceptance, transcripts, trial_cases
 from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
 from fuzzfarm.targets.frontends.pyfunction.as_subject.trials import Trials
-from fuzzfarm.targets.toolkit import calls, resource
+from fuzzfarm.targets.toolkit import calls
 from fuzzfarm.targets.toolkit.kinds import Fuzz
 from fuzzfarm.targets.toolkit.references import load
 
@@ -51,16 +50,14 @@ class SubjectResults:
         found = {}
         for name in self._checks:
             runs = (self._prepared(name, data) for data in self._mutations(name))
-            with _unmeasured():
-                found[name] = counted_work.mean_of(runs)
+            found[name] = counted_work.mean_of(runs)
         return found
 
     def results(self) -> Iterator[tuple[str, InputResult]]:
         """Yield the items of `SurveyAnswer.results`."""
         for key in self._request.inputs or dict.fromkeys(self._keys()):
             source, _, text = key.partition(":")
-            with _unmeasured():
-                result = self._result(self._prepared(source, bytes.fromhex(text)))
+            result = self._result(self._prepared(source, bytes.fromhex(text)))
             yield key, result
 
     def _keys(self) -> Iterator[str]:
@@ -109,13 +106,3 @@ class SubjectResults:
 def _packed(written: Sequence[transcripts.WrittenCall]) -> str:
     plain = [(code, data, tuple(outcome)) for code, data, outcome in written]
     return marshal.dumps(plain, _PLAIN_MARSHAL).hex()
-
-
-@contextlib.contextmanager
-def _unmeasured() -> Iterator[None]:
-    every = resource.every
-    resource.every = resource.NEVER
-    try:
-        yield
-    finally:
-        resource.every = every

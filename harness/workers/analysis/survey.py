@@ -59,8 +59,9 @@ def _answers(spec: Spec, request: SurveyRequest) -> Iterator[SurveyAnswer]:
     confinement.begin_executing(spec, pathlib.Path(spec.folder))
     limits.limit_unwatched_memory(loaded.check.memory_mib)
     time_limit.install()
-    resource.every = 1
     resource.deterministic = request.is_compared or request.counts_work
+    # Measuring the growth of work takes seconds, which a gate spends only on a declared feature.
+    resource.every = resource.NEVER if resource.deterministic else 1
     trials: Trials = load(f"{spec.package}.subjects.code_trials:TRIALS")
     pool = [bytes.fromhex(text) for text in request.pool]
     examined = SubjectResults(spec, loaded, trials, request)

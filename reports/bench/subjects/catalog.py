@@ -49,7 +49,7 @@ class Package:
     rejections: Sequence[str] = ()
     """The names of the exception classes that the plain harness ignores."""
     tests: str = ""
-    """The tests in the source distribution, if they run without a server."""
+    """The tests of the mutated files in the source distribution, if they run without a server."""
     test_needs: Sequence[str] = ()
 
     @property

@@ -47,6 +47,8 @@ class Verdict(NamedTuple):
     tool: str
     exit_code: int
     cpu_s: float
+    is_subtle: bool = False
+    """Whether the fault leaves the result of a simple call as it is."""
 
     @property
     def is_caught(self) -> bool:
@@ -85,7 +87,7 @@ class Bench:
         verdicts = [self._verdict(project, HARMLESS, harmless, Tool.GATE, 0.0)]
         for key, _ in frozen:
             gate = self._verdict(project, key, known[key], Tool.GATE, 0.0)
-            verdicts.append(gate)
+            verdicts.append(gate._replace(is_subtle=screening.is_subtle(project, known[key])))
             applies = {Tool.DIFF: not gate.is_caught, Tool.TESTS: bool(package.tests)}
             for tool in self.tools:
                 if applies.get(tool, True):

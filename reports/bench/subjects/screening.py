@@ -15,6 +15,7 @@ from fuzzfarm.reports.bench.subjects import drivers, plain_harness
 from fuzzfarm.reports.bench.subjects.catalog import Driver, FrozenFault, Package
 from fuzzfarm.reports.bench.subjects.observing import HANG_S, Observation, observe
 from fuzzfarm.reports.bench.subjects.projects import Project
+from fuzzfarm.reports.bench.suites.mutations import Fault
 from fuzzfarm.targets.discovery.registry import discover
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit.kinds import CODE
@@ -27,6 +28,13 @@ MUTATIONS: Final = 2000
 """The number of inputs from a grammar, and half the number of those from blind edits."""
 ATHERIS_S, ORIGINAL_S, FAULT_S = 2.0, 6.0, 1.5
 """The CPU seconds for finding inputs, for the original's results, and for those of one fault."""
+_SIMPLE: Final = {
+    "resp": [b"*2\r\n$3\r\nGET\r\n$1\r\nk\r\n"],
+    "sql": [b"SELECT a FROM t WHERE b = 1"],
+    "path": [b"/a.txt", b"a.txt"],
+    "mysql": [b"\5\0\0\0\3DO 1"],
+    "wasm": [bytes.fromhex("0061736d01000000 010401600000 03020100 0a040102000b")],
+}
 
 
 def seeds_of(package: Package) -> list[bytes]:
@@ -65,6 +73,17 @@ def draw(project: Project, root: pathlib.Path) -> list[FrozenFault]:
         if len(found) == FAULTS:
             break
     return found
+
+
+def is_subtle(project: Project, fault: Fault) -> bool:
+    """Return whether the simplest test of the code would miss a fault."""
+    inputs = _SIMPLE[_target_of_inputs(project.package) or project.package.target]
+    with project.edited(fault) as faulty:
+        root = drivers.make_site(faulty.folder.with_name("site"))
+        before, after = (
+            [seen.digest for seen in observe(one, root, inputs)] for one in (project, faulty)
+        )
+    return before == after
 
 
 def _target_of_inputs(package: Package) -> str | None:

@@ -4,11 +4,14 @@ from __future__ import annotations
 
 import statistics
 from collections.abc import Iterator, Sequence
+from typing import Final
 
 from fuzzfarm.reports.bench.subjects.catalog import Package
 from fuzzfarm.reports.bench.subjects.measuring import HARMLESS, Tool, Verdict
 
 Results = Sequence[tuple[Package, Sequence[Verdict]]]
+_SUBTLE: Final = "gate, subtle faults"
+_COLUMNS: Final = (Tool.GATE, _SUBTLE, Tool.DIFF, Tool.ATHERIS, Tool.TESTS)
 
 
 def survivors(results: Results) -> Iterator[str]:
@@ -22,8 +25,8 @@ def survivors(results: Results) -> Iterator[str]:
 
 def scores(results: Results) -> Iterator[str]:
     """Yield a Markdown table. A package with a false alarm counts as catching no fault."""
-    yield f"| subjects | {' | '.join(Tool)} | false alarms | median CPU s of a gate |"
-    yield "|---|" + "--:|" * (len(Tool) + 2)
+    yield f"| subjects | {' | '.join(_COLUMNS)} | false alarms | median CPU s of a gate |"
+    yield "|---|" + "--:|" * (len(_COLUMNS) + 2)
     for target in dict.fromkeys(package.target for package, _ in results):
         own = [(package, verdicts) for package, verdicts in results if package.target == target]
         for package, verdicts in own:
@@ -33,7 +36,7 @@ def scores(results: Results) -> Iterator[str]:
 
 
 def _row(name: str, packages: Sequence[Sequence[Verdict]]) -> str:
-    caught: dict[str, list[bool]] = {tool: [] for tool in Tool}
+    caught: dict[str, list[bool]] = {column: [] for column in _COLUMNS}
     alarms, seconds = 0, []
     for verdicts in packages:
         has_alarm = any(verdict.key == HARMLESS and verdict.exit_code for verdict in verdicts)
@@ -44,5 +47,7 @@ def _row(name: str, packages: Sequence[Sequence[Verdict]]) -> str:
                 seconds.append(verdict.cpu_s)
             if verdict.key != HARMLESS:
                 caught[verdict.tool].append(verdict.is_caught and not (is_gate and has_alarm))
+            if verdict.is_subtle:
+                caught[_SUBTLE].append(caught[Tool.GATE][-1])
     cells = " | ".join(f"{sum(own)} of {len(own)}" if own else "-" for own in caught.values())
     return f"| {name} | {cells} | {alarms} | {statistics.median(seconds):.0f} |"

@@ -338,6 +338,9 @@ def test_diff(project):
     if selection == "fuzz_pairs":  # the target's package has no function that shows the bug
         assert "no difference" in project.clone("review").type(command).stdout
         return
+    if selection == "sql:literals":  # a wrong answer is a difference, and no crash
+        assert "normalize returns another result" in project.clone("review").type(command).stdout
+        return
     if not re.fullmatch(r"pairs(:\w+)?", selection):
         assert "fuzz diff compares packages" in project.type(command, 2).line
         return

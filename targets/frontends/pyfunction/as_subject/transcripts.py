@@ -65,8 +65,10 @@ def written(code: Code, made: Sequence[Call]) -> Iterator[WrittenCall]:
             expression = _Writer(code, script, variables).expression(call)
         except _UnwritableError:
             return
+        if call.function is iter and call.value is call.arguments[0]:
+            continue
         if call.ending is Ending.RESULT and id(call.value) in used:
-            name = "subject" if inspect.isclass(call.function) else "values"
+            name = "instance" if inspect.isclass(call.function) else "values"
             variables[id(call.value)] = name, script
             script.lines.append(f"{name} = {expression}")
             continue
