@@ -12,10 +12,9 @@ from fuzzfarm.harness.events.events import DifferenceFound
 from fuzzfarm.harness.events.records import Item
 from fuzzfarm.harness.jobs.plan import Job, make_jobs
 from fuzzfarm.harness.planning.obligations import not_tested, was_tested
-from fuzzfarm.harness.revisions import subject_versions
 from fuzzfarm.harness.revisions.changed_code import location_of
-from fuzzfarm.harness.revisions.diff import examples, intentions
-from fuzzfarm.harness.revisions.subject_versions import ChangedCall
+from fuzzfarm.harness.revisions.diff import examples, intentions, subject_versions
+from fuzzfarm.harness.revisions.diff.subject_versions import ChangedCall
 from fuzzfarm.harness.revisions.versions import Base
 from fuzzfarm.harness.runs.contracts import surveys
 from fuzzfarm.harness.support.home import Home
@@ -31,6 +30,8 @@ from fuzzfarm.targets.toolkit.kinds import spelled
 FURTHER_INPUTS: Final = 200
 """The number of mutations that each check adds to its examples and to the valid inputs."""
 LIMIT_S: Final = deadlines.scaled(120.0)
+FAILURES: Final = (outcomes.CRASH, outcomes.REJECTS)
+"""The differences that fail a gate if their input is valid."""
 _DOUBT: Final = "it may be malformed"
 
 

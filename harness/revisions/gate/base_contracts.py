@@ -18,13 +18,11 @@ from fuzzfarm.harness.events.records import Item
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.planning.obligations import not_tested
 from fuzzfarm.harness.planning.planning import Plan
-from fuzzfarm.harness.revisions import subject_versions
 from fuzzfarm.harness.revisions.changed_code import ChangedCode
-from fuzzfarm.harness.revisions.diff import examples, intentions, subjects
+from fuzzfarm.harness.revisions.diff import examples, intentions, subject_versions, subjects
 from fuzzfarm.harness.runs.contracts import surveys
 from fuzzfarm.harness.workers.protocol.evidence import Owed
 from fuzzfarm.harness.workers.protocol.surveys import SurveyRequest
-from fuzzfarm.targets.frontends.pyfunction.programs import outcomes
 from fuzzfarm.targets.support import deadlines, progress
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.temporary_folders import own_folder
@@ -162,7 +160,7 @@ class _Comparison:
         with contextlib.suppress(FarmError):  # a damaged file matters only to `fuzz diff`
             accepted = intentions.accepted()
         for found in subjects.differences(self._jobs, changed, self._code.change, accepted):
-            if found.status == "new" and found.direction not in (outcomes.CRASH, outcomes.REJECTS):
+            if found.status == "new" and found.direction not in subjects.FAILURES:
                 yield examples.one_line(found.examples[0])
 
     def gaps(self) -> list[Item]:
