@@ -11,7 +11,7 @@ from fuzzfarm.harness.changes.changed_files import Changes
 from fuzzfarm.harness.changes.checkout import checkout_of
 from fuzzfarm.harness.crashes import subject_identity
 from fuzzfarm.harness.jobs.plan import Job
-from fuzzfarm.harness.revisions.diff.confirmation import Confirmed
+from fuzzfarm.harness.revisions.diff.confirmation import HANG_S, Confirmed
 from fuzzfarm.harness.runs.contracts import surveys
 from fuzzfarm.harness.workers.protocol.surveys import VALID, InputResult, SurveyRequest
 from fuzzfarm.targets.frontends.pyfunction.as_subject.transcripts import WrittenCall
@@ -83,12 +83,17 @@ def changed_calls(
     if not (base and base.results and now and now.results):
         return []
     found = []
-    for key in keys:
+    for key in (key for key in now.results if key in base.results):
         before = _stable(results[0][key], base.results[key])
         after = _stable(results[1][key], now.results[key])
         if first := _first_difference(before, after):
             found.append(ChangedCall(*first, _is_valid(key), now.results[key]["points"]))
     return found
+
+
+def is_cut_short(results: Results) -> bool:
+    """Return whether a hang has kept some inputs from being sent."""
+    return any(result["hangs"] for result in results.values())
 
 
 def _is_valid(key: str) -> bool:
@@ -100,7 +105,7 @@ def _differing(before: Results, after: Results) -> list[str]:
     kinds: dict[tuple[object, ...], list[str]] = {}
     for key, new in after.items():
         old = before.get(key, new)
-        if old["calls"] == new["calls"]:
+        if old["calls"] == new["calls"] and not new["hangs"]:
             continue
         if first := _first_difference(_calls_of(old), _calls_of(new)):
             difference = first[1].difference
@@ -114,6 +119,8 @@ def _calls_of(result: InputResult) -> Iterator[WrittenCall]:
         return
     for code, data, outcome in marshal.loads(bytes.fromhex(result["calls"])):
         yield WrittenCall(code, data, ProgramOutcome(*outcome))
+    if result["hangs"]:  # a call is recorded when it ends, so only the other version knows this one
+        yield WrittenCall((), "", ProgramOutcome(outcomes.STOPPED, cpu_s=HANG_S))
 
 
 def _stable(first: InputResult, second: InputResult) -> Iterator[WrittenCall]:
@@ -126,9 +133,9 @@ def _first_difference(
     before: Iterator[WrittenCall], after: Iterator[WrittenCall]
 ) -> tuple[Sequence[str], Confirmed] | None:
     for old, new in zip(before, after, strict=False):
-        if old.data != new.data:
+        if new.code and old.data != new.data:
             return None
         difference = outcomes.compared(old.outcome, new.outcome)
         if difference is not None and difference.direction != outcomes.REWORDED:
-            return new.code, Confirmed(difference, old.outcome, new.outcome)
+            return new.code or old.code, Confirmed(difference, old.outcome, new.outcome)
     return None

@@ -30,7 +30,7 @@ from fuzzfarm.targets.toolkit.kinds import spelled
 FURTHER_INPUTS: Final = 200
 """The number of mutations that each check adds to its examples and to the valid inputs."""
 LIMIT_S: Final = deadlines.scaled(120.0)
-FAILURES: Final = (outcomes.CRASH, outcomes.REJECTS)
+FAILURES: Final = (outcomes.CRASH, outcomes.HANG, outcomes.REJECTS)
 """The differences that fail a gate if their input is valid."""
 _DOUBT: Final = "it may be malformed"
 
@@ -82,10 +82,14 @@ class ComparedSubjects:
         after = surveys.ask(job, request)
         if not (before and before.results and after and after.results):
             version = "today's code" if before and before.results else "the base"
-            reason = f"{version} lacks it, hangs or fails on its sample; see `fuzz gate`"
+            reason = f"{version} lacks it, ends its process or fails on its sample; see `fuzz gate`"
             self.items.append(not_tested(Owed.JOB, name, reason, self.untested_code))
             return
         self.items.append(was_tested(Owed.JOB, name, "both versions got the target's inputs"))
+        if any(map(subject_versions.is_cut_short, (before.results, after.results))):
+            self.items.append(
+                not_tested(Owed.JOB, f"the last inputs of {name}", "an earlier one hangs")
+            )
         self.jobs.add(job.name)
         for key, result in after.results.items():
             if result["calls"] and key in before.results:
@@ -139,7 +143,7 @@ def differences(
                 for code, found in [*distinct.items()][: examples.SHOWN]
             ),
             doubt="" if is_valid else _DOUBT,
-            is_crash=direction == outcomes.CRASH,
+            is_crash=direction in (outcomes.CRASH, outcomes.HANG),
             is_private=any(job.selected.check.sensitive for job in jobs),
         )
 

@@ -22,7 +22,7 @@ from fuzzfarm.harness.revisions.changed_code import ChangedCode
 from fuzzfarm.harness.revisions.diff import examples, intentions, subject_versions, subjects
 from fuzzfarm.harness.runs.contracts import surveys
 from fuzzfarm.harness.workers.protocol.evidence import Owed
-from fuzzfarm.harness.workers.protocol.surveys import SurveyRequest
+from fuzzfarm.harness.workers.protocol.surveys import SurveyAnswer, SurveyRequest
 from fuzzfarm.targets.support import deadlines, progress
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.temporary_folders import own_folder
@@ -106,7 +106,7 @@ class _Comparison:
     def _regressions(self) -> list[tuple[bytes, str, str]]:
         """Each valid input that only the base accepts, with its digest and its rejection.
 
-        The last two are empty for an input on which the code now crashes.
+        The last two are empty for an input on which the code now crashes or hangs.
         """
         if not (self._base and self._base.results and self._now and self._now.results):
             return []
@@ -169,9 +169,13 @@ class _Comparison:
             reason = "the base lacks the subject, or fails on its sample"
         elif self._now is None or self._now.is_broken:
             return []
-        elif self._base.results is None or self._now.results is None:
+        elif any(map(_is_incomplete, (self._base, self._now))):
             reason = "a valid input hangs or ends the process in one of the versions"
         else:
             return []
         subject = f"{self._job.selected.found.name}@{self._job.selected.subject_name}"
         return [not_tested(Owed.JOB, f"the comparison of {subject} with the base", reason)]
+
+
+def _is_incomplete(answer: SurveyAnswer) -> bool:
+    return answer.results is None or subject_versions.is_cut_short(answer.results)

@@ -13,7 +13,7 @@ from fuzzfarm.harness.workers.analysis import time_limit
 
 FEWEST_SAMPLES, MOST_SAMPLES = 8, 60
 ENOUGH_CALLS: Final = 200_000
-"""The number of calls after which the fewest samples suffice."""
+"""The number of calls after which the fewest samples suffice, and one sample is stopped."""
 
 
 def mean_of(runs: Iterable[Callable[[], object]]) -> int:
@@ -40,16 +40,20 @@ def _calls_in(run: Callable[[], object]) -> int:
         nonlocal count
         if event in {"call", "c_call"}:
             count += 1
+            if count == ENOUGH_CALLS:
+                raise time_limit.TooLongError
 
     collects = gc.isenabled()
     gc.disable()  # a collection would run finalizers at arbitrary times
-    # The jobs report any failure.
-    with contextlib.suppress(Exception), time_limit.for_one_case():
-        sys.setprofile(note)
-        try:
+    sys.setprofile(note)
+    try:
+        # The jobs report any failure.
+        with contextlib.suppress(Exception), time_limit.for_one_case():
             run()
-        finally:
-            sys.setprofile(None)
-            if collects:
-                gc.enable()
+    except time_limit.TooLongError:
+        return ENOUGH_CALLS
+    finally:
+        sys.setprofile(None)
+        if collects:
+            gc.enable()
     return count

@@ -59,6 +59,8 @@ class SubjectResults:
             source, _, text = key.partition(":")
             result = self._result(self._prepared(source, bytes.fromhex(text)))
             yield key, result
+            if result["hangs"]:  # many further inputs may take as long
+                return
 
     def _keys(self) -> Iterator[str]:
         loaded = self._loaded
@@ -81,24 +83,27 @@ class SubjectResults:
         return functools.partial(load(self._checks[source].check), data, self._loaded.adapter)
 
     def _result(self, run: Callable[[], object]) -> InputResult:
-        result = InputResult(rejections={}, has_failed=False, calls="", points=[])
+        result = InputResult(rejections={}, has_failed=False, hangs=False, calls="", points=[])
 
         def attempt() -> None:
             try:
-                run()
+                with time_limit.for_one_case():
+                    run()
+            except time_limit.TooLongError:
+                result["has_failed"] = result["hangs"] = True
             except Exception:  # the recorded calls show any error of the code
                 result["has_failed"] = True
 
         with (
             acceptance.collecting() as result["rejections"],
             calls.recording(MOST_CALLS) as made,
-            time_limit.for_one_case(),
         ):
             if self._tracer is None:
                 attempt()
             else:
                 result["points"] = sorted(self._tracer.trace(attempt).points)
-            if self._checks and len(made) < MOST_CALLS:
+        if self._checks and len(made) < MOST_CALLS:
+            with time_limit.for_one_case():  # looking at a result runs the code's methods
                 result["calls"] = _packed([*transcripts.written(self._code, made)])
         return result
 

@@ -17,6 +17,7 @@ class InputResult(TypedDict):
     rejections: dict[str, str]
     """The cause of each rejection, by the digest of the argument."""
     has_failed: bool
+    hangs: bool
     calls: str
     """The marshalled `WrittenCall`s in hexadecimal, or "" if they are too many."""
     points: list[int]
@@ -55,7 +56,7 @@ class SurveyAnswer(NamedTuple):
     is_broken: bool
     """Whether the code fails on its sample."""
     results: Mapping[str, InputResult] | None = None
-    """The result of each compared input, by the key `SOURCE:HEXADECIMAL`."""
+    """The result of each compared input, by the key `SOURCE:HEXADECIMAL`, up to a hang."""
     work: Mapping[str, int] = {}
     """The function calls in a usual execution of each check of bytes."""
     features: Sequence[FeatureResult] = ()

@@ -103,10 +103,11 @@ def test_the_subjects_are_compared_without_being_named(tmp_path):
     assert "having" in diff(project, 1, "--executions", "20", "--fail-on", "differences")
 
 
-def test_a_new_crash_on_a_valid_input_fails(tmp_path):
+@pytest.mark.parametrize(("verb", "statement"), [("crashes", "sql[9999]"), ("hangs", "pass")])
+def test_a_new_crash_or_hang_on_a_valid_input_fails(tmp_path, verb, statement):
     project = Project(tmp_path, "sql")
-    change(project, "    return LITERAL", "    'DELETE' in sql and sql[9999]\n    return LITERAL")
-    assert "subject now crashes" in diff(project, 1, "sql")
+    change(project, "    return LIT", f"    while 'DELETE' in sql: {statement}\n    return LIT")
+    assert f"subject now {verb}" in diff(project, 1, "sql")
 
 
 def test_a_reworded_error_and_a_varying_result_are_no_difference(tmp_path):
