@@ -92,7 +92,9 @@ TARGET = Target(
             requires=("sql-metadata>=2",),
             inputs=STATEMENTS,
         ),
-        CODE: code_subject("sql", "your normalizer: normalize(str)", ("idempotent", "linear")),
+        CODE: code_subject(
+            "sql", "your normalizer: normalize(str)", ("idempotent", "linear"), has_examples=True
+        ),
     },
     checks={
         "total": Fuzz(
@@ -133,8 +135,10 @@ TARGET = Target(
         "literals": Fuzz(
             check="fuzzfarm.targets.sql.checks.literals:check",
             summary="a digest ignores literals, comments and whitespace, and leaks no literal",
-            grammar=GRAMMAR,
+            grammar="fuzzfarm.targets.sql.inputs.pair_grammar:GRAMMAR",
             subjects=DIGESTS,
+            # Most bugs of real normalizers show here, and so do their exceptions on valid SQL.
+            weight=10.0,
         ),
         "idempotent": Fuzz(
             check="fuzzfarm.targets.sql.checks.idempotent:check",

@@ -17,15 +17,66 @@ MAX_CHOICES: Final = 16
 MYSQL: Final = "mysql"
 POSTGRESQL: Final = "postgresql"
 COMMENTS, WHITESPACE, CASE, LIST_LENGTH = "comments", "whitespace", "case", "list-length"
+WORDS: Final = {
+    "hides": (
+        "booleans", "null", "signs", "types", "hexadecimal", "bit-numbers", "prefixed-strings",
+        "double-quotes", "doubled-double-quotes", "backslash-escapes", "plain-backslashes",
+        "dollar-quotes",
+    ),
+    "hides-in": (
+        "limits", "dates", "mysql-statements", "postgresql-statements", "after-apostrophes",
+        "unclosed-strings",
+    ),
+    "placeholders": (
+        "qmark", "format", "pyformat", "named", "numeric", "dollar", "at",
+    ),
+    "ignores": (
+        "space-runs", "line-breaks", "outer-space", "operator-space", "comma-space",
+        "bracket-space", "block-comments", "line-comments", "hash-comments", "added-comments",
+        "tight-comments", "keyword-case", "semicolon", "name-case",
+    ),
+    "folds": (
+        "lists", "single-values", "tight-lists", "spaced-lists", "lower-case-lists", "qmark-lists",
+        "format-lists", "mixed-lists", "rows", "row-values", "column-lists", "assignments",
+        "digits-in-names", "savepoints",
+    ),
+    "keeps": (
+        "columns", "inserted-columns", "qualifiers", "aliases", "double-quoted-names",
+        "backtick-names", "unusual-names", "names-after-comments", "column-lists", "assignments",
+        "digits-in-names", "name-case",
+    ),
+    "distinguishes": (
+        "comparisons", "arithmetic", "logic", "functions", "casts", "clauses", "joins", "sort-keys",
+        "subqueries", "later-statements", "hints",
+    ),
+    "shows": (
+        "plain-text", "upper-case", "lower-case", "tokens", "question-marks",
+    ),
+}  # fmt: skip
+"""The narrow promises of each list feature. `inputs/promised_pairs.py` defines them."""
+IMPLIED_BY: Final = {
+    "ignores:space-runs": "ignores:whitespace",
+    "ignores:line-breaks": "ignores:whitespace",
+    "ignores:block-comments": "ignores:comments",
+    "ignores:keyword-case": "ignores:case",
+    "folds:lists": "ignores:list-length",
+    "folds:single-values": "ignores:list-length",
+    "keeps:columns": "keeps-names",
+    "keeps:column-lists": "keeps-names",
+    "keeps:digits-in-names": "keeps-names",
+    "distinguishes:comparisons": "keeps-names",
+}
+"""The broad promise that includes a narrow one."""
+Digest = Callable[[str], str | None]
 
 
 class Trait(enum.StrEnum):
     """The abilities of a normalizer that samples show, and that it must keep."""
 
     SELECTS = "selects"
-    """It returns a digest for a simple SELECT."""
+    """A digest for a simple SELECT."""
     INSERTS = "inserts"
-    """It returns a digest for a simple INSERT."""
+    """A digest for a simple INSERT."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -33,7 +84,16 @@ class Features:
     """The promises of a normalizer that go beyond hiding the literals of standard SQL."""
 
     dialect: str = feature("", choices=(MYSQL, POSTGRESQL))
-    ignores: tuple[str, ...] = feature((), choices=(COMMENTS, WHITESPACE, CASE, LIST_LENGTH))
+    ignores: tuple[str, ...] = feature(
+        (), choices=(COMMENTS, WHITESPACE, CASE, LIST_LENGTH, *WORDS["ignores"])
+    )
+    hides: tuple[str, ...] = feature((), choices=WORDS["hides"])
+    hides_in: tuple[str, ...] = feature((), choices=WORDS["hides-in"])
+    placeholders: tuple[str, ...] = feature((), choices=WORDS["placeholders"])
+    folds: tuple[str, ...] = feature((), choices=WORDS["folds"])
+    keeps: tuple[str, ...] = feature((), choices=WORDS["keeps"])
+    distinguishes: tuple[str, ...] = feature((), choices=WORDS["distinguishes"])
+    shows: tuple[str, ...] = feature((), choices=WORDS["shows"])
     keeps_names: bool = feature(False)
     idempotent: bool = feature(False)
     linear: bool = feature(False)
@@ -41,6 +101,19 @@ class Features:
     """The size above which it may begin to reject statements that it has accepted before."""
     growth: float = feature(1.0)
     """The factor by which a digest may be longer than its text, apart from a constant."""
+    never_grows: bool = feature(False)
+    """Whether a digest exceeds its text by a few characters at most, however it is written."""
+    any_text: bool = feature(False)
+    """Whether the subject splits every text as `scan` does, and not only clear tokens."""
+
+    def declaration_of(self, promise: str) -> str | None:
+        """Return the name of the declared feature that makes a promise, if there is one."""
+        for name in (promise, IMPLIED_BY.get(promise, promise)):
+            key, _, word = name.partition(":")
+            value = getattr(self, key.replace("-", "_"))
+            if value is True or (word and word in value):
+                return name
+        return None
 
 
 class Choices(FromBytes):
@@ -102,11 +175,9 @@ class Implementation:
     name: str
     operations: Mapping[str, Operation]
     """The operations by name. An input without option bytes runs the first."""
-    digest: Callable[[str], str | None] | None = None
+    digest: Digest | None = None
     """Returns the statement without its literals, or None after a documented error."""
-    features: Features = dataclasses.field(default_factory=Features)
-    is_exact: bool = True
-    """Whether it splits every text as `scan` does. Otherwise only clear tokens are judged."""
+    features: Features = dataclasses.field(default_factory=lambda: Features(any_text=True))
     timed_as: Mapping[str, str] = dataclasses.field(default_factory=dict)
     """For each operation that is superlinear by design, the one that `linear` times instead."""
     facts: Callable[[str], Facts | None] | None = None

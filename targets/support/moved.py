@@ -187,9 +187,9 @@ scheduler.subjects.reference_machine     scheduler.machine.durable  scheduler.ch
 
 sql.checks.*                          sql.* for agree bounds idempotent linear literals scan
 sql.checks.*                          sql.* for splitting total wording
-sql.checks.general_rules              sql.checks.owed
 sql.checks.portable_statements        sql.checks.portable
 sql.checks.recursion_limit            sql.room  sql.checks.room
+sql.checks.token_changes              sql.checks.owed  sql.checks.general_rules
 sql.checks.type_and_tables            sql.facts  sql.checks.facts
 sql.inputs.*                          sql.* for dialects grammar groupings phrases productions
 sql.inputs.*                          sql.* for queries statements

@@ -27,14 +27,18 @@ def check(data: bytes, subject: Implementation) -> None:
     for how, statement in (("as sent", text), ("repeated", copies)):
         note("sent", statement)
         digest = subject.digest(statement) if subject.digest else None
-        if digest is not None and not subject.is_exact:
-            with rules.BOUNDED:
-                _require_declared(statement, digest, subject.features.growth)
-        elif digest is not None and len(digest) > len(statement) + SLACK:
-            raise Violation(
-                f"bounds: the digest is longer than its text, {how}",
-                f"the digest has {len(digest)} characters, and the text has {len(statement)}",
-            )
+        if digest is None:
+            continue
+        if subject.features.never_grows:
+            with rules.NEVER_GROWS:
+                if len(digest) > len(statement) + SLACK:
+                    raise Violation(
+                        f"bounds: the digest is longer than its text, {how}",
+                        f"the digest has {len(digest)} characters, "
+                        f"and the text has {len(statement)}",
+                    )
+        with rules.BOUNDED:
+            _require_declared(statement, digest, subject.features.growth)
 
 
 def _require_declared(statement: str, digest: str, growth: float) -> None:

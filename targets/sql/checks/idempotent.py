@@ -6,12 +6,15 @@ from fuzzfarm.targets.sql.checks import portable_statements, rules
 from fuzzfarm.targets.sql.interface import Implementation, read
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.rules import depends_on
 
 
 def check(data: bytes, subject: Implementation) -> None:
     """Raise Violation if normalizing twice differs from normalizing once."""
     text, _ = read(data)
-    if not subject.is_exact:
+    if subject.features.any_text:
+        depends_on("any-text")
+    else:
         text = portable_statements.written(
             portable_statements.in_dialect(text, subject.features.dialect)
         )
@@ -21,7 +24,7 @@ def check(data: bytes, subject: Implementation) -> None:
         return
     again = subject.digest(digest)
     with rules.IDEMPOTENT:
-        if again != digest and (again is not None or subject.is_exact):
+        if again != digest and (again is not None or subject.features.any_text):
             raise Violation(
                 "idempotent: normalizing a digest changes it",
                 key="idempotent: the digest of a digest is another one",

@@ -23,6 +23,9 @@ HIDES_LITERALS: Final = Rule(
 SAME_LAYOUT: Final = Rule(
     "same-layout", "A digest that ignores plain comments or whitespace ignores all.", _DIGESTS
 )
+SAME_FOLDING: Final = Rule(
+    "same-folding", "Two lists with one digest in a simple query have one in any clause.", _DIGESTS
+)
 KEEPS_TABLE: Final = Rule(
     "keeps-table", "Statements on different tables have different digests.", _DIGESTS
 )
@@ -68,6 +71,34 @@ KEEPS_NAMES: Final = Rule(
     "Statements with different names or operators have different digests.",
     _DIGESTS,
     needs=("keeps-names",),
+)
+OF_LISTS: Final = {
+    key: Rule(f"{key}-listed", sentence, _DECLARED, severity, needs=(key,))
+    for key, sentence, severity in (
+        ("hides", "A digest hides the listed kinds of literals.", Severity.SECURITY),
+        ("hides-in", "A digest hides the literals in the listed places.", Severity.SECURITY),
+        ("placeholders", "A listed placeholder counts as a value.", Severity.WRONG_ANSWER),
+        ("ignores", "A digest does not depend on the listed layout.", Severity.WRONG_ANSWER),
+        ("folds", "The listed lists and names share one digest.", Severity.WRONG_ANSWER),
+        ("keeps", "The listed kinds of names stay apart.", Severity.WRONG_ANSWER),
+        ("distinguishes", "The listed operators and clauses stay apart.", Severity.WRONG_ANSWER),
+        ("shows", "A digest is written in the listed way.", Severity.WRONG_ANSWER),
+    )
+}
+"""The rule for the narrow words of each list feature. A violation needs only its own word."""
+ANY_TEXT: Final = Rule(
+    "any-text",
+    "Literals, comments and whitespace affect the digest of no text, however malformed.",
+    _DECLARED,
+    Severity.SECURITY,
+    needs=("any-text",),
+)
+NEVER_GROWS: Final = Rule(
+    "never-grows",
+    "A digest is at most 16 characters longer than its statement.",
+    _DECLARED,
+    Severity.RESOURCES,
+    needs=("never-grows",),
 )
 IDEMPOTENT: Final = Rule(
     "idempotent", "Normalizing a digest does not change it.", _DECLARED, needs=("idempotent",)

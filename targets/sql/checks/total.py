@@ -20,6 +20,8 @@ DEAR_BYTES: Final = 600
 """Texts longer than this count as expensive, as do repetitive texts."""
 DEAR_SHARE: Final = 0.4
 """The share of the time that expensive texts may take while `resource.every` is above 1."""
+DEAR_SHARE_OF_DIGESTS: Final = 0.15
+"""The same share for a normalizer, whose bugs nearly all show on short statements."""
 DEAR_ONE_IN: Final = 20
 """In a deterministic run, which must not use the clock, one in this many expensive texts runs."""
 FREE_S: Final = 2.0
@@ -33,13 +35,13 @@ _expensive = Account("expensive texts", FREE_S)
 """Nested brackets take cubic time, so one such text costs as much as a hundred plain statements."""
 
 
-def _allows(text: bytes) -> bool:
+def _allows(text: bytes, share: float) -> bool:
     """Return whether this expensive text may run. In a replay it always may."""
     if contracts.learned().accepted:  # it may be the valid input that only the base accepts
         return True
     if resource.deterministic and resource.every > 1:
         return zlib.crc32(text) % DEAR_ONE_IN == 0
-    return resource.every <= 1 or _expensive.left_s(DEAR_SHARE) >= 0
+    return resource.every <= 1 or _expensive.left_s(share) >= 0
 
 
 def check(data: bytes, subject: Implementation) -> None:
@@ -51,7 +53,7 @@ def check(data: bytes, subject: Implementation) -> None:
     body, _ = divide(data)
     if not is_dear(body):
         _run(data, body, subject)
-    elif _allows(body):
+    elif _allows(body, DEAR_SHARE_OF_DIGESTS if subject.digest else DEAR_SHARE):
         with _expensive.measuring(0.02):
             _run(data, body, subject)
 
@@ -77,13 +79,13 @@ def _run(data: bytes, body: bytes, subject: Implementation) -> None:
             growth.require_brief(f"total: {name}", run, body)
         else:
             run(body)
-        _require_answer(name, text, result, is_exact=subject.is_exact)
+        _require_answer(name, text, result, any_text=subject.features.any_text)
 
 
-def _require_answer(name: str, text: str, result: object, *, is_exact: bool) -> None:
+def _require_answer(name: str, text: str, result: object, *, any_text: bool) -> None:
     if not isinstance(result, str):
         return
-    if not result.strip() and (not is_blank(text) if is_exact else _STATEMENT.match(text)):
+    if not result.strip() and (not is_blank(text) if any_text else _STATEMENT.match(text)):
         raise Violation(
             f"total: {name} returns an empty result for a statement",
             repr(text[:80]),

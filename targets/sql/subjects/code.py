@@ -54,7 +54,6 @@ def adapt(sampler: Sampler) -> Implementation:
         operations={"digest": lambda text, _choices: digest(text)},
         digest=digest,
         features=code.features(Features),
-        is_exact=False,
         modules=code.modules,
     )
 

@@ -6,10 +6,14 @@ from collections.abc import Iterable, Iterator
 from typing import Final
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.trials import Trial, Trials
+from fuzzfarm.targets.sql.inputs import owed_pairs
+from fuzzfarm.targets.sql.inputs.examples import WITHOUT_VALUES
+from fuzzfarm.targets.sql.inputs.promised_pairs import MALFORMED, PAIRS
 from fuzzfarm.targets.sql.inputs.standard_statements import statements
 from fuzzfarm.targets.sql.interface import (
     CASE,
     COMMENTS,
+    IMPLIED_BY,
     LIST_LENGTH,
     MYSQL,
     POSTGRESQL,
@@ -26,20 +30,47 @@ _OF_LAYOUT: Final = (
     b"SELECT a FROM t WHERE b IN ('x')",
     b"SELECT  a\n\tFROM t /* why */ WHERE b < 1 -- why\n",
 )
+_NO_SEARCH: Final = 1_000_000
+"""The cost of a trial whose inputs are all its cases, which leaves it no further ones."""
+_SEARCH: Final = 4
+"""The cost of a trial on any text, for which a check makes about this many calls."""
 
 
-def _features(_subject: Implementation) -> Iterator[Trial]:
+def _features(subject: Implementation) -> Iterator[Trial]:
+    # The narrow promises come first, so that the searches share the time that they leave.
+    for promise, pairs in PAIRS.items():
+        if subject.features.declaration_of(promise) is None:
+            key, _, word = promise.partition(":")
+            inputs = [pair.encode() for pair in pairs]
+            yield Trial(key, [word], ("literals",), inputs, cost=_NO_SEARCH)
     for dialect in (MYSQL, POSTGRESQL):
-        yield Trial("dialect", dialect, ("literals",), _OF_DIALECTS)
+        yield Trial("dialect", dialect, ("literals",), _OF_DIALECTS, cost=_SEARCH)
     for word in (WHITESPACE, COMMENTS, CASE, LIST_LENGTH):
-        yield Trial("ignores", [word], ("literals",), _OF_LAYOUT)
-    yield Trial("keeps-names", True, ("literals",), _OF_LAYOUT)
-    yield Trial("idempotent", True, ("idempotent",), _OF_LAYOUT)
+        yield Trial("ignores", [word], ("literals",), _testing(f"ignores:{word}"), cost=_SEARCH)
+    yield Trial("keeps-names", True, ("literals",), _testing("keeps-names"), cost=_SEARCH)
+    yield Trial("idempotent", True, ("idempotent",), _OF_LAYOUT, cost=2)
     yield Trial("linear", True, ("linear",), cost=20)
 
 
+def _testing(broad: str) -> list[bytes]:
+    """Return the first inputs for a broad promise: its narrow ones, as pairs and as texts."""
+    pairs = [pair for name in IMPLIED_BY if IMPLIED_BY[name] == broad for pair in PAIRS[name]]
+    texts = (pair.second.encode() for pair in pairs)
+    return [*(pair.encode() for pair in pairs), *texts, *_OF_LAYOUT]
+
+
+def _statements() -> Iterator[str]:
+    """Yield standard statements, and then those that are valid for some server or driver."""
+    yield from WITHOUT_VALUES
+    yield from (frame.replace("{}", "1") for frame in owed_pairs.FRAMES)
+    yield from statements()
+    for promise, pairs in PAIRS.items():
+        if promise != MALFORMED and not promise.startswith("shows:"):
+            yield from (pair.second for pair in pairs)
+
+
 def _valid_inputs(subject: Implementation, _inputs: Iterable[bytes]) -> Iterator[bytes]:
-    for data in map(str.encode, statements()):
+    for data in map(str.encode, dict.fromkeys(_statements())):
         if not 0 < subject.features.max_bytes < len(data):
             yield data
 

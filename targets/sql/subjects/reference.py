@@ -6,13 +6,27 @@ from fuzzfarm.targets.sql.interface import (
     COMMENTS,
     LIST_LENGTH,
     WHITESPACE,
+    WORDS,
     Choices,
     Features,
     Implementation,
 )
 from fuzzfarm.targets.toolkit.oracles import Violation
 
-_FEATURES = Features(ignores=(COMMENTS, WHITESPACE, LIST_LENGTH), idempotent=True, linear=True)
+_FEATURES = Features(
+    ignores=(COMMENTS, WHITESPACE, LIST_LENGTH, "outer-space", "line-comments", "added-comments"),
+    hides=("types", "hexadecimal", "double-quotes", "backslash-escapes", "dollar-quotes"),
+    hides_in=WORDS["hides-in"],
+    placeholders=("qmark", "dollar"),
+    folds=("spaced-lists", "lower-case-lists", "mixed-lists", "rows", "row-values"),
+    keeps=("columns", "column-lists", "qualifiers", "digits-in-names", "names-after-comments"),
+    distinguishes=("comparisons", "arithmetic", "logic", "clauses", "joins", "subqueries"),
+    shows=("plain-text", "question-marks"),
+    idempotent=True,
+    linear=True,
+    never_grows=True,
+    any_text=True,
+)
 
 
 def reference() -> Implementation:

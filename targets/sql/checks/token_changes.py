@@ -1,4 +1,4 @@
-"""The rules for every SQL normalizer, whatever its digests look like.
+"""Changes the tokens of a statement that may be invalid, and compares the digests.
 
 A statement is first written plainly: each literal and comment holds a marker, and whitespace is one
 space. A value must not show in that digest. The input's own literals must then give the same
@@ -7,25 +7,34 @@ digest. So must its comments and whitespace, if the normalizer ignores plain one
 
 from __future__ import annotations
 
+import itertools
 import re
 import zlib
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from typing import Final
 
-from fuzzfarm.targets.sql.checks import portable_statements, rules
+from fuzzfarm.targets.sql.checks import claims, portable_statements, rules
 from fuzzfarm.targets.sql.checks.portable_statements import Token, TokenKind
-from fuzzfarm.targets.sql.interface import CASE, COMMENTS, LIST_LENGTH, WHITESPACE, Features
+from fuzzfarm.targets.sql.inputs.pairs import Claim, Pair
+from fuzzfarm.targets.sql.interface import CASE, COMMENTS, LIST_LENGTH, WHITESPACE, Digest, Features
+from fuzzfarm.targets.toolkit.contracts import REJECTED
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.rules import Rule
 
-Digest = Callable[[str], str | None]
 _VERBS: Final = frozenset(("select", "insert", "update", "delete"))
 """Other statements have numbers that are no values, as in `VARCHAR(10)`."""
 _BEFORE_VALUE: Final = frozenset(("=", "<", ">", "<=", ">=", "<>", "like", "between", "select"))
 _BEFORE_QUERY: Final = frozenset(("", "(", "union"))
 _KEYWORDS: Final = frozenset((*_VERBS, "from", "where", "and", "or", "set", "into"))
-_SIMPLE: Final = re.compile(r"(?i)select \w+ from \w+ where \w+ ?= ?'?\w+'?")
+_QUERY: Final = portable_statements.tokens("SELECT a FROM t WHERE b = ", "")
+"""The tokens that any one literal makes a valid statement."""
+_LITERALS: Final = (TokenKind.STRING, TokenKind.NUMBER)
+_TABLES: Final = Pair(
+    "SELECT a FROM t WHERE b = 1", "SELECT a FROM tx WHERE b = 1", Claim.DIFFERENT, "the table"
+)
+_FEW_CHANGES: Final = 4
+"""The number of names and operators up to which each is changed. Of more, only one is."""
 _NAME: Final = re.compile(r"[a-z][0-9]*")
 """The words that cannot be keywords."""
 
@@ -58,7 +67,7 @@ class _Statement:
         if text == self.text:
             return
         if digest is None:
-            rule.excuse("rejected")
+            rule.excuse(REJECTED)
             return
         with rule:
             if digest != self.expected:
@@ -83,23 +92,28 @@ def require(text: str, digest: Digest, features: Features) -> None:
     tokens = portable_statements.in_dialect(text, features.dialect)
     meaning = [token for token in tokens if token.kind not in (TokenKind.BLANK, TokenKind.COMMENT)]
     if not meaning or meaning[0].text.lower() not in _VERBS:
-        tokens = [*portable_statements.tokens("SELECT a FROM t WHERE b = ", ""), *tokens]
+        tokens = [*_QUERY, *tokens]
     statement = _Statement(tokens, digest)
+    if statement.expected is not None and statement.expected.split() == statement.text.split():
+        # A parser may return what it cannot parse, so the literal moves to a valid statement.
+        rules.HIDES_LITERALS.excuse("may-be-invalid")
+        literals = [token for token in tokens if token.kind in _LITERALS]
+        tokens = [*_QUERY, literals[-1] if literals else Token(TokenKind.WORD, "c")]
+        statement = _Statement(tokens, digest)
     if statement.expected is None:
-        rules.HIDES_LITERALS.excuse("rejected")
-        return
-    is_unchanged = statement.expected.split() == statement.text.split()
-    if is_unchanged and not _SIMPLE.fullmatch(statement.text):
-        rules.HIDES_LITERALS.excuse("unchanged")  # a parser may return what it cannot parse
+        rules.HIDES_LITERALS.excuse(REJECTED)
         return
     values = list(_values(tokens))
-    for kind in (TokenKind.STRING, TokenKind.NUMBER):
+    for kind in _LITERALS:
         with rules.HIDES_LITERALS:
             _require_hidden(statement, kind, [at for at in values if tokens[at].kind is kind])
     _require_layout(statement, features)
     if LIST_LENGTH in features.ignores:
         _require_folded(statement, values)
-    _require_names(statement, features)
+    if _may_lose_table(statement):  # only a valid statement can show whether that is a bug
+        claims.require(_TABLES, digest, features)
+    if features.keeps_names:
+        _require_names(statement)
 
 
 def _plain(token: Token, index: int) -> str:
@@ -126,9 +140,7 @@ def _values(tokens: list[Token]) -> Iterator[int]:
         if token.kind in (TokenKind.BLANK, TokenKind.COMMENT):
             continue
         is_item = lists[-1:] == [True] and before in ("(", ",")
-        if token.kind in (TokenKind.STRING, TokenKind.NUMBER) and (
-            is_item or before in _BEFORE_VALUE
-        ):
+        if token.kind in _LITERALS and (is_item or before in _BEFORE_VALUE):
             yield index
         elif token.text == "(":
             lists.append(before in ("in", "values") or (was_list and before == ","))
@@ -200,29 +212,30 @@ def _letter(token: Token) -> str:
     return "I" if token.text.lower() == "in" else "x"
 
 
-def _require_names(statement: _Statement, features: Features) -> None:
-    """Raise Violation if a statement with another table or name has the same digest."""
-    tokens = statement.tokens
-    changes: list[tuple[Rule, str, int, str]] = []
-    if _SIMPLE.fullmatch(statement.text):
-        changes.append((rules.KEEPS_TABLE, "the table", 6, f"{tokens[6].text}x"))
-    for index, token in enumerate(tokens if features.keeps_names else ()):
+def _may_lose_table(statement: _Statement) -> bool:
+    """Return whether a word after FROM is missing from the digest."""
+    words = [token.text.lower() for token in statement.tokens if token.kind is TokenKind.WORD]
+    shown = re.findall(r"\w+", str(statement.expected).lower())
+    return any(word == "from" and name not in shown for word, name in itertools.pairwise(words))
+
+
+def _require_names(statement: _Statement) -> None:
+    """Raise Violation if a statement with another name or operator has the same digest."""
+    changes: list[tuple[str, int, str]] = []
+    for index, token in enumerate(statement.tokens):
         if token.kind is TokenKind.WORD and _NAME.fullmatch(token.text):
-            changes.append((rules.KEEPS_NAMES, "a name", index, f"{token.text}7"))
+            changes.append(("a name", index, f"{token.text}7"))
         elif token.kind is TokenKind.NAME:
-            changes.append(
-                (rules.KEEPS_NAMES, "a name", index, f"{token.text[:-1]}7{token.text[-1]}")
-            )
+            changes.append(("a name", index, f"{token.text[:-1]}7{token.text[-1]}"))
         elif token.text in ("=", "<", ">"):
-            sign = "<" if token.text == ">" else ">"
-            changes.append((rules.KEEPS_NAMES, TokenKind.SIGN.value, index, sign))
-    if not changes:
-        return
-    rule, what, index, other = changes[zlib.crc32(statement.text.encode()) % len(changes)]
-    text, digest = statement.digest_with({index: other})
-    with rule:
-        if digest == statement.expected:
-            raise Violation(
-                f"literals: the digest ignores {what}",
-                f"{statement.text!r} and {text!r} both give {digest!r}",
-            )
+            changes.append((TokenKind.SIGN.value, index, "<" if token.text == ">" else ">"))
+    if len(changes) > _FEW_CHANGES:
+        changes = [changes[zlib.crc32(statement.text.encode()) % len(changes)]]
+    for what, index, other in changes:
+        text, digest = statement.digest_with({index: other})
+        with rules.KEEPS_NAMES:
+            if digest == statement.expected:
+                raise Violation(
+                    f"literals: the digest ignores {what}",
+                    f"{statement.text!r} and {text!r} both give {digest!r}",
+                )

@@ -1,0 +1,105 @@
+"""Judges the digests of a pair of statements by the answer that its generator has supplied."""
+
+from __future__ import annotations
+
+import dataclasses
+import re
+from typing import Final
+
+from fuzzfarm.targets.sql.checks import rules
+from fuzzfarm.targets.sql.inputs.pairs import NUMBER_MARKER, WORD_MARKER, Claim, Pair
+from fuzzfarm.targets.sql.interface import Digest, Features
+from fuzzfarm.targets.toolkit.contracts import REJECTED
+from fuzzfarm.targets.toolkit.notes import note
+from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.rules import Rule
+
+_OWED: Final = {
+    Claim.HIDDEN: rules.HIDES_LITERALS,
+    Claim.SAME: rules.SAME_FOLDING,
+    Claim.DIFFERENT: rules.KEEPS_TABLE,
+}
+_MARKER: Final = re.compile(f"{WORD_MARKER}|{NUMBER_MARKER}", re.IGNORECASE)
+_PLAIN_VALUE: Final = re.compile(rf"('{WORD_MARKER}\w*')|{NUMBER_MARKER}\d*")
+
+
+def require(pair: Pair, digest: Digest, features: Features) -> None:
+    """Raise Violation if the digests contradict a claim that the normalizer owes."""
+
+    def send(text: str) -> str | None:
+        note("sent", text)
+        return digest(text)
+
+    rule = _rule_for(pair, features)
+    if rule is None:
+        send(pair.second)  # it must not crash, whatever it has promised
+        return
+    premise = set(map(send, pair.premise))
+    if len(premise) > 1 or None in premise:
+        rule.excuse("never-folded")
+        return
+    is_text = pair.claim in (Claim.CONTAINED, Claim.SPELLED)
+    first = send(pair.first)
+    second = pair.second if is_text else send(pair.second)
+    if first is None or second is None:
+        rule.excuse(REJECTED)
+        return
+    with rule:
+        if is_text:
+            _require_text(pair, first)
+        elif pair.claim is Claim.DIFFERENT:
+            if first == second:
+                raise Violation(
+                    f"literals: the digest ignores {pair.difference}",
+                    f"{pair.first!r} and {pair.second!r} both give {first!r}",
+                )
+        elif first != second:
+            if pair.claim is Claim.HIDDEN:
+                _require_no_marker(pair, first, second, send)
+            raise Violation(
+                f"literals: the digest depends on {pair.difference}",
+                "the last two statements differ in nothing else",
+                expected=first,
+                actual=second,
+            )
+
+
+def _rule_for(pair: Pair, features: Features) -> Rule | None:
+    """Return the pair's rule with the one declaration that it needs, or None if that is missing."""
+    if not pair.promise:
+        return _OWED[pair.claim]
+    declaration = features.declaration_of(pair.promise)
+    if declaration is None:
+        return None
+    rule = rules.OF_LISTS[pair.promise.partition(":")[0]]
+    return dataclasses.replace(rule, needs=(declaration,))
+
+
+def _require_no_marker(pair: Pair, first: str, second: str, send: Digest) -> None:
+    if _MARKER.search(first):
+        # A clause that the normalizer skips reveals both kinds, and is one bug.
+        swapped = send(_PLAIN_VALUE.sub(_of_other_kind, pair.first))
+        what = "a value" if _MARKER.search(swapped or "") else pair.difference
+        raise Violation(f"literals: the digest reveals {what}", repr(pair.first), actual=first)
+    if _MARKER.search(second):
+        raise Violation(
+            f"literals: the digest reveals {pair.difference} in or after an unusual one",
+            repr(pair.second),
+            expected=first,
+            actual=second,
+        )
+
+
+def _of_other_kind(value: re.Match[str]) -> str:
+    return NUMBER_MARKER if value[1] else f"'{WORD_MARKER}'"
+
+
+def _require_text(pair: Pair, digest: str) -> None:
+    if pair.claim is Claim.CONTAINED:
+        is_shown = pair.second in digest
+    else:
+        is_shown = "".join(pair.second.lower().split()) == "".join(digest.lower().split())
+    if not is_shown:
+        raise Violation(
+            "literals: the digest is not written as declared", expected=pair.second, actual=digest
+        )
