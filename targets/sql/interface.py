@@ -19,9 +19,9 @@ POSTGRESQL: Final = "postgresql"
 COMMENTS, WHITESPACE, CASE, LIST_LENGTH = "comments", "whitespace", "case", "list-length"
 WORDS: Final = {
     "hides": (
-        "booleans", "null", "signs", "types", "hexadecimal", "bit-numbers", "prefixed-strings",
-        "double-quotes", "doubled-double-quotes", "backslash-escapes", "plain-backslashes",
-        "dollar-quotes",
+        "booleans", "null", "signs", "types", "trailing-points", "hexadecimal", "bit-numbers",
+        "prefixed-strings", "double-quotes", "doubled-double-quotes", "backslash-escapes",
+        "plain-backslashes", "dollar-quotes",
     ),
     "hides-in": (
         "limits", "dates", "mysql-statements", "postgresql-statements", "after-apostrophes",
@@ -33,7 +33,7 @@ WORDS: Final = {
     "ignores": (
         "space-runs", "line-breaks", "outer-space", "operator-space", "comma-space",
         "bracket-space", "block-comments", "line-comments", "hash-comments", "added-comments",
-        "tight-comments", "keyword-case", "semicolon", "name-case",
+        "tight-comments", "keyword-case", "semicolon", "name-case", "later-statements",
     ),
     "folds": (
         "lists", "single-values", "tight-lists", "spaced-lists", "lower-case-lists", "qmark-lists",
@@ -47,14 +47,22 @@ WORDS: Final = {
     ),
     "distinguishes": (
         "comparisons", "arithmetic", "logic", "functions", "casts", "clauses", "joins", "sort-keys",
-        "subqueries", "later-statements", "hints",
+        "subqueries", "hints", "later-statements",
     ),
     "shows": (
-        "plain-text", "upper-case", "lower-case", "tokens", "question-marks",
+        "plain-text", "keywords", "upper-case", "lower-case", "tokens", "question-marks",
     ),
 }  # fmt: skip
 """The narrow promises of each list feature. `inputs/promised_pairs.py` defines them."""
 IMPLIED_BY: Final = {
+    "hides:hexadecimal": "dialect:mysql",
+    "hides:double-quotes": "dialect:mysql",
+    "hides:doubled-double-quotes": "dialect:mysql",
+    "hides:backslash-escapes": "dialect:mysql",
+    "hides-in:mysql-statements": "dialect:mysql",
+    "hides:plain-backslashes": "dialect:postgresql",
+    "hides:dollar-quotes": "dialect:postgresql",
+    "hides-in:postgresql-statements": "dialect:postgresql",
     "ignores:space-runs": "ignores:whitespace",
     "ignores:line-breaks": "ignores:whitespace",
     "ignores:block-comments": "ignores:comments",
@@ -95,6 +103,8 @@ class Features:
     distinguishes: tuple[str, ...] = feature((), choices=WORDS["distinguishes"])
     shows: tuple[str, ...] = feature((), choices=WORDS["shows"])
     keeps_names: bool = feature(False)
+    keeps_single_values: bool = feature(False)
+    """Whether `IN (1)` may have its own digest although longer lists share one."""
     idempotent: bool = feature(False)
     linear: bool = feature(False)
     max_bytes: int = feature(0)
@@ -111,7 +121,9 @@ class Features:
         for name in (promise, IMPLIED_BY.get(promise, promise)):
             key, _, word = name.partition(":")
             value = getattr(self, key.replace("-", "_"))
-            if value is True or (word and word in value):
+            if value in (True, word):
+                return key
+            if isinstance(value, tuple) and word in value:
                 return name
         return None
 

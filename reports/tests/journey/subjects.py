@@ -14,7 +14,7 @@ def normalize(sql: str) -> str:
 def _replace(match):
     if "''" not in match[0][1:-1]:
         return "?"
-    fields = [match[0], "?"]
+    fields = ["??", "?"]
     return fields[1]
 """
 STORE = """\

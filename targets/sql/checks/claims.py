@@ -17,6 +17,7 @@ from fuzzfarm.targets.toolkit.rules import Rule
 _OWED: Final = {
     Claim.HIDDEN: rules.HIDES_LITERALS,
     Claim.SAME: rules.SAME_FOLDING,
+    Claim.SINGLE_FOLDED: rules.SAME_FOLDING,
     Claim.DIFFERENT: rules.KEEPS_TABLE,
 }
 _MARKER: Final = re.compile(f"{WORD_MARKER}|{NUMBER_MARKER}", re.IGNORECASE)
@@ -33,6 +34,9 @@ def require(pair: Pair, digest: Digest, features: Features) -> None:
     rule = _rule_for(pair, features)
     if rule is None:
         send(pair.second)  # it must not crash, whatever it has promised
+        return
+    if pair.claim is Claim.SINGLE_FOLDED and features.keeps_single_values:
+        rule.excuse("single-value")
         return
     premise = set(map(send, pair.premise))
     if len(premise) > 1 or None in premise:
@@ -56,9 +60,12 @@ def require(pair: Pair, digest: Digest, features: Features) -> None:
         elif first != second:
             if pair.claim is Claim.HIDDEN:
                 _require_no_marker(pair, first, second, send)
+            detail = "the last two statements differ in nothing else"
+            if pair.claim is Claim.SINGLE_FOLDED:
+                detail = "longer lists are folded; if by design, declare keeps-single-values = true"
             raise Violation(
                 f"literals: the digest depends on {pair.difference}",
-                "the last two statements differ in nothing else",
+                detail,
                 expected=first,
                 actual=second,
             )
@@ -83,7 +90,7 @@ def _require_no_marker(pair: Pair, first: str, second: str, send: Digest) -> Non
         raise Violation(f"literals: the digest reveals {what}", repr(pair.first), actual=first)
     if _MARKER.search(second):
         raise Violation(
-            f"literals: the digest reveals {pair.difference} in or after an unusual one",
+            f"literals: the digest reveals a value in or after {pair.difference}",
             repr(pair.second),
             expected=first,
             actual=second,

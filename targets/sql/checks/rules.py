@@ -24,7 +24,7 @@ SAME_LAYOUT: Final = Rule(
     "same-layout", "A digest that ignores plain comments or whitespace ignores all.", _DIGESTS
 )
 SAME_FOLDING: Final = Rule(
-    "same-folding", "Two lists with one digest in a simple query have one in any clause.", _DIGESTS
+    "same-folding", "A digest that folds some lists after IN folds all, in any clause.", _DIGESTS
 )
 KEEPS_TABLE: Final = Rule(
     "keeps-table", "Statements on different tables have different digests.", _DIGESTS

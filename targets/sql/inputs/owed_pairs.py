@@ -13,6 +13,7 @@ from fuzzfarm.targets.sql.inputs.pairs import NUMBER_MARKER, WORD_MARKER, Claim,
 from fuzzfarm.targets.toolkit.drawing import Draw
 
 STRING, NUMBER = "a string", "a number"
+_LENGTH, _SINGLE = "the length of a list", "whether a list has only one value"
 QUERY: Final = "SELECT a FROM t WHERE {}"
 WITH_CONDITION: Final = (
     QUERY,
@@ -114,6 +115,10 @@ def examples() -> Iterator[Pair]:
     for statement in WITH_CONDITION[1:]:
         yield _folding(statement, NUMBER, (1, 2))
         yield _folding(statement, STRING, (2, 3))
+    for kind in (STRING, NUMBER):
+        one, two, three, many = (QUERY.format(_list(kind, length)) for length in (1, 2, 3, 9))
+        yield Pair(one, two, Claim.SINGLE_FOLDED, _SINGLE, premise=(two, three))
+        yield Pair(two, many, Claim.SAME, _LENGTH, premise=(two, three))
 
 
 def build(draw: Draw) -> Pair:
@@ -148,12 +153,13 @@ def _plain(kind: str, count: int, start: int = 0) -> list[str]:
     return [f"'{WORD_MARKER}{chr(97 + serial // 26)}{chr(97 + serial % 26)}'" for serial in serials]
 
 
-def _folding(statement: str, kind: str, lengths: tuple[int, int]) -> Pair:
-    """Return two lists in a statement, with the premise that a simple query folds the same two.
+def _list(kind: str, length: int) -> str:
+    return f"b IN ({', '.join(_plain(kind, length))})"
 
-    Other lengths would prove nothing, because some servers keep a single value apart by design.
-    """
-    conditions = [f"b IN ({', '.join(_plain(kind, length))})" for length in lengths]
+
+def _folding(statement: str, kind: str, lengths: tuple[int, int]) -> Pair:
+    """Return two lists in a statement, with the premise that a simple query folds them."""
+    conditions = [_list(kind, length) for length in lengths]
     first, second = map(statement.format, conditions)
     premise = tuple(map(QUERY.format, conditions))
-    return Pair(first, second, Claim.SAME, "the length of a list", premise=premise)
+    return Pair(first, second, Claim.SAME, _LENGTH, premise=premise)

@@ -10,12 +10,12 @@ from collections.abc import Iterator
 from typing import Final
 
 from fuzzfarm.targets.sql.inputs.owed_pairs import NUMBER, STRING, hiding
-from fuzzfarm.targets.sql.inputs.pairs import Claim, Pair
+from fuzzfarm.targets.sql.inputs.pairs import WORD_MARKER, Claim, Pair
 
 Texts = list[tuple[str, str]]
 _WHERE: Final = "SELECT a FROM t WHERE "
 _CONDITION: Final = _WHERE + "{}"
-_VALUE: Final = _WHERE + "b = {} AND c = 'y'"
+_VALUE: Final = _WHERE + f"b = {{}} AND c = '{WORD_MARKER}'"
 _LIST: Final = _WHERE + "b IN ({}) AND c = 1"
 _GAP: Final = "SELECT a{0}FROM t{0}WHERE b = 1"
 _TAIL: Final = "SELECT a FROM t{}"
@@ -58,14 +58,17 @@ _LITERALS: Final = {
     "null": _conditions("1", "NULL", "b = {}", "b <> {} AND c = 1", "b = COALESCE(a, {})"),
     "signs": _against(_VALUE, "1", "-1", "-250") + _against(_VALUE, "1.5", "-2.5"),
     "types": _against(_VALUE, "'x'", "1", "0", "250"),
+    "trailing-points": _against(_VALUE, "1.5", "1.", "0.", "250."),
     "hexadecimal": _against(_VALUE, "0x1F", "0x00", "0xabcdef", "0x0123456789ABCDEF"),
     "bit-numbers": _against(_VALUE, "0b1", "0b0", "0b10", "0b01101"),
     "prefixed-strings": _conditions("'01'", "'1100'", "b = X{}", "b = b{}", "b = N{}", "b = E{}"),
-    "double-quotes": _against(_VALUE, '"x"', '"other words"', '""', '"12"'),
+    "double-quotes": _against(_VALUE, '"x"', f'"a {WORD_MARKER}"', '""', '"12"'),
     "doubled-double-quotes": _against(_VALUE, '"x"', '"a""b"', '""""', '"a"""'),
-    "backslash-escapes": _against(_VALUE, "'x'", r"'a\'b'", r"'a\\'", r"'\\\''", r"'a\nb'"),
+    "backslash-escapes": _against(
+        _VALUE, "'x'", rf"'a\'{WORD_MARKER}'", r"'a\\'", r"'\\\''", r"'a\nb'"
+    ),
     "plain-backslashes": _against(_VALUE, "'x'", r"'a\'", r"'\'", r"'a\''b'"),
-    "dollar-quotes": _against(_VALUE, "$$x$$", "$$other words$$", "$$$$", "$q$a$b$q$"),
+    "dollar-quotes": _against(_VALUE, "$$x$$", f"$$a {WORD_MARKER}$$", "$$$$", "$tag$a$b$tag$"),
 }
 _PLACES: Final = {
     "limits": _against(_TAIL, " LIMIT 1", " LIMIT 2", " LIMIT 250")
@@ -88,9 +91,9 @@ _PLACES: Final = {
         "ALTER ROLE u PASSWORD {}",
     ),
     "after-apostrophes": _conditions(
-        "'x'", "'other'", "/* it's */ b = {}", "-- it's\nb = {}", '"it\'s" = {}'
+        "'x'", f"'{WORD_MARKER}'", "/* it's */ b = {}", "-- it's\nb = {}", '"it\'s" = {}'
     ),
-    "unclosed-strings": _against(_WHERE + "b = '{}", "x", "other words", "a''b", "12"),
+    "unclosed-strings": _against(_WHERE + "b = '{}", "x", f"a {WORD_MARKER}", "a''b", "12"),
 }
 _PLACEHOLDERS: Final = {
     word: _conditions("1", mark, "b = {}", "b > {} AND c = d", "a = 2 OR b = {}")
@@ -179,6 +182,9 @@ _OPERATORS: Final = {
     "functions": _against(_COLUMNS, "MIN(a)", "MAX(a)", "MIN(b)", "a"),
     "casts": _conditions("date", "text", "b::{} = c", "b = 'x'::{}", "CAST(b AS {}) = c"),
 }
+_LATER: Final = {
+    "later-statements": _against(_TAIL, "; SELECT c FROM u", ";", "; SELECT c FROM v", "; COMMIT")
+}
 _CLAUSES: Final = {
     "clauses": _against(_TAIL, "", " WHERE b = 1", " GROUP BY a", " LIMIT 1", " FOR UPDATE")
     + _against("{} FROM t", "SELECT a", "SELECT DISTINCT a", "DELETE"),
@@ -188,11 +194,11 @@ _CLAUSES: Final = {
     "sort-keys": _against("SELECT a FROM t ORDER BY {}", "a, b", "a, c", "a, b DESC")
     + _within("b", "c", "select a from t order by a, {}", "SELECT a FROM t GROUP BY a, {}"),
     "subqueries": _against(_LIST, "SELECT c FROM u", "SELECT c FROM v", "SELECT d FROM u", "1"),
-    "later-statements": _against(_TAIL, "; SELECT c FROM u", ";", "; SELECT c FROM v", "; COMMIT"),
     "hints": _against("SELECT {}a FROM t", "/*+ FULL(t) */ ", "", "/*+ CACHE(t) */ ", "/* x */ "),
 }
 _TEXT: Final = {
     "plain-text": [(text, text) for text in _WITHOUT_VALUES],
+    "keywords": [(text, word) for text in _VERBS[1:] for word in text.split() if word.isupper()],
     "upper-case": [(text.lower(), text.split()[0]) for text in _VERBS],
     "lower-case": [(text, text.split()[0].lower()) for text in _VERBS],
 }
@@ -204,20 +210,21 @@ _TOKENS: Final = {
     ],
 }
 _GROUPS: Final = (
-    ("hides", Claim.SAME, "a declared kind of literal", _LITERALS),
-    ("hides-in", Claim.SAME, "a literal in a declared place", _PLACES),
+    ("hides", Claim.HIDDEN, "a declared kind of literal", _LITERALS),
+    ("hides-in", Claim.HIDDEN, "a literal in a declared place", _PLACES),
     ("placeholders", Claim.SAME, "a placeholder", _PLACEHOLDERS),
     ("ignores", Claim.SAME, "whitespace", _WHITESPACE),
     ("ignores", Claim.SAME, "a comment", _COMMENTS),
     ("ignores", Claim.SAME, "the case of a keyword", _KEYWORD_CASE),
     ("ignores", Claim.SAME, "a final semicolon", _SEMICOLON),
     ("ignores", Claim.SAME, "a name", _NAME_CASE),
+    ("ignores", Claim.SAME, "a later statement", _LATER),
     ("folds", Claim.SAME, "the length of a list", _LISTS),
     ("folds", Claim.SAME, "a name", _COLUMN_LISTS | _ASSIGNMENTS | _DIGITS | _SAVEPOINTS),
     ("keeps", Claim.DIFFERENT, "a name", _NAMES | _COLUMN_LISTS | _ASSIGNMENTS),
     ("keeps", Claim.DIFFERENT, "a name", _DIGITS | _NAME_CASE),
     ("distinguishes", Claim.DIFFERENT, "an operator", _OPERATORS),
-    ("distinguishes", Claim.DIFFERENT, "a clause", _CLAUSES),
+    ("distinguishes", Claim.DIFFERENT, "a clause", _CLAUSES | _LATER),
     ("shows", Claim.CONTAINED, "the text", _TEXT),
     ("shows", Claim.SPELLED, "the text", _TOKENS),
 )

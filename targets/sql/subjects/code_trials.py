@@ -44,7 +44,8 @@ def _features(subject: Implementation) -> Iterator[Trial]:
             inputs = [pair.encode() for pair in pairs]
             yield Trial(key, [word], ("literals",), inputs, cost=_NO_SEARCH)
     for dialect in (MYSQL, POSTGRESQL):
-        yield Trial("dialect", dialect, ("literals",), _OF_DIALECTS, cost=_SEARCH)
+        inputs = [*_OF_DIALECTS, *_testing(f"dialect:{dialect}")]
+        yield Trial("dialect", dialect, ("literals",), inputs, cost=_SEARCH)
     for word in (WHITESPACE, COMMENTS, CASE, LIST_LENGTH):
         yield Trial("ignores", [word], ("literals",), _testing(f"ignores:{word}"), cost=_SEARCH)
     yield Trial("keeps-names", True, ("literals",), _testing("keeps-names"), cost=_SEARCH)
