@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import re
+import zlib
 from typing import Final
 
 from fuzzfarm.targets.sql.checks import rules
 from fuzzfarm.targets.sql.interface import Implementation, read
+from fuzzfarm.targets.toolkit import resource
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -17,6 +19,8 @@ _PLACEHOLDER: Final = re.compile(r"(?:[$?:]|[:@][a-z])[0-9]{1,6}|%s")
 """The placeholders of database drivers, each of which counts as one character."""
 REPEATED_CHARACTERS: Final = 1024
 """The size to which a text is repeated, so that small growth per list or string adds up."""
+REPEATED_ONE_IN: Final = 8
+"""A search repeats one in this many texts that have not grown, because a long text is slow."""
 
 
 def check(data: bytes, subject: Implementation) -> None:
@@ -39,6 +43,8 @@ def check(data: bytes, subject: Implementation) -> None:
                     )
         with rules.BOUNDED:
             _require_declared(statement, digest, subject.features.growth)
+        if resource.every > 1 and len(digest) <= len(text) and zlib.crc32(data) % REPEATED_ONE_IN:
+            return
 
 
 def _require_declared(statement: str, digest: str, growth: float) -> None:
