@@ -11,16 +11,20 @@ from fuzzfarm.harness.output.job_lines import WIDTH
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.toolkit import features
-from fuzzfarm.targets.toolkit.features import Holding
+from fuzzfarm.targets.toolkit.features import FeatureResult, Holding
 
 MOST_DETAIL: Final = 400
 MOST_CALLS: Final = 3
+MOST_WORDS: Final = 2
+"""The number of words of one feature that get a line each."""
 
 
 def lines(contracts: Sequence[ContractChecked], *, is_verbose: bool = False) -> Iterator[str]:
     """Yield a table for each subject that has news."""
     for contract in contracts:
-        rows = [*_rows(contract, is_whole=is_verbose or bool(contract.saved_in))]
+        rows = [
+            *_rows(contract, is_whole=is_verbose or bool(contract.saved_in), folds=not is_verbose)
+        ]
         if rows:
             yield f"the contract of {short_form(contract.subject)}"
         for label, text in rows:
@@ -37,7 +41,9 @@ def changes(contract: ContractChecked) -> Iterator[str]:
         yield f"the contract of {short_form(contract.subject)}: {label} {text}"
 
 
-def _rows(contract: ContractChecked, *, is_whole: bool) -> Iterator[tuple[str, str]]:
+def _rows(
+    contract: ContractChecked, *, is_whole: bool, folds: bool = True
+) -> Iterator[tuple[str, str]]:
     if contract.former_shape not in ("", contract.shape):
         yield "shape", f'has changed from "{contract.former_shape}" to "{contract.shape}"'
     elif is_whole or not contract.former_shape:
@@ -49,22 +55,43 @@ def _rows(contract: ContractChecked, *, is_whole: bool) -> Iterator[tuple[str, s
     results = [
         one for one in contract.features if is_whole or one["declaration"] in contract.changed
     ]
-    undecided: dict[str, list[str]] = {}
-    for result in sorted(results, key=lambda one: one["verdict"] != Holding.HOLDS):
-        line, detail = result["declaration"], result["detail"]
-        if result["verdict"] == Holding.HOLDS:
-            yield Holding.HOLDS, f"{line} ({counted(result['cases'], 'case')})"
-        elif result["verdict"] == Holding.DIFFERS:
-            yield Holding.DIFFERS, f"{line}: {_cut(detail)}"
-        else:
-            undecided.setdefault(detail, []).append(line)
-    for reason, declarations in undecided.items():
-        yield Holding.UNDECIDED, f"{', '.join(declarations)}: {reason}"
+    yield from _features(results, folds=folds)
     if contract.other_results:
         yield "results", "have changed, which fails nothing by itself; `fuzz diff` shows more"
         yield from (("", _cut(call)) for call in contract.other_results[:MOST_CALLS])
     if contract.saved_in:
         yield "saved", f"{', '.join(contract.saved) or 'nothing new'} in {contract.saved_in}"
+
+
+def _features(results: Sequence[FeatureResult], *, folds: bool) -> Iterator[tuple[str, str]]:
+    alike: dict[tuple[str, str], list[FeatureResult]] = {}
+    for result in sorted(results, key=lambda one: [*Holding].index(Holding(one["verdict"]))):
+        verdict, key = result["verdict"], result["declaration"].partition(" = ")[0]
+        common = result["detail"] if verdict == Holding.UNDECIDED else key
+        alike.setdefault((verdict, common), []).append(result)
+    has_folded = False
+    for (verdict, common), own in alike.items():
+        if verdict == Holding.UNDECIDED:
+            yield verdict, f"{_joined(own)}: {common}"
+        elif folds and len(own) > MOST_WORDS:
+            has_folded |= verdict == Holding.DIFFERS
+            yield verdict, _joined(own)
+        elif verdict == Holding.HOLDS:
+            yield from (
+                (verdict, f"{one['declaration']} ({counted(one['cases'], 'case')})") for one in own
+            )
+        else:
+            yield from ((verdict, f"{one['declaration']}: {_cut(one['detail'])}") for one in own)
+    if has_folded:
+        yield "", "-v shows a counterexample for each word that differs"
+
+
+def _joined(results: Sequence[FeatureResult]) -> str:
+    """Return the declarations, with one list for all words of a key."""
+    lines = [result["declaration"] for result in results]
+    lists = features.extended({}, (line for line in lines if line.endswith("]")))
+    others = (line for line in lines if not line.endswith("]"))
+    return ", ".join((*others, *(features.declaration(*item) for item in lists.items())))
 
 
 def _cut(detail: str) -> str:

@@ -43,14 +43,11 @@ WORDS: Final = {
     "keeps": (
         "columns", "inserted-columns", "qualifiers", "aliases", "double-quoted-names",
         "backtick-names", "unusual-names", "names-after-comments", "column-lists", "assignments",
-        "digits-in-names", "name-case",
+        "digits-in-names", "name-case", "tokens",
     ),
     "distinguishes": (
         "comparisons", "arithmetic", "logic", "functions", "casts", "clauses", "joins", "sort-keys",
         "subqueries", "hints", "later-statements",
-    ),
-    "shows": (
-        "plain-text", "keywords", "upper-case", "lower-case", "tokens", "question-marks",
     ),
 }  # fmt: skip
 """The narrow promises of each list feature. `inputs/promised_pairs.py` defines them."""
@@ -101,10 +98,7 @@ class Features:
     folds: tuple[str, ...] = feature((), choices=WORDS["folds"])
     keeps: tuple[str, ...] = feature((), choices=WORDS["keeps"])
     distinguishes: tuple[str, ...] = feature((), choices=WORDS["distinguishes"])
-    shows: tuple[str, ...] = feature((), choices=WORDS["shows"])
     keeps_names: bool = feature(False)
-    keeps_single_values: bool = feature(False)
-    """Whether `IN (1)` may have its own digest although longer lists share one."""
     idempotent: bool = feature(False)
     linear: bool = feature(False)
     max_bytes: int = feature(0)

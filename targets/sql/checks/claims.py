@@ -17,7 +17,6 @@ from fuzzfarm.targets.toolkit.rules import Rule
 _OWED: Final = {
     Claim.HIDDEN: rules.HIDES_LITERALS,
     Claim.SAME: rules.SAME_FOLDING,
-    Claim.SINGLE_FOLDED: rules.SAME_FOLDING,
     Claim.DIFFERENT: rules.KEEPS_TABLE,
 }
 _MARKER: Final = re.compile(f"{WORD_MARKER}|{NUMBER_MARKER}", re.IGNORECASE)
@@ -35,14 +34,11 @@ def require(pair: Pair, digest: Digest, features: Features) -> None:
     if rule is None:
         send(pair.second)  # it must not crash, whatever it has promised
         return
-    if pair.claim is Claim.SINGLE_FOLDED and features.keeps_single_values:
-        rule.excuse("single-value")
-        return
     premise = set(map(send, pair.premise))
     if len(premise) > 1 or None in premise:
         rule.excuse("never-folded")
         return
-    is_text = pair.claim in (Claim.CONTAINED, Claim.SPELLED)
+    is_text = pair.claim is Claim.SPELLED
     first = send(pair.first)
     second = pair.second if is_text else send(pair.second)
     if first is None or second is None:
@@ -60,12 +56,9 @@ def require(pair: Pair, digest: Digest, features: Features) -> None:
         elif first != second:
             if pair.claim is Claim.HIDDEN:
                 _require_no_marker(pair, first, second, send)
-            detail = "the last two statements differ in nothing else"
-            if pair.claim is Claim.SINGLE_FOLDED:
-                detail = "longer lists are folded; if by design, declare keeps-single-values = true"
             raise Violation(
                 f"literals: the digest depends on {pair.difference}",
-                detail,
+                "the last two statements differ in nothing else",
                 expected=first,
                 actual=second,
             )
@@ -102,11 +95,9 @@ def _of_other_kind(value: re.Match[str]) -> str:
 
 
 def _require_text(pair: Pair, digest: str) -> None:
-    if pair.claim is Claim.CONTAINED:
-        is_shown = pair.second in digest
-    else:
-        is_shown = "".join(pair.second.lower().split()) == "".join(digest.lower().split())
-    if not is_shown:
+    if "".join(pair.second.lower().split()) != "".join(digest.lower().split()):
         raise Violation(
-            "literals: the digest is not written as declared", expected=pair.second, actual=digest
+            "literals: the digest changes a token that is not a value",
+            expected=pair.second,
+            actual=digest,
         )

@@ -24,7 +24,9 @@ SAME_LAYOUT: Final = Rule(
     "same-layout", "A digest that ignores plain comments or whitespace ignores all.", _DIGESTS
 )
 SAME_FOLDING: Final = Rule(
-    "same-folding", "A digest that folds some lists after IN folds all, in any clause.", _DIGESTS
+    "same-folding",
+    "A digest that folds a list after IN also folds longer ones, and in any clause.",
+    _DIGESTS,
 )
 KEEPS_TABLE: Final = Rule(
     "keeps-table", "Statements on different tables have different digests.", _DIGESTS
@@ -82,7 +84,6 @@ OF_LISTS: Final = {
         ("folds", "The listed lists and names share one digest.", Severity.WRONG_ANSWER),
         ("keeps", "The listed kinds of names stay apart.", Severity.WRONG_ANSWER),
         ("distinguishes", "The listed operators and clauses stay apart.", Severity.WRONG_ANSWER),
-        ("shows", "A digest is written in the listed way.", Severity.WRONG_ANSWER),
     )
 }
 """The rule for the narrow words of each list feature. A violation needs only its own word."""

@@ -13,7 +13,7 @@ from fuzzfarm.targets.sql.inputs.pairs import NUMBER_MARKER, WORD_MARKER, Claim,
 from fuzzfarm.targets.toolkit.drawing import Draw
 
 STRING, NUMBER = "a string", "a number"
-_LENGTH, _SINGLE = "the length of a list", "whether a list has only one value"
+_LENGTH: Final = "the length of a list"
 QUERY: Final = "SELECT a FROM t WHERE {}"
 WITH_CONDITION: Final = (
     QUERY,
@@ -116,8 +116,7 @@ def examples() -> Iterator[Pair]:
         yield _folding(statement, NUMBER, (1, 2))
         yield _folding(statement, STRING, (2, 3))
     for kind in (STRING, NUMBER):
-        one, two, three, many = (QUERY.format(_list(kind, length)) for length in (1, 2, 3, 9))
-        yield Pair(one, two, Claim.SINGLE_FOLDED, _SINGLE, premise=(two, three))
+        two, three, many = (QUERY.format(_list(kind, length)) for length in (2, 3, 9))
         yield Pair(two, many, Claim.SAME, _LENGTH, premise=(two, three))
 
 

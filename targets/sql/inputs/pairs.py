@@ -22,11 +22,7 @@ class Claim(enum.StrEnum):
     HIDDEN = "hidden"
     """Both statements differ only in their values, which are plain in the first."""
     SAME = "same"
-    SINGLE_FOLDED = "single-folded"
-    """The first statement's list has one value, and gives the same digest as the second's."""
     DIFFERENT = "different"
-    CONTAINED = "contained"
-    """The second text is a part of the first one's digest."""
     SPELLED = "spelled"
     """The second text is the first one's digest, apart from whitespace and case."""
 

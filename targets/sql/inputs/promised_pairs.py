@@ -196,19 +196,7 @@ _CLAUSES: Final = {
     "subqueries": _against(_LIST, "SELECT c FROM u", "SELECT c FROM v", "SELECT d FROM u", "1"),
     "hints": _against("SELECT {}a FROM t", "/*+ FULL(t) */ ", "", "/*+ CACHE(t) */ ", "/* x */ "),
 }
-_TEXT: Final = {
-    "plain-text": [(text, text) for text in _WITHOUT_VALUES],
-    "keywords": [(text, word) for text in _VERBS[1:] for word in text.split() if word.isupper()],
-    "upper-case": [(text.lower(), text.split()[0]) for text in _VERBS],
-    "lower-case": [(text, text.split()[0].lower()) for text in _VERBS],
-}
-_TOKENS: Final = {
-    "tokens": [(text, text) for text in _WITHOUT_VALUES],
-    "question-marks": [
-        *_conditions("12", "?", "b = {}", "b={0} AND c<{0}+d"),
-        *_conditions("'x'", "?", "b = {}", "b={0} AND c<{0}||d"),
-    ],
-}
+_TOKENS: Final = {"tokens": [(text, text) for text in _WITHOUT_VALUES]}
 _GROUPS: Final = (
     ("hides", Claim.HIDDEN, "a declared kind of literal", _LITERALS),
     ("hides-in", Claim.HIDDEN, "a literal in a declared place", _PLACES),
@@ -225,8 +213,7 @@ _GROUPS: Final = (
     ("keeps", Claim.DIFFERENT, "a name", _DIGITS | _NAME_CASE),
     ("distinguishes", Claim.DIFFERENT, "an operator", _OPERATORS),
     ("distinguishes", Claim.DIFFERENT, "a clause", _CLAUSES | _LATER),
-    ("shows", Claim.CONTAINED, "the text", _TEXT),
-    ("shows", Claim.SPELLED, "the text", _TOKENS),
+    ("keeps", Claim.SPELLED, "the text", _TOKENS),
 )
 MALFORMED: Final = "hides-in:unclosed-strings"
 """The only promise whose statements are valid in no dialect."""

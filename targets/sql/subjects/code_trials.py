@@ -66,7 +66,7 @@ def _statements() -> Iterator[str]:
     yield from (frame.replace("{}", "1") for frame in owed_pairs.FRAMES)
     yield from statements()
     for promise, pairs in PAIRS.items():
-        if promise != MALFORMED and not promise.startswith("shows:"):
+        if promise != MALFORMED:
             yield from (pair.second for pair in pairs)
 
 

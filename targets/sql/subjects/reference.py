@@ -21,7 +21,6 @@ _FEATURES = Features(
     folds=("spaced-lists", "lower-case-lists", "mixed-lists", "rows", "row-values"),
     keeps=("columns", "column-lists", "qualifiers", "digits-in-names", "names-after-comments"),
     distinguishes=("comparisons", "arithmetic", "logic", "clauses", "joins", "subqueries"),
-    shows=("plain-text", "question-marks"),
     idempotent=True,
     linear=True,
     never_grows=True,

@@ -92,7 +92,7 @@ WRONG = {
     "answers": (loses_updates, ""),
     "hides-literals": (skips_deletes, ""),
     "same-layout": (forgets_carriage_returns, ""),
-    "same-folding": (folds_two_or_more, ""),
+    "same-folding": (folds_after_where, ""),
     "keeps-table": (only_the_verb, ""),
     "bounded": (doubles, ""),
     "never-grows": (doubles, "never-grows&growth=2"),
@@ -109,7 +109,6 @@ WRONG = {
     "folds-listed": (minimal, "folds=rows"),
     "keeps-listed": (correct, "keeps=double-quoted-names"),
     "distinguishes-listed": (correct, "distinguishes=hints"),
-    "shows-listed": (doubles, "shows=tokens"),
     "any-text": (minimal, "any-text"),
     "idempotent": (doubles, "idempotent"),
 }
@@ -136,9 +135,9 @@ def test_a_wrong_normalizer_breaks_each_rule(name):
 @pytest.mark.parametrize(
     ("code", "declarations"),
     [
-        (minimal, "shows=plain-text,keywords,question-marks&keeps-names"),
+        (minimal, "keeps=tokens&keeps-names"),
         (returns_unbalanced_text, ""),
-        (folds_two_or_more, "keeps-single-values&folds=lists"),
+        (folds_two_or_more, "folds=lists"),
         (reference, OF_REFERENCE),
     ],
 )
@@ -151,8 +150,7 @@ def test_a_correct_normalizer_passes(code, declarations):
     [
         (skips_deletes, "", rules.HIDES_LITERALS, "may-be-invalid"),
         (rejects_inserts_and_skips_deletes, "", rules.HIDES_LITERALS, "rejected"),
-        (folds_two_or_more, "", rules.SAME_FOLDING, "never-folded"),
-        (folds_after_where, "keeps-single-values", rules.SAME_FOLDING, "single-value"),
+        (folds_after_where, "", rules.SAME_FOLDING, "never-folded"),
     ],
 )
 def test_an_excuse_leaves_the_bug_visible(code, declarations, rule, excuse):
@@ -171,6 +169,12 @@ def test_an_excuse_leaves_the_bug_visible(code, declarations, rule, excuse):
 )
 def test_a_leak_is_reported_as_one(code, key):
     assert {violation.oracle for violation in violations(code)} == {key}
+
+
+def test_a_list_of_one_value_and_the_tokens_count_only_if_declared():
+    assert violations(folds_two_or_more, "ignores=list-length")
+    assert violations(doubles, "keeps=tokens")
+    assert not violations(doubles)
 
 
 @pytest.mark.parametrize(
