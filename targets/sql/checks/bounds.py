@@ -19,7 +19,7 @@ _PLACEHOLDER: Final = re.compile(r"(?:[$?:]|[:@][a-z])[0-9]{1,6}|%s")
 """The placeholders of database drivers, each of which counts as one character."""
 REPEATED_CHARACTERS: Final = 1024
 """The size to which a text is repeated, so that small growth per list or string adds up."""
-REPEATED_ONE_IN: Final = 8
+REPEATED_ONE_IN: Final = 32
 """A search repeats one in this many texts that have not grown, because a long text is slow."""
 
 
