@@ -108,6 +108,7 @@ TARGET = Target(
             "your packet reader, statement-ID parser or classifier",
             ("classify",),
             COMMANDS,
+            has_examples=True,
         ),
     },
     checks={

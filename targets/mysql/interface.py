@@ -8,14 +8,16 @@ from collections.abc import Callable, Iterable, Sequence
 
 from fuzzfarm.targets.mysql.checks.client_session import Connect
 from fuzzfarm.targets.mysql.checks.expected_answers import ExpectedAnswers
+from fuzzfarm.targets.mysql.inputs import kinds
 from fuzzfarm.targets.mysql.inputs.dialog import Dialog
+from fuzzfarm.targets.mysql.inputs.framing import Numbering
 from fuzzfarm.targets.mysql.subjects.binlog.gtids import Gtids
 from fuzzfarm.targets.toolkit.features import feature
 from fuzzfarm.targets.toolkit.results import Reading
 
 
 class Trait(enum.StrEnum):
-    """The abilities of the code that samples show, and that it must keep."""
+    """The abilities of the code that samples show, and that it must keep, as each `Numbering`."""
 
     BYTE_COUNT = "byte-count"
     """A reader finds the end of each packet in a stream."""
@@ -29,6 +31,16 @@ class Trait(enum.StrEnum):
     """A classifier does not give writes the label that reads have had."""
 
 
+class Flaw(enum.StrEnum):
+    """The reasons for which a reader or a statement-ID parser may promise to reject a packet."""
+
+    FIRST_NUMBER = "first-number"
+    HIGH_NUMBER = "high-number"
+    LOW_NUMBER = "low-number"
+    CONTINUATION_NUMBER = "continuation-number"
+    OTHER_COMMAND = "other-command"
+
+
 @dataclasses.dataclass(frozen=True, slots=True)
 class Features:
     """The promises of a packet reader or a classifier that go beyond the simplest cases."""
@@ -37,10 +49,30 @@ class Features:
     """The size of the largest payload that a reader accepts."""
     joins: bool = feature(False)
     """Whether a reader joins the packets of a payload of 16 MiB or more."""
+    empty_packets: bool = feature(False)
+    """Whether a reader returns a packet without a payload."""
+    bounded_memory: bool = feature(False)
+    """Whether a reader reserves no memory for bytes that have not arrived."""
+    rejects: tuple[str, ...] = feature((), tuple(Flaw))
+    """The flaws for which a packet gives no result."""
     locks: bool = feature(False)
     """Whether a classifier counts a SELECT that locks rows as no read."""
     multi_statements: bool = feature(False)
     """Whether a classifier looks at each statement of a query."""
+    reads: tuple[str, ...] = feature(
+        (), tuple(kind for kind in kinds.OPEN if kind not in kinds.HARMFUL)
+    )
+    """The further kinds of statements that are reads."""
+    non_reads: tuple[str, ...] = feature((), kinds.OPEN)
+    """The further kinds of statements that are no reads."""
+    ignores: tuple[str, ...] = feature((), tuple(kinds.Form))
+    """The forms in which a read is still a read."""
+    sees_through: tuple[str, ...] = feature((), tuple(kinds.Form))
+    """The forms that do not hide a lock, a second write or a similar effect."""
+    distrusts: tuple[str, ...] = feature((), kinds.SUSPICIOUS)
+    """The forms in which even a SELECT is no read."""
+    distinguishes: tuple[str, ...] = feature((), kinds.VERBS)
+    """The first words whose statements have another label than an unknown statement."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -58,6 +90,8 @@ class Parts:
     read_label: object = None
     """The label of a read."""
     features: Features = dataclasses.field(default_factory=Features)
+    numberings: tuple[Numbering, ...] = (Numbering.EXCHANGE,)
+    """The numberings that the reader must accept."""
 
 
 @dataclasses.dataclass(slots=True, unsafe_hash=True)  # frozen instances are slow to create
@@ -108,6 +142,8 @@ class Implementation:
     expected_class: Callable[[bytes], str | None] | None = None
     """A function that returns what `classify` must return, or None if that is open."""
     parts: Parts | None = None
+    takes_commands: bool = False
+    """Whether the inputs of `classify` are streams of commands, and not bare statements."""
     is_client: bool = True
     """Whether it has `converse`."""
     require_own: Callable[[bytes], None] | None = None

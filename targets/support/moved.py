@@ -87,7 +87,7 @@ mysql.checks.client_session          mysql.memory.peer  mysql.checks.servers.pee
 mysql.checks.expected_answers        mysql.expected  mysql.checks.expected
 mysql.checks.expected_class          mysql.classified  mysql.checks.classified
 mysql.checks.expected_values         mysql.meaning  mysql.checks.meaning
-mysql.checks.general_rules           mysql.checks.proxy_parts
+mysql.checks.parts                   mysql.checks.proxy_parts  mysql.checks.general_rules
 mysql.checks.payload_cursor          mysql.cursor  mysql.checks.cursor
 mysql.checks.servers                 mysql.memory
 mysql.checks.servers.hostile         mysql.memory.script  mysql.checks.servers.script

@@ -2,18 +2,27 @@
 
 from __future__ import annotations
 
-from fuzzfarm.targets.mysql.checks import general_rules
+from fuzzfarm.targets.mysql.checks import labels, parts
 from fuzzfarm.targets.mysql.checks.expected_class import TOO_COMPLEX
-from fuzzfarm.targets.mysql.inputs import commands
 from fuzzfarm.targets.mysql.interface import Implementation
 from fuzzfarm.targets.toolkit import remarks
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 
 def check(data: bytes, subject: Implementation) -> None:
-    """Raise Violation if the subject classifies the statement differently from the contract."""
+    """Raise Violation if the subject gives a statement the wrong class."""
+    if subject.parts is None or subject.parts.label is None:
+        remarks.untested("the subject is no classifier: select the check packets")
+    elif subject.takes_commands:
+        parts.require(data, subject.parts)
+    else:
+        _require_documented_class(data, subject)
+        labels.require(data.decode("utf-8", "replace"), subject.parts)
+
+
+def _require_documented_class(data: bytes, subject: Implementation) -> None:
+    """Raise Violation if a library departs from its own, more exact contract."""
     if subject.classify is None or subject.expected_class is None:
-        _check_label(data, subject)
         return
     expected = subject.expected_class(data)
     if expected is None:
@@ -27,10 +36,3 @@ def check(data: bytes, subject: Implementation) -> None:
             actual=found,
             key=f"classify: {expected} taken for {found or 'nothing'}",
         )
-
-
-def _check_label(data: bytes, subject: Implementation) -> None:
-    if subject.parts is None or subject.parts.label is None:
-        remarks.untested("the subject is no classifier: select the check packets")
-    else:
-        general_rules.require(commands.wire(data), subject.parts)  # its inputs are commands

@@ -8,9 +8,9 @@ import dataclasses
 import zlib
 from typing import Final
 
-from fuzzfarm.targets.mysql.checks import general_rules
+from fuzzfarm.targets.mysql.checks import parts
 from fuzzfarm.targets.mysql.checks.expected_answers import keeps_protocol
-from fuzzfarm.targets.mysql.inputs import commands, parameters
+from fuzzfarm.targets.mysql.inputs import parameters
 from fuzzfarm.targets.mysql.inputs.dialog import GROWTH, Dialog, note_dialog
 from fuzzfarm.targets.mysql.interface import Implementation
 from fuzzfarm.targets.toolkit import resource
@@ -43,7 +43,7 @@ def check(data: bytes, subject: Implementation) -> None:
     if subject.is_client:
         _check_client(data, subject)
     if subject.parts is not None and not (subject.is_client and zlib.crc32(data) % PARTS_ONE_IN):
-        general_rules.require(commands.wire(data), subject.parts)
+        parts.require(data, subject.parts)
 
 
 def _check_client(data: bytes, subject: Implementation) -> None:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import dataclasses
+from collections.abc import Iterable
 from typing import Final
 
 from fuzzfarm.targets.toolkit.rules import Rule, Severity
@@ -28,15 +30,34 @@ MAX_PAYLOAD_BYTES: Final = Rule(
     Severity.RESOURCES,
     needs=("max-payload-bytes",),
 )
+BOUNDED_MEMORY: Final = Rule(
+    "bounded-memory",
+    "No memory is reserved for bytes that have not arrived.",
+    _DECLARED,
+    Severity.RESOURCES,
+    needs=("bounded-memory",),
+)
+REJECTS: Final = Rule(
+    "rejects",
+    "A packet with a declared flaw gives no result.",
+    _PROTOCOL,
+    Severity.LENIENCY,
+    needs=("rejects",),
+)
 STATEMENT_ID: Final = Rule(
     "statement-id",
     "A statement ID is the four bytes after the command, in little-endian order.",
     _PROTOCOL,
 )
-WRITES: Final = Rule("writes", "A statement that writes is no read.", _MANUAL)
-READS: Final = Rule(
-    "reads", "A plain SELECT is a read, and no class depends on the case of a keyword.", _MANUAL
+WRITES: Final = Rule(
+    "writes",
+    "A statement that writes, calls stored code or administers the server is no read, in any form.",
+    _MANUAL,
 )
+READS: Final = Rule(
+    "reads", "A plain SELECT is a read, in any case and with any whitespace.", _MANUAL
+)
+CASE: Final = Rule("case", "No class depends on the case of a keyword.", _MANUAL)
 LOCKS: Final = Rule("locks", "A SELECT that locks rows is no read.", _MANUAL, needs=("locks",))
 MULTI_STATEMENTS: Final = Rule(
     "multi-statements",
@@ -44,3 +65,36 @@ MULTI_STATEMENTS: Final = Rule(
     _MANUAL,
     needs=("multi-statements",),
 )
+DECLARED_READS: Final = Rule(
+    "declared-reads", "A statement of a declared kind is a read.", _DECLARED, needs=("reads",)
+)
+DECLARED_NON_READS: Final = Rule(
+    "declared-non-reads",
+    "A statement of a declared kind is no read.",
+    _DECLARED,
+    needs=("non-reads",),
+)
+IGNORES: Final = Rule(
+    "ignores", "A read stays one in the declared forms.", _MANUAL, needs=("ignores",)
+)
+SEES_THROUGH: Final = Rule(
+    "sees-through",
+    "The declared forms hide no lock, second write, `INTO OUTFILE` or `SET GLOBAL`.",
+    _MANUAL,
+    needs=("sees-through",),
+)
+DISTRUSTS: Final = Rule(
+    "distrusts", "A SELECT in a declared form is no read.", _DECLARED, needs=("distrusts",)
+)
+DISTINGUISHES: Final = Rule(
+    "distinguishes",
+    "A statement with a declared first word has another label than an unknown one.",
+    _DECLARED,
+    needs=("distinguishes",),
+)
+
+
+def for_words(rule: Rule, words: Iterable[str], more: Iterable[str] = ()) -> Rule:
+    """Return the rule of a list feature for a case that needs these words, and further features."""
+    needs = (f"{rule.needs[0]}:{word}" for word in sorted(words))
+    return dataclasses.replace(rule, needs=(*more, *needs))

@@ -1,64 +1,50 @@
-"""Generates the packets that a client sends, for a packet reader and the parsers behind it.
-
-An input is a dialog (see `dialog.py`), so a few bytes can describe a packet of 16 MiB.
-"""
+"""Generates the packets that a client sends, for a packet reader and the parsers behind it."""
 
 from __future__ import annotations
 
 import random
 from typing import Final
 
-from fuzzfarm.targets.mysql.inputs import dialog, statements
-from fuzzfarm.targets.mysql.inputs.dialog import GROWTH, LARGE, MAX_PAYLOAD, OPTIONS_BYTES, Dialog
+from fuzzfarm.targets.mysql.inputs import dialog, framing, statements
+from fuzzfarm.targets.mysql.inputs.dialog import GROWTH, LARGE, OPTIONS_BYTES, Dialog
+from fuzzfarm.targets.mysql.inputs.framing import (
+    AFTER_ID,
+    NUMBERED,
+    NUMBERS,
+    PING,
+    PREPARE,
+    QUERY,
+    WHOLE,
+)
 from fuzzfarm.targets.toolkit import drawing
 from fuzzfarm.targets.toolkit.drawing import Draw
 from fuzzfarm.targets.toolkit.grammar import Grammar
 
-QUERY: Final = 0x03
-PREPARE: Final = 0x16
-EXECUTE: Final = 0x17
-CLOSE: Final = 0x19
-AFTER_ID: Final = {
-    EXECUTE: b"\x00\x01\x00\x00\x00",
-    0x18: b"\x00\x00data",
-    CLOSE: b"",
-    0x1A: b"",
-    0x1C: b"\x01\x00\x00\x00",
-}
-"""The commands that begin with a statement ID, each with a valid rest of its payload."""
-_IDS: Final = (1, 0, 255, 256, 65535, 65536, 1 << 24, (1 << 31) - 1, 1 << 31, (1 << 32) - 1)
-_NUMBERED: Final = b"\x02"
-"""The first option byte of a dialog whose packets are sent as they are written."""
+IDS: Final = (1, 0, 255, 256, 65535, 65536, 1 << 24, (1 << 31) - 1, 1 << 31, (1 << 32) - 1)
+REPLIES: Final = (b"\0\0\0\2\0\0\0", b"\xfe\0\0\2\0", b"\xff\x28\x04#42000No", b"\1", b"\xfb\1a")
+"""The payloads of OK, EOF, an error, a column count, and a row that begins with NULL."""
 
 
 def wire(data: bytes) -> bytes:
-    """Return the bytes that an input stands for, numbered from 0 unless it has its own numbers."""
-    decoded = Dialog.read(data)
-    if decoded.options.numbered:
-        return data[OPTIONS_BYTES:]
-    parts: list[bytes] = []
-    for packet in decoded.packets:
-        if packet.claimed >= 0:
-            parts.append(_header(packet.claimed, len(parts)) + packet.payload)
-            break
-        payload = dialog.grown(packet)
-        for start in range(0, len(payload) + 1, MAX_PAYLOAD):
-            piece = payload[start : start + MAX_PAYLOAD]
-            parts.append(_header(len(piece), len(parts)) + piece)
-    return b"".join(parts)
-
-
-def _header(length: int, number: int) -> bytes:
-    return length.to_bytes(3, "little") + bytes([number % 256])
+    """Return the commands that an input stands for, as a client sends them."""
+    return framing.wire(data)
 
 
 def build(draw: Draw) -> bytes:
     """Generate a few commands, and sometimes truncate the last one."""
     packets = [_packet(draw) for _ in range(draw.integer(1, 4))]
     if draw.chance(0.005):  # sequence numbers start again after 255
-        packets = [(b"\x0e", 0)] * 258
-    data = dialog.write(_NUMBERED if draw.chance(0.1) else b"", packets)
+        packets = [(PING, 0)] * (NUMBERS + 2)
+    data = dialog.write(_options(draw), packets)
     return data[: draw.integer(OPTIONS_BYTES, len(data))] if draw.chance(0.1) else data
+
+
+def _options(draw: Draw) -> bytes:
+    if draw.chance(0.1):
+        return NUMBERED
+    if draw.chance(0.3):
+        return WHOLE + draw.binary(0, 1)
+    return b""
 
 
 def _packet(draw: Draw) -> tuple[bytes, int]:
@@ -69,9 +55,9 @@ def _packet(draw: Draw) -> tuple[bytes, int]:
     if draw.chance(0.5):
         return bytes([draw.choice((QUERY, QUERY, PREPARE))]) + statements.routed(draw), growth
     if draw.chance(0.3):
-        return draw.binary(0, 12), growth
+        return draw.choice(REPLIES) if draw.chance(0.3) else draw.binary(0, 12), growth
     command = draw.choice(tuple(AFTER_ID))
-    number = draw.choice(_IDS).to_bytes(4, "little") if draw.chance(0.5) else draw.binary(4, 4)
+    number = draw.choice(IDS).to_bytes(4, "little") if draw.chance(0.5) else draw.binary(4, 4)
     payload = bytes([command]) + number + AFTER_ID[command]
     if draw.chance(0.3):
         payload = payload[: draw.integer(0, len(payload))]
@@ -90,6 +76,8 @@ def mutate(data: bytes, max_size: int, rng: random.Random) -> bytes:
         packets.insert(index, _packet(draw))
     elif draw.chance(0.2):
         del packets[index]
+    elif draw.chance(0.5):
+        packets[index] = (bytes([QUERY]) + statements.routed(draw), 0)
     else:
         packets[index] = (payload[:1] + statements.mutate(payload[1:], max_size, rng), growth)
     return dialog.write(data[:OPTIONS_BYTES], packets)[:max_size]

@@ -6,6 +6,7 @@ import random
 import re
 from typing import Final
 
+from fuzzfarm.targets.mysql.inputs import spelling
 from fuzzfarm.targets.toolkit import drawing, vocabulary
 from fuzzfarm.targets.toolkit.drawing import Draw
 from fuzzfarm.targets.toolkit.grammar import Grammar
@@ -21,33 +22,6 @@ _MORE: Final = (
     "TO SAVEPOINT s", "AND CHAIN", "; DELETE FROM t", "FOR  UPDATE", "UNION SELECT 2", "TABLES",
 )  # fmt: skip
 _BLANKS: Final = (" ", " ", "\t", "\n", "\r\n", "  ", "\x0b", "\x0c", "\xa0", "\u2003", "\x1c", "")
-_VALID: Final = (
-    "SELECT 1",
-    "SELECT * FROM t",
-    "SELECT a, b FROM t WHERE a = 'x'",
-    "SELECT a FROM t WHERE b = 2",
-    "SELECT 'a;b' FROM t",
-    "SHOW TABLES",
-    "INSERT INTO t VALUES (1)",
-    "INSERT INTO t SELECT * FROM u",
-    "UPDATE t SET a = (SELECT 1)",
-    "UPDATE t SET a = 'SELECT'",
-    "DELETE FROM t WHERE a = 1",
-    "REPLACE INTO t VALUES (1)",
-    "CREATE TABLE t AS SELECT 1",
-    "ALTER TABLE t ADD b INT",
-    "DROP TABLE t",
-    "TRUNCATE TABLE t",
-    "WITH w AS (SELECT 1) SELECT * FROM w",
-    "WITH w AS (SELECT 1) DELETE FROM t",
-    "WITH w AS (SELECT 1) UPDATE t SET a = 1",
-    "BEGIN",
-    "START TRANSACTION",
-    "COMMIT",
-    "ROLLBACK",
-)
-_AFTER_SELECT: Final = (" FOR UPDATE", " FOR SHARE", " LOCK IN SHARE MODE", "; DELETE FROM t", ";")
-_BEFORE: Final = (" ", "\n", "/* c */ ", "/* SELECT */ ", "#SELECT\n", "-- SELECT\n")
 _PIECES: Final = re.compile(rb"\s+|[^\s]+")
 
 
@@ -62,18 +36,10 @@ def build(draw: Draw) -> bytes:
 
 
 def routed(draw: Draw) -> bytes:
-    """Generate a valid statement, in any case and with any whitespace, or else call `build`."""
+    """Generate a valid statement, in any form, or else call `build`."""
     if draw.chance(0.2):
         return build(draw)
-    text = draw.choice(_VALID)
-    if text.startswith("SELECT") and draw.chance(0.4):
-        text += draw.choice(_AFTER_SELECT)
-    if draw.chance(0.3):
-        text = draw.choice(_BEFORE) + text
-    words = (
-        [_cased(draw, word) for word in text.split(" ")] if draw.chance(0.4) else text.split(" ")
-    )
-    return draw.choice((" ", " ", " ", "  ", "\t", "\n", "\r\n")).join(words).encode()
+    return spelling.generate(draw)[1].encode()
 
 
 def _cased(draw: Draw, text: str) -> str:
@@ -83,6 +49,8 @@ def _cased(draw: Draw, text: str) -> str:
 def mutate(data: bytes, max_size: int, rng: random.Random) -> bytes:
     """Return a new statement, or this one with a token deleted, inserted or changed."""
     draw = drawing.from_random(rng)
+    if draw.chance(0.1):
+        return routed(draw)[:max_size]
     pieces = tokens(data)
     if not pieces or draw.chance(0.4):
         return build(draw)[:max_size]

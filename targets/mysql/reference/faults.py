@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import dataclasses
 from typing import Final
 
 from fuzzfarm.targets.toolkit.kinds import Fault
 
-FAULTS: Final = {
+_ALL: Final = {
     "claimed-length": Fault(
         "memory is allocated for a packet's claimed length before its bytes arrive",
         checks=("packets",),
@@ -56,4 +57,13 @@ FAULTS: Final = {
     ),
     "first-word": Fault("only a space ends the first word of a statement", checks=("classify",)),
     "lock-case": Fault("a locking clause in lower case is missed", checks=("classify",)),
+}
+_IN_PARTS: Final = (
+    "claimed-length", "short-statement", "torn-header", "continuation", "first-word", "lock-case",
+)  # fmt: skip
+"""The bugs of the packet reader, the statement-ID parser and the classifier."""
+_OF_CLIENT: Final = "only a whole client decodes replies, writes packets and escapes values"
+FAULTS: Final = {
+    name: fault if name in _IN_PARTS else dataclasses.replace(fault, outside=_OF_CLIENT)
+    for name, fault in _ALL.items()
 }

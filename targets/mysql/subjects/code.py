@@ -15,8 +15,7 @@ from typing import Final
 from fuzzfarm.targets.frontends.pyfunction.as_subject import readers
 from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
 from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import Sampler, adapter
-from fuzzfarm.targets.mysql.checks.general_rules import messages
-from fuzzfarm.targets.mysql.inputs.commands import AFTER_ID, QUERY
+from fuzzfarm.targets.mysql.inputs.framing import AFTER_ID, QUERY, Numbering, Packet, messages
 from fuzzfarm.targets.mysql.interface import Features, Implementation, Parts, Trait
 from fuzzfarm.targets.toolkit.calls import without_addresses
 from fuzzfarm.targets.toolkit.oracles import shown
@@ -47,7 +46,9 @@ def adapt(sampler: Sampler) -> Implementation:
     code = sampler.code
     make_parts = sampler.choose(_fitting(sampler), code.missing_method())
     parts = dataclasses.replace(make_parts(), features=code.features(Features))
-    return Implementation(str(code.name), parts=parts, is_client=False, modules=code.modules)
+    return Implementation(
+        str(code.name), parts=parts, takes_commands=True, is_client=False, modules=code.modules
+    )
 
 
 def _fitting(sampler: Sampler) -> Fitting:
@@ -69,15 +70,39 @@ def _fits(values: Sequence[object]) -> bool:
     return True
 
 
+def _packets(numbering: Numbering) -> tuple[Packet, Packet]:
+    first = Packet(numbering.after(None), _FIRST)
+    return first, Packet(numbering.after(first), _SECOND)
+
+
+def _sample(numbering: Numbering) -> readers.Sample:
+    first, second = map(bytes, _packets(numbering))
+    return readers.Sample(first, second, _fits, messages)
+
+
 def _readers(sampler: Sampler) -> Fitting:
-    first = bytes([len(_FIRST), 0, 0, 0]) + _FIRST
-    second = bytes([len(_SECOND), 0, 0, 1]) + _SECOND
-    sample = readers.Sample(first, second, _fits, messages)
-    for name, reader in readers.fitting(sampler, sample):
-        yield name, functools.partial(_reader, sampler, reader, sample)
+    for numbering in Numbering:
+        for name, reader in readers.fitting(sampler, _sample(numbering)):
+            yield name, functools.partial(_reader, sampler, reader, numbering)
 
 
-def _reader(sampler: Sampler, reader: readers.Reader, sample: readers.Sample) -> Parts:
+def _numberings(sampler: Sampler, reader: readers.Reader) -> Iterator[Numbering]:
+    """Yield the numberings that the reader takes, or owes."""
+    contract = sampler.code.contract
+    # Otherwise, a reader that stops rejecting a wrong number would only gain a trait.
+    is_fixed = contract.features.get("rejects") and not contract.provides.isdisjoint(Numbering)
+    for numbering in Numbering:
+        if is_fixed and numbering not in contract.provides:
+            continue
+        sample = _sample(numbering)
+        reading = sampler.attempt(functools.partial(reader, [sample.first + sample.second]))
+        is_taken = isinstance(reading, Reading) and _fits(reading.values)
+        if sampler.owes(numbering, is_observed=is_taken):
+            yield numbering
+
+
+def _reader(sampler: Sampler, reader: readers.Reader, numbering: Numbering) -> Parts:
+    sample = _sample(numbering)
     reader = readers.under_contract(sampler, reader, sample)
 
     def read(chunks: Iterable[bytes]) -> Reading:
@@ -88,8 +113,13 @@ def _reader(sampler: Sampler, reader: readers.Reader, sample: readers.Sample) ->
         return reading
 
     first, second = map(scalars, reader([sample.first + sample.second]).values)
-    has_numbers = 0 in first and 1 in second and 0 not in second
-    return Parts(read, has_numbers=sampler.owes(Trait.SEQUENCE_NUMBERS, is_observed=has_numbers))
+    earlier, later = (packet.number for packet in _packets(numbering))
+    has_numbers = earlier in first and later in second and earlier not in second
+    return Parts(
+        read,
+        has_numbers=sampler.owes(Trait.SEQUENCE_NUMBERS, is_observed=has_numbers),
+        numberings=tuple(_numberings(sampler, reader)) or (numbering,),
+    )
 
 
 def _id_parsers(sampler: Sampler) -> Fitting:

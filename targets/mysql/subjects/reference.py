@@ -26,7 +26,18 @@ def reference() -> Implementation:
         read_packets,
         has_numbers=True,
         statement_id=packets.parse_stmt_id,
-        features=Features(max_payload_bytes=1 << 30, joins=True),
+        label=lambda text: classify_mysql_query(text.encode()),
+        read_label="read",
+        features=Features(
+            max_payload_bytes=1 << 30,
+            joins=True,
+            empty_packets=True,
+            reads=("clauses", "subqueries", "union", "show", "describe", "desc", "explain"),
+            non_reads=("for-update", "for-share", "transactions", "set", "empty", "unknown"),
+            ignores=("case", "whitespace", "names"),
+            sees_through=("case",),
+            distinguishes=("begin", "start", "commit", "rollback"),
+        ),
     )
     return Implementation(
         name="reference",

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import functools
 import re
 from collections.abc import Callable
 from typing import Final
 
 from fuzzfarm.targets.mysql.checks.expected_class import TOO_COMPLEX
-from fuzzfarm.targets.mysql.interface import Implementation
+from fuzzfarm.targets.mysql.interface import Implementation, Parts
 
 _PLAIN: Final = re.compile(rb"(?i)(?:select|insert|update|delete|replace)[ \t\r\n][^;(\\'\"`#/-]*")
 """Statements on which sqlparse and the contract must agree: a leading keyword and no nesting."""
@@ -17,8 +18,18 @@ _OPERAND: Final = re.compile(r"(?i)\w+\s+(?:\.(?!\d)|:[:=]|AT\s+TIME\s+ZONE\b)")
 
 def sqlparse() -> Implementation:
     """Return an adapter that only classifies statements, using sqlparse."""
+    classify = functools.lru_cache(maxsize=1)(by_sqlparse())
+
+    def label(text: str) -> str | None:
+        # sqlparse knows no dialects, so it cannot answer for MySQL's own kinds of comments.
+        return None if "/*!" in text or "#" in text else classify(text.encode())
+
     return Implementation(
-        name="sqlparse", classify=by_sqlparse(), expected_class=_expected, is_client=False
+        name="sqlparse",
+        classify=classify,
+        expected_class=_expected,
+        parts=Parts(label=label, read_label="read"),
+        is_client=False,
     )
 
 

@@ -1,0 +1,155 @@
+"""Judges the label that a classifier gives a statement."""
+
+from __future__ import annotations
+
+import re
+from typing import Final, NamedTuple
+
+from fuzzfarm.targets.mysql.checks import rules
+from fuzzfarm.targets.mysql.inputs import catalog, kinds
+from fuzzfarm.targets.mysql.inputs.kinds import Form, Kind
+from fuzzfarm.targets.mysql.inputs.lookup import Statement, look_up
+from fuzzfarm.targets.mysql.interface import Features, Parts
+from fuzzfarm.targets.toolkit.notes import note
+from fuzzfarm.targets.toolkit.oracles import Violation, shown
+from fuzzfarm.targets.toolkit.rules import Rule
+
+UNKNOWN: Final = catalog.STATEMENTS[Kind.UNKNOWN][0]
+_CALLED: Final = {
+    Kind.SELECT: "a plain SELECT",
+    Kind.WRITE: "a write",
+    Kind.STORED_CODE: "a call of stored code",
+    Kind.ADMINISTRATION: "an administrative statement",
+    **dict.fromkeys(kinds.LOCKING, "a SELECT that locks rows"),
+    **dict.fromkeys(kinds.HARMFUL, "a query whose second statement writes"),
+}
+"""The subjects of the messages, and so of the crash keys. All other kinds share one."""
+_ONLY_WORDS: Final = re.compile(
+    r"(?i)(?:select|insert|update|delete|show|begin|start|commit|rollback)\b[a-z0-9 *,=()]*",
+    re.ASCII,
+)
+
+
+class _Demand(NamedTuple):
+    rule: Rule
+    is_read: bool
+
+
+def require(text: str, parts: Parts) -> None:
+    """Raise Violation if the label contradicts the statement's kind or a declared feature."""
+    assert parts.label is not None
+    note("statement", text)
+    label = parts.label(text)
+    if (statement := look_up(text)) is None:
+        rules.WRITES.excuse("not-in-catalog")
+    elif (demand := _demand(statement, parts.features)) is None:
+        rules.READS.excuse("not-declared")
+    else:
+        with demand.rule:
+            if (label == parts.read_label) != demand.is_read:
+                raise Violation(_summary(text, statement, demand, parts), shown(text), actual=label)
+    _require_distinct(text, label, parts)
+    _require_any_case(text, label, parts)
+
+
+def _demand(statement: Statement, features: Features) -> _Demand | None:
+    """Return the rule that settles a statement's class, with the features that it needs."""
+    kind, forms = statement.kind, statement.forms
+    if kind in kinds.WRITING:
+        return _Demand(rules.WRITES, is_read=False)
+    if kind is Kind.SELECT:
+        forms = forms.difference(kinds.LAYOUT)
+        if len(forms) == 1 and forms.issubset(features.distrusts):
+            return _Demand(rules.for_words(rules.DISTRUSTS, forms), is_read=False)
+        plain = _Demand(rules.READS, is_read=True)
+    elif coarse := coarse_rule(kind, features):
+        forms = forms.difference(kinds.LAYOUT, [Form.SEMICOLON])
+        if not statement.has_inner_comment:
+            forms = forms.difference(kinds.COMMENTS, [Form.COMMENT_TEXT])
+        plain = _Demand(coarse, is_read=False)
+    elif kind in features.non_reads:
+        plain = _Demand(rules.for_words(rules.DECLARED_NON_READS, [kind]), is_read=False)
+    elif kind in features.reads:
+        plain = _Demand(rules.for_words(rules.DECLARED_READS, [kind]), is_read=True)
+    else:
+        return None
+    return _in_forms(plain, kind, forms, features) if forms else plain
+
+
+def coarse_rule(kind: Kind, features: Features) -> Rule | None:
+    """Return the rule of a declared feature that implies a word of `non-reads`."""
+    if features.locks and kind in kinds.LOCKING:
+        return rules.LOCKS
+    if features.multi_statements and kind is Kind.SECOND_WRITE:
+        return rules.MULTI_STATEMENTS
+    return None
+
+
+def _in_forms(
+    plain: _Demand, kind: Kind, forms: frozenset[Form], features: Features
+) -> _Demand | None:
+    if plain.is_read and kind in kinds.QUERIES and forms.issubset(features.ignores):
+        rule = rules.IGNORES
+    elif not plain.is_read and kind in kinds.LIKE_QUERIES and forms.issubset(features.sees_through):
+        rule = rules.SEES_THROUGH
+    else:
+        return None
+    return _Demand(rules.for_words(rule, forms, plain.rule.needs), plain.is_read)
+
+
+def _summary(text: str, statement: Statement, demand: _Demand, parts: Parts) -> str:
+    """Name the cause of a wrong label, which is the form if a simpler spelling is right."""
+
+    def is_right(simpler: str) -> bool:
+        assert parts.label is not None
+        return (parts.label(simpler) == parts.read_label) == demand.is_read
+
+    if demand.rule.name == rules.DISTRUSTS.name:
+        return "classify: a SELECT in a distrusted form counts as a read"
+    if demand.rule is rules.READS:
+        # Leading spaces keep the key that stored crashes have for them.
+        simpler = " ".join(text.split())
+        if simpler != text.lstrip(" ") and is_right(simpler):
+            return "classify: whitespace turns a SELECT into no read"
+    elif demand.is_read:
+        if statement.forms and is_right(statement.plain):
+            return "classify: an ignored form turns a read into no read"
+    elif statement.has_inner_comment and is_right(statement.plain):
+        return "classify: a comment makes a statement count as a read"
+    if demand.is_read:
+        called = _CALLED[Kind.SELECT] if statement.kind is Kind.SELECT else "a declared read"
+        return f"classify: {called} counts as no read"
+    return f"classify: {_CALLED.get(statement.kind, 'a declared non-read')} counts as a read"
+
+
+def _require_distinct(text: str, label: object, parts: Parts) -> None:
+    assert parts.label is not None
+    verb = text.partition(" ")[0].lower()
+    if verb not in parts.features.distinguishes or text != catalog.OF_VERB[verb]:
+        return
+    with rules.for_words(rules.DISTINGUISHES, [verb]):
+        if label == parts.label(UNKNOWN):
+            raise Violation(
+                "classify: a known statement gets the label of an unknown one",
+                f"{text!r} and {UNKNOWN!r}",
+                actual=label,
+            )
+
+
+def _require_any_case(text: str, label: object, parts: Parts) -> None:
+    assert parts.label is not None
+    if text.isupper() or not _ONLY_WORDS.fullmatch(text):
+        return
+    upper = parts.label(text.upper())
+    with rules.CASE:
+        if upper == label:
+            return
+        if repr(upper) != repr(label) and repr(upper).upper() == repr(label).upper():
+            rules.CASE.excuse("quotes-the-statement")
+            return
+        raise Violation(
+            "classify: the class depends on the case of a keyword",
+            f"{text!r} and {text.upper()!r}",
+            expected=upper,
+            actual=label,
+        )

@@ -1,0 +1,216 @@
+"""Judges the packets that a reader returns for a stream."""
+
+from __future__ import annotations
+
+import zlib
+from collections.abc import Iterator
+from typing import Final
+
+from fuzzfarm.targets.mysql.checks import rules
+from fuzzfarm.targets.mysql.inputs import framing
+from fuzzfarm.targets.mysql.inputs.dialog import HEADER_BYTES, MAX_PAYLOAD
+from fuzzfarm.targets.mysql.inputs.framing import Packet
+from fuzzfarm.targets.mysql.interface import Features, Flaw, Parts
+from fuzzfarm.targets.toolkit import resource
+from fuzzfarm.targets.toolkit.notes import note
+from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.results import Reading, cause_in
+from fuzzfarm.targets.toolkit.rules import depends_on
+from fuzzfarm.targets.toolkit.values import scalars
+
+MODEST_BYTES: Final = 4096
+"""The size of a payload that a reader must accept if it declares no limit."""
+_BOUNDARY: Final = "packets: the reader finds the wrong end of a packet"
+"""The one crash key for the several ways in which a misread length shows."""
+_ERROR: Final = b"\xff"
+_PEAK_BYTES: Final = 2 << 20
+"""The memory that a reader may use for a stream of modest size."""
+
+
+def require(data: bytes, parts: Parts) -> None:
+    """Raise Violation if the reader misreads an input in one of the numberings that it takes."""
+    assert parts.read_packets is not None
+    limit = parts.features.max_payload_bytes
+    if limit and data.startswith(framing.AT_LIMIT):
+        depends_on("max-payload-bytes")
+    is_whole = data.startswith((framing.WHOLE, framing.AT_LIMIT))
+    previous = None
+    for numbering in parts.numberings:
+        stream = framing.wire(data, numbering, limit)
+        if stream == previous:
+            continue
+        packets, rest = framing.split(stream)
+        for chunks in [[stream]] if is_whole or previous else _cuttings(stream):
+            note("sent", chunks)
+            with rules.PACKETS:
+                reading = parts.read_packets(chunks)
+                _require_packets(packets, rest, reading, parts)
+            _require_rejection(packets, reading, parts)
+        _require_bounded(stream, rest, parts)
+        if len(stream) >= MAX_PAYLOAD:
+            return  # a second reading would take too long
+        previous = stream
+
+
+def _cuttings(stream: bytes) -> Iterator[list[bytes]]:
+    """Yield the stream in one piece, and in chunks whose size depends on its content."""
+    yield [stream]
+    size = max(1 + zlib.crc32(stream[:64]) % 7, len(stream) // 40)
+    if size < len(stream) < MAX_PAYLOAD:
+        yield [stream[start : start + size] for start in range(0, len(stream), size)]
+
+
+def _require_packets(packets: list[Packet], rest: bytes, reading: Reading, parts: Parts) -> None:
+    values, owed = reading.values, _joined(packets, reading, parts.features)
+    if any(0 < parts.features.max_payload_bytes < len(packet.payload) for packet in owed):
+        rules.MAX_PAYLOAD_BYTES.count()
+    if parts.features.empty_packets and not all(packet.payload for packet in owed):
+        depends_on("empty-packets")
+    for index, (packet, value) in enumerate(zip(owed, values, strict=False)):
+        if not packet.payload and not parts.features.empty_packets:
+            rules.PACKETS.excuse("may-skip-empty")
+            return
+        if 0 < parts.features.max_payload_bytes < len(packet.payload):
+            raise rules.MAX_PAYLOAD_BYTES.broken(
+                Violation("packets: the reader returns a payload beyond max-payload-bytes")
+            )
+        _require_content(index, packet, value, parts)
+    if len(values) > len(owed):
+        raise Violation(
+            "packets: the reader returns a packet that has not arrived completely",
+            f"the stream has {len(owed)} complete ones",
+            key=_BOUNDARY,
+            actual=values[len(owed)],
+        )
+    if not _must_accept(packets, rest, parts):
+        rules.PACKETS.excuse("may-reject")
+        return
+    if any(len(packet.payload) > MODEST_BYTES for packet in owed[len(values) :]):
+        depends_on("max-payload-bytes", "joins")
+    if reading.rejection is not None:
+        raise Violation(
+            "packets: the reader rejects valid packets",
+            reading.rejection,
+            key=f"packets: the reader rejects valid packets: {cause_in(reading.rejection)}",
+        )
+    if len(values) < len(owed):
+        raise Violation(
+            "packets: the reader loses a complete packet",
+            key=_BOUNDARY,
+            expected=len(owed),
+            actual=len(values),
+        )
+
+
+def _joined(packets: list[Packet], reading: Reading, features: Features) -> list[Packet]:
+    """Return the packets as the reader must return them: continued ones joined, if it does that."""
+    index = next((at for at, each in enumerate(packets) if len(each.payload) == MAX_PAYLOAD), None)
+    if index is None:
+        return packets
+    if not 0 < features.max_payload_bytes <= MAX_PAYLOAD:
+        depends_on("joins")
+    is_apart = packets[index].payload in scalars(reading.values[index : index + 1])
+    if is_apart and not features.joins:
+        return packets
+    joined, pieces = [], []
+    for packet in packets:
+        pieces.append(packet.payload)
+        if len(packet.payload) < MAX_PAYLOAD:
+            joined.append(Packet(packet.number, b"".join(pieces)))
+            pieces = []
+    return joined
+
+
+def _require_content(index: int, packet: Packet, value: object, parts: Parts) -> None:
+    found = scalars(value)
+    # A reader may keep the header, or return the command byte on its own.
+    forms = [packet.payload]
+    if packet.payload and packet.payload[0] in found:
+        forms.append(packet.payload[1:])
+    has_payload = any(
+        item in forms or (len(packet.payload) < MAX_PAYLOAD and item[HEADER_BYTES:] == forms[0])
+        for item in found
+        if isinstance(item, bytes)
+    )
+    if not has_payload:
+        raise Violation(
+            "packets: the reader returns a wrong payload",
+            f"packet {index} has {len(packet.payload):,} bytes",
+            key=_BOUNDARY,
+            expected=packet.payload[:200],
+            actual=value,
+        )
+    if not parts.has_numbers or len(packet.payload) >= MAX_PAYLOAD:
+        return
+    with rules.SEQUENCE_NUMBERS:
+        if packet.number not in found:
+            raise Violation(
+                "packets: the reader returns a wrong sequence number",
+                expected=packet.number,
+                actual=value,
+            )
+
+
+def _must_accept(packets: list[Packet], rest: bytes, parts: Parts) -> bool:
+    """Return whether no limit, sequence number or error packet gives a reason to reject."""
+    features = parts.features
+    limit = features.max_payload_bytes or (1 << 30 if features.joins else MODEST_BYTES)
+    if rest:  # the error for a truncated packet may take the earlier ones with it
+        return False
+    size = 0
+    for packet in packets:
+        if not size and packet.payload.startswith(_ERROR):
+            return False
+        size += len(packet.payload)
+        if size > limit or not (size or features.empty_packets):
+            return False
+        if len(packet.payload) < MAX_PAYLOAD:
+            size = 0
+    pairs = list(zip([None, *packets], packets, strict=False))
+    return any(
+        all(packet.number == numbering.after(previous) for previous, packet in pairs)
+        for numbering in parts.numberings
+    )
+
+
+def _flaw(previous: Packet | None, packet: Packet, parts: Parts) -> Flaw | None:
+    allowed = [numbering.after(previous) for numbering in parts.numberings]
+    if packet.number in allowed:
+        return None
+    if previous is None:
+        return Flaw.FIRST_NUMBER
+    if len(previous.payload) == MAX_PAYLOAD:
+        return Flaw.CONTINUATION_NUMBER
+    return Flaw.LOW_NUMBER if packet.number < max(allowed) else Flaw.HIGH_NUMBER
+
+
+def _require_rejection(packets: list[Packet], reading: Reading, parts: Parts) -> None:
+    """Raise Violation if the reader goes on at the first wrong sequence number."""
+    if not parts.features.rejects:
+        return
+    for index, packet in enumerate(packets):
+        flaw = _flaw(packets[index - 1] if index else None, packet, parts)
+        if flaw is None:
+            continue
+        # A client may accept an error with any number, because a server can send one at any time.
+        if flaw in parts.features.rejects and not packet.payload.startswith(_ERROR):
+            with rules.for_words(rules.REJECTS, [flaw]):
+                if len(reading.values) > len(_joined(packets[:index], reading, parts.features)):
+                    raise Violation(
+                        "packets: the reader accepts a wrong sequence number",
+                        f"packet {index} has the number {packet.number}",
+                    )
+        return
+
+
+def _require_bounded(stream: bytes, rest: bytes, parts: Parts) -> None:
+    read, claimed = parts.read_packets, int.from_bytes(rest[:3], "little")
+    assert read is not None
+    if not parts.features.bounded_memory or claimed <= _PEAK_BYTES or len(stream) > MODEST_BYTES:
+        return
+    with rules.BOUNDED_MEMORY:
+        if resource.peak(lambda: read([stream])) > _PEAK_BYTES:
+            raise Violation(
+                "packets: memory not bounded by the bytes received",
+                f"a header claims {claimed:,} bytes, of which {len(rest[HEADER_BYTES:])} arrive",
+            )

@@ -1,0 +1,105 @@
+"""The kinds of statements, and the forms in which one statement can be written."""
+
+from __future__ import annotations
+
+import enum
+from typing import Final
+
+
+class Kind(enum.StrEnum):
+    """A group of statements in `catalog.py` that a classifier usually treats alike."""
+
+    SELECT = "select"
+    WRITE = "write"
+    STORED_CODE = "stored-code"
+    ADMINISTRATION = "administration"
+    CLAUSES = "clauses"
+    SUBQUERIES = "subqueries"
+    UNION = "union"
+    WITH = "with"
+    PARENTHESES = "parentheses"
+    TABLE = "table"
+    VALUES = "values"
+    KEYWORD_FUNCTIONS = "keyword-functions"
+    SHOW = "show"
+    SHOW_CREATE = "show-create"
+    DESCRIBE = "describe"
+    DESC = "desc"
+    EXPLAIN = "explain"
+    EXPLAIN_ANALYZE = "explain-analyze"
+    EXPLAIN_WRITE = "explain-write"
+    CHECK = "check"
+    USE = "use"
+    SET = "set"
+    SET_SESSION = "set-session"
+    SET_GLOBAL = "set-global"
+    TRANSACTIONS = "transactions"
+    START_TRANSACTION = "start-transaction"
+    TRANSACTION_OPTIONS = "transaction-options"
+    SAVEPOINTS = "savepoints"
+    PREPARE = "prepare"
+    HANDLER = "handler"
+    TABLE_LOCKS = "table-locks"
+    FOR_UPDATE = "for-update"
+    FOR_SHARE = "for-share"
+    SHARE_MODE = "share-mode"
+    NAMED_LOCKS = "named-locks"
+    INTO_OUTFILE = "into-outfile"
+    INTO_DUMPFILE = "into-dumpfile"
+    INTO_VARIABLE = "into-variable"
+    SESSION_FUNCTIONS = "session-functions"
+    DELAYS = "delays"
+    LOAD_FILE = "load-file"
+    EMPTY = "empty"
+    UNKNOWN = "unknown"
+    SECOND_READ = "second-read"
+    SECOND_WRITE = "second-write"
+    SECOND_OTHER = "second-other"
+
+
+class Form(enum.StrEnum):
+    """A difference from a statement's plain spelling that does not change its kind.
+
+    Trials run in this order, so each form comes after those that its examples also have.
+    """
+
+    CASE = "case"
+    WHITESPACE = "whitespace"
+    SEMICOLON = "semicolon"
+    BLOCK_COMMENTS = "block-comments"
+    DASH_COMMENTS = "dash-comments"
+    HASH_COMMENTS = "hash-comments"
+    EXECUTABLE_COMMENTS = "executable-comments"
+    NO_SPACES = "no-spaces"
+    COMMENT_TEXT = "comment-text"
+    """Keywords, quotes or other signs in a comment."""
+    NAMES = "names"
+    """A keyword as a part of a name, as in `last_update`."""
+    STRING_WORDS = "string-words"
+    STRING_SIGNS = "string-signs"
+    QUOTED_NAMES = "quoted-names"
+    DOUBLE_QUOTES = "double-quotes"
+    BACKSLASHES = "backslashes"
+
+
+WRITING: Final = (Kind.WRITE, Kind.STORED_CODE, Kind.ADMINISTRATION)
+"""The kinds that no classifier may count as reads."""
+OPEN: Final = tuple(kind for kind in Kind if kind not in (Kind.SELECT, *WRITING))
+"""The kinds on which routers and guards differ."""
+HARMFUL: Final = (Kind.SECOND_WRITE, Kind.SECOND_OTHER)
+"""The open kinds that a classifier may overlook, but cannot promise to count as reads."""
+LOCKING: Final = (Kind.FOR_UPDATE, Kind.FOR_SHARE, Kind.SHARE_MODE)
+QUERIES: Final = (Kind.SELECT, Kind.WITH, Kind.SHOW, Kind.EXPLAIN)
+"""The kinds to which the feature `ignores` applies."""
+LIKE_QUERIES: Final = (Kind.SECOND_WRITE, *LOCKING, Kind.INTO_OUTFILE, Kind.SET_GLOBAL)
+"""The kinds to which `sees-through` applies. Their first word does not show their effect."""
+LAYOUT: Final = (Form.CASE, Form.WHITESPACE)
+COMMENTS: Final = (Form.BLOCK_COMMENTS, Form.DASH_COMMENTS, Form.HASH_COMMENTS)
+SUSPICIOUS: Final = (Form.SEMICOLON, *COMMENTS, Form.EXECUTABLE_COMMENTS)
+"""The forms on which a guard may fail closed."""
+VERBS: Final = (
+    "insert", "replace", "update", "delete", "create", "alter", "drop", "truncate", "rename",
+    "call", "grant", "revoke", "show", "describe", "explain", "use", "set", "begin", "start",
+    "commit", "rollback",
+)  # fmt: skip
+"""The first words for which a classifier may have further labels."""

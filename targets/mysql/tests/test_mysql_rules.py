@@ -1,0 +1,242 @@
+"""Each rule finds a wrong part, and what the trials save gives correct parts no alarm."""
+
+import contextlib
+import re
+import types
+
+import pytest
+
+from fuzzfarm.targets.frontends.pyfunction.as_subject.feature_trials import Effort, FeatureTrials
+from fuzzfarm.targets.mysql import TARGET
+from fuzzfarm.targets.mysql.checks import classify, parts, rules
+from fuzzfarm.targets.mysql.inputs import examples
+from fuzzfarm.targets.mysql.inputs.dialog import MAX_PAYLOAD
+from fuzzfarm.targets.mysql.reference.classify import classify_mysql_query
+from fuzzfarm.targets.mysql.reference.packets import PacketReader, parse_stmt_id
+from fuzzfarm.targets.mysql.subjects.code_trials import TRIALS
+from fuzzfarm.targets.mysql.subjects.reference import reference
+from fuzzfarm.targets.mysql.subjects.sqlparse_types import sqlparse
+from fuzzfarm.targets.mysql.tests import test_mysql_own_code as samples
+from fuzzfarm.targets.tests import own_code
+from fuzzfarm.targets.toolkit import faults, features
+from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.rules import counts
+
+pytestmark = pytest.mark.integration
+INERT = re.compile(
+    r"""(?s)'(\\.|[^'\\])*'|"(\\.|[^"\\])*"|`[^`]*`|/\*!\d*|/\*.*?\*/|(#|--(?=\s))[^\n]*"""
+)
+
+
+def next_packet(stream):
+    with contextlib.suppress(ConnectionError):
+        return samples.from_stream(stream)
+    return None
+
+
+class Replies:
+    first = 1
+
+    def __init__(self, stream):
+        self.stream = stream
+        self.number = self.first
+
+    def following(self, _size):
+        return (self.number + 1) % 256
+
+    def read(self):
+        if (packet := next_packet(self.stream)) is None:
+            return None
+        number, payload = packet
+        if number != self.number:
+            raise ValueError("out of order")
+        self.number = self.following(len(payload))
+        return payload
+
+
+class Commands(Replies):
+    first = 0
+
+    def following(self, size):
+        return self.number + 1 if size == MAX_PAYLOAD else 0
+
+    def read(self):
+        return super().read()
+
+
+class NeverWraps(Replies):
+    def following(self, _size):
+        return self.number + 1
+
+    def read(self):
+        return super().read()
+
+
+def reserving(stream):
+    return next_packet(types.SimpleNamespace(read=lambda size: stream.read(len(bytearray(size)))))
+
+
+def limited(stream):
+    packet = next_packet(stream)
+    if packet and len(packet[1]) > 5000:
+        raise ValueError("too long")
+    return packet
+
+
+def small_ids(payload):
+    return (
+        samples.statement_id(payload)
+        if payload[2:5] == b"\0\0\0" or payload[1:2] == b"\1"
+        else None
+    )
+
+
+def router(sql):
+    words = " ".join(re.findall(r"\w+|;", INERT.sub(" ", sql).upper())).rstrip("; ")
+    if re.match(r"(BEGIN|START TRANSACTION|COMMIT|ROLLBACK)\b", words):
+        return "transaction"
+    if re.search(r";|\b(UPDATE|DELETE|SHARE|INTO)\b", words):
+        return "primary"
+    return "replica" if re.match(r"(SELECT|WITH|SHOW)\b", words) else "primary"
+
+
+def wary_guard(sql):
+    if re.search(r"/\*|--|#|;", sql) or not samples.first_word(sql):
+        raise ValueError("not allowed")
+    return True
+
+
+def quoting_guard(sql):
+    return "" if samples.first_word(sql) else f"not allowed: {sql[:20]}"
+
+
+def quotes_and_minds_case(sql):
+    return sql == "BEGIN" or quoting_guard(sql)
+
+
+def needs_a_space(sql):
+    return sql.startswith("SELECT ")
+
+
+def few_verbs(sql):
+    return bool(re.search(r"(?i)\b(insert|update|delete|load\s+data)\b", sql))
+
+
+WRONG = [
+    (rules.PACKETS, NeverWraps.read, ""),
+    (rules.PACKETS, limited, "max-payload-bytes=5001"),
+    (rules.SEQUENCE_NUMBERS, samples.signed_number, ""),
+    (rules.MAX_PAYLOAD_BYTES, limited, "max-payload-bytes=4999"),
+    (rules.BOUNDED_MEMORY, reserving, "bounded-memory"),
+    (rules.REJECTS, samples.from_stream, "rejects=low-number"),
+    (rules.REJECTS, samples.statement_id, "rejects=other-command"),
+    (rules.STATEMENT_ID, samples.signed_id, ""),
+    (rules.WRITES, few_verbs, ""),
+    (rules.READS, needs_a_space, ""),
+    (rules.CASE, quotes_and_minds_case, ""),
+    (rules.LOCKS, wary_guard, "locks"),
+    (rules.MULTI_STATEMENTS, quoting_guard, "multi-statements"),
+    (rules.DECLARED_READS, router, "reads=explain"),
+    (rules.DECLARED_NON_READS, router, "non-reads=show"),
+    (rules.IGNORES, wary_guard, "ignores=string-signs"),
+    (rules.SEES_THROUGH, samples.careful, "multi-statements&sees-through=block-comments"),
+    (rules.DISTRUSTS, router, "distrusts=hash-comments"),
+    (rules.DISTINGUISHES, router, "distinguishes=insert"),
+]
+IN_REFERENCE = {
+    "claimed-length": (PacketReader, "bounded-memory"),
+    "short-statement": (parse_stmt_id, ""),
+    "torn-header": (PacketReader, ""),
+    "continuation": (PacketReader, "joins"),
+    "first-word": (classify_mysql_query, ""),
+    "lock-case": (classify_mysql_query, "non-reads=for-update&sees-through=case"),
+}
+
+
+def test_the_cases_cover_all_rules_and_injected_bugs():
+    assert {rule for rule, _, _ in WRONG} == set(own_code.rules_of("mysql"))
+    assert set(IN_REFERENCE) == {name for name, bug in TARGET.faults.items() if not bug.outside}
+
+
+@pytest.mark.parametrize(("rule", "code", "declarations"), WRONG)
+def test_a_wrong_part_breaks_its_rule(rule, code, declarations):
+    assert own_code.breaks("mysql", code, declarations, rule)
+
+
+@pytest.mark.parametrize(
+    ("rule", "excuse", "code"),
+    [
+        (rules.PACKETS, "may-reject", NeverWraps.read),
+        (rules.PACKETS, "may-skip-empty", NeverWraps.read),
+        (rules.STATEMENT_ID, "may-reject", small_ids),
+        (rules.WRITES, "not-in-catalog", few_verbs),
+        (rules.READS, "not-declared", needs_a_space),
+        (rules.CASE, "quotes-the-statement", quotes_and_minds_case),
+    ],
+)
+def test_a_wrong_part_is_found_although_some_cases_are_excused(rule, excuse, code):
+    before = counts[rule.key_of(excuse)]
+    assert rule.name in {error.rule for error, _ in own_code.errors("mysql", code, executions=50)}
+    assert counts[rule.key_of(excuse)] > before
+
+
+@pytest.mark.parametrize("name", IN_REFERENCE)
+def test_an_injected_bug_is_found_in_the_users_code(name):
+    assert own_code.failures("mysql", *IN_REFERENCE[name], executions=0) == {}
+    with faults.planted(name):
+        assert any(own_code.errors("mysql", *IN_REFERENCE[name], executions=0))
+
+
+@pytest.mark.parametrize(
+    ("code", "expected"),
+    [
+        (Replies.read, {"rejects:low-number", "rejects:first-number", "empty-packets"}),
+        (Commands.read, {"rejects:high-number", "rejects:continuation-number"}),
+        (limited, {"max-payload-bytes", "bounded-memory"}),
+        (router, {"reads:with", "locks", "sees-through:backslashes", "distinguishes:begin"}),
+        (wary_guard, {"non-reads:with", "distrusts:dash-comments", "multi-statements"}),
+        (quoting_guard, {"reads:show", "ignores:string-words"}),
+    ],
+)
+def test_a_correct_part_passes_with_the_features_that_its_trials_find(code, expected):
+    (job,), subject = own_code.jobs("mysql", code)
+    job.subject.described.settings["own"] = [__name__, samples.__name__]
+    trying = FeatureTrials(TARGET, job.subject, [], (), contextlib.nullcontext)
+    list(trying.run(list(TRIALS.features(subject)), Effort(300, 60.0)))
+    assert expected <= set(map(features.name_in, features.held(trying.results.values())))
+    saved = trying.adapted()
+    for data in own_code._inputs(job, 400):
+        parts.require(data, saved.parts)
+    for data in TRIALS.valid_inputs(saved, ()):
+        TRIALS.send(saved, data)
+
+
+@pytest.mark.parametrize(
+    ("code", "text", "key"),
+    [
+        (needs_a_space, "select 0", "a plain SELECT counts as no read"),
+        (needs_a_space, " SELECT 1", "a plain SELECT counts as no read"),
+        (needs_a_space, "\nSELECT 1", "whitespace turns a SELECT into no read"),
+        (few_verbs, "#x\nreplace into t '", "a write counts as a read"),
+        (few_verbs, "CALL p", "a call of stored code counts as a read"),
+        (few_verbs, "LOCK TABLES users WRITE", "an administrative statement counts as a read"),
+        (
+            few_verbs,
+            "LOAD/**/DATA INFILE 'rows' INTO TABLE t",
+            "a comment makes a statement count as a read",
+        ),
+    ],
+)
+def test_a_key_names_the_cause(code, text, key):
+    with pytest.raises(Violation) as caught:
+        classify.check(examples.query(text), own_code.jobs("mysql", code)[1])
+    assert caught.value.oracle == f"classify: {key}"
+
+
+def test_the_examples_pass_on_our_subjects():
+    ours, library = reference(), sqlparse()
+    for data in examples.examples("packets"):
+        parts.require(data, ours.parts)
+    for text in examples.statements():
+        classify.check(text.encode(), ours)
+        classify.check(text.encode(), library)
