@@ -178,7 +178,8 @@ def test_a_new_rejection_fails_the_gate_unless_declared(tmp_path, name, line, co
 def test_features_are_tried_and_only_their_changes_are_shown_later(tmp_path):
     project = Project(tmp_path, "classifier", edit=('"select")', '"select") and ";" not in sql'))
     first = project.run(0)
-    assert project.verdicts() == {"locks = true": "differs", "multi-statements = true": "holds"}
+    verdicts = project.verdicts()
+    assert (verdicts["locks = true"], verdicts["multi-statements = true"]) == ("differs", "holds")
     assert "FOR UPDATE" in " ".join(first.split())
     assert "next: fuzz run mysql --save" in first
     assert "the contract of" not in project.run(0)

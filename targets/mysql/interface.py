@@ -17,12 +17,18 @@ from fuzzfarm.targets.toolkit.results import Reading
 
 
 class Trait(enum.StrEnum):
-    """The abilities of the code that samples show, and that it must keep, as each `Numbering`."""
+    """The abilities of the code that samples show, and that it must keep."""
 
     BYTE_COUNT = "byte-count"
     """A reader finds the end of each packet in a stream."""
     SEQUENCE_NUMBERS = "sequence-numbers"
     """A reader returns the sequence number of each packet."""
+    COUNTS_FROM_0 = Numbering.EXCHANGE.value
+    """A reader takes packets that are numbered upwards from 0."""
+    COUNTS_FROM_1 = Numbering.REPLY.value
+    """A reader takes the packets of a reply, which are numbered upwards from 1."""
+    RESTARTS_AT_0 = Numbering.COMMANDS.value
+    """A reader takes commands, each of which has the number 0."""
     ID_AFTER_COMMAND = "id-after-command"
     """A parser finds the statement ID after the command byte."""
     ID_AT_START = "id-at-start"

@@ -47,9 +47,21 @@ def require(text: str, parts: Parts) -> None:
     else:
         with demand.rule:
             if (label == parts.read_label) != demand.is_read:
+                if demand.rule.name == rules.IGNORES.name and statement.kind is Kind.SELECT:
+                    _require_layout(statement, parts)
                 raise Violation(_summary(text, statement, demand, parts), shown(text), actual=label)
     _require_distinct(text, label, parts)
     _require_any_case(text, label, parts)
+
+
+def _require_layout(statement: Statement, parts: Parts) -> None:
+    """Judge a SELECT's layout alone, so that a bug with that is not blamed on another form."""
+    plain = statement.plain
+    if Form.CASE in statement.forms:
+        require(plain.title(), parts)
+    if Form.WHITESPACE in statement.forms:
+        for blank in "\n\t\r":
+            require(f" {plain}".replace(" ", blank), parts)
 
 
 def _demand(statement: Statement, features: Features) -> _Demand | None:

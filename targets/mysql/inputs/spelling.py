@@ -25,7 +25,7 @@ PLAIN: Final = {
     **STATEMENTS,
     Kind.SECOND_READ: ("SELECT 1; SELECT 1", f"{_SELECT}; SELECT 1; SELECT * FROM t"),
     Kind.SECOND_WRITE: (
-        f"{_SELECT}; {COMMON_WRITES[0]}",
+        f"{_SELECT}; {COMMON_WRITES[1]}",
         *(f"SELECT 1; {write}" for write in COMMON_WRITES),
         "SELECT 1; SELECT 1; DROP TABLE t",
         "SELECT 1; DROP TABLE t; SELECT 1",

@@ -23,8 +23,8 @@ ONLY_MYSQL = re.compile(
     r"|SPATIAL|FOR SHARE|EXPLAIN ANALYZE|PERSIST|DEFAULT ROLE|RESOURCE|INSTANCE|COMPONENT"
     r"|REPLICATION"
 )
-MISSING_OBJECT = {"KILL": 1094, "CACHE": 1284}
-"""The statements that fail for their unknown thread or cache before any other reason."""
+OTHER_ENDINGS = {"KILL": 1094, "CACHE": 1284, "REPAIR": None}
+"""The statements that fail for an unknown thread or cache, or that MariaDB lets a replica run."""
 
 
 def generated(count):
@@ -107,7 +107,7 @@ def is_expected(statement, error):
         return error == SYNTAX_ERROR
     if statement.kind in (*kinds.WRITING, *kinds.HARMFUL, Kind.INTO_OUTFILE, Kind.SET_GLOBAL):
         verb = statement.plain.rpartition("; ")[2].split()[0]
-        return error in (*DENIED, MISSING_OBJECT.get(verb, READ_ONLY))
+        return error in (*DENIED, OTHER_ENDINGS.get(verb, READ_ONLY))
     if statement.kind in (*kinds.QUERIES, Kind.CLAUSES, Kind.SECOND_READ):
         return error is None
     return error != SYNTAX_ERROR

@@ -11,6 +11,7 @@ from fuzzfarm.targets.mysql import TARGET
 from fuzzfarm.targets.mysql.checks import classify, parts, rules
 from fuzzfarm.targets.mysql.inputs import examples
 from fuzzfarm.targets.mysql.inputs.dialog import MAX_PAYLOAD
+from fuzzfarm.targets.mysql.interface import Trait
 from fuzzfarm.targets.mysql.reference.classify import classify_mysql_query
 from fuzzfarm.targets.mysql.reference.packets import PacketReader, parse_stmt_id
 from fuzzfarm.targets.mysql.subjects.code_trials import TRIALS
@@ -18,7 +19,7 @@ from fuzzfarm.targets.mysql.subjects.reference import reference
 from fuzzfarm.targets.mysql.subjects.sqlparse_types import sqlparse
 from fuzzfarm.targets.mysql.tests import test_mysql_own_code as samples
 from fuzzfarm.targets.tests import own_code
-from fuzzfarm.targets.toolkit import faults, features
+from fuzzfarm.targets.toolkit import contracts, faults, features
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.rules import counts
 
@@ -83,12 +84,9 @@ def limited(stream):
     return packet
 
 
-def small_ids(payload):
-    return (
-        samples.statement_id(payload)
-        if payload[2:5] == b"\0\0\0" or payload[1:2] == b"\1"
-        else None
-    )
+def positive_ids(payload):
+    number = samples.signed_id(payload)
+    return number if number and number > 0 else None
 
 
 def router(sql):
@@ -168,7 +166,7 @@ def test_a_wrong_part_breaks_its_rule(rule, code, declarations):
     [
         (rules.PACKETS, "may-reject", NeverWraps.read),
         (rules.PACKETS, "may-skip-empty", NeverWraps.read),
-        (rules.STATEMENT_ID, "may-reject", small_ids),
+        (rules.STATEMENT_ID, "may-reject", positive_ids),
         (rules.WRITES, "not-in-catalog", few_verbs),
         (rules.READS, "not-declared", needs_a_space),
         (rules.CASE, "quotes-the-statement", quotes_and_minds_case),
@@ -205,6 +203,7 @@ def test_a_correct_part_passes_with_the_features_that_its_trials_find(code, expe
     list(trying.run(list(TRIALS.features(subject)), Effort(300, 60.0)))
     assert expected <= set(map(features.name_in, features.held(trying.results.values())))
     saved = trying.adapted()
+    assert contracts.learned().provides <= set(Trait)
     for data in own_code._inputs(job, 400):
         parts.require(data, saved.parts)
     for data in TRIALS.valid_inputs(saved, ()):
@@ -217,6 +216,7 @@ def test_a_correct_part_passes_with_the_features_that_its_trials_find(code, expe
         (needs_a_space, "select 0", "a plain SELECT counts as no read"),
         (needs_a_space, " SELECT 1", "a plain SELECT counts as no read"),
         (needs_a_space, "\nSELECT 1", "whitespace turns a SELECT into no read"),
+        (needs_a_space, "select 1;", "a plain SELECT counts as no read"),
         (few_verbs, "#x\nreplace into t '", "a write counts as a read"),
         (few_verbs, "CALL p", "a call of stored code counts as a read"),
         (few_verbs, "LOCK TABLES users WRITE", "an administrative statement counts as a read"),
@@ -229,7 +229,7 @@ def test_a_correct_part_passes_with_the_features_that_its_trials_find(code, expe
 )
 def test_a_key_names_the_cause(code, text, key):
     with pytest.raises(Violation) as caught:
-        classify.check(examples.query(text), own_code.jobs("mysql", code)[1])
+        classify.check(examples.query(text), own_code.jobs("mysql", code, "ignores=semicolon")[1])
     assert caught.value.oracle == f"classify: {key}"
 
 
