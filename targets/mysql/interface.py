@@ -34,7 +34,7 @@ class Trait(enum.StrEnum):
     ID_AT_START = "id-at-start"
     """A parser finds the statement ID in a payload without the command byte."""
     SAME_LABELS = "same-labels"
-    """A classifier does not give writes the label that reads have had."""
+    """A classifier neither gives writes the former label of reads, nor fills an empty one."""
 
 
 class Flaw(enum.StrEnum):

@@ -168,7 +168,14 @@ def _classifiers(sampler: Sampler) -> Fitting:
         if read is not None and reads.count(read) > 1 and writes.count(read) < 2:
             parts = Parts(label=label, read_label=read)
             swapped = [_shape_of(call, write) for write in writes if repr(write) != repr(read)]
+            swapped += (_shape_of(call, empty) for empty in _emptied(read))
             yield _shape_of(call, read), functools.partial(_classifier, sampler, parts, swapped)
+
+
+def _emptied(label: object) -> Iterator[object]:
+    """Yield the empty collection for a label that lists findings, as callers test only for any."""
+    if isinstance(label, _Label) and type(label.value) in (list, tuple, set, dict) and label.value:
+        yield type(label.value)()
 
 
 def _shape_of(call: str, read: object) -> str:
@@ -176,7 +183,7 @@ def _shape_of(call: str, read: object) -> str:
 
 
 def _classifier(sampler: Sampler, parts: Parts, swapped: Sequence[str]) -> Parts:
-    """Return the parts. `swapped` has the shapes in which today's writes would be reads."""
+    """Return the parts. `swapped` has the shapes whose callers would misread today's labels."""
     sampler.require(Trait.SAME_LABELS, is_observed=sampler.code.contract.shape not in swapped)
     return parts
 

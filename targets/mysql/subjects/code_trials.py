@@ -77,8 +77,11 @@ def _of_kinds(parts: Parts) -> Iterator[Trial]:
 
 
 def _coarse() -> Iterator[Trial]:
-    for key, covered in (("locks", kinds.LOCKING), ("multi-statements", (Kind.SECOND_WRITE,))):
-        texts = [text for kind in covered for text in PLAIN[kind]]
+    for key, simplest, covered in (
+        ("locks", "SELECT a FROM t FOR UPDATE", kinds.LOCKING),
+        ("multi-statements", "SELECT 1; DELETE FROM t", (Kind.SECOND_WRITE,)),
+    ):
+        texts = [simplest, *(text for kind in covered for text in PLAIN[kind])]
         for form in (*kinds.LAYOUT, Form.SEMICOLON):
             texts += examples.in_form(form, covered)
         texts += (start + texts[0] for start in ("/* it's */ ", "-- it's\n", "# it's\n"))
@@ -102,7 +105,7 @@ def _of_forms(parts: Parts) -> Iterator[Trial]:
             yield _of_form("sees-through", form, texts)
 
 
-def _of_form(key: str, form: Form, texts: Sequence[str]) -> Trial:
+def _of_form(key: str, form: Form, texts: list[str]) -> Trial:
     """Return a form's trial. It repeats the first text, as the others may need further forms."""
     return _of_word(key, form, [*texts, *texts[:1] * (_FEWEST_INPUTS - 1)])
 

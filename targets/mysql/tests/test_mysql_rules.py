@@ -14,6 +14,7 @@ from fuzzfarm.targets.mysql.inputs.dialog import MAX_PAYLOAD
 from fuzzfarm.targets.mysql.interface import Trait
 from fuzzfarm.targets.mysql.reference.classify import classify_mysql_query
 from fuzzfarm.targets.mysql.reference.packets import PacketReader, parse_stmt_id
+from fuzzfarm.targets.mysql.subjects.code import adapt
 from fuzzfarm.targets.mysql.subjects.code_trials import TRIALS
 from fuzzfarm.targets.mysql.subjects.reference import reference
 from fuzzfarm.targets.mysql.subjects.sqlparse_types import sqlparse
@@ -240,3 +241,14 @@ def test_the_examples_pass_on_our_subjects():
     for text in examples.statements():
         classify.check(text.encode(), ours)
         classify.check(text.encode(), library)
+
+
+def objects_to_all(sql):
+    return ["suspicious"] if samples.first_word(sql) else ["suspicious", "write"]
+
+
+def test_a_guard_must_not_begin_to_list_findings_for_every_read():
+    (job,), _ = own_code.jobs("mysql", objects_to_all)
+    saved = {"shape": "classify(str) -> [] for a read", "provides": ["same-labels"]}
+    with pytest.raises(contracts.BrokenSampleError, match="same-labels"):
+        adapt({**job.subject.described.settings, contracts.SETTING: saved})
