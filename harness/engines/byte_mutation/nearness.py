@@ -44,7 +44,9 @@ class Nearness:
         files = {file for file, _, _ in self.focus.near}
         own = [it for it in spaces if os.path.realpath(it.get("__file__") or "") in files]
         things = [thing for it in own for thing in it.values()]
-        things += [thing for it in things if isinstance(it, type) for thing in vars(it).values()]
+        # `isinstance` would evaluate a lazy object, such as the settings of Django.
+        classes = [thing for thing in things if issubclass(type(thing), type)]
+        things += [thing for kind in classes for thing in vars(kind).values()]
         functions = (
             it.__func__ if type(it) in (classmethod, staticmethod) else it for it in things
         )

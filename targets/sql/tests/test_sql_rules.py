@@ -52,6 +52,10 @@ def folds_after_where(sql):
     return re.sub(r"(WHERE \w+ IN) \([?, ]+\)", r"\1 (?)", minimal(sql))
 
 
+def folds_some_strings(sql):
+    return folds_after_where(sql) if "'" in sql else minimal(sql)
+
+
 def folds_two_or_more(sql):
     return re.sub(r"IN \(\?(, \?)+\)", "IN (...)", minimal(sql))
 
@@ -150,7 +154,7 @@ def test_a_correct_normalizer_passes(code, declarations):
     [
         (skips_deletes, "", rules.HIDES_LITERALS, "may-be-invalid"),
         (rejects_inserts_and_skips_deletes, "", rules.HIDES_LITERALS, "rejected"),
-        (folds_after_where, "", rules.SAME_FOLDING, "never-folded"),
+        (folds_some_strings, "", rules.SAME_FOLDING, "never-folded"),
     ],
 )
 def test_an_excuse_leaves_the_bug_visible(code, declarations, rule, excuse):
