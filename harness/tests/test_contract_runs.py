@@ -288,3 +288,11 @@ def test_a_kept_input_outlives_a_feature_that_it_does_not_need(tmp_path):
     project.gate(0)
     project.declare("max-payload-bytes = 6000")
     assert "`locks = true` is not active" in project.gate(3)
+
+
+def test_the_gate_does_not_evaluate_a_lazy_object_of_the_changed_module(tmp_path):
+    lazy = "import os\nsettings = type('Lazy', (), {'__class__': property(lambda _: 1 / 0)})()"
+    project = Project(tmp_path, "path", edit=("import os", lazy))
+    file = project.farm.project / "part.py"
+    file.write_text(file.read_text().replace("file", "found"))
+    assert "passed" in project.gate(0)

@@ -19,6 +19,7 @@ _SELECTS: Final = _each("""
     SELECT a FROM t WHERE b = 'x' | SELECT 1 | SELECT * FROM t | SELECT a FROM t
     SELECT a, b FROM t | SELECT a FROM t WHERE b = 1 | SELECT * FROM t WHERE b = 1
     SELECT * FROM t WHERE b = 'x' | SELECT a, b FROM t WHERE b = 'x'
+    SELECT a, b FROM t WHERE b = 1 | SELECT a, b, a FROM t
 """)
 COMMON_WRITES: Final = _each("""
     UPDATE t SET b = 'x' | INSERT INTO t VALUES (1, 'x') | DELETE FROM t
