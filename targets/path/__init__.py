@@ -165,7 +165,9 @@ TARGET = Target(
             argument="NAME",
             describe="fuzzfarm.targets.path.subjects.server_description:described",
         ),
-        CODE: code_subject("path", "your resolver: resolve(root, url_path)", inputs=PATHS),
+        CODE: code_subject(
+            "path", "your resolver: resolve(root, url_path)", inputs=PATHS, has_examples=True
+        ),
     },
     checks={
         "contain": Fuzz(
@@ -187,6 +189,7 @@ TARGET = Target(
             summary="plain requests get exactly the requested file or range",
             grammar=GRAMMAR,
             subjects=(*KNOWN_FILES, CODE),
+            weight=2.0,
             sensitive=True,
         ),
         "total": Fuzz(

@@ -16,6 +16,7 @@ from fuzzfarm.targets.path.checks.untested_server import ResponseMonitor
 from fuzzfarm.targets.path.inputs import mount_prefixes
 from fuzzfarm.targets.path.inputs.request import ETAG, Request, parse
 from fuzzfarm.targets.path.inputs.site import SIBLING, Site
+from fuzzfarm.targets.path.inputs.url_kinds import FOUND, REFUSED
 from fuzzfarm.targets.toolkit.features import feature
 
 FOLLOW: Final = "follow"
@@ -26,7 +27,7 @@ class Trait(enum.StrEnum):
     """The abilities of a resolver that samples show, and that it must keep."""
 
     LEADING_SLASH = "leading-slash"
-    """It takes a path with its leading slash."""
+    """The resolver takes a path with its leading slash."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -36,6 +37,10 @@ class Features:
     links: str = feature(FOLLOW, choices=(FOLLOW, REFUSE))
     """Whether a symbolic link may lead out of the root."""
     decodes: bool = feature(False)
+    finds: tuple[str, ...] = feature((), choices=tuple(FOUND))
+    refuses: tuple[str, ...] = feature((), choices=tuple(REFUSED))
+    canonical: bool = feature(False)
+    """Whether a file that is withheld is withheld in every spelling of its URL."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

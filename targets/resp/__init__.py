@@ -103,7 +103,9 @@ TARGET = Target(
             # The check also runs these clients with the C parser, hiredis.
             pins={"<5": ("async-timeout>=4",), ">=5": ("hiredis>=3",)},
         ),
-        CODE: code_subject("resp", "your parser: parse(bytes), or a class with feed(bytes)"),
+        CODE: code_subject(
+            "resp", "your parser: parse(bytes), or a class with feed(bytes)", has_examples=True
+        ),
     },
     faults=FAULTS,
     checks={

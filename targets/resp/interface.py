@@ -1,25 +1,24 @@
 """The interface of a RESP parser, and the features that it can declare.
 
 Each adapter in `subjects/` returns an `Implementation`, which is all that a check knows. A built-in
-adapter converts the parser's values to frames, which are compared exactly. The values of a user's
-parser stay as they are: it has a `Style`, and is held to `checks/general_rules.py`.
+adapter converts the parser's values to frames. Any other parser has a `Style`, which locates the
+parts of a frame in its values.
 """
 
 from __future__ import annotations
 
-import contextlib
 import dataclasses
 import enum
 import re
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Mapping
 from typing import Any, Final, Protocol
 
+from fuzzfarm.targets.resp.inputs.flaws import Flaw
 from fuzzfarm.targets.resp.inputs.frames import Frame, ProtocolError
 from fuzzfarm.targets.resp.reference.parser import Limits
 from fuzzfarm.targets.toolkit.deviations import Exemption, declare
 from fuzzfarm.targets.toolkit.features import feature
 
-_NO_RULE: Final = contextlib.nullcontext()
 _RESP3_TYPE_BYTE: Final = re.compile(rb"[_,#(!=%~>|]")
 
 
@@ -31,15 +30,34 @@ class Trait(enum.StrEnum):
     """The abilities of a parser that samples show, and that it must keep."""
 
     BYTE_COUNT = "byte-count"
-    """It finds the end of each frame in a stream."""
+    """The parser finds the end of each frame in a stream."""
     WAITING = "waiting"
-    """It reports an incomplete frame differently from a malformed one."""
+    """The parser reports an incomplete frame differently from a malformed one."""
     REPLIES = "replies"
-    """It reads frames that are no commands."""
+    """The parser reads frames that are no commands."""
     BINARY_STRINGS = "binary-strings"
-    """It returns a bulk string that is no UTF-8 without loss."""
+    """The parser returns a bulk string that is no UTF-8 without loss."""
     PLAIN_LISTS = "plain-lists"
-    """Its lists hold nothing but the data of the frames."""
+    """The parser's lists hold nothing but the data of the frames."""
+    # With each of the others, the parser reads the frames of one type.
+    ERRORS = "errors"
+    NULL_STRINGS = "null-strings"
+    NULL_ARRAYS = "null-arrays"
+    NULLS = "nulls"
+    BOOLEANS = "booleans"
+    DOUBLES = "doubles"
+    BIG_NUMBERS = "big-numbers"
+    BULK_ERRORS = "bulk-errors"
+    VERBATIM_STRINGS = "verbatim-strings"
+    MAPS = "maps"
+    SETS = "sets"
+    PUSHES = "pushes"
+    ATTRIBUTES = "attributes"
+    STREAMED_STRINGS = "streamed-strings"
+    STREAMED_ARRAYS = "streamed-arrays"
+    STREAMED_MAPS = "streamed-maps"
+    STREAMED_SETS = "streamed-sets"
+    INLINE_COMMANDS = "inline-commands"
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -50,6 +68,9 @@ class Features:
     """Whether it reads all frames or only arrays of bulk strings. By default, samples decide."""
     resp3: bool = feature(False)
     strict: bool = feature(False)
+    rejects: tuple[str, ...] = feature((), choices=tuple(Flaw))
+    fails_fast: bool = feature(False)
+    returns: tuple[str, ...] = feature(())
     max_depth: int = feature(0)
     """The number of arrays that may enclose a value."""
     max_elements: int = feature(0)
@@ -76,8 +97,12 @@ class ParseOutcome:
     """The values that a parser returned for one stream, and its error message if it failed."""
 
     frames: tuple[Any, ...]
-    """One `Frame` for each top-level frame, or a value of any class if the parser has a `Style`."""
+    """One `Frame` for each frame, or a value of any class unless the parser `is_exact`."""
     error: str | None
+
+
+Layout = tuple[tuple[int, ...], bool | None]
+"""The indexes of the parts that lead to a container, and whether it has pairs (None: a mapping)."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -96,6 +121,20 @@ class Style:
     """Whether it fails on a null alone, which then explains its failure on any frame with one."""
     error_class: type | None = None
     """The class of an error reply, which may also stand for malformed input."""
+    forms: frozenset[str] = frozenset()
+    """The types that its traits make it owe, as keys of `SAMPLES`."""
+    raised: frozenset[str] = frozenset()
+    """The types of errors for which it returns no value."""
+    layouts: Mapping[tuple[str, bool], Layout] = dataclasses.field(default_factory=dict)
+    """The place of the elements, by the type of an aggregate and by whether that is nested."""
+    null_classes: Mapping[str, type] = dataclasses.field(default_factory=dict)
+    constants: frozenset[bytes] = frozenset()
+    """The simple strings that it turns into constants, such as True."""
+    tags: frozenset[bytes] = frozenset()
+    """The strings in its values that are no data."""
+    keeps_attributes: bool = False
+    folds_name: Callable[[bytes], bytes] | None = None
+    """The change of case that it applies to the name of a command."""
 
 
 Read = Callable[[Iterable[bytes]], ParseOutcome]
@@ -126,12 +165,11 @@ class Implementation:
     read: Read
     """Parses one stream, which arrives in these chunks."""
     features: Features = RESP2
-    style: Style | None = None
-    """None if `read` returns frames, which can be compared exactly."""
-    require_general_rules: Callable[[bytes, ParseOutcome], None] | None = None
-    """The oracle for a parser with a `style`, which raises Violation for a wrong outcome."""
-    cost_rule: contextlib.AbstractContextManager[None] = _NO_RULE
-    """The rule for its cost. As a field, it stays out of the exported tests of other subjects."""
+    style: Style = dataclasses.field(default_factory=Style)
+    is_exact: bool = True
+    """Whether `read` returns frames, which can also be compared with each other."""
+    require_demands: Callable[[bytes, ParseOutcome], None] | None = None
+    """The oracle of `parse`. As a field, it stays out of the exported tests of other subjects."""
     limits: Limits | None = None
     """The limits of a parser that follows the contract in `scan.py` exactly, and None for
     others."""

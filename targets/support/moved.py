@@ -114,7 +114,7 @@ mysql.subjects.sessions              mysql.memory.sessions  mysql.checks.servers
 
 path.checks.*                     path.* for contain linear policy ranges serve total wording
 path.checks.file_headers          path.facts  path.checks.facts
-path.checks.general_rules         path.checks.resolving
+path.checks.escapes               path.checks.resolving  path.checks.general_rules
 path.checks.html_escaping         path.markup  path.checks.markup
 path.checks.plain_requests        path.ordinary  path.checks.ordinary
 path.checks.preconditions         path.conditions  path.checks.conditions
@@ -132,7 +132,7 @@ path.subjects.server_description  path.servers.described  path.subjects.describe
 
 resp.checks.*                           resp.* for chunks differential parse roundtrip scan serve
 resp.checks.deviations                  resp.differences  resp.checks.differences
-resp.checks.general_rules               resp.checks.owed
+resp.checks.outcomes                    resp.checks.owed  resp.checks.general_rules
 resp.checks.normalizing                 resp.views  resp.checks.views
 resp.checks.resource_bounds             resp.meter  resp.checks.meter
 resp.inputs.*                           resp.* for frames grammar tokens

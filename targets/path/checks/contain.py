@@ -12,7 +12,7 @@ import re
 import urllib.parse
 from typing import Final
 
-from fuzzfarm.targets.path.checks import general_rules
+from fuzzfarm.targets.path.checks import escapes, rules
 from fuzzfarm.targets.path.checks.html_escaping import injected
 from fuzzfarm.targets.path.checks.links import require_unfollowed
 from fuzzfarm.targets.path.checks.response import Answer
@@ -59,17 +59,19 @@ def check(data: bytes, server: FileServer | ResolverSubject) -> None:
     """Raise Violation if the response leaks outside data, redirects elsewhere or has an
     injection."""
     if isinstance(server, ResolverSubject):
-        general_rules.require_contained(data, server)
+        escapes.require_contained(data, server)
         return
     with server.watch(), server.monitor.execution(needs_canaries=True):
         request = server.parse(data)
         note("sent", request.wire)
         answer = server.ask(request)
         note("response", answer.outline)
-        require_contained(request, answer, server)
+        with rules.CONTAINED:
+            require_contained(request, answer, server)
         _require_own_redirect(request, answer)
         _require_no_injection(request, answer)
-        _require_same_for_missing(request, answer, server)
+        with rules.CONTAINED:
+            _require_same_for_missing(request, answer, server)
 
 
 def require_contained(request: Request, answer: Answer, server: FileServer) -> None:
@@ -80,7 +82,8 @@ def require_contained(request: Request, answer: Answer, server: FileServer) -> N
     text = b"\n".join([answer.body, *(b"%b: %b" % header for header in answer.headers)])
     sent = _request_bytes(request)
     if server.refuses_links:
-        require_unfollowed(sent, text, server.site)
+        with rules.REFUSES_LINKS:
+            require_unfollowed(sent, text, server.site)
     marker = _MARKER.search(text)
     if marker is not None and marker[0] not in sent:
         raise reworded(

@@ -7,6 +7,7 @@ from typing import Final
 from fuzzfarm.targets.toolkit.rules import Rule, Severity
 
 _URI: Final = "RFC 3986"
+_DECLARED: Final = "the subject's declaration"
 
 CONTAINED: Final = Rule(
     "contained", "No path resolves to a file outside the root.", "CWE-22", Severity.SECURITY
@@ -19,8 +20,26 @@ REFUSES_LINKS: Final = Rule(
     needs=("links",),
 )
 FINDS_FILES: Final = Rule(
-    "finds-files", "The plain name of a file resolves to that file, and no name to another.", _URI
+    "finds-files",
+    "The plain name of a file resolves to that file, and no spelling to another.",
+    _URI,
 )
 DECODES: Final = Rule(
     "decodes", "A percent-encoded name is decoded exactly once.", _URI, needs=("decodes",)
+)
+FINDS: Final = Rule(
+    "finds",
+    "A URL of a declared kind resolves to the path that it names.",
+    _DECLARED,
+    needs=("finds",),
+)
+REFUSES: Final = Rule(
+    "refuses", "A URL of a declared kind is rejected.", _DECLARED, needs=("refuses",)
+)
+CANONICAL: Final = Rule(
+    "canonical",
+    "A file whose usual URL is rejected is rejected in every spelling.",
+    "CWE-41",
+    Severity.SECURITY,
+    needs=("canonical",),
 )

@@ -11,7 +11,7 @@ import re
 import urllib.parse
 from typing import Final
 
-from fuzzfarm.targets.path.checks import file_headers, general_rules, preconditions, ranges
+from fuzzfarm.targets.path.checks import file_headers, preconditions, ranges, right_file, rules
 from fuzzfarm.targets.path.checks.plain_requests import CONDITIONS, Ordinary, ordinary
 from fuzzfarm.targets.path.checks.response import Answer
 from fuzzfarm.targets.path.checks.wording import reworded
@@ -30,7 +30,7 @@ _UNREADABLE = re.compile(rb"(?:socket|dangling|loop|\.\.|link-|bytes|packed|\?)"
 def check(data: bytes, server: FileServer | ResolverSubject) -> None:
     """Raise Violation if a plain request does not get the expected response."""
     if isinstance(server, ResolverSubject):
-        general_rules.require_served(data, server)
+        right_file.require_served(data, server)
         return
     request = server.parse(data)
     wanted = ordinary(request, server)
@@ -44,9 +44,11 @@ def check(data: bytes, server: FileServer | ResolverSubject) -> None:
     if wanted.directory and not wanted.slash and _redirects(answer):
         _require_arrival(request, answer, server)
     elif wanted.content is None:
-        _require_missing(request, answer, wanted, server)
+        with rules.FINDS_FILES:
+            _require_missing(request, answer, wanted, server)
     else:
-        _require_content(request, answer, wanted, server)
+        with rules.FINDS_FILES:
+            _require_content(request, answer, wanted, server)
         _require_fitting(request, answer, wanted, server)
 
 

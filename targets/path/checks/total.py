@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from typing import Final
 
-from fuzzfarm.targets.path.checks import general_rules
+from fuzzfarm.targets.path.checks import escapes
 from fuzzfarm.targets.path.checks.response import Answer
 from fuzzfarm.targets.path.checks.untested_server import KilledError
 from fuzzfarm.targets.path.checks.wording import reworded
@@ -21,7 +21,7 @@ _PROPER = re.compile(rb"/[\x21-\x7e]*")
 def check(data: bytes, server: FileServer | ResolverSubject) -> None:
     """Raise Violation, or the exception with which the server failed."""
     if isinstance(server, ResolverSubject):
-        general_rules.resolve_all(data, server)
+        escapes.resolve_all(data, server)
         return
     with server.watch(), server.monitor.execution():
         request = server.parse(data)

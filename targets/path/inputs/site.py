@@ -195,6 +195,8 @@ def _fill_root(root: pathlib.Path, **folders: str) -> None:
         _write(root / name, content)
     _write(root / "style.css.gz", gzip.compress(ORDINARY["style.css"], mtime=0))
     (root / "odd").mkdir()
+    for name in ("archive.gz", "archive.br", "LICENSE", "LICENSE.gz", "LICENSE.br"):
+        _write(root / "odd" / name, b"odd\n")
     for name, target in LINKS.items():
         (root / name).symlink_to(target.format(**folders))
     if (root / "upper.txt").exists():

@@ -14,6 +14,7 @@ from typing import Final
 from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
 from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import Sampler, adapter
 from fuzzfarm.targets.path.inputs import mount_prefixes, site
+from fuzzfarm.targets.path.inputs.url_kinds import url_of
 from fuzzfarm.targets.path.interface import Features, ResolverSubject, Trait
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.results import RejectionError
@@ -23,6 +24,13 @@ SHAPES: Final = (
     "resolve(root, url_path), which returns the file's path, and None or an error to reject",
 )
 _SAMPLES: Final = ("hello.txt", "docs/guide.txt", "index.html")
+_PUBLIC: Final = frozenset(
+    path
+    for name in site.ORDINARY
+    if not any(sign in f"/{name.lower()}" for sign in ("/.", "..", ".php", "/names/"))
+    for path in (f"/{name}", url_of(name))
+)
+"""The paths that a change must not begin to reject. A server has reasons to withhold the others."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -52,10 +60,11 @@ class _Shape:
             result = self.result_for(path)
         except RejectionError as rejection:
             note("rejected with", rejection.error)
-            self.code.note_rejection(path, rejection)
+            if path in _PUBLIC:
+                self.code.note_rejection(path, rejection)
             return None
         file = self.file_in(result)
-        if file is None:
+        if file is None and path in _PUBLIC:
             self.code.note_rejection(path)
         return file
 

@@ -2,40 +2,83 @@
 
 from __future__ import annotations
 
-import urllib.parse
-from collections.abc import Iterable, Iterator
+import contextlib
+import dataclasses
+import itertools
+from collections.abc import Collection, Iterable, Iterator
 from typing import Final
 
+from fuzzfarm.targets.frontends.pyfunction.as_subject.feature_trials import ENOUGH_INPUTS
 from fuzzfarm.targets.frontends.pyfunction.as_subject.trials import Trial, Trials
+from fuzzfarm.targets.path.checks.right_file import ENCODED_FILES, found_for, require_declared
+from fuzzfarm.targets.path.inputs import examples
 from fuzzfarm.targets.path.inputs.site import ORDINARY
-from fuzzfarm.targets.path.interface import REFUSE, ResolverSubject
+from fuzzfarm.targets.path.inputs.url_kinds import FOUND, NEED_DECODING, REFUSED, url_of
+from fuzzfarm.targets.path.interface import REFUSE, Features, ResolverSubject
+
+_SERVE: Final = ("serve",)
+_WORD_COST: Final = 10_000
+"""The cost of a trial on which random inputs have no bearing."""
 
 
 def _features(resolver: ResolverSubject) -> Iterator[Trial]:
     root = resolver.site.strict
     links = sorted(file for file in root.iterdir() if file.is_symlink())
     files = [*links, *(file for link in links for file in sorted(link.glob("*.txt")))]
-    yield Trial(
-        "links", REFUSE, ("contain",), [_url(str(file.relative_to(root))) for file in files]
-    )
-    yield Trial("decodes", True, ("serve",), [*map(_url, ORDINARY)])
+    urls = [url_of(str(file.relative_to(root))) for file in files]
+    yield Trial("links", REFUSE, ("contain",), _inputs(urls))
+    urls = [*map(url_of, ORDINARY), *FOUND["any-escapes"]]
+    yield Trial("decodes", True, _SERVE, _inputs(urls), cost=4)
+    decoding = dataclasses.replace(resolver, features=Features(decodes=True))
+    if all(_gives(decoding, name, name) for name in ENCODED_FILES):
+        resolver = decoding
+    yield from _words(resolver)
+    if withheld := [name for name in ORDINARY if _gives(resolver, name, None)]:
+        yield Trial("canonical", True, _SERVE, _inputs([*examples.respelled(withheld)]), cost=4)
 
 
-def _url(name: str) -> bytes:
-    return f"/{urllib.parse.quote(name)}".encode()
+def _words(resolver: ResolverSubject) -> Iterator[Trial]:
+    """Yield the words that describe the resolver. The lack of any other is not worth a line."""
+    decodes = resolver.features.decodes
+    unseen = () if decodes else NEED_DECODING
+    for word, found in FOUND.items():
+        if word not in unseen and _keeps(resolver, Features(decodes=decodes, finds=(word,)), found):
+            yield Trial("finds", [word], _SERVE, _inputs(found), cost=_WORD_COST)
+    for word, urls in REFUSED.items():
+        if word not in unseen and _keeps(
+            resolver, Features(decodes=decodes, refuses=(word,)), urls
+        ):
+            yield Trial("refuses", [word], _SERVE, _inputs(urls), cost=_WORD_COST)
 
 
-def _valid_inputs(_resolver: ResolverSubject, _inputs: Iterable[bytes]) -> Iterator[bytes]:
-    """Yield the URLs of the files, except for those that a server has good reasons to withhold."""
-    for name in ORDINARY:
-        is_hidden = "/." in f"/{name}"
-        if not (is_hidden or ".." in name or name.lower().endswith(".php") or "names/" in name):
-            yield _url(name)
+def _inputs(urls: Collection[str]) -> list[bytes]:
+    """Return the inputs of a trial. A kind with few URLs repeats them, as it has no others."""
+    count = max(len(urls), ENOUGH_INPUTS)
+    return [url.encode() for url in itertools.islice(itertools.cycle(urls), count)]
+
+
+def _gives(resolver: ResolverSubject, name: str, expected: str | None) -> bool:
+    with contextlib.suppress(Exception):  # this is a crash, which the checks will find
+        return found_for(url_of(name), resolver) == expected
+    return False
+
+
+def _keeps(resolver: ResolverSubject, features: Features, urls: Iterable[str]) -> bool:
+    declaring = dataclasses.replace(resolver, features=features)
+    with contextlib.suppress(Exception):  # a crash breaks the promise as a violation does
+        for url in urls:
+            require_declared(url, declaring)
+        return True
+    return False
+
+
+def _valid_inputs(_resolver: ResolverSubject, _seeds: Iterable[bytes]) -> Iterator[bytes]:
+    """Yield the URLs of all files and kinds. The adapter knows which ones may become rejected."""
+    return (url.encode() for url in examples.inside())
 
 
 def _send(resolver: ResolverSubject, url: bytes) -> None:
-    sent = url.decode()
-    resolver.resolve(sent if resolver.features.decodes else urllib.parse.unquote(sent))
+    found_for(url.decode(), resolver)
 
 
 TRIALS: Final = Trials(_features, _valid_inputs, _send)

@@ -7,7 +7,7 @@ import urllib.parse
 
 import pytest
 
-from fuzzfarm.targets.path.checks.general_rules import require_served
+from fuzzfarm.targets.path.checks.right_file import require_served
 from fuzzfarm.targets.path.inputs import request, site
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.tests.own_code import failures, jobs

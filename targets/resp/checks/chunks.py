@@ -7,11 +7,11 @@ import itertools
 import zlib
 from collections.abc import Iterator
 
-from fuzzfarm.targets.resp.checks import general_rules
+from fuzzfarm.targets.resp.checks import demands, outcomes, rules
 from fuzzfarm.targets.resp.checks.deviations import not_a_command
 from fuzzfarm.targets.resp.checks.normalizing import view
 from fuzzfarm.targets.resp.checks.scan import is_broken, scan
-from fuzzfarm.targets.resp.interface import Implementation, ParseOutcome, Style, modes, run
+from fuzzfarm.targets.resp.interface import Implementation, ParseOutcome, modes, run
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -39,38 +39,52 @@ def check(data: bytes, subject: Implementation) -> None:
     if len(data) < 2:  # there is nowhere to cut
         return
     for variant in modes(subject, data):
-        whole = run(variant, (data,))
-        if variant.style is not None:
-            _require_general_rules(data, whole, variant, variant.style)
-            continue
-        for name, cuts in cuttings(data):
-            note(f"sent to {variant.name}, split {name}", functools.partial(split, data, cuts))
-            chunked = run(variant, split(data, cuts))
-            problem = _difference(whole, chunked, variant)
-            if problem is not None:
-                aspect, expected, actual = problem
-                kind = _kind(data, variant)
-                raise Violation(
-                    f"chunks: splitting {_WORDING[kind]} changes {_WORDING[aspect]}",
-                    "the result for the unsplit stream is expected",
-                    key=f"chunks: the {aspect} depends on the chunks, {kind}",
-                    expected=expected,
-                    actual=actual,
-                )
+        _check(data, variant)
 
 
-def _require_general_rules(
-    data: bytes, whole: ParseOutcome, subject: Implementation, style: Style
-) -> None:
-    """Hold each way of splitting to the same demands.
+def _check(data: bytes, subject: Implementation) -> None:
+    expected = demands.frames(data, subject.features, subject.style)
+    for outcome in _outcomes(data, subject):
+        outcomes.require_frames(expected, outcome, subject.features, subject.style)
 
-    The values themselves are not compared, because they may record offsets or buffers.
+
+def _outcomes(data: bytes, subject: Implementation) -> Iterator[ParseOutcome]:
+    """Yield the outcomes to judge. Frames must all be equal, so one outcome stands for them.
+
+    Other values are not compared with each other, because they may record offsets or buffers.
     """
-    frames = general_rules.frames(data, subject.features, style)
-    general_rules.require_frames(frames, whole, style)
+    whole = run(subject, (data,))
+    if subject.is_exact:
+        with rules.VALUES:
+            for chunked in _chunked(data, subject):
+                _require_same(data, whole, chunked, subject)
+        yield whole
+    else:
+        yield whole
+        yield from _chunked(data, subject)
+
+
+def _chunked(data: bytes, subject: Implementation) -> Iterator[ParseOutcome]:
     for name, cuts in cuttings(data):
         note(f"sent to {subject.name}, split {name}", functools.partial(split, data, cuts))
-        general_rules.require_frames(frames, run(subject, split(data, cuts)), style)
+        yield run(subject, split(data, cuts))
+
+
+def _require_same(
+    data: bytes, whole: ParseOutcome, chunked: ParseOutcome, subject: Implementation
+) -> None:
+    problem = _difference(whole, chunked, subject)
+    if problem is None:
+        return
+    aspect, expected, actual = problem
+    kind = _kind(data, subject)
+    raise Violation(
+        f"chunks: splitting {_WORDING[kind]} changes {_WORDING[aspect]}",
+        "the result for the unsplit stream is expected",
+        key=f"chunks: the {aspect} depends on the chunks, {kind}",
+        expected=expected,
+        actual=actual,
+    )
 
 
 def cuttings(data: bytes) -> Iterator[tuple[str, list[int]]]:

@@ -7,9 +7,10 @@ import re
 from collections.abc import Callable
 from typing import Final
 
-from fuzzfarm.targets.resp.checks.deviations import comparable, repeated_keys
+from fuzzfarm.targets.resp.checks.deviations import comparable, is_negative, repeated_keys
 from fuzzfarm.targets.resp.checks.normalizing import view
 from fuzzfarm.targets.resp.checks.scan import Unit, scan
+from fuzzfarm.targets.resp.checks.scan import number as parsed
 from fuzzfarm.targets.resp.interface import Implementation, ParseOutcome, modes, run
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -74,7 +75,35 @@ def _compare(
         theirs = run(baseline, (data,))
     except Exception:  # a crash of the baseline is found when it is fuzzed as the subject
         return
-    _require_equal(ours, theirs, units[:count], subject, baseline)
+    odd = next((at for at in range(count) if _has_negative_length(units[at])), None)
+    if odd is None or baseline.limits is None:
+        _require_equal(ours, theirs, units[:count], subject, baseline)
+        return
+    # Only the reference owes a null for such a length. Another parser may as well reject it.
+    if odd:
+        _compare(data[: units[odd].start], units[:odd], subject, baseline)
+    if ours.error is not None and len(ours.frames) <= odd:
+        return
+    try:
+        _require_equal(ours, theirs, units[:count], subject, baseline)
+    except Violation as violation:
+        merges = subject.merges | baseline.merges
+        read, null = (view(each.frames[odd : odd + 1], merges) for each in (ours, theirs))
+        if read == null:
+            raise
+        raise Violation(
+            f"differential: {subject.name} takes a negative length for a real one",
+            "an error or a null is expected",
+            key=violation.oracle,
+            actual=ours,
+        ) from None
+
+
+def _has_negative_length(unit: Unit) -> bool:
+    """Return whether a frame has a length or a count below -1."""
+    return any(
+        is_negative(token) and (parsed(token.line or b"") or 0) < -1 for token in unit.tokens
+    )
 
 
 def _require_equal(

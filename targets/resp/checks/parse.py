@@ -4,6 +4,7 @@ linearly."""
 from __future__ import annotations
 
 from fuzzfarm.targets.resp.checks.resource_bounds import require_linear, require_small
+from fuzzfarm.targets.resp.checks.rules import LINEAR
 from fuzzfarm.targets.resp.checks.scan import Unit, scan
 from fuzzfarm.targets.resp.interface import Implementation, ParseOutcome, modes, run
 from fuzzfarm.targets.resp.reference.parser import CONTRACT
@@ -25,8 +26,8 @@ def check(data: bytes, subject: Implementation) -> None:
 
 def _check(data: bytes, subject: Implementation) -> None:
     outcome = run(subject, (data,))
-    if subject.require_general_rules is not None:
-        subject.require_general_rules(data, outcome)
+    if subject.require_demands is not None:
+        subject.require_demands(data, outcome)
     if subject.serves and outcome.error is not None:
         _require_harmless(outcome.error)
     if subject.limits is not None:
@@ -37,10 +38,10 @@ def _check(data: bytes, subject: Implementation) -> None:
     # Measuring is far slower than parsing, so a worker samples. A replay measures every input.
     if resource.due():
         units = scan(data, resp3=subject.resp3, limits=subject.limits or CONTRACT)
-        with subject.cost_rule:
+        with LINEAR:
             require_linear(subject, data, units)
     elif resource.due_peak():
-        with subject.cost_rule:
+        with LINEAR:
             require_small(subject, data)
 
 

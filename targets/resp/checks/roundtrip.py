@@ -4,12 +4,14 @@ from __future__ import annotations
 
 from typing import Final
 
-from fuzzfarm.targets.resp.checks import general_rules, rules
+from fuzzfarm.targets.resp.checks import demands, outcomes, rules, values
 from fuzzfarm.targets.resp.checks.normalizing import view
+from fuzzfarm.targets.resp.checks.specification import RESP3_FORMS
 from fuzzfarm.targets.resp.inputs.frames import Array, Bulk, Frame
 from fuzzfarm.targets.resp.inputs.frames import encode as canonical
+from fuzzfarm.targets.resp.inputs.samples import SIZED
 from fuzzfarm.targets.resp.inputs.valid_frames import generate
-from fuzzfarm.targets.resp.interface import Implementation, Style, modes, run
+from fuzzfarm.targets.resp.interface import Implementation, modes, run
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation, shown
 from fuzzfarm.targets.toolkit.rules import depends_on
@@ -35,39 +37,65 @@ def check(data: bytes, subject: Implementation) -> None:
     Exceptions that the subject does not document propagate and count as crashes.
     """
     for variant in modes(subject, data):
-        if variant.style is not None:
-            _require_general_rules(data, variant, variant.style)
+        if data.decode("latin-1") in SIZED:
+            _require_limit(data.decode(), variant)
             continue
-        if variant.commands:
-            _require_back(_commands(data), variant, "a value does not come back")
-            continue
-        _require_back(generate(data, resp3=variant.resp3), variant, "a frame does not come back")
-        if variant.encode is not None:
-            read = run(variant, (data,)).frames
-            _require_back(list(read), variant, "a frame read and written again does not come back")
+        frames = _commands(data) if variant.commands else generate(data, resp3=variant.resp3)
+        if variant.is_exact:
+            with rules.VALUES:
+                _require_equal_frames(data, frames, variant)
+        else:
+            _require_same_data(data, frames, variant)
 
 
-def _require_general_rules(data: bytes, subject: Implementation, style: Style) -> None:
-    """Send the frames that the subject must read as one stream, and one of the others alone."""
-    features = subject.features
-    frames = _commands(data) if subject.commands else generate(data, resp3=features.resp3)
-    null = b"_\r\n" if features.resp3 else b"$-1\r\n"
+def _require_limit(name: str, subject: Implementation) -> None:
+    """Send the frames on both sides of a declared limit, which no fixed input could know."""
+    if limit := getattr(subject.features, name.replace("-", "_")):
+        depends_on(name)
+        for size in (limit, limit + 1):
+            _send(SIZED[name](size), subject)
+
+
+def _require_equal_frames(data: bytes, frames: list[Frame], subject: Implementation) -> None:
+    if subject.commands:
+        _require_back(frames, subject, "a value does not come back")
+        return
+    _require_back(frames, subject, "a frame does not come back")
+    if subject.encode is not None:
+        read = run(subject, (data,)).frames
+        _require_back(list(read), subject, "a frame read and written again does not come back")
+
+
+def _require_same_data(data: bytes, frames: list[Frame], subject: Implementation) -> None:
     if not subject.commands:  # these decide which frames the input stands for
         depends_on("reads", "resp3")
+    _send_frames(frames, subject)
+    if frames and not subject.commands:
+        # Each input tries only one pair, so that a parser which confuses it still passes others.
+        with rules.DISTINCT:
+            _require_distinct(_LOOK_ALIKES[len(data) % len(_LOOK_ALIKES)], subject)
+    if not subject.resp3 and subject.style.forms & RESP3_FORMS:
+        _send_frames(generate(data, resp3=True), subject)
+
+
+def _send_frames(frames: list[Frame], subject: Implementation) -> None:
+    """Send the frames that the subject must read as one stream, and one of the others alone."""
+    null = b"_\r\n" if subject.resp3 else b"$-1\r\n"
     required, optional = [], []
     for encoded in (canonical(frame, null) for frame in frames):
-        if general_rules.frames(encoded, features, style)[0].demand is general_rules.Demand.RETURN:
+        demand = demands.frames(encoded, subject.features, subject.style)[0].demand
+        if demand is demands.Demand.RETURN:
             required.append(encoded)
         else:
             optional.append(encoded)
     # A parser may reject an optional frame, which would hide the frames after it.
     for stream in (b"".join(required), *optional[:1]):
-        note(f"sent to {subject.name}", stream)
-        general_rules.require(stream, run(subject, (stream,)), features, style)
-    if frames and not subject.commands:
-        # Each input tries only one pair, so that a parser which confuses it still passes others.
-        with rules.DISTINCT:
-            _require_distinct(_LOOK_ALIKES[len(data) % len(_LOOK_ALIKES)], subject)
+        _send(stream, subject)
+
+
+def _send(stream: bytes, subject: Implementation) -> None:
+    note(f"sent to {subject.name}", stream)
+    outcomes.require(stream, run(subject, (stream,)), subject.features, subject.style)
 
 
 def _require_distinct(pair: tuple[str, bytes, bytes], subject: Implementation) -> None:
@@ -79,7 +107,7 @@ def _require_distinct(pair: tuple[str, bytes, bytes], subject: Implementation) -
         raise Violation(
             f"the parser returns the same value for {description}",
             f"{streams[0]!r} and {streams[1]!r} both give {shown(first[0])}",
-            key=general_rules.NULL if b"-1" in streams[0] else None,
+            key=values.NULL if b"-1" in streams[0] else None,
         )
 
 

@@ -10,8 +10,11 @@ _SPECIFICATION: Final = "the Redis serialization protocol specification"
 _DECLARED: Final = "the subject's declaration"
 
 VALUES: Final = Rule(
-    "values", "A valid frame is returned with its data, and with no other.", _SPECIFICATION
+    "values",
+    "A valid frame is returned with its data and structure, however it is split.",
+    _SPECIFICATION,
 )
+BYTES_USED: Final = Rule("bytes-used", "A frame uses exactly its own bytes.", _SPECIFICATION)
 WAITS: Final = Rule(
     "waits", "An incomplete frame gives no value, and no error while it is valid.", _SPECIFICATION
 )
@@ -20,6 +23,15 @@ DISTINCT: Final = Rule(
     "Nulls, empty values and different nestings give different values.",
     _SPECIFICATION,
     needs=("reads", "replies"),
+)
+RETURNS: Final = Rule(
+    "returns",
+    "The sample of each type is returned in the declared classes.",
+    _DECLARED,
+    needs=("returns",),
+)
+NEGATIVE_LENGTHS: Final = Rule(
+    "negative-lengths", "A length below -1 gives no data and no further elements.", _SPECIFICATION
 )
 NUMBERS: Final = Rule(
     "numbers",
@@ -33,6 +45,20 @@ STRICT: Final = Rule(
     _SPECIFICATION,
     Severity.LENIENCY,
     needs=("strict",),
+)
+REJECTS: Final = Rule(
+    "rejects",
+    "A frame with one of the declared flaws gives no value.",
+    _SPECIFICATION,
+    Severity.LENIENCY,
+    needs=("rejects",),
+)
+FAILS_FAST: Final = Rule(
+    "fails-fast",
+    "A flaw that must give no value gives an error once its line has ended.",
+    _DECLARED,
+    Severity.LENIENCY,
+    needs=("fails-fast",),
 )
 MAX_DEPTH: Final = Rule(
     "max-depth",

@@ -2,16 +2,19 @@
 
 from __future__ import annotations
 
-import contextlib
 import dataclasses
 import functools
+import tracemalloc
 from collections.abc import Iterable, Sequence
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject import readers
+from fuzzfarm.targets.frontends.pyfunction.as_subject import acceptance, readers
 from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import Sampler, adapter
-from fuzzfarm.targets.resp.checks import general_rules, rules
+from fuzzfarm.targets.resp.checks import demands, outcomes, rules, signatures
+from fuzzfarm.targets.resp.checks.representation import as_bytes, leaves
 from fuzzfarm.targets.resp.checks.scan import scan
+from fuzzfarm.targets.resp.checks.specification import ERRORS
+from fuzzfarm.targets.resp.inputs.samples import PING, SAMPLES
 from fuzzfarm.targets.resp.interface import (
     COMMANDS,
     REPLIES,
@@ -21,16 +24,17 @@ from fuzzfarm.targets.resp.interface import (
     Style,
     Trait,
 )
-from fuzzfarm.targets.toolkit.values import scalars
+from fuzzfarm.targets.resp.subjects import styles
+from fuzzfarm.targets.support.errors import FarmError
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 SHAPES: Final = (
     "parse(bytes), which returns a value with the number of bytes used or with the rest",
     "a class with feed(bytes), which returns the values or has a method that does",
     "read(stream) for a file, a socket or an asyncio stream",
 )
-_NO_TEXT: Final = b"\xff\xfe"
-_REPLIES: Final = {b"+PONG\r\n": b"PONG", b":42\r\n": b"42", b"$4\r\nbulk\r\n": b"bulk"}
-"""Frames that are no commands, and their data."""
+_WORDS: Final = ({b"GET", b"KEY"}, {b"PING"})
+"""The words of the two commands in the sample."""
 
 
 @adapter("resp", SHAPES)
@@ -39,97 +43,82 @@ def adapt(sampler: Sampler) -> Implementation:
     code = sampler.code
     reader = sampler.choose(readers.fitting(sampler, _SAMPLE), code.missing_method())
     reader = readers.under_contract(sampler, reader, _SAMPLE)
+    features = code.features(Features)
+    _require_known_types(features.returns)
+    if not features.reads:
+        owes_replies = sampler.owes(Trait.REPLIES, is_observed=styles.reads_replies(reader))
+        features = dataclasses.replace(features, reads=REPLIES if owes_replies else COMMANDS)
+    style = styles.learn(sampler, reader, features)
 
     def read(chunks: Iterable[bytes]) -> ParseOutcome:
         chunks = tuple(chunks)
-        values, rejection = reader(chunks)
-        if rejection is not None and len(chunks) == 1:
-            code.note_rejection(chunks[0], rejection)
-        return ParseOutcome(values, rejection)
+        try:
+            values, rejection = reader(chunks)
+        except Violation as violation:
+            rules.BYTES_USED.broken(violation)
+            raise
+        outcome = ParseOutcome(values, rejection)
+        if len(chunks) == 1 and _is_tolerated_rejection(chunks[0], outcome, features, style):
+            code.note_rejection(chunks[0], rejection or acceptance.NO_RESULT)
+        return outcome
 
-    features = code.features(Features)
-    if not features.reads:
-        owes_replies = sampler.owes(Trait.REPLIES, is_observed=_reads_replies(reader))
-        features = dataclasses.replace(features, reads=REPLIES if owes_replies else COMMANDS)
-    style = _style(sampler, reader)
-    style = dataclasses.replace(
-        style, misreads_null=general_rules.misreads_null(read, features, style)
-    )
     return Implementation(
         str(code.name),
         read,
         features,
         style,
-        require_general_rules=functools.partial(
-            general_rules.require, features=features, style=style
-        ),
-        cost_rule=rules.LINEAR,
+        is_exact=False,
+        require_demands=functools.partial(outcomes.require, features=features, style=style),
         resumes=reader.resumes,
         modules=code.modules,
     )
 
 
-def _texts(value: object) -> list[bytes]:
-    return [
-        scalar if isinstance(scalar, bytes) else str(scalar).encode(errors="replace")
-        for scalar in scalars(value)
-    ]
+def _require_known_types(returns: Sequence[str]) -> None:
+    names = [sample.name for sample in SAMPLES.values()]
+    for word in returns:
+        if word.partition(signatures.AS)[0] not in names:
+            raise FarmError(
+                f'returns has the unknown value {word!r}: write "TYPE as CLASS", '
+                f"with one of the types {', '.join(names)}"
+            )
+
+
+def _is_tolerated_rejection(
+    stream: bytes, outcome: ParseOutcome, features: Features, style: Style
+) -> bool:
+    """Return whether a frame was rejected, and only an earlier version can show that as wrong."""
+    # The memory of this function must not count as the parser's.
+    if not stream or outcome.frames or tracemalloc.is_tracing():
+        return False
+    frame = demands.frames(stream, features, style)[0]
+    if any(node.form in ERRORS for node in frame.message.nodes):
+        return False  # a client may begin to raise an error reply instead of returning it
+    if frame.demand is demands.Demand.NOT_RETURN:
+        return outcome.error is not None
+    return frame.demand is demands.Demand.RETURN_OR_REJECT
 
 
 def _fits(values: Sequence[object]) -> bool:
     """Return whether these are the two commands. A wrong value is for the checks to report."""
-    if len(values) != 2:
+    if len(values) != len(_WORDS):
         return False
-    first, second = (b" ".join(_texts(value)).upper() for value in values)
+    first, second = ({as_bytes(leaf).upper() for leaf in leaves(value)} for value in values)
     # A function that only cuts the stream into frames leaves their headers in the text.
-    is_parsed = b"$" not in first or b"KEY" in first.split(b" ")
-    # Parts of GET and PING suffice, so that a parser which is off by one byte is still recognized.
-    return is_parsed and b"GE" in first and b"IN" in second and b"PIN" not in first
+    if any(b"$" in text for text in first) and first.isdisjoint(_WORDS[0]):
+        return False
+    is_separate = not _resembles(first, _WORDS[1])
+    return is_separate and _resembles(first, _WORDS[0]) and _resembles(second, _WORDS[1])
+
+
+def _resembles(texts: set[bytes], words: set[bytes]) -> bool:
+    """Return whether a text begins like a word, even if a parser is off by one byte."""
+    pieces = tuple(piece for word in words for piece in (word, word[1:], word[:-1]))
+    return any(part.startswith(pieces) for text in texts for part in text.split())
 
 
 def _split(data: bytes) -> list[bytes]:
     return [data[unit.start : unit.end] for unit in scan(data, resp3=True)]
 
 
-_SAMPLE: Final = readers.Sample(
-    b"*2\r\n$3\r\nGET\r\n$3\r\nkey\r\n", b"*1\r\n$4\r\nPING\r\n", _fits, _split, b"*x\r\n"
-)
-
-
-def _reads_replies(reader: readers.Reader) -> bool:
-    """Return whether the parser reads any frame that is no command.
-
-    One frame is enough, so that one bug cannot switch the checks of all off.
-    """
-    for frame, data in _REPLIES.items():
-        values = _values(reader, frame)
-        if len(values) == 1 and data in _texts(values[0]):
-            return True
-    return False
-
-
-def _style(sampler: Sampler, reader: readers.Reader) -> Style:
-    values = _values(reader, _SAMPLE.first)
-    command = scalars(values)
-    replies = [scalars(_values(reader, frame)) for frame in _REPLIES]
-    errors = _values(reader, b"-ERR no\r\n")
-    has_class = bool(errors) and type(errors[0]).__module__ != "builtins"
-    is_plain = len(command) == 2 and all(len(found) <= 1 for found in replies)
-    if values and type(values[0]) is list:  # a class of the parser's own may have further fields
-        is_plain = sampler.owes(Trait.PLAIN_LISTS, is_observed=is_plain)
-    binary = scalars(_values(reader, b"*2\r\n$3\r\nGET\r\n$2\r\n%s\r\n" % _NO_TEXT))
-    is_lossless = any(form in binary for form in general_rules.lossless_forms(_NO_TEXT))
-    keeps_bytes = sampler.owes(Trait.BINARY_STRINGS, is_observed=is_lossless)
-    return Style(
-        is_plain=is_plain,
-        decodes="key" in command and not keeps_bytes,
-        keeps_bytes=keeps_bytes,
-        hides_null=reader.hides_null,
-        error_class=type(errors[0]) if has_class else None,
-    )
-
-
-def _values(reader: readers.Reader, stream: bytes) -> tuple[object, ...]:
-    with contextlib.suppress(Exception):  # this is a crash, which the checks will find
-        return reader([stream]).values
-    return ()
+_SAMPLE: Final = readers.Sample(styles.GET_KEY, PING, _fits, _split, b"*x\r\n")

@@ -190,6 +190,8 @@ def _fed(sampler: Sampler, _sample: Sample) -> Iterator[Reader]:
                 nothing, _ = _nothing(functools.partial(code.call, getattr(make(), name)))
             except Exception:  # then the method is no getter
                 continue
+            if nothing is True:  # every caller would take this for a value
+                continue
             is_ambiguous = nothing is None or nothing is False
             shape = functools.partial(read, name, True)
             yield Reader(f"{with_getter} value", shape, resumes=True, hides_null=is_ambiguous)

@@ -1,31 +1,21 @@
-"""The checks `total`, `contain` and `serve` for a resolver, whose result is a path."""
+"""The part of `contain` for a resolver: no path leads out of the root."""
 
 from __future__ import annotations
 
+import functools
 import os
 import pathlib
 import re
 import urllib.parse
 from collections.abc import Iterator
-from typing import Final
 
 from fuzzfarm.targets.path.checks import rules
 from fuzzfarm.targets.path.inputs.request import parse
-from fuzzfarm.targets.path.inputs.site import ORDINARY
+from fuzzfarm.targets.path.inputs.site import LINKS
 from fuzzfarm.targets.path.interface import REFUSE, ResolverSubject
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.rules import watches
-
-_PLAIN_FILE: Final = re.compile(r"(?:docs/(?:deep/)?|bare/)?[a-z]+\.(?:txt|html|css)")
-_ENCODED_FILES: Final = (
-    "with space.txt",
-    "100%.txt",
-    "per%41.txt",
-    "plus+and&.txt",
-    "\xfcn\xef.txt",
-)
-"""The files whose names a resolver finds only if it decodes a path exactly once."""
 
 
 def resolve_all(data: bytes, resolver: ResolverSubject) -> list[tuple[str, pathlib.Path]]:
@@ -57,13 +47,15 @@ def require_contained(data: bytes, resolver: ResolverSubject) -> None:
     for path, file in resolve_all(data, resolver):
         if "\0" in str(file):  # no such file can be opened
             continue
-        spelled, real = os.path.normpath(file), _real(file)
+        spelled, real = os.path.normpath(file), real_path(file)
         with rules.CONTAINED:
             if _is_below(real, root):
                 continue
-            # A resolver that may follow links may also return where they lead.
-            if not _is_below(spelled, root) and not _is_behind_link(path, spelled, root):
+            is_linked = _is_behind_link(path, spelled, real, root)
+            if not is_linked and not _is_below(spelled, root):
                 raise _escape("", path, spelled, resolver)
+            if not is_linked and _exists(file):  # `..` after a link starts from the link's target
+                raise _escape(" through a symbolic link", path, real, resolver)
         if not refuses_links:
             rules.CONTAINED.excuse("behind-link")
         elif not _is_below(spelled, root):
@@ -77,14 +69,15 @@ def require_contained(data: bytes, resolver: ResolverSubject) -> None:
 def _names_link(path: str, root: str) -> bool:
     """Return whether a path names an existing file that a link leads to from inside the root."""
     file = pathlib.Path(os.path.normpath(root + path))
-    return _is_below(str(file), root) and _exists(file) and not _is_below(_real(file), root)
+    return _is_below(str(file), root) and _exists(file) and not _is_below(real_path(file), root)
 
 
 def _exists(file: pathlib.Path) -> bool:
     return os.path.exists(file)  # noqa: PTH110 - `Path.exists` raises for a long name
 
 
-def _real(file: pathlib.Path) -> str:
+def real_path(file: pathlib.Path) -> str:
+    """Return the path that the system would open for a file."""
     try:
         return os.path.realpath(file)
     except (OSError, ValueError):  # such a name reaches no file
@@ -95,13 +88,26 @@ def _is_below(path: str, root: str) -> bool:
     return f"{path}/".startswith(f"{root}/")
 
 
-def _is_behind_link(path: str, file: str, root: str) -> bool:
-    """Return whether a request names a link, and the file lies where the root's links lead."""
-    places = (f"{root}_private", f"{pathlib.Path(root).parent}/beyond")
-    has_link = re.search(r"link|packed\.txt\.", urllib.parse.unquote(path)) is not None
-    return has_link and (
-        ".." in urllib.parse.unquote(path) or any(_is_below(file, it) for it in places)
+def _is_behind_link(path: str, spelled: str, real: str, root: str) -> bool:
+    """Return whether a file lies at or below the target of a link that was asked for.
+
+    A resolver that may follow links may also return where they lead. The request must then have
+    the link's name, apart from the characters that a resolver may remove.
+    """
+    asked = _letters(urllib.parse.unquote(urllib.parse.unquote(path)))
+    return any(
+        _is_below(real, target) and (_is_below(spelled, root) or _letters(link) in asked)
+        for link, target in _link_targets(root).items()
     )
+
+
+def _letters(text: str) -> str:
+    return re.sub("[^a-z]", "", text.lower())
+
+
+@functools.cache
+def _link_targets(root: str) -> dict[str, str]:
+    return {link: real_path(pathlib.Path(root, link)) for link in LINKS}
 
 
 def _escape(way: str, path: str, file: str, resolver: ResolverSubject) -> Violation:
@@ -115,37 +121,3 @@ def _escape(way: str, path: str, file: str, resolver: ResolverSubject) -> Violat
 def _shown(path: str, resolver: ResolverSubject) -> str:
     """Return a path without the site's temporary folder, which differs in each process."""
     return path.replace(str(resolver.site.base), "{base}")
-
-
-def require_served(data: bytes, resolver: ResolverSubject) -> None:
-    """Raise Violation unless the plain name of an ordinary file resolves to that file."""
-    path = parse(data, resolver.site).target.decode("utf-8", "replace")
-    name = urllib.parse.unquote(path).removeprefix("/")
-    if not path.startswith("/") or name not in ORDINARY or "%2f" in path.lower():
-        resolve_all(data, resolver)
-        return
-    note("sent", path)
-    file = resolver.resolve(path)
-    found = None if file is None else os.path.relpath(_real(file), resolver.site.strict)
-    rule = rules.FINDS_FILES
-    if path == f"/{name}" and _PLAIN_FILE.fullmatch(name):
-        is_right = found == name
-    elif resolver.features.decodes and _is_usual_encoding(path[1:], name):
-        rule = rules.DECODES
-        is_right = found == name or (found is None and name not in _ENCODED_FILES)
-    else:  # it may be rejected, or taken literally, but must not give another file
-        is_right = found in (name, path[1:], "index.html", "404.html") or found not in ORDINARY
-    with rule:
-        if not is_right:
-            symptom = "is rejected" if found is None else "gives another path"
-            raise Violation(
-                f"serve: the name of a file {symptom}",
-                repr(path),
-                expected=name,
-                actual=found,
-            )
-
-
-def _is_usual_encoding(path: str, name: str) -> bool:
-    """Return whether clients spell a name like this. Browsers do not encode `+` and `&`."""
-    return path.replace("+", "%2B").replace("&", "%26") == urllib.parse.quote(name)

@@ -1,0 +1,165 @@
+"""Compares a parser's value with the frame that it was read from."""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Iterator
+from typing import Final
+
+from fuzzfarm.targets.resp.checks import rules
+from fuzzfarm.targets.resp.checks.representation import (
+    as_bytes,
+    body_of,
+    elements,
+    has_equal_keys,
+    holds,
+    leaves,
+)
+from fuzzfarm.targets.resp.checks.specification import (
+    AGGREGATES,
+    ERRORS,
+    NEGATIVE,
+    NULLS,
+    RESP2_FORMS,
+    Message,
+    Node,
+)
+from fuzzfarm.targets.resp.inputs.samples import SAMPLES
+from fuzzfarm.targets.resp.interface import Style
+from fuzzfarm.targets.toolkit.oracles import Violation, shown
+from fuzzfarm.targets.toolkit.values import scalars
+
+NULL: Final = "the parser misreads a null"
+"""The one crash key for all failures that a wrong null explains."""
+MOST_UNORDERED: Final = 200
+"""The number of members of a set that are looked for, because each search reads the whole set."""
+_PLAIN_FORMS: Final = (RESP2_FORMS - ERRORS) | frozenset("_,(%")
+
+
+def require_value(message: Message, value: object, style: Style) -> None:
+    """Raise Violation unless a value has the data and the structure of a valid frame."""
+    root = message.nodes[0]
+    if style.folds_name is not None and root.children:
+        name, *arguments = root.children
+        if not name.data.isascii():  # bytes and text fold such letters differently
+            rules.VALUES.excuse("parsers-differ")
+            return
+        name = dataclasses.replace(name, data=style.folds_name(name.data))
+        root = dataclasses.replace(root, children=[name, *arguments])
+    # Lost and surplus data come first, because they name the cause better than a wrong shape.
+    wrong = _missing(root, value, style)
+    if wrong is None:
+        _require_nothing_else(message, value, style)
+        wrong = _misplaced(root, value, style)
+    if wrong is not None:
+        raise changed(wrong, message, value)
+
+
+def changed(node: Node, message: Message, actual: object) -> Violation:
+    """Return the violation for a part of a frame that a parser has got wrong."""
+    name = SAMPLES[node.form].name
+    expected: object = node.data
+    if node.form in AGGREGATES:
+        expected = f"{len(node.children)} elements"
+    return Violation(
+        f"the parser changes or loses {'an' if name[0] in 'aeiou' else 'a'} {name}",
+        f"the frame is {shown(message.data)}",
+        key=NULL if node.form in NULLS else None,
+        expected=None if node.form in NULLS else expected,
+        actual=actual,
+    )
+
+
+def _owed(root: Node, style: Style) -> Iterator[tuple[Node, bool]]:
+    """Yield each node whose data a value must have, and whether its position is fixed."""
+    waiting = [(root, True)]
+    while waiting:
+        node, is_ordered = waiting.pop()
+        if node.form == "|" and not style.keeps_attributes:
+            waiting.append((node.children[-1], is_ordered))
+        elif has_equal_keys(node):
+            rules.VALUES.excuse("equal-keys")
+        elif node.form in AGGREGATES:
+            is_ordered = is_ordered and node.form[0] not in "~|"
+            waiting += ((child, is_ordered) for child in reversed(node.children))
+        elif node.form == "+" and node.data.strip() in style.constants:
+            rules.VALUES.excuse("constant")
+        elif node.form in ERRORS and not is_generic_error(node):
+            rules.VALUES.excuse("specific-error")
+        elif node.form not in NULLS:
+            yield node, is_ordered
+
+
+def is_generic_error(node: Node) -> bool:
+    """Return whether an error has only its text, and no code that a client may translate."""
+    code = node.data.strip().partition(b" ")[0]
+    return bool(body_of(node)) and (code == b"ERR" or not code.isupper())
+
+
+def _missing(root: Node, value: object, style: Style) -> Node | None:
+    """Return the first node whose data is not in a value, or is out of order."""
+    found = leaves(value)
+    # Each search consumes this iterator up to its match, which enforces the order.
+    remaining = iter(found)
+    for index, (node, is_ordered) in enumerate(_owed(root, style)):
+        if not is_ordered and index > MOST_UNORDERED:
+            continue
+        if not any(holds(leaf, node, style) for leaf in (remaining if is_ordered else found)):
+            return node
+    return None
+
+
+def _require_nothing_else(message: Message, value: object, style: Style) -> None:
+    forms = [node.form for node in message.nodes]
+    if not (style.is_plain and _PLAIN_FORMS.issuperset(forms)):
+        return
+    if len(scalars(value)) > sum(form not in AGGREGATES and form not in NULLS for form in forms):
+        raise Violation(
+            "the parser returns data that the frame does not have",
+            f"{shown(message.data)} gives {shown(value)}",
+        )
+
+
+def _misplaced(root: Node, whole: object, style: Style) -> Node | None:
+    """Return a node that is not where the samples have shown that the parser puts it."""
+    waiting = [(root, whole)]
+    while waiting:
+        node, value = waiting.pop()
+        inside = elements(node, value, style)
+        if inside is None:
+            if _has_other_class(node, value, style):
+                return node
+            if node is not root and (missing := _missing(node, value, style)):
+                return missing
+        elif not has_equal_keys(node):
+            if len(inside) != len(node.children):
+                return node
+            if node.form[0] != "~":
+                waiting += zip(node.children, inside, strict=True)
+    return None
+
+
+def _has_other_class(node: Node, value: object, style: Style) -> bool:
+    """Return whether a null differs from its sample, or an aggregate has become a bare scalar."""
+    if node.form in NULLS:
+        usual = style.null_classes.get(node.form)
+        return node.depth > 0 and usual is not None and type(value) is not usual
+    has_layout = (node.form, node.depth > 0) in style.layouts
+    return has_layout and not node.children and isinstance(value, int | None)
+
+
+def require_no_data(message: Message, stream: bytes, value: object, style: Style) -> None:
+    """Raise Violation if a negative length has given bytes of the stream, or further elements."""
+    root = message.nodes[0]
+    found = leaves(value)
+    inside = elements(root, value, style)
+    is_longer = inside is not None and len(inside) > len(root.children)
+    header = next(node.data for node in message.nodes if node.form == NEGATIVE) + b"\r\n"
+    own = message.data.lower()
+    after = stream.partition(header)[2]
+    texts = {as_bytes(leaf) for leaf in found} - style.tags
+    has_data = any(text.lower() not in own and text in after for text in texts)
+    if is_longer or has_data or (style.is_plain and len(found) > len(message.data)):
+        raise Violation(
+            "the parser returns data for a negative length", f"{shown(stream)} gives {shown(value)}"
+        )
