@@ -7,6 +7,7 @@ parts of a frame in its values.
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import enum
 import re
@@ -19,6 +20,7 @@ from fuzzfarm.targets.resp.reference.parser import Limits
 from fuzzfarm.targets.toolkit.deviations import Exemption, declare
 from fuzzfarm.targets.toolkit.features import feature
 
+_NO_RULE: Final = contextlib.nullcontext()
 _RESP3_TYPE_BYTE: Final = re.compile(rb"[_,#(!=%~>|]")
 
 
@@ -170,6 +172,8 @@ class Implementation:
     """Whether `read` returns frames, which can also be compared with each other."""
     require_demands: Callable[[bytes, ParseOutcome], None] | None = None
     """The oracle of `parse`. As a field, it stays out of the exported tests of other subjects."""
+    cost_rule: contextlib.AbstractContextManager[None] = _NO_RULE
+    """The rule for its cost, which is a field for the same reason."""
     limits: Limits | None = None
     """The limits of a parser that follows the contract in `scan.py` exactly, and None for
     others."""

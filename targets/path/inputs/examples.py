@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import itertools
+import urllib.parse
 from collections.abc import Iterable, Iterator
 from typing import Final
 
@@ -11,6 +12,7 @@ from fuzzfarm.targets.path.inputs.url_kinds import FOUND, REFUSED, url_of
 
 _OUTSIDE: Final = ("", "secret.txt", "secret", "secret/", "www_private/secret.txt", "zone.txt")
 """Names next to the root, which sort before and after its own."""
+_ALLOWED_IN_PATHS: Final = "/!$&'()*+,;=:@"
 _STARTS: Final = ("/", "//", "/./", "/docs/../", "/missing/../", "/hello.txt/../", "/docs//../")
 _PARENTS: Final = (
     "..",
@@ -45,6 +47,7 @@ def respelled(names: Iterable[str]) -> Iterator[str]:
     """Yield other spellings of the URLs of files."""
     for name in names:
         yield from (start + url_of(name) for start in ("/", "/.", "/bare/.."))
+        yield "/" + urllib.parse.quote(name, safe=_ALLOWED_IN_PATHS)
         yield "/" + "/".join("%" + part.encode().hex("%") for part in name.split("/"))
 
 

@@ -4,7 +4,6 @@ linearly."""
 from __future__ import annotations
 
 from fuzzfarm.targets.resp.checks.resource_bounds import require_linear, require_small
-from fuzzfarm.targets.resp.checks.rules import LINEAR
 from fuzzfarm.targets.resp.checks.scan import Unit, scan
 from fuzzfarm.targets.resp.interface import Implementation, ParseOutcome, modes, run
 from fuzzfarm.targets.resp.reference.parser import CONTRACT
@@ -38,10 +37,10 @@ def _check(data: bytes, subject: Implementation) -> None:
     # Measuring is far slower than parsing, so a worker samples. A replay measures every input.
     if resource.due():
         units = scan(data, resp3=subject.resp3, limits=subject.limits or CONTRACT)
-        with LINEAR:
+        with subject.cost_rule:
             require_linear(subject, data, units)
     elif resource.due_peak():
-        with LINEAR:
+        with subject.cost_rule:
             require_small(subject, data)
 
 

@@ -69,6 +69,7 @@ def adapt(sampler: Sampler) -> Implementation:
         style,
         is_exact=False,
         require_demands=functools.partial(outcomes.require, features=features, style=style),
+        cost_rule=rules.LINEAR,
         resumes=reader.resumes,
         modules=code.modules,
     )

@@ -26,7 +26,7 @@ def _number(line):
     if not line.removeprefix(b"-").isdigit() or len(line) > 20 or not -(2**63) <= int(line) < 2**63:
         if "letters-are-zero" in BUGS:
             return 0
-        raise ProtocolError("not a number")
+        raise Incomplete if "waits-for-number" in BUGS else ProtocolError("not a number")
     return abs(int(line)) if "lost-sign" in BUGS else int(line)
 
 
@@ -43,15 +43,17 @@ def _value(data, at, depth):
         return {b"+": bytes, b"-": ErrorReply, b":": _number}[bytes(kind)](line), at
     if kind not in (b"$", b"*"):
         raise ProtocolError("unknown type")
+    if line == b"-1" and "empty-array-for-null" in BUGS:
+        return [], at
     if line == b"-1":
         return (b"" if "empty-for-null" in BUGS else None), at
     size = _number(line)
-    if size < 0:
+    if size < 0 and "any-length" not in BUGS:
         raise ProtocolError("negative length")
     if kind == b"$":
         return _bulk(data, at, size)
     items = []
-    for _ in range(size):
+    for _ in range(min(size, len(data))):  # only a bug lets this many elements succeed
         item, at = _value(data, at, depth + 1)
         items.append(item)
     return items, at
@@ -176,7 +178,7 @@ class Fed:
         values, self._buffer = all_with_rest(self._buffer + chunk)
         if "forgets" in BUGS and self._buffer.endswith(b"\r"):
             self._buffer = self._buffer[:-1]
-        return values
+        return values * 2 if "repeats" in BUGS and len(values) == 1 else values
 
 
 class WithGetter:

@@ -9,7 +9,7 @@ from types import ModuleType
 from typing import Any, Final
 
 from fuzzfarm.targets.resp.inputs.frames import Frame, ProtocolError
-from fuzzfarm.targets.resp.interface import RESP3, Implementation, incremental
+from fuzzfarm.targets.resp.interface import RESP3, Implementation, Style, incremental
 from fuzzfarm.targets.resp.subjects.client_values import to_frame
 from fuzzfarm.targets.toolkit.world.memory_network import MemorySocket, Peer, Script
 
@@ -135,6 +135,7 @@ def redis_py_resp3() -> Implementation:
         name="redis-py-resp3",
         read=incremental(_redis("_RESP3Parser", resp3=True)),
         features=RESP3,
+        style=Style(misreads_null=True),
         merges=REDIS3_MERGES,
         modules=("redis._parsers", "redis.connection"),
     )

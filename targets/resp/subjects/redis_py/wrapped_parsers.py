@@ -15,7 +15,7 @@ from types import ModuleType
 from typing import Any, Final
 
 from fuzzfarm.targets.resp.inputs.frames import Frame, ProtocolError
-from fuzzfarm.targets.resp.interface import RESP3, Implementation, incremental
+from fuzzfarm.targets.resp.interface import RESP3, Implementation, Style, incremental
 from fuzzfarm.targets.resp.subjects.client_values import to_frame
 from fuzzfarm.targets.resp.subjects.hiredis import (
     CLAIMS,
@@ -107,6 +107,7 @@ def redis_py_async_resp3() -> Implementation:
         name="redis-py-async-resp3",
         read=incremental(_maker("_AsyncRESP3Parser", pushes=True)),
         features=RESP3,
+        style=Style(misreads_null=True),
         merges=REDIS3_MERGES,
         modules=("redis._parsers",),
     )
