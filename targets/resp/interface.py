@@ -101,6 +101,8 @@ class ParseOutcome:
     frames: tuple[Any, ...]
     """One `Frame` for each frame, or a value of any class unless the parser `is_exact`."""
     error: str | None
+    raised: object = dataclasses.field(default=None, repr=False)
+    """The exception itself, if it may be an error reply."""
 
 
 Layout = tuple[tuple[int, ...], bool | None]

@@ -2,12 +2,10 @@
 
 from __future__ import annotations
 
-import re
 from typing import Final
 
 from fuzzfarm.targets.resp.checks import demands, rules, signatures, values
 from fuzzfarm.targets.resp.checks.demands import VALID, Demand, FrameDemand
-from fuzzfarm.targets.resp.checks.representation import body_of
 from fuzzfarm.targets.resp.checks.specification import Message
 from fuzzfarm.targets.resp.interface import Features, ParseOutcome, Style
 from fuzzfarm.targets.toolkit.oracles import KEY_NOTE, Violation, shown
@@ -16,8 +14,6 @@ from fuzzfarm.targets.toolkit.rules import depends_on
 
 _BOUNDARY: Final = "the parser finds the wrong end of a frame"
 """The one crash key for the several ways in which that shows."""
-_QUOTABLE: Final = re.compile(rb"[A-Za-z]{1,10}( [A-Za-z]{1,10}){0,3}")
-"""The texts that the message of a rejection neither escapes nor shortens."""
 
 
 def require(data: bytes, outcome: ParseOutcome, features: Features, style: Style) -> None:
@@ -51,7 +47,7 @@ def _require_frames(
             if index == len(outcome.frames):
                 _require_reason(expected[index:], outcome.error)
                 if len(expected) == 1:
-                    _require_error(frame, outcome.error, features, style)
+                    _require_error(frame, outcome, features, style)
                 return
             value = outcome.frames[index]
             if _is_returned_rejection(frame, value, style):
@@ -115,19 +111,18 @@ def _require_reason(rest: list[FrameDemand], error: str | None) -> None:
         )
 
 
-def _require_error(frame: FrameDemand, error: str | None, features: Features, style: Style) -> None:
+def _require_error(
+    frame: FrameDemand, outcome: ParseOutcome, features: Features, style: Style
+) -> None:
     """Raise Violation if a stream of one frame has given neither a value nor the right error."""
     message = frame.message
-    root = message.nodes[0]
-    if frame.demand is Demand.RETURN_OR_RAISE and error is not None:
-        is_compared = root.form in style.raised and values.is_generic_error(root)
-        body = body_of(root)
-        if is_compared and _QUOTABLE.fullmatch(body) and body.decode() not in error:
-            raise values.changed(root, message, error)
+    is_reply = frame.demand is Demand.RETURN_OR_RAISE and message.nodes[0].form in style.raised
+    if is_reply and outcome.raised is not None:
+        values.require_value(message, outcome.raised, style)
     is_malformed = frame.rule in (rules.NUMBERS, rules.STRICT, rules.REJECTS)
     if features.fails_fast and is_malformed and _shows_flaw(message):
         with rules.FAILS_FAST:
-            if error is None:
+            if outcome.error is None:
                 raise Violation(
                     "the parser raises no error for a malformed frame", shown(message.data)
                 )

@@ -52,10 +52,10 @@ def require_value(message: Message, value: object, style: Style) -> None:
         _require_nothing_else(message, value, style)
         wrong = _misplaced(root, value, style)
     if wrong is not None:
-        raise changed(wrong, message, value)
+        raise _changed(wrong, message, value)
 
 
-def changed(node: Node, message: Message, actual: object) -> Violation:
+def _changed(node: Node, message: Message, actual: object) -> Violation:
     """Return the violation for a part of a frame that a parser has got wrong."""
     name = SAMPLES[node.form].name
     expected: object = node.data
@@ -84,16 +84,16 @@ def _owed(root: Node, style: Style) -> Iterator[tuple[Node, bool]]:
             waiting += ((child, is_ordered) for child in reversed(node.children))
         elif node.form == "+" and node.data.strip() in style.constants:
             rules.VALUES.excuse("constant")
-        elif node.form in ERRORS and not is_generic_error(node):
+        elif node.form in ERRORS and not _is_generic_error(node):
             rules.VALUES.excuse("specific-error")
         elif node.form not in NULLS:
             yield node, is_ordered
 
 
-def is_generic_error(node: Node) -> bool:
+def _is_generic_error(node: Node) -> bool:
     """Return whether an error has only its text, and no code that a client may translate."""
     code = node.data.strip().partition(b" ")[0]
-    return bool(body_of(node)) and (code == b"ERR" or not code.isupper())
+    return bool(body_of(node)) and (code == b"ERR" or not code[:2].isupper())
 
 
 def _missing(root: Node, value: object, style: Style) -> Node | None:

@@ -53,13 +53,12 @@ def adapt(sampler: Sampler) -> Implementation:
     def read(chunks: Iterable[bytes]) -> ParseOutcome:
         chunks = tuple(chunks)
         try:
-            values, rejection = reader(chunks)
+            outcome = styles.outcome_of(reader, chunks)
         except Violation as violation:
             rules.BYTES_USED.broken(violation)
             raise
-        outcome = ParseOutcome(values, rejection)
         if len(chunks) == 1 and _is_tolerated_rejection(chunks[0], outcome, features, style):
-            code.note_rejection(chunks[0], rejection or acceptance.NO_RESULT)
+            code.note_rejection(chunks[0], outcome.error or acceptance.NO_RESULT)
         return outcome
 
     return Implementation(

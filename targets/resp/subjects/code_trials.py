@@ -61,10 +61,17 @@ def _signatures(subject: Implementation) -> Iterator[Trial]:
         if sample.name in declared or frame.demand not in VALID:
             continue
         outcome = _outcome(subject, sample.frame)
-        if outcome is not None and outcome.frames:
+        # An empty value for a null is a bug, and its fix must not break the contract.
+        if outcome is not None and outcome.frames and not _holds_empty(outcome.frames[0]):
             word = signatures.signature(frame.message, outcome.frames[0], subject.style)
             inputs = (sample.frame, sample.frame * 2, PING + sample.frame)
             yield Trial("returns", [word], _PARSE, inputs, cost=_SAMPLE_COST)
+
+
+def _holds_empty(value: object) -> bool:
+    return type(value) is list and any(
+        type(part) in (list, bytes, str) and not part for part in value
+    )
 
 
 def _rejections(subject: Implementation) -> Iterator[Trial]:

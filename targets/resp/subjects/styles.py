@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Final
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.readers import Reader
@@ -67,9 +67,17 @@ def learn(sampler: Sampler, reader: Reader, features: Features) -> Style:
     return dataclasses.replace(style, misreads_null=_misreads_null(reader, basic, style))
 
 
+def outcome_of(reader: Reader, chunks: Iterable[bytes]) -> ParseOutcome:
+    """Read one stream. An exception that is no rejection passes."""
+    values, rejection = reader.until_rejection(chunks)
+    if rejection is None:
+        return ParseOutcome(values, None)
+    return ParseOutcome(values, str(rejection), rejection.error)
+
+
 def _outcome(reader: Reader, stream: bytes) -> ParseOutcome | None:
     with contextlib.suppress(Exception):  # this is a crash, which the checks will find
-        return ParseOutcome(*reader([stream]))
+        return outcome_of(reader, [stream])
     return None
 
 

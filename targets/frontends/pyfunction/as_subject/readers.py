@@ -59,12 +59,19 @@ class Reader:
 
     def __call__(self, chunks: Iterable[bytes]) -> Reading:
         """Read one stream. An exception that is no rejection passes."""
+        values, rejection = self.until_rejection(chunks)
+        return Reading(values, None if rejection is None else str(rejection))
+
+    def until_rejection(
+        self, chunks: Iterable[bytes]
+    ) -> tuple[tuple[object, ...], RejectionError | None]:
+        """Read one stream, and return its values with the rejection itself instead of its text."""
         values: list[object] = []
         try:
             self.shape([chunk for chunk in chunks if chunk], values)
         except RejectionError as rejection:
-            return Reading(tuple(values), str(rejection))
-        return Reading(tuple(values))
+            return tuple(values), rejection
+        return tuple(values), None
 
 
 def fitting(sampler: Sampler, sample: Sample) -> Iterator[tuple[str, Reader]]:
