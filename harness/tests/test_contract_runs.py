@@ -230,6 +230,18 @@ def test_save_adds_what_holds_and_weakens_nothing(tmp_path):
         "shape": "parse(bytes) -> value, count",
         "provides": ["binary-strings", "byte-count", "plain-lists", "waiting"],
         "max-elements": 100,
+        "returns": ["array as list", "bulk string as bytes"],
+        "rejects": [
+            "invalid-number",
+            "loose-number",
+            "line-break",
+            "overflow",
+            "negative-length",
+            "negative-count",
+            "unknown-type",
+            "null-argument",
+        ],
+        "fails-fast": True,
     }
     shutil.rmtree(project.farm.home)
     project.edit(*BROKEN["resp"])

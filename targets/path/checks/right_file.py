@@ -98,7 +98,9 @@ def _require_file(url: str, name: str, resolver: ResolverSubject) -> None:
         is_owed = is_usual and name in ENCODED_FILES
         is_right = found == name or (not is_owed and (found is None or _is_page(found)))
     else:
-        is_right = found not in ORDINARY or found == name or _is_other_reading(url, found)
+        is_right = (
+            found is None or found not in ORDINARY or found == name or _is_other_reading(url, found)
+        )
     with rule:
         if not is_right:
             raise _wrong(url, name, found)
