@@ -22,6 +22,11 @@ Longer inputs would be too slow for parsers that restart the frame at every chun
 """
 MAX_CUTS = 24
 """The maximum number of cuts when an input is not fed byte by byte."""
+FRAMES_JUDGED_UP_TO = 32
+"""The size of the longest input whose frames are also held to the demands.
+
+Longer ones would take a third of the time, and `differential` compares their frames anyway.
+"""
 _WORDING = {
     "verdict": "the parser's error",
     "sequence of frames": "the parsed frames",
@@ -43,25 +48,19 @@ def check(data: bytes, subject: Implementation) -> None:
 
 
 def _check(data: bytes, subject: Implementation) -> None:
-    expected = demands.frames(data, subject.features, subject.style)
-    for outcome in _outcomes(data, subject):
-        outcomes.require_frames(expected, outcome, subject.features, subject.style)
-
-
-def _outcomes(data: bytes, subject: Implementation) -> Iterator[ParseOutcome]:
-    """Yield the outcomes to judge. Frames must all be equal, so one outcome stands for them.
-
-    Other values are not compared with each other, because they may record offsets or buffers.
-    """
     whole = run(subject, (data,))
+    chunked = _chunked(data, subject)
+    # Only frames are compared with each other, because other values may record offsets or buffers.
+    # That uses up `chunked`, and the whole outcome then stands for all.
     if subject.is_exact:
         with rules.VALUES:
-            for chunked in _chunked(data, subject):
-                _require_same(data, whole, chunked, subject)
-        yield whole
-    else:
-        yield whole
-        yield from _chunked(data, subject)
+            for outcome in chunked:
+                _require_same(data, whole, outcome, subject)
+        if len(data) > FRAMES_JUDGED_UP_TO:
+            return
+    expected = demands.frames(data, subject.features, subject.style)
+    for outcome in itertools.chain([whole], chunked):
+        outcomes.require_frames(expected, outcome, subject.features, subject.style)
 
 
 def _chunked(data: bytes, subject: Implementation) -> Iterator[ParseOutcome]:
