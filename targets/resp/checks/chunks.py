@@ -7,11 +7,11 @@ import itertools
 import zlib
 from collections.abc import Iterator
 
-from fuzzfarm.targets.resp.checks import general_rules
+from fuzzfarm.targets.resp.checks import demands, outcomes, rules
 from fuzzfarm.targets.resp.checks.deviations import not_a_command
 from fuzzfarm.targets.resp.checks.normalizing import view
 from fuzzfarm.targets.resp.checks.scan import is_broken, scan
-from fuzzfarm.targets.resp.interface import Implementation, ParseOutcome, Style, modes, run
+from fuzzfarm.targets.resp.interface import Implementation, ParseOutcome, modes, run
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -22,6 +22,11 @@ Longer inputs would be too slow for parsers that restart the frame at every chun
 """
 MAX_CUTS = 24
 """The maximum number of cuts when an input is not fed byte by byte."""
+FRAMES_JUDGED_UP_TO = 32
+"""The size of the longest input whose frames are also held to the demands.
+
+Longer ones would take a third of the time, and `differential` compares their frames anyway.
+"""
 _WORDING = {
     "verdict": "the parser's error",
     "sequence of frames": "the parsed frames",
@@ -39,38 +44,46 @@ def check(data: bytes, subject: Implementation) -> None:
     if len(data) < 2:  # there is nowhere to cut
         return
     for variant in modes(subject, data):
-        whole = run(variant, (data,))
-        if variant.style is not None:
-            _require_general_rules(data, whole, variant, variant.style)
-            continue
-        for name, cuts in cuttings(data):
-            note(f"sent to {variant.name}, split {name}", functools.partial(split, data, cuts))
-            chunked = run(variant, split(data, cuts))
-            problem = _difference(whole, chunked, variant)
-            if problem is not None:
-                aspect, expected, actual = problem
-                kind = _kind(data, variant)
-                raise Violation(
-                    f"chunks: splitting {_WORDING[kind]} changes {_WORDING[aspect]}",
-                    "the result for the unsplit stream is expected",
-                    key=f"chunks: the {aspect} depends on the chunks, {kind}",
-                    expected=expected,
-                    actual=actual,
-                )
+        _check(data, variant)
 
 
-def _require_general_rules(
-    data: bytes, whole: ParseOutcome, subject: Implementation, style: Style
-) -> None:
-    """Hold each way of splitting to the same demands.
+def _check(data: bytes, subject: Implementation) -> None:
+    whole = run(subject, (data,))
+    chunked = _chunked(data, subject)
+    # Only frames are compared with each other, because other values may record offsets or buffers.
+    # That uses up `chunked`, and the whole outcome then stands for all.
+    if subject.is_exact:
+        with rules.VALUES:
+            for outcome in chunked:
+                _require_same(data, whole, outcome, subject)
+        if len(data) > FRAMES_JUDGED_UP_TO:
+            return
+    expected = demands.frames(data, subject.features, subject.style)
+    for outcome in itertools.chain([whole], chunked):
+        outcomes.require_frames(expected, outcome, subject.features, subject.style)
 
-    The values themselves are not compared, because they may record offsets or buffers.
-    """
-    frames = general_rules.frames(data, subject.features, style)
-    general_rules.require_frames(frames, whole, style)
+
+def _chunked(data: bytes, subject: Implementation) -> Iterator[ParseOutcome]:
     for name, cuts in cuttings(data):
         note(f"sent to {subject.name}, split {name}", functools.partial(split, data, cuts))
-        general_rules.require_frames(frames, run(subject, split(data, cuts)), style)
+        yield run(subject, split(data, cuts))
+
+
+def _require_same(
+    data: bytes, whole: ParseOutcome, chunked: ParseOutcome, subject: Implementation
+) -> None:
+    problem = _difference(whole, chunked, subject)
+    if problem is None:
+        return
+    aspect, expected, actual = problem
+    kind = _kind(data, subject)
+    raise Violation(
+        f"chunks: splitting {_WORDING[kind]} changes {_WORDING[aspect]}",
+        "the result for the unsplit stream is expected",
+        key=f"chunks: the {aspect} depends on the chunks, {kind}",
+        expected=expected,
+        actual=actual,
+    )
 
 
 def cuttings(data: bytes) -> Iterator[tuple[str, list[int]]]:

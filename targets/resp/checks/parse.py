@@ -25,8 +25,8 @@ def check(data: bytes, subject: Implementation) -> None:
 
 def _check(data: bytes, subject: Implementation) -> None:
     outcome = run(subject, (data,))
-    if subject.require_general_rules is not None:
-        subject.require_general_rules(data, outcome)
+    if subject.require_demands is not None:
+        subject.require_demands(data, outcome)
     if subject.serves and outcome.error is not None:
         _require_harmless(outcome.error)
     if subject.limits is not None:
