@@ -305,11 +305,16 @@ def rejection_of(error: BaseException, rule: str) -> remarks.Rejection:
         if module.startswith(_FRONT_END) and ".tests." not in module
         else f"{'/'.join(file[-depth:])}:{entry.tb_lineno}"
     )
-    try:
-        message = str(error).strip().partition("\n")[0]
-    except Exception:  # the package's `__str__` may raise
-        message = ""
-    message = "".join(it if it.isprintable() else "?" for it in message[: MAX_MESSAGE + 1])
-    message = message if len(message) <= MAX_MESSAGE else f"{message[: MAX_MESSAGE - 1]}…"
     name = f"{kind.__module__}.{kind.__qualname__}".removeprefix("builtins.")
-    return remarks.Rejection(name, location, rule, message)
+    return remarks.Rejection(name, location, rule, brief_message(error))
+
+
+def brief_message(error: BaseException) -> str:
+    """Return the beginning of an error's message as one printable line."""
+    try:
+        message = str(error).strip().partition("\n")[0][: MAX_MESSAGE + 1]
+    except Exception:  # the package's `__str__` may raise
+        return ""
+    if not message.isprintable():
+        message = "".join(character if character.isprintable() else "?" for character in message)
+    return message if len(message) <= MAX_MESSAGE else f"{message[: MAX_MESSAGE - 1]}…"

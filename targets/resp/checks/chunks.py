@@ -22,11 +22,6 @@ Longer inputs would be too slow for parsers that restart the frame at every chun
 """
 MAX_CUTS = 24
 """The maximum number of cuts when an input is not fed byte by byte."""
-FRAMES_JUDGED_UP_TO = 32
-"""The size of the longest input whose frames are also held to the demands.
-
-Longer ones would take a third of the time, and `differential` compares their frames anyway.
-"""
 _WORDING = {
     "verdict": "the parser's error",
     "sequence of frames": "the parsed frames",
@@ -56,8 +51,6 @@ def _check(data: bytes, subject: Implementation) -> None:
         with rules.VALUES:
             for outcome in chunked:
                 _require_same(data, whole, outcome, subject)
-        if len(data) > FRAMES_JUDGED_UP_TO:
-            return
     expected = demands.frames(data, subject.features, subject.style)
     for outcome in itertools.chain([whole], chunked):
         outcomes.require_frames(expected, outcome, subject.features, subject.style)

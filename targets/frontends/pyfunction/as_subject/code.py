@@ -126,7 +126,8 @@ class Code:
                 calls.recordings[-1].append(call.ended(ending, error, is_awaited=is_awaited))
             if rejection is None:
                 raise
-            raise RejectionError(error, rejection.message) from error
+            # The rejection is cached for its statement, and has the message of an earlier input.
+            raise RejectionError(error, rejections.brief_message(error)) from error
         if call is not None:
             calls.recordings[-1].append(call.ended(Ending.RESULT, result, is_awaited=is_awaited))
         return result

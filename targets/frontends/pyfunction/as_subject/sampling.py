@@ -196,7 +196,7 @@ def adapter(
         def adapt(settings: Settings) -> T:
             sampler = Sampler(_imported(load, settings))
             try:
-                with _stopping_hangs(sampler.code):
+                with _stopping_hangs(sampler):
                     return learn(sampler)
             except MisfitError as misfit:
                 verdict = sampler.verdict_on(misfit, target, shapes)
@@ -228,7 +228,7 @@ class _Hang(BaseException):
 
 
 @contextlib.contextmanager
-def _stopping_hangs(code: Code) -> Iterator[None]:
+def _stopping_hangs(sampler: Sampler) -> Iterator[None]:
     """Stop a call that is running at two ticks of a CPU timer in a row."""
     previous: types.FrameType | None = None
 
@@ -245,12 +245,12 @@ def _stopping_hangs(code: Code) -> Iterator[None]:
     try:
         yield
     except _Hang as hang:
-        if code.contract.shape:
+        if sampler.contract.shape:  # the sample was of the kind that the code takes
             raise _broken(
                 "the code hangs on a small sample", "", f"it is still running at {hang}"
             ) from None
         raise FarmError(
-            f"{code.name} hangs on a small sample, at {hang}: "
+            f"{sampler.code.name} hangs on a small sample, at {hang}: "
             "fix that, or write an adapter if it expects another kind of input"
         ) from None
     finally:
