@@ -43,7 +43,9 @@ TARGET = Target(
             requires=("pywasm>=0.4.1",),
             pins={"<2": ("numpy>=1.23",)},
         ),
-        CODE: code_subject("wasm", "your loader: load(bytes)", reserves_memory=True),
+        CODE: code_subject(
+            "wasm", "your loader: load(bytes)", reserves_memory=True, has_examples=True
+        ),
     },
     checks={
         "differential": Fuzz(

@@ -23,6 +23,31 @@ PROPOSALS: Final = (
     "simd",
     "tail-call",
 )
+FLAWS: Final = (
+    "code-index", "custom-name", "cut-module", "cut-section", "data-count", "data-form",
+    "early-end", "element-form", "endless-constant", "endless-integer", "export-index",
+    "export-kind", "extra-body", "extra-bytes", "import-kind", "initializer", "large-constant",
+    "large-integer", "limit-flags", "limit-order", "long-constant", "long-integer", "memory-size",
+    "missing-body", "missing-end", "missing-entry", "mutability", "opcode", "repeated-export",
+    "repeated-section", "section-id", "section-order", "segment-index", "start", "table-type",
+    "type-form", "type-index", "typing", "utf-8", "value-type",
+)  # fmt: skip
+VALUES: Final = (
+    "bulk-data", "bulk-elements", "bulk-indices", "code-floats", "code-indices", "code-integers",
+    "custom-bytes", "custom-names", "data-bytes", "data-offsets", "element-expressions", "elements",
+    "export-counts", "export-indices", "export-names", "function-counts", "function-names",
+    "function-types", "global-floats", "global-indices", "global-integers", "import-counts",
+    "import-limits", "import-names", "import-types", "kind-names", "labels", "lanes",
+    "later-opcodes", "local-counts", "local-names", "memory-limits", "memory-offsets", "mode-names",
+    "opcodes", "other-counts", "simd-opcodes", "start", "table-limits", "type-counts", "type-names",
+)  # fmt: skip
+DIFFERENCES: Final = (
+    "alignments", "block-types", "code", "data", "element-modes", "export-kinds", "global-types",
+    "import-kinds", "initializers", "limits", "local-types", "mutability", "signatures",
+    "table-types", "vectors",
+)  # fmt: skip
+Content = list[int | float | bytes | str | None]
+"""The scalars in a loader's result."""
 FAILED: Final = "trap: host"
 OUT_OF_FUEL: Final = "stopped: fuel"
 OUT_OF_TIME: Final = "stopped: epoch"
@@ -129,7 +154,7 @@ class Trait(enum.StrEnum):
     """The abilities of a loader that samples show, and that it must keep."""
 
     SMALL_MODULES = "small-modules"
-    """It accepts a module that only exports an empty function."""
+    """The loader accepts a module that only exports an empty function."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -141,6 +166,12 @@ class Features:
     """The parts of the specification of which it accepts every module."""
     max_bytes: int = feature(0)
     """The size above which it may reject a module."""
+    rejects: tuple[str, ...] = feature((), choices=FLAWS)
+    """The kinds of flaws whose examples it rejects."""
+    exposes: tuple[str, ...] = feature((), choices=VALUES)
+    """The kinds of values that its result shows."""
+    distinguishes: tuple[str, ...] = feature((), choices=DIFFERENCES)
+    """The kinds of fields on which its result depends."""
 
 
 class ModuleLoader(Protocol):
@@ -159,6 +190,13 @@ class ModuleLoader(Protocol):
 
     def proposed(self, data: bytes) -> Mapping[str, bool]:
         """Return `verdicts` with proposals enabled, and instantiate an accepted module."""
+
+
+class ModuleReader(ModuleLoader, Protocol):
+    """A loader that can declare `exposes` and `distinguishes`."""
+
+    def contents(self, modules: Sequence[bytes]) -> list[Content | None]:
+        """Return the result for each module, or None if there is none."""
 
 
 class WasmEngine(ModuleLoader, Protocol):

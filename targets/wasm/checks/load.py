@@ -7,25 +7,33 @@ and raise only documented errors.
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Iterator, Mapping
-from typing import Final
+from collections.abc import Mapping
+from typing import Final, cast
 
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
-from fuzzfarm.targets.wasm.checks import rules
-from fuzzfarm.targets.wasm.inputs import leb128
+from fuzzfarm.targets.wasm.checks import contents, rules, spellings
+from fuzzfarm.targets.wasm.inputs.flawed import flaws
 from fuzzfarm.targets.wasm.inputs.module import HEADER, MAGIC, Invalid, Unsupported
-from fuzzfarm.targets.wasm.interface import ALL, MVP, NOTHING, SECTIONS, Features, ModuleLoader
-from fuzzfarm.targets.wasm.reference.decoder import ORDER, decode, sections
+from fuzzfarm.targets.wasm.inputs.planted import planted
+from fuzzfarm.targets.wasm.interface import (
+    ALL,
+    MVP,
+    NOTHING,
+    SECTIONS,
+    Features,
+    ModuleLoader,
+    ModuleReader,
+)
+from fuzzfarm.targets.wasm.reference.decoder import ORDER, decode
 from fuzzfarm.targets.wasm.reference.reader import Reader
 from fuzzfarm.targets.wasm.reference.validator import Checked, validate
 
 MODEST_PAGES: Final = 16
 MODEST_ELEMENTS: Final = 1000
 """The sizes of a memory and of a table above which a loader may have limits."""
-_COMPONENT: Final = b"\0asm\x0d\0\1\0"
-_LATER_RULES: Final = ("multiple memories", "index of a memory is not zero")
-"""The rules that version 3 of the specification has dropped."""
+_COMPONENT_LAYER: Final = b"\1\0"
+"""The end of the header of a component, which has versions of its own."""
 
 
 def verdict(data: bytes) -> Checked | str | None:
@@ -54,10 +62,23 @@ def check(data: bytes, subject: ModuleLoader) -> None:
     elif expected is None:
         _require_agreement(subject.proposed(data))
     flaw = _broken_rule(data, expected, subject.declared)
-    if flaw and not (subject.has_policy and flaw in _LATER_RULES):
+    if flaw:
         with rules.HEADER if _broken_rule(data, expected, Features()) else rules.VALIDATES:
             if is_accepted:
                 raise Violation(f"load: accepts an invalid module: {flaw}")
+    if subject.declared.rejects and (word := flaws().get(data, "")) in subject.declared.rejects:
+        with rules.for_word(rules.REJECTS, word):
+            if is_accepted:
+                raise Violation(f"load: accepts an invalid module: {word}")
+
+
+def _require_contents(data: bytes, subject: ModuleLoader) -> None:
+    declared, reader = subject.declared, cast("ModuleReader", subject)
+    for case in planted()[data]:
+        if case.word in declared.exposes:
+            contents.require_exposed(case, reader)
+        elif case.word in declared.distinguishes:
+            contents.require_distinguished(case, reader)
 
 
 def _require_accepted(
@@ -76,14 +97,14 @@ def _require_accepted(
                     f"it uses {', '.join(sorted(valid.features)) or 'no proposal'}",
                     key="load: refuses a valid module",
                 )
-    if is_accepted and subject.has_policy:
-        for change, same in _respelled(data):
-            if 0 < subject.declared.max_bytes < len(same):
-                continue
-            note(f"sent with {change}", same)
-            with rules.SPELLINGS:
-                if not all(subject.verdicts(same).values()):
-                    raise Violation(f"load: rejects a valid module only with {change}")
+    if not subject.has_policy:
+        return
+    if data in planted():  # a bug with spellings would hide what these modules test
+        _require_contents(data, subject)
+    elif is_accepted:
+        spellings.require_still_accepted(data, subject)
+    else:
+        spellings.require_still_rejected(data, subject)
 
 
 def _is_modest(valid: Checked, size_bytes: int, declared: Features) -> bool:
@@ -94,37 +115,21 @@ def _is_modest(valid: Checked, size_bytes: int, declared: Features) -> bool:
     sizes = [(memory, MODEST_PAGES) for memory in memories]
     sizes += [(table.limits, MODEST_ELEMENTS) for table in tables]
     has_few_locals = all(sum(run[0] for run in body.locals) <= 100 for body in valid.module.bodies)
-    return has_few_locals and all((it.maximum or it.minimum) <= most for it, most in sizes)
-
-
-def _respelled(data: bytes) -> Iterator[tuple[str, bytes]]:
-    """Yield the same module in other spellings, which no policy of a loader distinguishes."""
-    parts = sections(data)
-    custom = (0, b"\4note" + bytes(len(data) % 200))
-    middle = len(data) % (len(parts) + 1)
-    yield "a custom section", _joined([*parts[:middle], custom, *parts[middle:]], 1)
-    yield "padded section sizes", _joined(parts, 5)
-
-
-def _joined(parts: list[tuple[int, bytes]], width: int) -> bytes:
-    encoded = (
-        bytes([id_]) + leb128.unsigned(len(content), width) + content for id_, content in parts
-    )
-    return HEADER + b"".join(encoded)
+    return has_few_locals and all((size.maximum or size.minimum) <= most for size, most in sizes)
 
 
 def _broken_rule(data: bytes, expected: Checked | str | None, declared: Features) -> str:
     """Return the rule that a module breaks, if the loader validates that deeply, or else ""."""
     if declared.validates == ALL:
         return expected if isinstance(expected, str) else ""
-    if declared.validates == NOTHING or data.startswith(_COMPONENT):
+    if declared.validates == NOTHING or (data[:4], data[6:8]) == (MAGIC, _COMPONENT_LAYER):
         return ""
     if not data.startswith(MAGIC):
         # Some loaders also take the text format.
         return "" if data.lstrip().startswith((b"(", b";;")) else "magic header not detected"
-    if declared.validates != SECTIONS:
-        return ""
-    return _framing_error(data) if data.startswith(HEADER) else "unknown binary version"
+    if not data.startswith(HEADER):
+        return "unknown binary version"
+    return _framing_error(data) if declared.validates == SECTIONS else ""
 
 
 def _framing_error(data: bytes) -> str:

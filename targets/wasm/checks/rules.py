@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 from typing import Final
 
 from fuzzfarm.targets.toolkit.contracts import ACCEPTS_VALID_INPUT, REJECTED
@@ -10,7 +11,10 @@ from fuzzfarm.targets.toolkit.rules import Rule, Severity
 _SPECIFICATION: Final = "the WebAssembly core specification"
 
 HEADER: Final = Rule(
-    "header", "Bytes without the magic header are rejected.", _SPECIFICATION, Severity.LENIENCY
+    "header",
+    "Bytes without the magic number and version 1 are rejected.",
+    _SPECIFICATION,
+    Severity.LENIENCY,
 )
 VALIDATES: Final = Rule(
     "validates",
@@ -26,8 +30,37 @@ ACCEPTS: Final = Rule(
     needs=("accepts:mvp",),
 )
 SPELLINGS: Final = Rule(
-    "spellings", "A custom section or a padded size does not make a module invalid.", _SPECIFICATION
+    "spellings",
+    "A custom section, an empty section or a padded size does not make a module invalid.",
+    _SPECIFICATION,
 )
+ENDS: Final = Rule(
+    "ends", "A loader that returns an iterator comes to an end.", _SPECIFICATION, Severity.RESOURCES
+)
+REJECTS: Final = Rule(
+    "rejects",
+    "Each example of a declared kind of flaw is rejected.",
+    _SPECIFICATION,
+    Severity.LENIENCY,
+    needs=("rejects",),
+)
+EXPOSES: Final = Rule(
+    "exposes",
+    "The result shows the names, counts and constants that an example was given.",
+    _SPECIFICATION,
+    needs=("exposes",),
+)
+DISTINGUISHES: Final = Rule(
+    "distinguishes",
+    "Examples that differ in one type, flag or mode give different results.",
+    _SPECIFICATION,
+    needs=("distinguishes",),
+)
+
+
+def for_word(rule: Rule, word: str) -> Rule:
+    """Return a rule that needs only one word of its feature."""
+    return dataclasses.replace(rule, needs=(f"{rule.needs[0]}:{word}",))
 
 
 def count_valid_module(*, is_accepted: bool) -> None:

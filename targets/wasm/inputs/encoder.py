@@ -194,7 +194,8 @@ class ModuleWriter:
             bits = _SIZES[kind]
             if kind[0] == "i":
                 return head + self.signed(as_signed(found, bits), bits)
-            return head + int(found).to_bytes(bits // 8, "little")
+            # The bits wrap around, because a mutation may have added to the largest pattern.
+            return head + (int(found) % (1 << bits)).to_bytes(bits // 8, "little")
         return head + self._immediate(kind, instruction)
 
     def _immediate(self, kind: str, instruction: Instruction) -> bytes:

@@ -10,7 +10,9 @@ from fuzzfarm.targets.toolkit import drawing
 from fuzzfarm.targets.toolkit.drawing import Draw
 from fuzzfarm.targets.toolkit.grammar import Grammar
 from fuzzfarm.targets.wasm.inputs import constants, generator, hostile, leb128, proposals
+from fuzzfarm.targets.wasm.inputs.assembly import WITH_SECTION, joined
 from fuzzfarm.targets.wasm.inputs.encoder import encode, section
+from fuzzfarm.targets.wasm.inputs.examples import examples
 from fuzzfarm.targets.wasm.inputs.module import (
     HEADER,
     Body,
@@ -21,7 +23,7 @@ from fuzzfarm.targets.wasm.inputs.module import (
 )
 from fuzzfarm.targets.wasm.inputs.module_plan import CONST
 from fuzzfarm.targets.wasm.inputs.opcodes import OPERATIONS, PLAIN
-from fuzzfarm.targets.wasm.reference.decoder import decode, sections
+from fuzzfarm.targets.wasm.reference.decoder import ORDER, decode, sections
 
 _ALIKE: Final[dict[tuple[str, str, str], tuple[int, ...]]] = {}
 for _operation in OPERATIONS.values():
@@ -65,10 +67,22 @@ def mutate_hostile(data: bytes, max_size: int, random: randomness.Random) -> byt
 def mutate_loaded(data: bytes, max_size: int, random: randomness.Random) -> bytes:
     """Mutate like `mutate`, and usually introduce one error."""
     draw = drawing.from_random(random)
+    if draw.chance(0.2):
+        return _combined(data, draw)[:max_size]
     made = proposals.build(draw) if draw.chance(0.1) else _mutated(data, draw)
     if draw.chance(0.7):
         made = broken(made, draw)
     return made if len(made) <= max_size else made[:max_size]
+
+
+def _combined(data: bytes, draw: Draw) -> bytes:
+    """Add the sections that it lacks to the input or to an example, from further examples."""
+    parts = dict(sections(data)) if draw.chance(0.5) else {}
+    for _ in range(draw.integer(1, 3)):
+        parts = dict(sections(draw.choice(examples()))) | parts
+    if draw.chance(0.2):
+        parts.setdefault(draw.choice(tuple(WITH_SECTION)), b"\0")
+    return joined(sorted(parts.items(), key=lambda part: ORDER.get(part[0], len(ORDER))))
 
 
 def tokens(data: bytes) -> list[bytes]:

@@ -11,6 +11,7 @@ from typing import Any, Final
 
 from fuzzfarm.targets.toolkit import resource
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.wasm.checks import rules
 from fuzzfarm.targets.wasm.inputs.module import FUNCTION, MAGIC
 from fuzzfarm.targets.wasm.interface import HOST
 from fuzzfarm.targets.wasm.reference.loader import HANDLER, MISSING, Loader, Rejected
@@ -37,8 +38,12 @@ def require(data: bytes, loader: Loader, expected: Checked | str | None) -> None
         deployed = loader.deploy(data)
     except Rejected as rejected:
         if not reason:
-            raise Violation(
-                "load: rejects a valid module", str(rejected), key="load: refuses a valid module"
+            raise rules.ACCEPTS.broken(
+                Violation(
+                    "load: rejects a valid module",
+                    str(rejected),
+                    key="load: refuses a valid module",
+                )
             ) from rejected
         if rejected.status != 400:
             raise Violation(
@@ -50,10 +55,11 @@ def require(data: bytes, loader: Loader, expected: Checked | str | None) -> None
             ) from rejected
         return
     if reason:
-        raise Violation(
-            f"load: accepts a module that must be rejected: {reason}",
-            key=f"load: accepts what must be rejected: {reason}",
-        )
+        with rules.VALIDATES:
+            raise Violation(
+                f"load: accepts a module that must be rejected: {reason}",
+                key=f"load: accepts what must be rejected: {reason}",
+            )
     if deployed.wasm_hash != hashlib.sha256(data).hexdigest():
         raise Violation(
             "load: the hash is not the SHA-256 of the module",

@@ -204,7 +204,7 @@ def _data(reader: Reader) -> Data:
     if flag > 2:
         raise Invalid("malformed flag of a data segment")
     if flag == 2 and reader.u32():
-        raise Invalid("unknown memory")
+        raise Unsupported("data segment for another memory")
     offset = None if flag == 1 else reader.constant()
     return Data(reader.take(reader.u32()), offset, flag)
 

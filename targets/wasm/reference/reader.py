@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 from collections.abc import Callable
 from typing import Any, Final
 
@@ -65,6 +66,18 @@ class Reader:
                 self.at = at + 1
                 return byte
         return self._unsigned(32)
+
+    def _size(self) -> int:
+        """Read a limit or an offset, which version 3 of the specification encodes in 64 bits."""
+        start = self.at
+        try:
+            return self.u32()
+        except Invalid:
+            self.at = start
+            with contextlib.suppress(Invalid):
+                if not self._unsigned(64) >> 32:
+                    raise Unsupported("size that is padded to 64 bits") from None
+            raise
 
     def _unsigned(self, bits: int) -> int:
         value = shift = 0
@@ -140,8 +153,8 @@ class Reader:
             if flag < 0x10:
                 raise Unsupported("flags of limits")
             raise Invalid("malformed flags of limits")
-        minimum = self.u32()
-        return Limits(minimum, self.u32() if flag else None)
+        minimum = self._size()
+        return Limits(minimum, self._size() if flag else None)
 
     def table(self) -> Table:
         """Read a table type."""
@@ -237,11 +250,8 @@ class Reader:
         return (self.value_types(),)
 
     def _memory_zero(self) -> None:
-        byte = self.byte()
-        if byte >= 0x80:
-            raise Unsupported("index of a memory in several bytes")
-        if byte:
-            raise Invalid("index of a memory is not zero")
+        if self.byte():
+            raise Unsupported("index of a memory")
 
     def _memory(self) -> tuple[()]:
         self._memory_zero()
@@ -263,7 +273,7 @@ class Reader:
             if align < 0x80:
                 raise Unsupported("index of a memory in an access")
             raise Invalid("malformed alignment")
-        return align, self.u32()
+        return align, self._size()
 
     def _memarg_lane(self) -> tuple[int, int, int]:
         align, offset = self._memarg()

@@ -95,7 +95,7 @@ def _require_sizes(module: Module) -> None:
     for limits in memories:
         _limits(limits, MAX_PAGES, "memory size must be at most 65536 pages")
     if len(memories) > 1:
-        raise Invalid("multiple memories")
+        raise Unsupported("multiple memories")
     for table in module.all_tables():
         _limits(table.limits, 2**32 - 1, "table size")
         if table.limits.minimum > MAX_TABLE_ELEMENTS:
@@ -188,7 +188,9 @@ def _data(module: Module, context: Context, imported: int, declared: set[int]) -
 
 
 def _features(module: Module, context: Context) -> frozenset[str]:
-    found = {_feature(code) for body in module.bodies for code in {item[0] for item in body.code}}
+    found = {
+        proposal_of(code) for body in module.bodies for code in {item[0] for item in body.code}
+    }
     blocks = (item[1] for body in module.bodies for item in body.code if 2 <= item[0] <= 4)
     if any(isinstance(block, int) for block in blocks) or any(
         len(signature.results) > 1 for signature in module.types
@@ -211,7 +213,8 @@ def _features(module: Module, context: Context) -> frozenset[str]:
     return frozenset(found - {""})
 
 
-def _feature(code: int) -> str:
+def proposal_of(code: int) -> str:
+    """Return the proposal that has added an opcode, or "" for one of version 1."""
     if code < 0x100:
         if code in (0x12, 0x13):
             return "tail-call"

@@ -6,18 +6,19 @@ import contextlib
 import functools
 import io
 import itertools
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Final
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
 from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import Sampler, adapter
 from fuzzfarm.targets.toolkit.notes import note
-from fuzzfarm.targets.toolkit.oracles import shown
+from fuzzfarm.targets.toolkit.oracles import Violation, shown
 from fuzzfarm.targets.toolkit.results import RejectionError
 from fuzzfarm.targets.toolkit.values import parts
-from fuzzfarm.targets.wasm.checks.rules import count_valid_module
+from fuzzfarm.targets.wasm.checks.rules import ENDS, count_valid_module
 from fuzzfarm.targets.wasm.inputs.module import HEADER
-from fuzzfarm.targets.wasm.interface import Features, Trait
+from fuzzfarm.targets.wasm.interface import Content, Features, Trait
+from fuzzfarm.targets.wasm.subjects.code_results import MOST_PARTS, content_of
 
 SHAPES: Final = (
     "load(bytes) or load(stream), which raises an error or returns a false value to reject",
@@ -27,6 +28,7 @@ _SAMPLES: Final = (
     HEADER,
 )
 """A module that exports an empty function, and the empty module."""
+_ITEMS_PER_BYTE: Final = 10
 _NO_MODULE: Final = b"\xff is no module"
 
 
@@ -80,7 +82,25 @@ class OwnLoader:
 
     def _load(self, data: bytes) -> object:
         result = self._code(self._wrap(data))
-        return self._code.call(list, result) if isinstance(result, Iterator) else result
+        if isinstance(result, Iterator):
+            most = MOST_PARTS + _ITEMS_PER_BYTE * len(data)
+            result = self._code.call(list, itertools.islice(result, most))
+            with ENDS:
+                if len(result) == most:
+                    raise Violation("load: the loader yields items without end")
+        return result
+
+    def contents(self, modules: Sequence[bytes]) -> list[Content | None]:
+        """Return the result for each module, or None if there is none."""
+        results = []  # they stay alive, so that no address is equal by chance
+        found: list[Content | None] = []
+        for data in modules:
+            try:
+                results.append(self._load(data))
+                found.append(content_of(results[-1]) if self._is_acceptance(results[-1]) else None)
+            except Exception:  # a crash is reported when that module is the input
+                found.append(None)
+        return found
 
     def verdicts(self, data: bytes) -> Mapping[str, bool]:
         """Return whether the loader accepts the bytes."""

@@ -1,0 +1,75 @@
+"""Judges what a loader's result shows of a module whose values the generator has planted."""
+
+from __future__ import annotations
+
+import re
+import struct
+from typing import Final
+
+from fuzzfarm.targets.toolkit.contracts import REJECTED
+from fuzzfarm.targets.toolkit.notes import note
+from fuzzfarm.targets.toolkit.oracles import Violation, shown
+from fuzzfarm.targets.wasm.checks import rules
+from fuzzfarm.targets.wasm.inputs.planted import Planted, Value
+from fuzzfarm.targets.wasm.interface import Content, ModuleReader
+
+_NUMBER: Final = re.compile(r"(?<![\w.])-?\d[\w.]*")
+_PUNCTUATION: Final = re.compile(r"[\s.:/$<>'\"]")
+
+
+def require_exposed(case: Planted, subject: ModuleReader) -> None:
+    """Raise Violation unless each value occurs, and more often than for a module without it."""
+    content, *others = subject.contents((case.data, *case.others))
+    if content is None:
+        rules.EXPOSES.excuse(REJECTED)
+        return
+    with rules.for_word(rules.EXPOSES, case.word):
+        for value in case.values:
+            by_chance = max((_occurrences(value, other or []) for other in others), default=0)
+            if _occurrences(value, content) <= by_chance:
+                raise Violation(
+                    "load: the result lacks a value of the module", f"{shown(value)} ({case.word})"
+                )
+
+
+def require_distinguished(case: Planted, subject: ModuleReader) -> None:
+    """Raise Violation if a module with another meaning gives the same result."""
+    content, *others, again = subject.contents((case.data, *case.others, case.data))
+    if content is None or all(other is None for other in others):
+        rules.DISTINGUISHES.excuse(REJECTED)
+        return
+    if content != again:  # a time or an address would make any two results differ
+        rules.DISTINGUISHES.excuse("unrepeatable")
+        return
+    with rules.for_word(rules.DISTINGUISHES, case.word):
+        if content in others:
+            note("also sent", case.others[others.index(content)])
+            raise Violation(
+                "load: different modules give the same result", f"they differ in their {case.word}"
+            )
+
+
+def _occurrences(value: Value, content: Content) -> int:
+    """Count a value in all of its usual representations."""
+    texts = [item for item in content if isinstance(item, str)]
+    if isinstance(value, str):
+        term = _plain(value)
+        return sum(term in _plain(text) for text in texts)
+    if isinstance(value, bytes):
+        name = value.decode("utf-8", "replace")
+        qualified = sum(name in _PUNCTUATION.split(text) for text in texts)
+        return qualified + content.count(value) + texts.count(value.hex())
+    forms: list[Value] = [value]
+    if isinstance(value, float):
+        for layout in ("<f", "<d"):
+            packed = struct.pack(layout, value)
+            forms += (packed, int.from_bytes(packed, "little"))
+    else:
+        forms += (value + 2**bits for bits in (32, 64) if -(2 ** (bits - 1)) <= value < 0)
+    written = {str(form) for form in forms} | {hex(form) for form in forms if isinstance(form, int)}
+    in_texts = sum(number in written for number in _NUMBER.findall(" ".join(texts)))
+    return in_texts + sum(map(content.count, forms))
+
+
+def _plain(term: str) -> str:
+    return term.lower().replace(".", "").replace("_", "")

@@ -1,0 +1,58 @@
+"""Judges whether a loader gives the same verdict on other spellings of a valid module."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from fuzzfarm.targets.toolkit.notes import note
+from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.wasm.checks import rules
+from fuzzfarm.targets.wasm.inputs.assembly import WITH_SECTION, joined
+from fuzzfarm.targets.wasm.interface import ModuleLoader
+from fuzzfarm.targets.wasm.reference.decoder import sections
+
+
+def require_still_accepted(data: bytes, subject: ModuleLoader) -> None:
+    """Raise Violation if a longer spelling of an accepted module is rejected."""
+    for change, same in _respelled(data):
+        if 0 < subject.declared.max_bytes < len(same):
+            rules.SPELLINGS.excuse("too-large")
+            continue
+        note(f"sent with {change}", same)
+        with rules.SPELLINGS:
+            if not _accepts(subject, same):
+                raise Violation(f"load: rejects a valid module only with {change}")
+
+
+def require_still_rejected(data: bytes, subject: ModuleLoader) -> None:
+    """Raise Violation if a rejected module is accepted without its empty sections.
+
+    Adding empty sections to every module instead would let one such bug hide all others.
+    """
+    parts = sections(data)
+    empty = [id_ for id_, content in parts if id_ in WITH_SECTION and content == b"\0"]
+    if not empty:
+        return
+    if 0 < subject.declared.max_bytes < len(data):
+        rules.SPELLINGS.excuse("too-large")
+    elif not all(_accepts(subject, WITH_SECTION[id_]) for id_ in empty):
+        rules.SPELLINGS.excuse("forbidden-section")
+    else:
+        same = joined(part for part in parts if part[0] not in empty)
+        note("sent without empty sections", same)
+        with rules.SPELLINGS:
+            # Joining also removes the padding of sizes, which may have been the reason.
+            if _accepts(subject, same) and not _accepts(subject, joined(parts)):
+                raise Violation("load: rejects a valid module only with an empty section")
+
+
+def _accepts(subject: ModuleLoader, data: bytes) -> bool:
+    return all(subject.verdicts(data).values())
+
+
+def _respelled(data: bytes) -> Iterator[tuple[str, bytes]]:
+    parts = sections(data)
+    custom = (0, b"\4note" + bytes(len(data) % 200))
+    middle = len(data) % (len(parts) + 1)
+    yield "a custom section", joined([*parts[:middle], custom, *parts[middle:]])
+    yield "padded section sizes", joined(parts, 5)
