@@ -189,9 +189,7 @@ def test_features_are_tried_and_only_their_changes_are_shown_later(tmp_path):
 
 
 def test_a_crash_in_many_cases_leaves_a_feature_undecided(tmp_path):
-    project = Project(
-        tmp_path, "wasm", edit=('asm")', 'asm\\1\\0\\0\\0") and (len(data) == 8 or typo)')
-    )
+    project = Project(tmp_path, "wasm", edit=('0")', '0") and (len(data) == 8 or typo)'))
     project.run(1)
     assert "holds" not in project.verdicts().values()
 

@@ -69,7 +69,7 @@ def subject(sql):
 """
 WASM = """
 def subject(data):
-    return data.startswith(b"\\0asm")
+    return data.startswith(b"\\0asm\\1\\0\\0\\0")
 """
 KV = """
 class subject:

@@ -36,15 +36,16 @@ VALUES: Final = (
     "bulk-data", "bulk-elements", "bulk-indices", "code-floats", "code-indices", "code-integers",
     "custom-bytes", "custom-names", "data-bytes", "data-offsets", "element-expressions", "elements",
     "export-counts", "export-indices", "export-names", "function-counts", "function-names",
-    "function-types", "global-floats", "global-indices", "global-integers", "import-counts",
-    "import-limits", "import-names", "import-types", "kind-names", "labels", "lanes",
-    "later-opcodes", "local-counts", "local-names", "memory-limits", "memory-offsets", "mode-names",
-    "opcodes", "other-counts", "simd-opcodes", "start", "table-limits", "type-counts", "type-names",
+    "function-types", "global-floats", "global-indices", "global-integers", "global-type-names",
+    "import-counts", "import-limits", "import-names", "import-types", "kind-names", "labels",
+    "lanes", "later-opcodes", "local-counts", "local-names", "memory-limits", "memory-offsets",
+    "mode-names", "opcodes", "other-counts", "simd-opcodes", "start", "table-limits", "type-counts",
+    "type-names",
 )  # fmt: skip
 DIFFERENCES: Final = (
     "alignments", "block-types", "code", "data", "element-modes", "export-kinds", "global-types",
-    "import-kinds", "initializers", "limits", "local-types", "mutability", "signatures",
-    "table-types", "vectors",
+    "import-kinds", "initializers", "limits", "local-types", "mutability", "references",
+    "signatures", "table-types", "vectors",
 )  # fmt: skip
 Content = list[int | float | bytes | str | None]
 """The scalars in a loader's result."""

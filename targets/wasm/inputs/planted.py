@@ -269,6 +269,12 @@ def _terms() -> Iterator[Planted]:
         yield Planted(word, data, names)
     for letter, name in TYPE_NAMES.items():
         yield Planted("type-names", module(types=[b"\x60\1%c\0" % BYTE_OF_TYPE[letter]]), (name,))
+    for letter, name in TYPE_NAMES.items():
+        code = BYTE_OF_TYPE[letter]
+        # The initializer reads an import, because a constant's opcode would name the type too.
+        imported = [IMPORT + b"\3%c\0" % code]
+        data = module(imports=imported, globals=[b"%c\0\x23\0" % code + END])
+        yield Planted("global-type-names", data, (name,), (module(imports=imported),))
     imports = [importing(kind) for kind in (b"\0\0", b"\1" + TABLE, b"\2" + MEMORY, b"\3\x7f\0")]
     exports = [
         program(tables=[TABLE], memories=[MEMORY], globals=[GLOBAL], exports=[b"\1f%c\0" % kind])
@@ -290,6 +296,12 @@ def _types() -> Iterator[Planted]:
     yield from _variants("global-types", (importing(b"\3%c\0" % code) for code in codes))
     blocks = (b"\2%c\0\x0b\0" % code for code in (0x40, 0x7F, 0x7E, 0x7D, 0x7C))
     yield from _variants("block-types", map(program, blocks))
+    nulls = (b"\xd0\x70", b"\xd0\x6f")
+    yield from _variants("references", (program(null + DROP) for null in nulls))
+    entries = (b"\x70\0" + code + END for code in (nulls[0], b"\xd2\0", b"\xd2\1"))
+    yield from _variants(
+        "references", (program(b"", b"\0", 2, globals=[entry]) for entry in entries)
+    )
     tables = (TABLE, b"\x6f\0\1")
     yield from _variants("table-types", (module(tables=[table]) for table in tables))
     yield from _variants("table-types", (importing(b"\1" + table) for table in tables))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import collections
 import copy
+import time
 from collections.abc import Iterable, Iterator
 from typing import Final
 
@@ -19,6 +20,8 @@ from fuzzfarm.targets.wasm.reference.validator import Checked
 from fuzzfarm.targets.wasm.subjects.code import OwnLoader
 
 _CHECKS: Final = ("load",)
+_SCREENING_S: Final = 2.5
+"""The CPU time after which words are tried unscreened, because listing trials has a time limit."""
 _ONLY_EXAMPLES: Final = 1_000_000
 """A cost that leaves a trial no mutations, because its rule judges only the examples."""
 
@@ -50,11 +53,12 @@ def _words(loader: OwnLoader) -> Iterator[Trial]:
     for data, cases in planted().items():
         for case in cases:
             examples["exposes" if case.values else "distinguishes", case.word].append(data)
+    end_s = time.process_time() + _SCREENING_S
     for (key, word), modules in sorted(examples.items()):
         if word in getattr(loader.declared, key):
             continue
         # Most loaders lack dozens of words, and a line for each would bury the other verdicts.
-        usable = _passing(loader, key, word, modules)
+        usable = _passing(loader, key, word, modules) if time.process_time() < end_s else modules
         if len(usable) >= ENOUGH_INPUTS:
             yield Trial(key, [word], _CHECKS, usable, cost=_ONLY_EXAMPLES)
 
