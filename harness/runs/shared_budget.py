@@ -124,11 +124,11 @@ class SharedBudget:
     def _allot(
         self, running: RunningJob, share: float, by_test: Mapping[str, float] | None = None
     ) -> None:
-        if share >= self._executions:
+        factor = self._factor_of(running.job)
+        if share >= self._executions or self._executions * factor <= MIN_EXECUTIONS:
             self._had_all.add(running.job.name)
         cost = running.job.usual_engine.capabilities.execution_cost
-        share *= self._factor_of(running.job)
-        share = min(max(share, MIN_EXECUTIONS), self._executions)
+        share = min(max(share * factor, MIN_EXECUTIONS), self._executions)
         cases = {test: math.ceil(own / cost) for test, own in (by_test or {}).items()}
         running.allot(Allotment(math.ceil(share / cost), cases))
 

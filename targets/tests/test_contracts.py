@@ -8,7 +8,7 @@ import sys
 
 import pytest
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject import binding
+from fuzzfarm.targets.frontends.pyfunction.as_subject import binding, sampling
 from fuzzfarm.targets.frontends.pyfunction.as_subject.binding import Role
 from fuzzfarm.targets.resp.checks import parse
 from fuzzfarm.targets.sql.inputs.standard_statements import statements
@@ -232,3 +232,15 @@ def test_a_binding_passes_leading_named_and_ordered_arguments():
     assert call(function, {"now": 1, "data": 2, "clock": 3}, "k")() == ("k", 2, None, 1)
     assert binding.match(function, roles).unknown == ("key", "text")
     assert not binding.match(function, (), leading=4).takes_leading
+
+
+def test_a_hang_on_a_later_sample_is_a_crash_even_on_first_contact(adapt, monkeypatch):
+    monkeypatch.setattr(sampling, "SAMPLE_CPU_S", 0.05)
+    with pytest.raises(BrokenSampleError, match="hangs on a small sample"):
+        adapt("resp", CALL, f"while b'#' in data: pass\n    {CALL}")
+
+
+def test_a_rejection_has_the_message_for_its_own_input(adapt):
+    subject = adapt("resp", '"bad header"', "line.decode()")
+    errors = [subject.read([line]).error for line in (b"?a\r\n", b"?b\r\n")]
+    assert errors == ["Rejected: ?a", "Rejected: ?b"]
