@@ -9,7 +9,7 @@ import collections
 import contextlib
 import dataclasses
 import enum
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Final
 
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -37,6 +37,11 @@ class Rule:
     severity: Severity = Severity.WRONG_ANSWER
     needs: tuple[str, ...] = ()
     """The features and traits that switch the rule on, or that set its bounds."""
+
+    def for_words(self, words: Iterable[str], more: Iterable[str] = ()) -> Rule:
+        """Return a list feature's rule for a case that needs these words, and further features."""
+        needs = (f"{self.needs[0]}:{word}" for word in sorted(words))
+        return dataclasses.replace(self, needs=(*more, *needs))
 
     def count(self) -> None:
         """Count a case that the rule judges."""

@@ -72,7 +72,7 @@ def _demand(statement: Statement, features: Features) -> _Demand | None:
     if kind is Kind.SELECT:
         forms = forms.difference(kinds.LAYOUT)
         if len(forms) == 1 and forms.issubset(features.distrusts):
-            return _Demand(rules.for_words(rules.DISTRUSTS, forms), is_read=False)
+            return _Demand(rules.DISTRUSTS.for_words(forms), is_read=False)
         plain = _Demand(rules.READS, is_read=True)
     elif coarse := coarse_rule(kind, features):
         forms = forms.difference(kinds.LAYOUT, [Form.SEMICOLON])
@@ -80,9 +80,9 @@ def _demand(statement: Statement, features: Features) -> _Demand | None:
             forms = forms.difference(kinds.COMMENTS, [Form.COMMENT_TEXT])
         plain = _Demand(coarse, is_read=False)
     elif kind in features.non_reads:
-        plain = _Demand(rules.for_words(rules.DECLARED_NON_READS, [kind]), is_read=False)
+        plain = _Demand(rules.DECLARED_NON_READS.for_words([kind]), is_read=False)
     elif kind in features.reads:
-        plain = _Demand(rules.for_words(rules.DECLARED_READS, [kind]), is_read=True)
+        plain = _Demand(rules.DECLARED_READS.for_words([kind]), is_read=True)
     else:
         return None
     return _in_forms(plain, kind, forms, features) if forms else plain
@@ -106,7 +106,7 @@ def _in_forms(
         rule = rules.SEES_THROUGH
     else:
         return None
-    return _Demand(rules.for_words(rule, forms, plain.rule.needs), plain.is_read)
+    return _Demand(rule.for_words(forms, plain.rule.needs), plain.is_read)
 
 
 def _summary(text: str, statement: Statement, demand: _Demand, parts: Parts) -> str:
@@ -139,7 +139,7 @@ def _require_distinct(text: str, label: object, parts: Parts) -> None:
     verb = text.partition(" ")[0].lower()
     if verb not in parts.features.distinguishes or text != catalog.OF_VERB[verb]:
         return
-    with rules.for_words(rules.DISTINGUISHES, [verb]):
+    with rules.DISTINGUISHES.for_words([verb]):
         if label == parts.label(UNKNOWN):
             raise Violation(
                 "classify: a known statement gets the label of an unknown one",

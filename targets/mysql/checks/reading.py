@@ -194,7 +194,7 @@ def _require_rejection(packets: list[Packet], reading: Reading, parts: Parts) ->
             continue
         # A client may accept an error with any number, because a server can send one at any time.
         if flaw in parts.features.rejects and not packet.payload.startswith(_ERROR):
-            with rules.for_words(rules.REJECTS, [flaw]):
+            with rules.REJECTS.for_words([flaw]):
                 if len(reading.values) > len(_joined(packets[:index], reading, parts.features)):
                     raise Violation(
                         "packets: the reader accepts a wrong sequence number",

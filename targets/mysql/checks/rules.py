@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import dataclasses
-from collections.abc import Iterable
 from typing import Final
 
 from fuzzfarm.targets.toolkit.rules import Rule, Severity
@@ -92,9 +90,3 @@ DISTINGUISHES: Final = Rule(
     _DECLARED,
     needs=("distinguishes",),
 )
-
-
-def for_words(rule: Rule, words: Iterable[str], more: Iterable[str] = ()) -> Rule:
-    """Return the rule of a list feature for a case that needs these words, and further features."""
-    needs = (f"{rule.needs[0]}:{word}" for word in sorted(words))
-    return dataclasses.replace(rule, needs=(*more, *needs))

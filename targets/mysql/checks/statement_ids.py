@@ -20,7 +20,7 @@ def require(payload: bytes, parts: Parts) -> None:
     found = parts.statement_id(payload)
     command = payload[0] if payload else None
     if command in WITHOUT_ID and Flaw.OTHER_COMMAND in parts.features.rejects:
-        with rules.for_words(rules.REJECTS, [Flaw.OTHER_COMMAND]):
+        with rules.REJECTS.for_words([Flaw.OTHER_COMMAND]):
             if found is not None:
                 summary = "packets: a statement ID is read from a command that has none"
                 raise Violation(summary, f"in {payload[:12]!r}", actual=found)

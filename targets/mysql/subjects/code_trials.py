@@ -7,7 +7,12 @@ import itertools
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.trials import Trial, Trials, limit_of
+from fuzzfarm.targets.frontends.pyfunction.as_subject.trials import (
+    ONLY_INPUTS,
+    Trial,
+    Trials,
+    limit_of,
+)
 from fuzzfarm.targets.mysql.checks import labels
 from fuzzfarm.targets.mysql.checks.reading import MODEST_BYTES
 from fuzzfarm.targets.mysql.inputs import catalog, examples, framing, kinds
@@ -18,8 +23,6 @@ from fuzzfarm.targets.mysql.inputs.spelling import PLAIN
 from fuzzfarm.targets.mysql.interface import Flaw, Implementation, Parts
 
 _CHECKS: Final = ("packets",)
-_NO_MUTATIONS: Final = 10_000
-"""The cost of a trial whose inputs decide it. Mutations would mostly meet unrelated crashes."""
 _FEWEST_INPUTS: Final = 3
 _MOST_VALID: Final = 400
 
@@ -30,7 +33,7 @@ def _parts(subject: Implementation) -> Parts:
 
 
 def _trial(key: str, value: object, inputs: Sequence[bytes]) -> Trial:
-    return Trial(key, value, _CHECKS, inputs, cost=_NO_MUTATIONS)
+    return Trial(key, value, _CHECKS, inputs, cost=ONLY_INPUTS)
 
 
 def _of_word(key: str, word: str, texts: Iterable[str]) -> Trial:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.trials import Trial, Trials
+from fuzzfarm.targets.frontends.pyfunction.as_subject.trials import ONLY_INPUTS, Trial, Trials
 from fuzzfarm.targets.sql.inputs import owed_pairs
 from fuzzfarm.targets.sql.inputs.examples import WITHOUT_VALUES
 from fuzzfarm.targets.sql.inputs.promised_pairs import MALFORMED, PAIRS
@@ -30,8 +30,6 @@ _OF_LAYOUT: Final = (
     b"SELECT a FROM t WHERE b IN ('x')",
     b"SELECT  a\n\tFROM t /* why */ WHERE b < 1 -- why\n",
 )
-_NO_SEARCH: Final = 1_000_000
-"""The cost of a trial whose inputs are all its cases, which leaves it no further ones."""
 _SEARCH: Final = 4
 """The cost of a trial on any text, for which a check makes about this many calls."""
 
@@ -42,7 +40,7 @@ def _features(subject: Implementation) -> Iterator[Trial]:
         if subject.features.declaration_of(promise) is None:
             key, _, word = promise.partition(":")
             inputs = [pair.encode() for pair in pairs]
-            yield Trial(key, [word], ("literals",), inputs, cost=_NO_SEARCH)
+            yield Trial(key, [word], ("literals",), inputs, cost=ONLY_INPUTS)
     for dialect in (MYSQL, POSTGRESQL):
         inputs = [*_OF_DIALECTS, *_testing(f"dialect:{dialect}")]
         yield Trial("dialect", dialect, ("literals",), inputs, cost=_SEARCH)

@@ -23,7 +23,7 @@ def require_exposed(case: Planted, subject: ModuleReader) -> None:
     if content is None:
         rules.EXPOSES.excuse(REJECTED)
         return
-    with rules.for_word(rules.EXPOSES, case.word):
+    with rules.EXPOSES.for_words([case.word]):
         for value in case.values:
             by_chance = max((_occurrences(value, other or []) for other in others), default=0)
             if _occurrences(value, content) <= by_chance:
@@ -41,7 +41,7 @@ def require_distinguished(case: Planted, subject: ModuleReader) -> None:
     if content != again:  # a time or an address would make any two results differ
         rules.DISTINGUISHES.excuse("unrepeatable")
         return
-    with rules.for_word(rules.DISTINGUISHES, case.word):
+    with rules.DISTINGUISHES.for_words([case.word]):
         if content in others:
             note("also sent", case.others[others.index(content)])
             raise Violation(

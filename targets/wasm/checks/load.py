@@ -67,7 +67,7 @@ def check(data: bytes, subject: ModuleLoader) -> None:
             if is_accepted:
                 raise Violation(f"load: accepts an invalid module: {flaw}")
     if subject.declared.rejects and (word := flaws().get(data, "")) in subject.declared.rejects:
-        with rules.for_word(rules.REJECTS, word):
+        with rules.REJECTS.for_words([word]):
             if is_accepted:
                 raise Violation(f"load: accepts an invalid module: {word}")
 

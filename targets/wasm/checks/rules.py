@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import dataclasses
 from typing import Final
 
 from fuzzfarm.targets.toolkit.contracts import ACCEPTS_VALID_INPUT, REJECTED
@@ -56,11 +55,6 @@ DISTINGUISHES: Final = Rule(
     _SPECIFICATION,
     needs=("distinguishes",),
 )
-
-
-def for_word(rule: Rule, word: str) -> Rule:
-    """Return a rule that needs only one word of its feature."""
-    return dataclasses.replace(rule, needs=(f"{rule.needs[0]}:{word}",))
 
 
 def count_valid_module(*, is_accepted: bool) -> None:

@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator
 from typing import Final
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.feature_trials import ENOUGH_INPUTS
-from fuzzfarm.targets.frontends.pyfunction.as_subject.trials import Trial, Trials
+from fuzzfarm.targets.frontends.pyfunction.as_subject.trials import ONLY_INPUTS, Trial, Trials
 from fuzzfarm.targets.toolkit import features, rules
 from fuzzfarm.targets.wasm.checks.load import check, verdict
 from fuzzfarm.targets.wasm.inputs.examples import valid_examples
@@ -22,8 +22,6 @@ from fuzzfarm.targets.wasm.subjects.code import OwnLoader
 _CHECKS: Final = ("load",)
 _SCREENING_S: Final = 2.5
 """The CPU time after which words are tried unscreened, because listing trials has a time limit."""
-_ONLY_EXAMPLES: Final = 1_000_000
-"""A cost that leaves a trial no mutations, because its rule judges only the examples."""
 
 
 def _broad_features() -> Iterator[Trial]:
@@ -60,7 +58,7 @@ def _words(loader: OwnLoader) -> Iterator[Trial]:
         # Most loaders lack dozens of words, and a line for each would bury the other verdicts.
         usable = _passing(loader, key, word, modules) if time.process_time() < end_s else modules
         if len(usable) >= ENOUGH_INPUTS:
-            yield Trial(key, [word], _CHECKS, usable, cost=_ONLY_EXAMPLES)
+            yield Trial(key, [word], _CHECKS, usable, cost=ONLY_INPUTS)
 
 
 def _passing(loader: OwnLoader, key: str, word: str, modules: Iterable[bytes]) -> list[bytes]:

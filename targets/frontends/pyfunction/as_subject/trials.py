@@ -7,9 +7,12 @@ from __future__ import annotations
 
 import dataclasses
 from collections.abc import Callable, Iterable, Sequence
-from typing import Any
+from typing import Any, Final
 
 from fuzzfarm.targets.toolkit import features
+
+ONLY_INPUTS: Final = 1_000_000
+"""The cost of a trial whose inputs are all its cases, which leaves it no mutations."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
