@@ -51,8 +51,11 @@ def decode(data: bytes) -> Pair | None:
     body = data.rpartition(_SEPARATOR.encode())[0]
     if not body or _sealed(body) != data:
         return None
-    first, second, claim, difference, promise, *premise = body.decode().split(_SEPARATOR)
-    return Pair(first, second, Claim(claim), difference, promise, tuple(premise))
+    try:
+        first, second, claim, difference, promise, *premise = body.decode().split(_SEPARATOR)
+        return Pair(first, second, Claim(claim), difference, promise, tuple(premise))
+    except ValueError:  # other text can end with its own checksum, too
+        return None
 
 
 def _sealed(body: bytes) -> bytes:

@@ -10,7 +10,7 @@ from hypothesis import HealthCheck, given, settings
 
 from fuzzfarm.targets.sql import interface as implementation
 from fuzzfarm.targets.sql.checks import scan
-from fuzzfarm.targets.sql.inputs import grammar
+from fuzzfarm.targets.sql.inputs import grammar, pairs
 from fuzzfarm.targets.toolkit import drawing
 
 
@@ -60,3 +60,7 @@ def test_the_grammar_repeats_escapes_in_unterminated_strings() -> None:
 @given(grammar.GRAMMAR.strategy())
 def test_the_hypothesis_strategy_generates_readable_inputs(data: bytes) -> None:
     assert isinstance(implementation.read(data)[0], str)
+
+
+def test_text_with_a_checksum_but_too_few_fields_is_not_a_pair() -> None:
+    assert pairs.decode(b"CREATE TRIGGER\x1e\x1e56e3d350") is None
