@@ -37,12 +37,12 @@ def require_still_rejected(data: bytes, subject: ModuleLoader) -> None:
         rules.SPELLINGS.excuse("too-large")
     elif not all(_accepts(subject, WITH_SECTION[id_]) for id_ in empty):
         rules.SPELLINGS.excuse("forbidden-section")
-    else:
+    # Joining also removes the padding of sizes, which may have been the reason.
+    elif joined(parts) == data or not _accepts(subject, joined(parts)):
         same = joined(part for part in parts if part[0] not in empty)
         note("sent without empty sections", same)
         with rules.SPELLINGS:
-            # Joining also removes the padding of sizes, which may have been the reason.
-            if _accepts(subject, same) and not _accepts(subject, joined(parts)):
+            if _accepts(subject, same):
                 raise Violation("load: rejects a valid module only with an empty section")
 
 
