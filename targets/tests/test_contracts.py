@@ -54,6 +54,7 @@ def contract_of(adapt, name):
     ("name", "old", "new"),
     [
         ("resp", "end + 2 <=", "end + 2 <"),
+        ("resp", CALL, "return iter(int, 1)"),
         ("sql", "return LITERAL", "LITERAL"),
         ("path", "file if file", "file if not file"),
         ("reader", '"little"', '"big"'),

@@ -146,15 +146,20 @@ def _unless_waiting(waiting: type[Exception] | None, call: Callable[[], object])
     return _END
 
 
-def _extend(code: Code, values: list[object], result: Any) -> None:
+def _extend(code: Code, values: list[object], result: Any, chunks: Sequence[bytes]) -> None:
     """Append the values in a list or an iterator one by one, so that an error loses none."""
-    if isinstance(result, AsyncIterator):
-        while (value := code.call(anext, result, _END)) is not _END:
-            values.append(value)
-    elif isinstance(result, Iterable):
-        iterator = code.call(iter, result)
-        while (value := code.call(next, iterator, _END)) is not _END:
-            values.append(value)
+    advance: Callable[..., object] = anext
+    if not isinstance(result, AsyncIterator):
+        if not isinstance(result, Iterable):
+            return
+        advance = next
+        result = code.call(iter, result)
+    most = 0
+    while (value := code.call(advance, result, _END)) is not _END:
+        values.append(value)
+        most = most or sum(map(len, chunks))
+        if len(values) > most:  # an endless iterator gives more values than there are bytes
+            return
 
 
 def _fed(sampler: Sampler, _sample: Sample) -> Iterator[Reader]:
@@ -177,7 +182,7 @@ def _fed(sampler: Sampler, _sample: Sample) -> Iterator[Reader]:
         for chunk in chunks:
             result = code.call(getattr(parser, feed), chunk)
             if not is_single:
-                _extend(code, values, take() if getter else result)
+                _extend(code, values, take() if getter else result, chunks)
                 continue
             # A getter that never runs dry returns more values than there are bytes.
             for _ in range(sum(map(len, chunks)) + 1):
@@ -376,7 +381,7 @@ def _streamed(sampler: Sampler, _sample: Sample) -> Iterator[Reader]:
             for _ in range(len(stream.getvalue()) + 1):
                 value = take()
                 if isinstance(value, Iterator | AsyncIterator):
-                    _extend(code, values, value)
+                    _extend(code, values, value, chunks)
                     return
                 if stream.has_ended and flattened(value) in (at_end, flattened(None)):
                     return
@@ -409,7 +414,7 @@ def _whole(sampler: Sampler, sample: Sample) -> Iterator[Reader]:
     waiting = _waiting(code, sample)
 
     def read_all(chunks: Sequence[bytes], values: list[object]) -> None:
-        _unless_waiting(waiting, lambda: _extend(code, values, code(b"".join(chunks))))
+        _unless_waiting(waiting, lambda: _extend(code, values, code(b"".join(chunks)), chunks))
 
     def read_each(chunks: Sequence[bytes], values: list[object]) -> None:
         for message in sample.split(b"".join(chunks)):
