@@ -14,6 +14,7 @@ from fuzzfarm.harness.output.job_lines import shortcomings
 from fuzzfarm.harness.output.run_record import RunRecord
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.harness.revisions.diff.removals import REMOVED
+from fuzzfarm.harness.workers.protocol.evidence import Owed
 from fuzzfarm.targets.support.escaping import for_terminal
 
 IN_FULL, LISTED = 10, 8
@@ -81,6 +82,9 @@ def lines(
         yield from map(for_terminal, _extent(extent, None if is_complete else LISTED))
     if extent.compared or not all(item["tested"] for item in items):
         yield from map(for_terminal, account_lines.lines(items))
+    for item in items:  # the account leaves these to the summary of a run
+        if item["kind"] == Owed.JOB and not (item["tested"] or item["job"] or item["exit_code"]):
+            yield for_terminal(f"  not compared: {item['name']}: {item['detail']}")
     yield verdict(found, extent, items)
 
 

@@ -55,7 +55,8 @@ class SubjectResults:
 
     def results(self) -> Iterator[tuple[str, InputResult]]:
         """Yield the items of `SurveyAnswer.results`."""
-        for key in self._request.inputs or dict.fromkeys(self._keys()):
+        # A hang ends the comparison, and large inputs are the likeliest to cause one.
+        for key in sorted(self._request.inputs or dict.fromkeys(self._keys()), key=_order):
             source, _, text = key.partition(":")
             result = self._result(self._prepared(source, bytes.fromhex(text)))
             yield key, result
@@ -106,6 +107,11 @@ class SubjectResults:
             with time_limit.for_one_case():  # looking at a result runs the code's methods
                 result["calls"] = _packed([*transcripts.written(self._code, made)])
         return result
+
+
+def _order(key: str) -> tuple[bool, bool, int]:
+    source, _, text = key.partition(":")
+    return len(text) // 2 > trial_cases.MOST_BYTES, source != VALID, len(text)
 
 
 def _packed(written: Sequence[transcripts.WrittenCall]) -> str:

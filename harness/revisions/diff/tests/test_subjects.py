@@ -107,7 +107,9 @@ def test_the_subjects_are_compared_without_being_named(tmp_path):
 def test_a_new_crash_or_hang_on_a_valid_input_fails(tmp_path, verb, statement):
     project = Project(tmp_path, "sql")
     change(project, "    return LIT", f"    while 'DELETE' in sql: {statement}\n    return LIT")
-    assert f"subject now {verb}" in diff(project, 1, "sql")
+    output = diff(project, 1, "sql")
+    assert f"subject now {verb}" in output
+    assert ("not compared: the last inputs" in output) == (verb == "hangs")
 
 
 def test_a_reworded_error_and_a_varying_result_are_no_difference(tmp_path):
