@@ -48,7 +48,7 @@ def completed(request: SurveyRequest, jobs: Sequence[Job], home: Home) -> Survey
                 if len(item.data) <= first.selected.check.max_size_bytes:
                     pool[item.data.hex()] = None
     failures = (one.example.failure for one in stored_contracts.open_crashes(first.selected, home))
-    checks = [job.selected.check_name for job in jobs]
+    checks = [job.selected.check_name for job in jobs if not job.usual_engine.inputs.is_choices]
     return request._replace(checks=checks, pool=[*pool], open_crashes=[*map(key_of, failures)])
 
 

@@ -18,7 +18,6 @@ from fuzzfarm.targets.frontends.pyfunction.as_subject import acceptance, transcr
 from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
 from fuzzfarm.targets.frontends.pyfunction.as_subject.trials import Trials
 from fuzzfarm.targets.toolkit import calls
-from fuzzfarm.targets.toolkit.kinds import Fuzz
 from fuzzfarm.targets.toolkit.references import load
 
 MUTATIONS: Final = 600
@@ -38,9 +37,7 @@ class SubjectResults:
         self._request = request
         self._pool = [bytes.fromhex(text) for text in request.pool]
         checks = importlib.import_module(spec.package).TARGET.checks
-        self._checks = {
-            name: checks[name] for name in request.checks if isinstance(checks[name], Fuzz)
-        }
+        self._checks = {name: checks[name] for name in request.checks}
         assert loaded.subject.described is not None, "the user's code is always described"
         self._code = Code(loaded.subject.described.settings)
         self._tracer = focus.Tracer(focus.read(request.focus)) if request.focus else None

@@ -38,7 +38,7 @@ class SurveyRequest(NamedTuple):
     open_crashes: Sequence[str] = ()
     """The key or the exception class of each open crash of the subject."""
     checks: Sequence[str] = ()
-    """The names of the selected checks."""
+    """The names of the selected checks that take bytes."""
     counts_work: bool = False
     further: int = 0
     """The mutations that each check adds to a comparison. With 0, it adds no examples either."""
