@@ -65,7 +65,9 @@ def _rows(
 
 def _features(results: Sequence[FeatureResult], *, folds: bool) -> Iterator[tuple[str, str]]:
     alike: dict[tuple[str, str], list[FeatureResult]] = {}
-    for result in sorted(results, key=lambda one: [*Holding].index(Holding(one["verdict"]))):
+    for result in sorted(
+        results, key=lambda one: (one["verdict"] != Holding.HOLDS, one["verdict"])
+    ):
         verdict, key = result["verdict"], result["declaration"].partition(" = ")[0]
         common = result["detail"] if verdict == Holding.UNDECIDED else key
         alike.setdefault((verdict, common), []).append(result)
@@ -88,10 +90,15 @@ def _features(results: Sequence[FeatureResult], *, folds: bool) -> Iterator[tupl
 
 def _joined(results: Sequence[FeatureResult]) -> str:
     """Return the declarations, with one list for all words of a key."""
-    lines = [result["declaration"] for result in results]
-    lists = features.extended({}, (line for line in lines if line.endswith("]")))
-    others = (line for line in lines if not line.endswith("]"))
-    return ", ".join((*others, *(features.declaration(*item) for item in lists.items())))
+    words: dict[str, list[str]] = {}
+    others = []
+    for result in results:
+        key, is_list, word = result["declaration"].partition(" = [")
+        if is_list:
+            words.setdefault(key, []).append(word.removesuffix("]"))
+        else:
+            others.append(result["declaration"])
+    return ", ".join((*others, *(f"{key} = [{', '.join(own)}]" for key, own in words.items())))
 
 
 def _cut(detail: str) -> str:
