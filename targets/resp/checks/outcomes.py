@@ -14,6 +14,7 @@ from fuzzfarm.targets.toolkit.rules import depends_on
 
 _BOUNDARY: Final = "the parser finds the wrong end of a frame"
 """The one crash key for the several ways in which that shows."""
+_WAITS: Final = "the parser waits for the rest of"
 
 
 def require(data: bytes, outcome: ParseOutcome, features: Features, style: Style) -> None:
@@ -60,7 +61,7 @@ def _require_frames(
                 raise Violation(
                     f"the parser returns a value for {frame.description}",
                     f"{shown(frame.message.data)} gives {shown(value)}",
-                    key=_BOUNDARY if frame.rule is rules.WAITS else None,
+                    key=_key_of_surplus(frame),
                 )
             values.require_value(frame.message, value, style)
             signatures.require_declared(frame.message, value, features.returns, style)
@@ -73,6 +74,16 @@ def _require_frames(
                 actual=outcome.frames,
             )
         _require_reason([], outcome.error)
+
+
+def _key_of_surplus(frame: FrameDemand) -> str | None:
+    """Return the crash key for a value that a frame must not give, unless it is the summary."""
+    if frame.rule is rules.WAITS:
+        return _BOUNDARY
+    # Its header alone shows the same missing limit. Small frames keep the key of stored crashes.
+    if frame.demand is Demand.REJECT and len(frame.message.data) > demands.MODEST.bulk:
+        return f"{_WAITS} {frame.description}"
+    return None
 
 
 def _joined(frames: list[FrameDemand]) -> bytes:
@@ -89,9 +100,7 @@ def _require_reason(rest: list[FrameDemand], error: str | None) -> None:
     """Raise Violation unless the frames without a value explain why the parser has stopped."""
     owed = [frame.demand for frame in rest]
     if error is None and owed[:1] == [Demand.REJECT]:
-        raise Violation(
-            f"the parser waits for the rest of {rest[0].description}", shown(rest[0].message.data)
-        )
+        raise Violation(f"{_WAITS} {rest[0].description}", shown(rest[0].message.data))
     # An error may take earlier values with it, and some parsers report it only in the next call.
     if not set(owed) <= {Demand.RETURN, Demand.RETURN_OR_RAISE, Demand.WAIT}:
         return
