@@ -28,7 +28,7 @@ with atheris.instrument_imports(include={modules!r}):
 def test_one_input(data):
     try:
         list(drive(data))
-    except Exception as error:
+    except Exception as error:  # the rejections are known only by their names
         if not drivers.is_rejection(package, error):
             raise
 

@@ -33,7 +33,7 @@ WHOLE: Final = b"\x80W"
 other. The third is added to the last sequence number.
 """
 AT_LIMIT: Final = b"\x80L"
-"""The same for a first payload that is padded to the reader's limit, plus the third option byte."""
+"""The marker that pads the first payload to the reader's limit plus the third option byte."""
 
 
 class Numbering(enum.StrEnum):

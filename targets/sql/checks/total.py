@@ -21,7 +21,7 @@ DEAR_BYTES: Final = 600
 DEAR_SHARE: Final = 0.4
 """The share of the time that expensive texts may take while `resource.every` is above 1."""
 DEAR_SHARE_OF_DIGESTS: Final = 0.15
-"""The same share for a normalizer, whose bugs nearly all show on short statements."""
+"""The share of long texts for a normalizer, whose bugs nearly all show on short statements."""
 DEAR_ONE_IN: Final = 20
 """In a deterministic run, which must not use the clock, one in this many expensive texts runs."""
 FREE_S: Final = 2.0
