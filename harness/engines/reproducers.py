@@ -14,6 +14,9 @@ if TYPE_CHECKING:
     from fuzzfarm.harness.failures.failure import Failure
 
 MAX_LITERAL_BYTES: Final = 1024
+PROMPT: Final = ">>>"
+CONTINUED: Final = "..."
+"""The labels of the statements in a Python session."""
 
 
 class Failing(NamedTuple):
@@ -39,6 +42,8 @@ class Role(enum.StrEnum):
     """A part of a test case or of a schedule."""
     PYTHON = "python"
     SHELL = "shell"
+    OUTCOME = "outcome"
+    """The value or the exception that a statement of a session gives."""
 
     @property
     def is_runnable(self) -> bool:
@@ -55,6 +60,10 @@ class Line:
     role: Role = Role.VALUE
 
     def __str__(self) -> str:
+        if self.role == Role.OUTCOME:
+            return self.text
+        if self.label in (PROMPT, CONTINUED):
+            return f"{self.label} {self.text}".rstrip()
         if not self.label:
             return f"  {self.text}"
         if self.role == Role.SHELL:  # aligned with the responses between the commands
@@ -75,6 +84,8 @@ class Reproducer:
     """The first line of that test's docstring."""
     is_encoded: bool = False
     """Whether the stored bytes only encode the lines, and mean nothing to a user."""
+    is_session: bool = False
+    """Whether the lines are a Python session, which shows the failure without fuzzfarm."""
 
 
 def section(label: str, steps: Iterable[str]) -> tuple[Line, ...]:

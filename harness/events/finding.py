@@ -34,6 +34,8 @@ class Location:
     """Whether it is in the check that saw the failure, because no code under test has raised it."""
     is_built_in: bool = False
     """Whether that check is part of fuzzfarm."""
+    part: str = ""
+    """The evidence for the line of a wrong answer, which is a value of `source_lines.Part`."""
 
     def __str__(self) -> str:
         return f"{self.file}:{self.line}" if self.line > 0 else self.file
@@ -50,6 +52,10 @@ class Finding:
     """The error with its whole message. That of a violation ends with the compared values."""
     causes: tuple[str, ...] = ()
     """The titles of the errors in an exception group."""
+    expected: str = ""
+    """The right outcome of the reproducer's last call."""
+    reason: str = ""
+    """The broken rule, with its source."""
 
     location: Location | None = None
     suspects: tuple[str, ...] = ()

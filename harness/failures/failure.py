@@ -17,6 +17,7 @@ from types import CodeType, TracebackType
 from typing import Any
 
 from fuzzfarm.harness.failures import case_report, masking_note, ownership
+from fuzzfarm.harness.failures.demonstration import Demonstration
 from fuzzfarm.harness.failures.handled_errors import is_known
 from fuzzfarm.harness.failures.judgement import Judgement
 from fuzzfarm.harness.failures.native_stack import native_calls
@@ -69,6 +70,7 @@ _OPTIONAL = (
     "application",
     "suppressed",
     "judgement",
+    "demonstration",
 )
 """The fields that a record lacks if they are empty."""
 
@@ -121,6 +123,7 @@ class Failure:
       it, so it has no part in the crash ID.
     - `judgement`: the rule, the contract and the calls, once the user's subject of a built-in
       target has been replayed.
+    - `demonstration`: the finding in the user's terms, once a built-in target has explained it.
     """
 
     kind: str
@@ -145,6 +148,7 @@ class Failure:
     suppressed: Failure | None = None
     call: case_report.CaseReport | None = None
     judgement: Judgement | None = None
+    demonstration: Demonstration | None = None
 
     @property
     def short_text(self) -> str:
@@ -170,6 +174,7 @@ def to_record(failure: Failure) -> dict[str, Any]:
     record["call"] = failure.call and case_report.to_record(failure.call)
     record["suppressed"] = failure.suppressed and to_record(failure.suppressed)
     record["judgement"] = failure.judgement and failure.judgement.to_record()
+    record["demonstration"] = failure.demonstration and failure.demonstration.to_record()
     return {name: value for name, value in record.items() if value or name not in _OPTIONAL}
 
 
@@ -209,6 +214,7 @@ def from_record(record: dict[str, Any]) -> Failure:
         application=tuple(map(str, record.get("application", ()))),
         suppressed=from_record(record["suppressed"]) if "suppressed" in record else None,
         judgement=Judgement.from_record(record["judgement"]) if "judgement" in record else None,
+        demonstration=Demonstration.from_record(record.get("demonstration")),
     )
 
 

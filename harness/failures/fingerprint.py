@@ -451,12 +451,17 @@ def title(failure: Failure, own: tuple[str, ...]) -> str:
     >>> title(Failure("death", "SIGSEGV", frames=(Frame("native", "load", 3),)), ("native",))
     'SIGSEGV in native.load'
     """
+    demonstration = failure.demonstration
+    function = printable(demonstration.function, also="") if demonstration else ""
+    if demonstration and function and failure.kind == "oracle":
+        return f"{function}: {_shortened(printable(demonstration.summary, also=''), TITLE_MESSAGE)}"
     call = None if replaced_error(failure) else blamed(failure, own)
     failure = _shown(failure, Sieve(failure, own))
     message = failure.message
     if failure.kind == "hang":
         message = message.partition(ENDLESS_IN)[0]
-    there = f" in {qualified_place(call)}" if call else ""
+    place = qualified_place(call) if call else function
+    there = f" in {place}" if place else ""
     if failure.kind == "oracle" and not _begins_with_key(failure):
         summary = printable(message.partition("\n")[0], also="")
         return _shortened(summary, 2 * TITLE_MESSAGE) + there

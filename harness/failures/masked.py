@@ -208,6 +208,8 @@ def _outputs(failure: Failure) -> Iterator[str]:
         yield from (link.type, link.about, link.message, link.text, link.former)
         if link.judgement is not None:
             yield from (link.judgement.contract.shape, *link.judgement.calls)
+        if link.demonstration is not None:
+            yield from link.demonstration.texts()
         if link.evidence is not None:  # the text may be cut, and it indents the logs
             yield from (*link.evidence.lines(), *(log for _, log in link.evidence.logs))
 
@@ -243,6 +245,7 @@ def _replaced(failure: Failure, masker: Masker) -> Failure:
         case=failure.case and failure.case.with_texts(masker.text),
         call=failure.call and failure.call.with_texts(masker.text),
         judgement=failure.judgement and failure.judgement.with_texts(masker.text),
+        demonstration=failure.demonstration and failure.demonstration.with_texts(masker.text),
         former=masker.text(failure.former),
         chain=tuple(_replaced(link, masker) for link in failure.chain),
         members=tuple(_replaced(link, masker) for link in failure.members),

@@ -17,7 +17,7 @@ from fuzzfarm.harness.workers.protocol import last_input
 from fuzzfarm.harness.workers.protocol.channel import Channel, send_environment
 from fuzzfarm.harness.workers.protocol.messages import Limits
 from fuzzfarm.harness.workers.protocol.spec import Spec
-from fuzzfarm.harness.workers.protocol.subjects import check_and_subject
+from fuzzfarm.harness.workers.protocol.subjects import check_and_subject, target_of
 from fuzzfarm.targets.support import farm_packages, old_names, user_cache
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.secrets import subject_environment
@@ -77,6 +77,8 @@ class Loaded:
     """A function that returns the cause and the fix for a package that mostly fails to import."""
     unguided: str = ""
     """Hypothesis's version with the cause and the fix, if the engine cannot guide it."""
+    explainer: str | None = None
+    """See `Target.explainer`."""
 
     @property
     def own(self) -> tuple[str, ...]:
@@ -149,6 +151,7 @@ def load_job(
 
         file_reads.follow(spec)
 
+    explainer = target_of(spec).explainer
     # This is the first step that runs the code under test.
     try:
         adapter = _adapter(subject, chosen.argument, f"subject {spec.subject} of {name}")
@@ -156,7 +159,7 @@ def load_job(
         from fuzzfarm.targets.frontends.pyfunction.as_subject import broken_sample
 
         adapter = broken_sample.BrokenSubject(broken)
-        check = broken_sample.in_place_of(check)
+        check, explainer = broken_sample.in_place_of(check), None
     if isinstance(adapter, Callback):
         check = _with_flags(check, adapter)
     inputs = check.inputs(subject)
@@ -165,7 +168,9 @@ def load_job(
         f"check {spec.check} of {name}", instrumented, rewrite, hooks, spec.test_files
     )
     watching = detectors.for_check(spec, check, subject)
-    loaded = Loaded(check, subject, inputs, _never, adapter, None, detectors=watching)
+    loaded = Loaded(
+        check, subject, inputs, _never, adapter, None, detectors=watching, explainer=explainer
+    )
     loaded = loader(loaded, request)
     if subject.described is not None:
         watch.look_next_to(loaded.own)

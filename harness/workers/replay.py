@@ -59,6 +59,7 @@ from fuzzfarm.targets.support import deadlines
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.targets.support.platform import end_own_group
 from fuzzfarm.targets.toolkit import (
+    attempts,
     calls,
     caveats,
     input_sequences,
@@ -67,6 +68,7 @@ from fuzzfarm.targets.toolkit import (
     resource,
     rules,
 )
+from fuzzfarm.targets.toolkit.explanations import FailedCase
 
 INTERNAL_ERROR = 70
 PROGRAM = "program.txt"
@@ -132,13 +134,26 @@ def execute_one(spec: Spec, loaded: Loaded, channel: Channel, request: dict[str,
             error = delayed[-1] if delayed else servers.late_failure()
         if error is None:
             _write_caveats(loaded, folder, data, rejected)
-    judgement = None
-    if error is not None and loaded.subject.of_target:
+    error = None if servers.is_undecided(error) else error
+    refusal = _refusal(loaded, error, undecided)
+    if refusal or error is None:
+        channel.send(refusal or Replayed(None, None))
+    else:
         # Showing the calls needs memory, which may be what has run out.
-        judgement = Judgement.of(error, use, () if isinstance(error, MemoryError) else made)
-        if remarks.untested_counts() != undecided:
-            judgement = dataclasses.replace(judgement, is_untested=True)
-    _report(loaded, channel, None if servers.is_undecided(error) else error, undecided, judgement)
+        shown = () if isinstance(error, MemoryError) else made
+        failed = FailedCase(request["check"], data, loaded.adapter, error, shown, attempts.latest())
+        judgement = _judgement(loaded, failed, use, undecided)
+        _report(loaded, channel, failed, judgement, explains=not earlier)
+
+
+def _judgement(
+    loaded: Loaded, failed: FailedCase, use: rules.FeatureUse, undecided: dict[str, int]
+) -> Judgement | None:
+    """Return the judgement of a failure, if the subject is the user's."""
+    if not loaded.subject.of_target:
+        return None
+    judgement = Judgement.of(failed.error, use, failed.calls)
+    return dataclasses.replace(judgement, is_untested=remarks.untested_counts() != undecided)
 
 
 def caveats_in(folder: pathlib.Path) -> tuple[caveats.Caveat, ...]:
@@ -166,37 +181,52 @@ def _write_caveats(
         (folder / CAVEATS).write_text(json.dumps(found), encoding="utf-8")
 
 
-def _report(
-    loaded: Loaded,
-    channel: Channel,
-    error: BaseException | None,
-    undecided: dict[str, int],
-    judgement: Judgement | None,
-) -> None:
-    """Send the outcome. `undecided` has the counts of `remarks.untested` before the execution."""
+def _refusal(
+    loaded: Loaded, error: BaseException | None, undecided: dict[str, int]
+) -> Refused | None:
+    """Return the reason why an execution gives no verdict, or None if it gives one.
+
+    `undecided` has the counts of `remarks.untested` before the execution.
+    """
     if isinstance(error, FarmError):  # the check cannot accept this input
-        channel.send(Refused(str(error), error.exit_code))
-        return
+        return Refused(str(error), error.exit_code)
     if error is None:
         for reason, count in remarks.untested_counts().items():
             if count > undecided.get(reason, 0):  # a stored crash must not count as fixed
                 text = f"the input neither passed nor failed, because {reason}"
-                channel.send(Refused(text, MissingError.exit_code))
-                return
-    else:
-        let_go(error)
-        if blocked := confinement.blocked_attempt(error):  # it neither passed nor failed
-            channel.send(Refused(f"{UNFINISHED}: {blocked}", MissingError.exit_code))
-            return
-        if found := check_error(error, loaded.own):
-            channel.send(Refused(f"{found.name}: {found.detail}", INTERNAL_ERROR))
-            return
-    failure = None if error is None else servers.failure_of(error)
-    if failure is None:
-        channel.send(Replayed(None, None))
-    else:
-        failure = dataclasses.replace(failure, judgement=judgement)
-        channel.send(Replayed(to_record(failure), fingerprint(failure, loaded.own)))
+                return Refused(text, MissingError.exit_code)
+        return None
+    let_go(error)
+    if blocked := confinement.blocked_attempt(error):  # it neither passed nor failed
+        return Refused(f"{UNFINISHED}: {blocked}", MissingError.exit_code)
+    if found := check_error(error, loaded.own):
+        return Refused(f"{found.name}: {found.detail}", INTERNAL_ERROR)
+    return None
+
+
+def _report(
+    loaded: Loaded,
+    channel: Channel,
+    failed: FailedCase,
+    judgement: Judgement | None,
+    *,
+    explains: bool,
+) -> None:
+    """Send a failure, and send it again as its demonstration grows.
+
+    Only with `explains` does it get calls, which cannot show a failure that needs earlier inputs.
+    Demonstrating runs the subject again. If that kills this process, the last message stands.
+    """
+    failure = dataclasses.replace(servers.failure_of(failed.error), judgement=judgement)
+    identity = fingerprint(failure, loaded.own)
+    if loaded.explainer is None:
+        channel.send(Replayed(to_record(failure), identity))
+        return
+    from fuzzfarm.harness.workers.demonstrating import stages  # most targets do without it
+
+    for demonstration in stages.of(loaded, failed, explains=explains):
+        failure = dataclasses.replace(failure, demonstration=demonstration)
+        channel.send(Replayed(to_record(failure), identity))
 
 
 def _probe_for_leak(loaded: Loaded, channel: Channel, folder: pathlib.Path, row: bytes) -> None:

@@ -211,4 +211,5 @@ TARGET = Target(
         ),
     },
     faults=FAULTS,
+    explainer="fuzzfarm.targets.path.findings.explainer:EXPLAINER",
 )

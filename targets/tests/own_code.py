@@ -30,7 +30,7 @@ def errors(target, code, declarations="", executions=400, *, measures=False):
     selected, subject = jobs(target, code, declarations)
     for job in selected:
         check = load(job.check.check)
-        for data in _inputs(job, executions):
+        for data in inputs_of(job, executions):
             every, resource.every = resource.every, 1 if measures else resource.NEVER
             try:
                 check(data, subject)
@@ -82,7 +82,7 @@ def rules_of(target):
     return list(found.values())
 
 
-def _inputs(job, executions):
+def inputs_of(job, executions):
     inputs = job.check.inputs(job.subject)
     folder = job.found.corpus / inputs.seeds
     seeds = [path.read_bytes() for path in sorted(folder.iterdir()) if path.stat().st_size < 2000]

@@ -662,6 +662,8 @@ class Target:
     If a user's target omits this, it may use the network and the system's temporary and cache
     folders.
     """
+    explainer: str | None = None
+    """The reference to the `Explainer` that turns a built-in target's failures into calls."""
 
     def subject(self, spelling: str) -> Subject:
         """Return the subject for a name such as `reference`, `reference+FAULT` or `tcp://ARGUMENT`.

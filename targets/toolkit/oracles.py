@@ -13,7 +13,8 @@ class Violation(AssertionError):
     """The exception that a check raises when a property of its subject does not hold.
 
     `oracle` states in a few words what went wrong, and `detail` describes this occurrence.
-    `expected` and `actual` are shown on lines of their own.
+    `expected` and `actual` are shown on lines of their own. `facts` is for the explainer of a
+    built-in target.
 
     The crash ID is made from `key`, or from `oracle` if there is no key. That text must therefore
     not contain parts of the input. To reword a violation, pass its old text as the key.
@@ -27,6 +28,8 @@ class Violation(AssertionError):
     rule = ""
     needs: tuple[str, ...] = ()
     """The name of the broken `Rule`, if there is one, and the features that it needs."""
+    broken: object = None
+    """That rule itself."""
 
     def __init__(
         self,
@@ -36,6 +39,7 @@ class Violation(AssertionError):
         key: str | None = None,
         expected: object = _ABSENT,
         actual: object = _ABSENT,
+        facts: object = None,
     ) -> None:
         lines = [f"{oracle}: {detail}" if detail else oracle]
         for label, value in (("expected:", expected), ("actual:  ", actual)):
@@ -46,6 +50,7 @@ class Violation(AssertionError):
         """The key from which the crash ID is made."""
         self.summary = oracle
         self.detail = detail
+        self.facts = facts
         if self.oracle != oracle:
             self.add_note(f"{KEY_NOTE}{self.oracle}")
 
@@ -55,7 +60,7 @@ class Violation(AssertionError):
         `key` defaults to `suffix`.
         """
         whole = self.oracle + (suffix if key is None else key)
-        copy = Violation(self.summary + suffix, self.detail, key=whole)
+        copy = Violation(self.summary + suffix, self.detail, key=whole, facts=self.facts)
         copy.args = (copy.summary + str(self).removeprefix(self.summary),)
         return copy
 

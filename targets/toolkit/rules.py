@@ -60,6 +60,7 @@ class Rule:
         """Name this rule in a violation, and return that."""
         violation.rule = self.name
         violation.needs = self.needs
+        violation.broken = self
         return violation
 
     def excuse(self, name: str) -> None:

@@ -7,8 +7,11 @@ import pathlib
 from typing import cast
 
 from fuzzfarm.harness.crashes import subject_identity
-from fuzzfarm.harness.crashes.crash import Crash
+from fuzzfarm.harness.crashes.crash import Crash, without_secrets
 from fuzzfarm.harness.engines.registry import engine_of
+from fuzzfarm.harness.failures.demonstration import RegressionTest
+from fuzzfarm.harness.failures.fingerprint import title
+from fuzzfarm.harness.jobs import replay_cases
 from fuzzfarm.harness.support.home import Home, default_root, open_home
 from fuzzfarm.harness.workers.instrumentation.sys_monitoring import finds_atheris
 from fuzzfarm.targets.discovery import harness_arguments, server_subjects
@@ -48,6 +51,8 @@ class ExportCase:
     """The entry of the user's server, if that is the subject."""
     examples: tuple[ExportedExample, ...] = ()
     """The test cases, if the check is a Hypothesis test."""
+    short: RegressionTest | None = None
+    """The test that replaces the check and the adapter, if a built-in target has written one."""
 
     @property
     def is_of_suite(self) -> bool:
@@ -72,6 +77,8 @@ class ExportCase:
     @property
     def is_isolated(self) -> bool:
         """Whether the test needs its own process. A harness runs as `__main__`, so it does."""
+        if self.short is not None:
+            return False
         if self.server and self.server.app and self.server.has_prerequisites:
             return True  # another test may have imported the application with another database
         return bool(self.harness or (self.call and self.detector)) or isolated.is_wanted(self.crash)
@@ -111,7 +118,7 @@ def case_of(
 ) -> ExportCase:
     """Return what the test of a crash runs. Raise FarmError if it cannot be exported."""
     _require_usable_input(crash)
-    crash = subject_identity.followed(crash)
+    stored, crash = crash, subject_identity.followed(crash)
     pattern = parse(crash.example.selection)
     found = registry.found.get(pattern.target)
     if found is None:
@@ -132,17 +139,19 @@ def case_of(
             f"{crash.id} cannot be exported as a test: target {found.name} no longer has the "
             f"check or subject of {crash.example.selection}"
         )
-    command = direct_command(crash, pathlib.Path("INPUT"), pathlib.Path.cwd())
-    if command and front_ends.named(found.name).is_compiled:
-        raise FarmError(
-            f"{crash.id} is a crash of native code, which has no pytest test: store it as a "
-            f"regression input with 'triage keep {crash.id}', or run its input with: {command}"
-        )
+    _require_python(crash, found)
     is_server = pattern.subject == server_subjects.SUBJECT and bool(subject.describe)
     is_repeatable = not engine_of(check).capabilities.repeats_trials
     if subject.of_target:
         (item,) = select([crash.example.selection.partition("==")[0]], registry)
         subject = item.subject
+    has_moved = crash.example.selection != stored.example.selection
+    is_in_process = subject.of_target or not subject.argument
+    if found.target.explainer and is_in_process and (has_moved or not _is_explained(crash)):
+        crash = _demonstrated_again(crash, registry, home or open_home(default_root()))
+    if (demonstration := crash.example.failure.demonstration) and demonstration.test:
+        short = demonstration.test
+        return ExportCase(crash, pattern, found, cast("Fuzz", check), subject, short=short)
     if engine_of(check).inputs.is_choices and not front_ends.named(found.name).generates_calls:
         case = ExportCase(crash, pattern, found, cast("Fuzz", check), subject)
         return _with_examples(case, registry, home or open_home(default_root()), shared)
@@ -159,6 +168,41 @@ def case_of(
     if found.built_in and pattern.subject == server_subjects.APPLICATION and subject.describe:
         server = application_entry(pattern.argument)
     return ExportCase(crash, pattern, found, cast("Fuzz | Wire", check), subject, server=server)
+
+
+def _require_python(crash: Crash, found: Found) -> None:
+    command = direct_command(crash, pathlib.Path("INPUT"), pathlib.Path.cwd())
+    if command and front_ends.named(found.name).is_compiled:
+        raise FarmError(
+            f"{crash.id} is a crash of native code, which has no pytest test: store it as a "
+            f"regression input with 'triage keep {crash.id}', or run its input with: {command}"
+        )
+
+
+def _is_explained(crash: Crash) -> bool:
+    return crash.example.failure.demonstration is not None
+
+
+def _demonstrated_again(crash: Crash, registry: Registry, home: Home) -> Crash:
+    """Return a crash with the demonstration of a new replay, if that fails in the same way.
+
+    The crash may be older than demonstrations, or its subject may have moved.
+    """
+    example = crash.example
+    try:
+        job = replay_cases.job_of(replay_cases.of_crash(crash, registry), registry, home)
+    except FarmError:  # the subject is not installed here, which only a short test would need
+        return crash
+    with replay_cases.replaying(home, job) as replayer:
+        failure = replayer.run(crash.data).failure
+    if failure is None or (failure.type, failure.about) != (
+        example.failure.type,
+        example.failure.about,
+    ):
+        return crash
+    failure = dataclasses.replace(example.failure, demonstration=failure.demonstration)
+    example = dataclasses.replace(example, failure=failure, title=title(failure, example.own))
+    return without_secrets(dataclasses.replace(crash, example=example))
 
 
 def _require_usable_input(crash: Crash) -> None:

@@ -99,6 +99,8 @@ def _is_another_error(crash: Crash, result: ExportResult) -> bool:
 def _style(case: ExportCase) -> RunStyle:
     if case.is_of_suite:
         return RunStyle.SUITE
+    if case.short is not None:
+        return RunStyle.PYTEST
     return RunStyle.PROGRAM if case.is_isolated else RunStyle.FUNCTION
 
 
@@ -122,25 +124,28 @@ def _results(batch: Sequence[Exported], job: Job) -> list[ExportResult]:
 
 
 def _of_passing_calls(batch: Sequence[Exported], job: Job) -> Iterator[tuple[str, ExportResult]]:
-    """Yield the IDs and results of generated calls that do not even fail in a replay.
+    """Yield the IDs and results of generated calls that a replay does not confirm.
 
-    Their tests must not run: an imported input may name any function, which only a replay rejects.
+    Their tests must not run: an imported crash may name any function, which only a replay rejects.
     """
-    crashes = [test.case.crash for test in batch if test.case.call]
-    if not crashes:
+    cases = [test.case for test in batch if test.case.call or test.case.short]
+    if not cases:
         return
     with (
         temporary_folder("fuzzfarm-export-") as folder,
         contextlib.closing(replayer_for(job, folder)) as replayer,
     ):
-        for crash in crashes:
-            outcome = replayer.run(crash.data)
+        for case in cases:
+            outcome = replayer.run(case.crash.data)
             if outcome.failure is not None:
-                continue
-            if gap := replay_evidence.gap_in(outcome, job, None):
-                yield crash.id, ExportResult(Ending.UNKNOWN, gap.reason)
+                demonstration = outcome.failure.demonstration
+                if case.short and case.short != (demonstration and demonstration.test):
+                    reason = "the input fails differently now: run the test with pytest"
+                    yield case.crash.id, ExportResult(Ending.UNKNOWN, reason)
+            elif gap := replay_evidence.gap_in(outcome, job, None):
+                yield case.crash.id, ExportResult(Ending.UNKNOWN, gap.reason)
             else:
-                yield crash.id, ExportResult(Ending.PASSED)
+                yield case.crash.id, ExportResult(Ending.PASSED)
 
 
 def _run(batch: Sequence[Exported], job: Job) -> list[ExportResult]:

@@ -1,7 +1,7 @@
 """Exports a crash as one test file that needs the subject and pytest, but not fuzzfarm.
 
-The test fails until the bug is fixed. The file contains the code of fuzzfarm and of the user's
-target that the check and the adapter depend on.
+The test fails until the bug is fixed. Unless the crash has a short test, the file contains the code
+of fuzzfarm and of the user's target that the check and the adapter depend on.
 """
 
 from __future__ import annotations
@@ -41,6 +41,7 @@ from fuzzfarm.triage.export import (
     properties,
     requirements,
     servers,
+    short_tests,
 )
 from fuzzfarm.triage.export.cases import ExportCase, case_of
 from fuzzfarm.triage.export.closure import Closure, ClosureCache
@@ -83,6 +84,10 @@ def source_of(case: ExportCase, library: ClosureCache | None = None) -> str:
     """Return the source of the test file for a case, like `pytest_file`."""
     if case.is_of_suite:
         return _of_suite(case)
+    if case.short is not None:
+        source = published(short_tests.source_of(case.crash, case.short, case.subject, case.test))
+        _require_python(case.crash, source, source)
+        return printable.python(source)
     wanted = tuple(map(_start, case.references))
     closure = (library or ClosureCache()).closure(_roots(case), wanted)
     if case.call and not case.is_isolated:

@@ -45,6 +45,10 @@ def report(
 
     `requirement` is the check's own description of what it tests.
     """
+    if finding.reproducer.is_session:
+        session = reproducer_lines(finding, limits) if with_input else []
+        rest = [*_expectation(finding), *filter(None, [_source_line(finding)]), *finding.remarks]
+        return [*session, *(_limited(line, limits) for line in rest)]
     test, lines = finding.reproducer.test, []
     if finding.verdict and not (test and finding.kind == "exception"):
         lines.append(f"finding: {finding.verdict}")
@@ -70,6 +74,8 @@ def summary(finding: Finding, width: int | None) -> list[str]:
     Values are cut to `width`. Without one, the summary is verbose.
     """
     limits = FULL if width is None else BRIEF
+    if finding.reproducer.is_session:
+        return [finding.title, *report(finding, limits)]
     location = finding.location
     lines = [*filter(None, (finding.reproducer.test, finding.title))]
     if location and not location.is_check:
@@ -90,6 +96,18 @@ def summary(finding: Finding, width: int | None) -> list[str]:
     if finding.certainty != Certainty.FAILED or (width is None and finding.package):
         lines.append(finding.verdict)
     return lines
+
+
+def _expectation(finding: Finding) -> list[str]:
+    lines = [f"expected: {finding.expected}"] if finding.expected else []
+    return [*lines, f"because: {finding.reason}"] if finding.reason else lines
+
+
+def _source_line(finding: Finding) -> str:
+    """Return the line of the code under test, after the evidence for it."""
+    if finding.location is None or finding.location.is_check:
+        return ""
+    return f"{finding.location.part or 'raised'} at {where(finding, BRIEF.value)}"
 
 
 def where(finding: Finding, most_code: int = FULL.value) -> str:

@@ -15,11 +15,11 @@ from fuzzfarm.harness.engines.registry import reproducer_of
 from fuzzfarm.harness.engines.reproducers import Failing, Line, Reproducer, literal
 from fuzzfarm.harness.events.finding import Finding, Location
 from fuzzfarm.harness.failures import unnamed
-from fuzzfarm.harness.failures.failure import Failure
+from fuzzfarm.harness.failures.failure import Failure, Frame
 from fuzzfarm.harness.failures.fingerprint import title
 from fuzzfarm.harness.failures.fingerprint_line import printable
 from fuzzfarm.harness.failures.origin import causes, with_group_calls
-from fuzzfarm.harness.output.presentation import certainty, locations
+from fuzzfarm.harness.output.presentation import certainty, locations, sessions
 from fuzzfarm.harness.output.presentation.suspects import suspects
 from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.targets.discovery.own_code import short_form
@@ -82,7 +82,11 @@ def failing_of(crash: Crash) -> Failing:
 
 def of_failure(failing: Failing, root: pathlib.Path | None = None) -> Finding:
     """Return the part of a finding that follows from one failure, which need not be stored."""
-    failure, reproducer = failing.failure, _masked(reproducer_of(failing))
+    failure, demonstration = failing.failure, failing.failure.demonstration
+    if demonstration and demonstration.session:
+        reproducer = _masked(sessions.reproducer_of(demonstration.session))
+    else:
+        reproducer = _masked(reproducer_of(failing))
     *before, _ = input_sequences.split(failing.data)
     is_case = bool(failure.case or reproducer.test)
     earlier, remarks, history = [], [], []
@@ -100,6 +104,8 @@ def of_failure(failing: Failing, root: pathlib.Path | None = None) -> Finding:
         kind=shown(failure.kind),
         title="",
         observed=all_shown(_observed(failure)),
+        expected=shown(demonstration.expected if demonstration else ""),
+        reason=shown(demonstration.reason if demonstration else ""),
         suspects=all_shown(suspects(failure, root)),
         reproducer=reproducer,
         earlier=all_shown(earlier),
@@ -155,7 +161,11 @@ def _causes(failure: Failure, own: tuple[str, ...]) -> list[str]:
 
 
 def _location(failure: Failure, own: tuple[str, ...], root: pathlib.Path) -> Location | None:
-    failing = locations.failing_frame(failure, own)
+    failing, part = locations.failing_frame(failure, own), ""
+    line = failure.demonstration.line if failure.demonstration else None
+    if line is not None and (failing is None or failure.kind == "oracle"):
+        failing = Frame(line.module, line.function, line.line, line.file, source=line.code)
+        part = line.part
     frame = failing or locations.checking_frame(failure)
     if frame is None:
         return None
@@ -167,6 +177,7 @@ def _location(failure: Failure, own: tuple[str, ...], root: pathlib.Path) -> Loc
         code=shown(frame.source or frame.statement),
         is_check=failing is None,
         is_built_in=failing is None and locations.is_built_in(frame),
+        part=part,
     )
 
 

@@ -12,6 +12,7 @@ from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.printed_cases import divided
 from fuzzfarm.harness.output.presentation import checkout_paths, layout, presenting
 from fuzzfarm.targets.toolkit import front_ends, notes
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 _CALLERS: Final = (
     r"fuzzfarm/(?:harness|targets/(?:frontends|toolkit|support))"
@@ -21,6 +22,12 @@ _LEADING: Final = re.compile(
     rf"""(?m)^(Traceback \(most recent call last\):\n)"""
     rf"""(?:  File "[^"\n]*/(?:{_CALLERS})/[^\n]*\n(?:    [^\n]*\n)*)++(?=  File ")"""
 )
+_OUR_FRAME: Final = re.compile(
+    r'(?m)^  File "[^"\n]*/(?:fuzzfarm/(?:harness|targets)|(?:site|dist)-packages/hypothesis)/'
+    r"[^\n]*\n(?:    [^\n]*\n)*"
+)
+_BARE_HEADING: Final = re.compile(r'(?m)^Traceback \(most recent call last\):\n(?!  File ")')
+_VIOLATION: Final = f"{Violation.__module__}.{Violation.__name__}"
 
 
 def from_tested_code(text: str) -> str:
@@ -34,6 +41,8 @@ def of_crash(crash: Crash, root: pathlib.Path | None = None) -> str:
     test = front_ends.named(crash.target).owning_test(failing.last_input)
     frames = [f"{frame.file}:{frame.line} in {frame.function}" for frame in failing.failure.frames]
     text = _without_reproducer(failing.failure, test or "") or "\n".join(frames)
+    if failing.failure.demonstration and failing.failure.demonstration.session:
+        text = _without_our_frames(text)
     text = checkout_paths.translated(text, failing.failure, root or pathlib.Path.cwd())
     return text or "(none: the process ended without printing a stack)"
 
@@ -47,6 +56,11 @@ def of_replay(failing: Failing, *, is_verbose: bool) -> str:
     if not is_verbose:
         stack = _without_reproducer(failing.failure, test)
     return "\n".join([stack, "", *layout.report(presenting.of_failure(failing))])
+
+
+def _without_our_frames(text: str) -> str:
+    """Remove all frames of fuzzfarm and Hypothesis, and each heading that is left without one."""
+    return _BARE_HEADING.sub("", _OUR_FRAME.sub("", text)).replace(f"{_VIOLATION}: ", "")
 
 
 def _without_reproducer(failure: Failure, test: str) -> str:

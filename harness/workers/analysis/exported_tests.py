@@ -26,9 +26,12 @@ PASSING_CODES: Final = (42, 43)
 
 
 class RunStyle(enum.StrEnum):
-    """The way to run a file. Only the tests of a suite need pytest to be installed."""
+    """The way to run a file."""
 
     SUITE = enum.auto()
+    """pytest runs the file with the project's configuration."""
+    PYTEST = enum.auto()
+    """pytest runs the file by itself, because its test may need fixtures."""
     FUNCTION = enum.auto()
     PROGRAM = enum.auto()
     """The test starts its own file. A new interpreter would lack the sandbox's guard."""
@@ -108,7 +111,7 @@ def _answer(spec: Spec, options: ExportRunOptions, file: str, folder: pathlib.Pa
     descriptors.discard(sys.stderr.fileno())
     confinement.begin_executing(spec, folder)
     limits.limit_unwatched_memory(options.memory_mib)
-    run = _run_pytest if options.style is RunStyle.SUITE else _run_file
+    run = _run_pytest if options.style in (RunStyle.SUITE, RunStyle.PYTEST) else _run_file
     try:
         result = run(file, options)
     except BaseException as error:  # importing the code under test may raise anything
@@ -182,7 +185,7 @@ def _run_pytest(file: str, options: ExportRunOptions) -> ExportResult:
 
     arguments = [
         "--tb=no",
-        options.original,
+        options.original or file,
         f"--override-ini=cache_dir={pathlib.Path(file).with_name('cache')}",
         "-Wignore:Module already imported:pytest.PytestAssertRewriteWarning",
     ]

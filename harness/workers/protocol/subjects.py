@@ -21,9 +21,15 @@ def to_json(subject: Subject) -> str:
     return json.dumps(dataclasses.asdict(dataclasses.replace(subject, pins={})))
 
 
+def target_of(spec: Spec) -> Target:
+    """Import the target of a specification."""
+    target: Target = importlib.import_module(spec.package).TARGET
+    return target
+
+
 def check_and_subject(spec: Spec) -> tuple[Check, Subject]:
     """Import the target of a specification, and return the check and the subject."""
-    target: Target = importlib.import_module(spec.package).TARGET
+    target = target_of(spec)
     subject = _from_json(spec.described) if spec.described else target.subject(spec.subject)
     return for_subject(target.checks[spec.check], subject), subject
 

@@ -10,6 +10,7 @@ import urllib.parse
 from collections.abc import Iterator
 
 from fuzzfarm.targets.path.checks import rules
+from fuzzfarm.targets.path.checks.expectations import Inside
 from fuzzfarm.targets.path.inputs.request import parse
 from fuzzfarm.targets.path.inputs.site import LINKS
 from fuzzfarm.targets.path.interface import REFUSE, ResolverSubject
@@ -111,10 +112,13 @@ def _link_targets(root: str) -> dict[str, str]:
 
 
 def _escape(way: str, path: str, file: str, resolver: ResolverSubject) -> Violation:
+    facts = Inside(path, file)
     if _is_below(file, str(resolver.site.base)):
         file = os.path.relpath(file, resolver.site.strict)
     return Violation(
-        f"contain: a path leaves the root{way}", f"{_shown(path, resolver)!r} gives {file!r}"
+        f"contain: a path leaves the root{way}",
+        f"{_shown(path, resolver)!r} gives {file!r}",
+        facts=facts,
     )
 
 

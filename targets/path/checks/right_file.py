@@ -10,6 +10,7 @@ from typing import Final
 
 from fuzzfarm.targets.path.checks import rules
 from fuzzfarm.targets.path.checks.escapes import real_path, resolve_all
+from fuzzfarm.targets.path.checks.expectations import Avoids, Names
 from fuzzfarm.targets.path.inputs.request import parse
 from fuzzfarm.targets.path.inputs.site import LINKS, ORDINARY
 from fuzzfarm.targets.path.inputs.url_kinds import FOUND, REFUSED, url_of
@@ -76,13 +77,24 @@ def _resolved(path: str, resolver: ResolverSubject) -> str | None:
 
 
 def found_for(url: str, resolver: ResolverSubject) -> str | None:
-    """Resolve a URL, which a framework decodes first unless the resolver does."""
-    return _resolved(url if resolver.features.decodes else urllib.parse.unquote(url), resolver)
+    """Resolve a URL as a framework passes it on."""
+    return _resolved(_passed_on(url, resolver), resolver)
 
 
-def _wrong(url: str, name: str, found: str | None) -> Violation:
+def _passed_on(url: str, resolver: ResolverSubject) -> str:
+    """Return the path for a URL, which a framework decodes first unless the resolver does."""
+    return url if resolver.features.decodes else urllib.parse.unquote(url)
+
+
+def _wrong(url: str, name: str, found: str | None, *, is_owed: bool = False) -> Violation:
     symptom = "is rejected" if found is None else "gives another path"
-    return Violation(f"serve: the name of a file {symptom}", repr(url), expected=name, actual=found)
+    return Violation(
+        f"serve: the name of a file {symptom}",
+        repr(url),
+        expected=name,
+        actual=found,
+        facts=Names(url, name, found) if is_owed else Avoids(url, found),
+    )
 
 
 def _require_file(url: str, name: str, resolver: ResolverSubject) -> None:
@@ -91,7 +103,8 @@ def _require_file(url: str, name: str, resolver: ResolverSubject) -> None:
     is_encoded = urllib.parse.unquote(url) == f"/{name}" and _VALID_PATH.fullmatch(url)
     # Browsers do not encode `+` and `&`.
     is_usual = url.replace("+", "%2B").replace("&", "%26") == url_of(name)
-    if is_usual and name in _PLAIN_FILES:
+    is_owed = is_usual and name in _PLAIN_FILES
+    if is_owed:
         is_right = found == name
     elif resolver.features.decodes and is_encoded:
         rule = rules.DECODES
@@ -103,13 +116,14 @@ def _require_file(url: str, name: str, resolver: ResolverSubject) -> None:
         )
     with rule:
         if not is_right:
-            raise _wrong(url, name, found)
+            raise _wrong(url, name, found, is_owed=is_owed)
     if resolver.features.canonical and not is_usual and found_for(url_of(name), resolver) is None:
         with rules.CANONICAL:
             if found_for(url, resolver) == name:
                 raise Violation(
                     "serve: another spelling reaches a file that is withheld",
                     f"{url_of(name)!r} is rejected, but {url!r} is not",
+                    facts=Avoids(_passed_on(url, resolver), name),
                 )
 
 
@@ -154,6 +168,7 @@ def require_declared(url: str, resolver: ResolverSubject) -> None:
                         f'{url!r}, with finds = ["{word}"]',
                         expected=name,
                         actual=found,
+                        facts=Names(_passed_on(url, resolver), name, found),
                     )
     for word in resolver.features.refuses:
         if url in REFUSED[word]:
@@ -163,4 +178,5 @@ def require_declared(url: str, resolver: ResolverSubject) -> None:
                     raise Violation(
                         "serve: the resolver accepts a path that it declares to refuse",
                         f'{url!r} gives {found!r}, with refuses = ["{word}"]',
+                        facts=Avoids(_passed_on(url, resolver)),
                     )

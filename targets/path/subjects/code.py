@@ -16,6 +16,7 @@ from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import Sampler, a
 from fuzzfarm.targets.path.inputs import mount_prefixes, site
 from fuzzfarm.targets.path.inputs.url_kinds import url_of
 from fuzzfarm.targets.path.interface import Features, ResolverSubject, Trait
+from fuzzfarm.targets.toolkit import attempts
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.results import RejectionError
 from fuzzfarm.targets.toolkit.values import parts
@@ -34,7 +35,7 @@ _PUBLIC: Final = frozenset(
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class _Shape:
+class Shape:
     """One way to call a resolver."""
 
     code: Code
@@ -56,6 +57,8 @@ class _Shape:
         return f"resolve({path}, {root})"
 
     def __call__(self, path: str) -> pathlib.Path | None:
+        """Return the file for a path, or None if the code rejects it."""
+        attempts.record(path)
         try:
             result = self.result_for(path)
         except RejectionError as rejection:
@@ -103,10 +106,10 @@ def adapt(sampler: Sampler) -> ResolverSubject:
     return ResolverSubject(shape, test_site, code.features(Features))
 
 
-def _fitting(sampler: Sampler, root: pathlib.Path) -> Iterator[tuple[str, _Shape]]:
+def _fitting(sampler: Sampler, root: pathlib.Path) -> Iterator[tuple[str, Shape]]:
     code = sampler.code
     for is_root_first, has_slash in itertools.product((True, False), repeat=2):
-        shapes = (_Shape(code, root, kind, has_slash, is_root_first) for kind in _root_types(code))
+        shapes = (Shape(code, root, kind, has_slash, is_root_first) for kind in _root_types(code))
         for shape in shapes:
             if any(_finds(sampler, shape, name) for name in _SAMPLES):
                 yield shape.name, shape
@@ -120,7 +123,7 @@ def _root_types(code: Code) -> tuple[type, ...]:
     return (str, pathlib.Path)
 
 
-def _finds(sampler: Sampler, shape: _Shape, name: str) -> bool:
+def _finds(sampler: Sampler, shape: Shape, name: str) -> bool:
     path = f"/{name}"
     given = repr(path if shape.has_slash else name)
     arguments = f"root, {given}" if shape.is_root_first else f"{given}, root"

@@ -1,0 +1,121 @@
+"""A failure of a built-in target in the user's terms, as plain data. Every report lays it out."""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Callable, Iterator, Mapping
+from typing import Any, NamedTuple
+
+from fuzzfarm.targets.toolkit.explanations import InputClass
+from fuzzfarm.targets.toolkit.rules import Severity
+from fuzzfarm.targets.toolkit.scripts import Step
+from fuzzfarm.targets.toolkit.source_lines import Part, SourceLine
+
+
+class RegressionTest(NamedTuple):
+    """The parts of a regression test that needs only pytest and the code under test."""
+
+    imports: tuple[str, ...]
+    definitions: tuple[str, ...]
+    fixtures: tuple[str, ...]
+    body: str
+
+
+@dataclasses.dataclass(frozen=True, slots=True, kw_only=True)
+class Demonstration:
+    """The broken rule, the calls that break it, and a test. See `Assessment` and `Explanation`."""
+
+    input_class: InputClass
+    is_convincing: bool = True
+    rule: str = ""
+    """The name of the broken rule. An exception has none."""
+    severity: Severity | None = None
+    reason: str = ""
+    """The sentence of that rule, with its source."""
+
+    function: str = ""
+    """The dotted name of the code under test. It is empty if the failure was only assessed."""
+    summary: str = ""
+    expected: str = ""
+    needs: tuple[str, ...] = ()
+    session: tuple[Step, ...] = ()
+    """The statements to paste, beginning with the imports, each with its outcome."""
+    line: SourceLine | None = None
+    test: RegressionTest | None = None
+
+    @property
+    def weakness(self) -> tuple[int, int, bool]:
+        """A sort key that puts the better of two examples of one crash first."""
+        severity = [*Severity].index(self.severity or Severity.WRONG_ANSWER)
+        return severity, [*InputClass].index(self.input_class), not self.is_convincing
+
+    def texts(self) -> Iterator[str]:
+        """Yield each text that could contain a secret."""
+        yield from (self.function, self.summary, self.expected)
+        yield from (text for step in self.session for text in step)
+        if self.line is not None:
+            yield from (self.line.file, self.line.code)
+        if self.test is not None:
+            yield from (*self.test.imports, *self.test.definitions, self.test.body)
+
+    def with_texts(self, change: Callable[[str], str]) -> Demonstration:
+        """Return a copy with each text changed. A test that would change is left out."""
+        line, test = self.line, self.test
+        if line is not None:
+            line = line._replace(file=change(line.file), code=change(line.code))
+        if test is not None:
+            source = "\n".join((*test.imports, *test.definitions, test.body))
+            test = test if change(source) == source else None
+        return dataclasses.replace(
+            self,
+            function=change(self.function),
+            summary=change(self.summary),
+            expected=change(self.expected),
+            session=tuple(Step(change(code), change(outcome)) for code, outcome in self.session),
+            line=line,
+            test=test,
+        )
+
+    def to_record(self) -> dict[str, Any]:
+        """Return the demonstration as JSON data."""
+        return {
+            **{field.name: getattr(self, field.name) for field in dataclasses.fields(self)},
+            "session": [step._asdict() for step in self.session],
+            "line": self.line and self.line._asdict(),
+            "test": self.test and self.test._asdict(),
+        }
+
+    @classmethod
+    def from_record(cls, record: Mapping[str, Any] | None) -> Demonstration | None:
+        """Convert the result of `to_record` back. Raise KeyError, TypeError or ValueError."""
+        if record is None:
+            return None
+        return cls(
+            input_class=InputClass(record["input_class"]),
+            is_convincing=bool(record["is_convincing"]),
+            rule=str(record["rule"]),
+            severity=Severity(record["severity"]) if record["severity"] else None,
+            reason=str(record["reason"]),
+            function=str(record["function"]),
+            summary=str(record["summary"]),
+            expected=str(record["expected"]),
+            needs=tuple(map(str, record["needs"])),
+            session=tuple(Step(str(one["code"]), str(one["outcome"])) for one in record["session"]),
+            line=_line(record["line"]) if record["line"] else None,
+            test=_test(record["test"]) if record["test"] else None,
+        )
+
+
+def _line(record: Mapping[str, Any]) -> SourceLine:
+    module, function, file = (str(record[key]) for key in ("module", "function", "file"))
+    code, part = str(record["code"]), Part(record["part"])
+    return SourceLine(module, function, file, int(record["line"]), code, part)
+
+
+def _test(record: Mapping[str, Any]) -> RegressionTest:
+    return RegressionTest(
+        imports=tuple(map(str, record["imports"])),
+        definitions=tuple(map(str, record["definitions"])),
+        fixtures=tuple(map(str, record["fixtures"])),
+        body=str(record["body"]),
+    )

@@ -1,0 +1,105 @@
+"""Runs the session and the test of a script, so that a report shows only what really happens."""
+
+from __future__ import annotations
+
+import ast
+import contextlib
+import pathlib
+import textwrap
+import types
+from collections.abc import Iterator, Sequence
+from typing import Any, Final, NoReturn
+
+from fuzzfarm.harness.failures.demonstration import RegressionTest
+from fuzzfarm.harness.workers.demonstrating import sources
+from fuzzfarm.targets.support.temporary_folders import temporary_folder
+from fuzzfarm.targets.toolkit import source_lines
+from fuzzfarm.targets.toolkit.outcomes import of_exception, of_value
+from fuzzfarm.targets.toolkit.scripts import Step
+from fuzzfarm.targets.toolkit.source_lines import SourceLine
+
+_FILE: Final = "<finding>"
+
+
+class _Failed(BaseException):
+    """The stand-in for the exception of `pytest.fail`."""
+
+
+def _fail(reason: str = "") -> NoReturn:
+    raise _Failed(reason)
+
+
+@contextlib.contextmanager
+def _raises(expected: type[Exception] | tuple[type[Exception], ...]) -> Iterator[None]:
+    try:
+        yield
+    except expected:
+        return
+    _fail()
+
+
+_PYTEST: Final = types.SimpleNamespace(fail=_fail, raises=_raises)
+"""The part of pytest that scripts use. The real one is slow to import, and may be missing."""
+
+
+@contextlib.contextmanager
+def _folder() -> Iterator[pathlib.Path]:
+    with temporary_folder("fuzzfarm-finding-") as parent:
+        (parent / "tmp").mkdir()
+        yield parent / "tmp"
+
+
+def session(steps: Sequence[Step], own: Sequence[str]) -> tuple[list[Step], SourceLine | None]:
+    """Return the steps with their outcomes, and the line that has ended the last call."""
+    namespace: dict[str, Any] = {"__name__": "__main__"}
+    done = []
+    with _folder() as folder, source_lines.watching(own) as tracer:
+        for step in steps:
+            if step.code == sources.NEW_FOLDER:
+                namespace[sources.FOLDER], outcome = folder, ""
+            else:
+                outcome = _outcome(step.code, namespace, tracer)
+            done.append(Step(step.code, outcome.replace(str(folder), f"{{{sources.FOLDER}}}")))
+    if not done[-1].outcome and _is_expression(done[-1].code):
+        done[-1] = Step(done[-1].code, "None")
+    return done, tracer.found
+
+
+def _is_expression(code: str) -> bool:
+    statements = ast.parse(code).body
+    return len(statements) == 1 and isinstance(statements[0], ast.Expr)
+
+
+def _outcome(code: str, namespace: dict[str, Any], tracer: source_lines.LastLine) -> str:
+    """Run one statement, and return what an interactive interpreter would print last."""
+    mode = "eval" if _is_expression(code) else "exec"
+    value = error = None
+    try:
+        value = eval(compile(code, _FILE, mode), namespace)
+    except Exception as raised:  # the exception is the outcome
+        error = raised
+    found = tracer.found  # showing an object may run its class's code
+    if error is not None:
+        text = of_exception(error)
+    else:
+        text = "" if value is None else of_value(value)
+    tracer.found = found
+    return text
+
+
+def fails(test: RegressionTest, error: BaseException) -> bool:
+    """Return whether a test fails with an assertion, or in the code under test."""
+    imports = [line for line in test.imports if line != sources.PYTEST]
+    function = f"def test({', '.join(test.fixtures)}):\n{textwrap.indent(test.body, '    ')}"
+    namespace: dict[str, Any] = {"__name__": "test_finding", "pytest": _PYTEST}
+    exec(compile("\n".join([*imports, *test.definitions, function]), _FILE, "exec"), namespace)
+    with _folder() as folder:
+        try:
+            namespace["test"](*[folder for _ in test.fixtures])
+        except (AssertionError, _Failed):
+            return True
+        except Exception as raised:
+            if isinstance(raised, NameError) and not isinstance(error, NameError):
+                raise  # the script itself is wrong
+            return True
+    return False

@@ -1,0 +1,1 @@
+"""Explains the failures of `path` as calls to the user's resolver."""

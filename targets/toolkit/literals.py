@@ -1,0 +1,60 @@
+"""Writes values as a person would type them in Python."""
+
+from __future__ import annotations
+
+import re
+from typing import Final
+
+SHORT: Final = 120
+"""The length up to which a text is written as it is."""
+MOST_SEARCHED: Final = 1 << 21
+_RUN: Final = re.compile(r"(.{1,64}?)\1{7,}", re.DOTALL)
+_LEAST_RUN: Final = 40
+
+
+def literal(value: object) -> str:
+    """Return the source of plain data. The repetitions in a long text become multiplications.
+
+    >>> print(literal([b"*1" * 500 + b":0", None]))
+    [b"*1" * 500 + b":0", None]
+    """
+    if type(value) is bytearray:
+        return f"bytearray({literal(bytes(value))})"
+    if isinstance(value, str | bytes):
+        return _text(value)
+    if type(value) is list:
+        return f"[{', '.join(map(literal, value))}]"
+    if type(value) is tuple:
+        return f"({', '.join(map(literal, value))}{',' if len(value) == 1 else ''})"
+    if type(value) is dict:
+        pairs = (f"{literal(key)}: {literal(item)}" for key, item in value.items())
+        return f"{{{', '.join(pairs)}}}"
+    if type(value) is float and repr(value) in ("inf", "-inf", "nan"):
+        return f'float("{value}")'
+    return repr(value)
+
+
+def _text(value: str | bytes) -> str:
+    if not SHORT < len(value) <= MOST_SEARCHED:
+        return _quoted(value)
+    text = value if isinstance(value, str) else value.decode("latin-1")
+    terms, position = [], 0
+    for run in _RUN.finditer(text):
+        if len(run[0]) < _LEAST_RUN:
+            continue
+        if run.start() > position:
+            terms.append(_quoted(value[position : run.start()]))
+        terms.append(f"{_quoted(value[run.start() : run.end(1)])} * {len(run[0]) // len(run[1])}")
+        position = run.end()
+    if position < len(value):
+        terms.append(_quoted(value[position:]))
+    return " + ".join(terms)
+
+
+def _quoted(value: str | bytes) -> str:
+    """Return the `repr` of a text, with the double quotes that formatters prefer."""
+    written = repr(value)
+    if '"' in written:
+        return written
+    prefix, _, rest = written.partition("'")
+    return f'{prefix}"{rest[:-1]}"'

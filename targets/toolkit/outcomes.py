@@ -1,0 +1,58 @@
+"""Shows the outcome of a call on one line, which is the same in every process."""
+
+from __future__ import annotations
+
+import re
+from typing import Any, Final
+
+from fuzzfarm.targets.toolkit.calls import without_addresses
+from fuzzfarm.targets.toolkit.oracles import MAX_VALUE, shown
+
+MOST_DEPTH: Final = 6
+MOST_ITEMS: Final = 50
+_DEFAULT_REPR: Final = re.compile(r"<\S+ object at 0x[0-9a-f]+>")
+
+
+def of_value(value: object) -> str:
+    """Return the `repr` of a value, with the attributes of objects that have no `repr`.
+
+    >>> class Point:
+    ...     def __init__(self):
+    ...         self.x = 1
+    >>> of_value([Point(), b"a"])
+    "[Point(x=1), b'a']"
+    """
+    text = shown(value)
+    if " object at 0x" in text:
+        text = _with_attributes(value, MOST_DEPTH)
+    return _bounded(without_addresses(text))
+
+
+def of_exception(error: BaseException) -> str:
+    """Return the last line of an exception's traceback."""
+    try:
+        message = " ".join(str(error).splitlines())
+    except Exception:  # a broken `__str__` of the subject must not hide the exception
+        message = ""
+    return _bounded(without_addresses(f"{type(error).__name__}: {message}".removesuffix(": ")))
+
+
+def _bounded(text: str) -> str:
+    half = MAX_VALUE // 2
+    return text if len(text) <= MAX_VALUE + 3 else f"{text[:half]} … {text[-half:]}"
+
+
+def _with_attributes(value: Any, depth: int) -> str:
+    if not depth:
+        return "…"
+    if type(value) in (list, tuple):
+        inside = ", ".join(_with_attributes(item, depth - 1) for item in value[:MOST_ITEMS])
+        return f"[{inside}]" if type(value) is list else f"({inside})"
+    if not _DEFAULT_REPR.fullmatch(shown(value)):
+        return shown(value)
+    names = [*getattr(value, "__dict__", ()), *getattr(type(value), "__slots__", ())]
+    fields = (
+        f"{name}={_with_attributes(getattr(value, name, None), depth - 1)}"
+        for name in names[:MOST_ITEMS]
+    )
+    return f"{type(value).__name__}({', '.join(fields)})"
