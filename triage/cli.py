@@ -6,6 +6,7 @@ import sys
 
 from fuzzfarm.harness.planning.project_python import entry
 from fuzzfarm.harness.support import signals
+from fuzzfarm.targets.support import descriptors, status_line
 
 
 def main() -> int:
@@ -14,6 +15,16 @@ def main() -> int:
 
 
 def _main() -> int:
+    if sys.argv[1:2] == ["verify"]:
+        descriptors.open_closed_streams()
+        status_line.start(is_eager="--json" not in sys.argv)
+    try:
+        return _run_command()
+    finally:
+        status_line.stop()
+
+
+def _run_command() -> int:
     if (code := entry.enter("triage", "fuzzfarm.triage")) is not None:
         return code
     from fuzzfarm.harness.workers import startup

@@ -222,9 +222,8 @@ def _print_outcome(job: Job, case: ReplayCase, outcome: ReplayOutcome, *, is_ver
         return
     failure = masked(outcome.failure, Scope(own=_own(job)), case.data)
     shown = _with_stored_cause(failure, case) if case.is_shown_by(outcome) else failure
-    click.echo(
-        stacks.of_replay(Failing(job.selected.found.name, case.data, shown), is_verbose=is_verbose)
-    )
+    failing = Failing(job.selected.found.name, case.data, shown)
+    click.echo(stacks.of_replay(failing, _own(job), is_verbose=is_verbose))
     click.echo(f"{name}: {failure.kind}: {title(failure, _own(job))}")
     if case.fingerprint is not None:
         same = case.is_shown_by(outcome)

@@ -98,7 +98,7 @@ def _described(job: Job, failure: Failure, data: bytes, *, is_verbose: bool) -> 
         "trace": shown.text,
         "files": [],
         "short_trace": stacks.of_replay(
-            Failing(job.selected.found.name, data, shown), is_verbose=is_verbose
+            Failing(job.selected.found.name, data, shown), own, is_verbose=is_verbose
         ),
     }
 

@@ -354,8 +354,8 @@ def merge(a: Crash, b: Crash) -> Crash:
     """Merge two records of the same crash. The operation is commutative, associative and
     idempotent.
 
-    The shorter input becomes the example, and at equal length a minimized one. An input that has
-    stopped failing or was never replayed comes last. The other example becomes a witness.
+    The more convincing input becomes the example, then the shorter and then a minimized one. An
+    input that has stopped failing or was never replayed comes last. The other becomes a witness.
     Raise ValueError if the records are of different crashes.
     """
     # A user may have merged a server's crash into one that is named after its address.
@@ -425,17 +425,20 @@ def _newest(a: Mapping[str, _Fact], b: Mapping[str, _Fact]) -> dict[str, _Fact]:
 
 def _preference(crash: Crash) -> tuple[object, ...]:
     """Return a sort key that puts the better example first. Only equal examples have equal keys."""
-    example = crash.example
+    example, demonstration = crash.example, crash.example.failure.demonstration
     rest = json.dumps([crash.fingerprint, example_record(example), example.failure.text])
     return (
         -example.replaced_s,
         example.failed == 0,
         example.failed < example.tries,
         crash.grounds.weakness,
+        example.failure.weakness,
+        not (demonstration and demonstration.session),
         example.size_bytes,
         example.original_bytes is None,
         samples.maturity(example.failure),
         example.data,
+        not (demonstration and demonstration.suspect),
         -stored_meanings.completeness(example.failure),
         -example.tries,
         rest,

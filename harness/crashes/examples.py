@@ -46,6 +46,9 @@ def as_successor(latest: Crash, known: Crash) -> Crash:
     if known.widening and known.is_open and latest.data != known.data:
         return latest  # a smaller input may belong to the other bug under this ID
     example = dataclasses.replace(latest.example, replaced_s=known.example.replaced_s)
+    if latest.data == known.data and example.failure.weakness < known.example.failure.weakness:
+        # The stored example is older than demonstrations, and must stay minimized.
+        example = dataclasses.replace(example, original_bytes=known.example.original_bytes)
     if known.state == "fixed" and merge(known, latest).is_open and latest.data != known.data:
         example = with_example(known, example).example
     return dataclasses.replace(latest, example=example)

@@ -170,6 +170,8 @@ class CrashFound(NamedTuple):
     """The weight of the doubts about a possible bug, by which those are ordered."""
     former: tuple[str, ...] = ()
     """The IDs under which this run has reported the same crash before. They no longer count."""
+    cause: str = ""
+    """A digest that crashes of one probable cause share, or "" if only their groups show that."""
 
     @property
     def failed_again(self) -> bool:
@@ -217,7 +219,7 @@ class CrashTold(NamedTuple):
 class CrashesGrouped(NamedTuple):
     """Crashes of the run that probably have one cause, with the simplest first.
 
-    A run with several crashes ends with one such event for each group, the most severe first.
+    A run with several crashes ends with one such event for each group, the most harmful first.
     `evidence` has sentences, and `suspicious` has lines of the subject as `file:line: code`. Both
     are empty for a group of one crash.
     """
@@ -226,6 +228,8 @@ class CrashesGrouped(NamedTuple):
     severity: str = ""
     evidence: tuple[str, ...] = ()
     suspicious: tuple[str, ...] = ()
+    harm: str = ""
+    """The tier, such as `valid input` or `leniency`, if a built-in target has judged a member."""
 
 
 class WorkerDied(NamedTuple):

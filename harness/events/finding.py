@@ -52,12 +52,18 @@ class Finding:
     """The error with its whole message. That of a violation ends with the compared values."""
     causes: tuple[str, ...] = ()
     """The titles of the errors in an exception group."""
+    function: str = ""
+    """The dotted name of the code that a built-in target has called."""
+    headline: str = ""
+    """A short form of the title for a list, with what the input needs."""
     expected: str = ""
     """The right outcome of the reproducer's last call."""
     reason: str = ""
     """The broken rule, with its source."""
 
     location: Location | None = None
+    suspect: Location | None = None
+    """A suspected line of a built-in target's subject, if `location` is the line that raised."""
     suspects: tuple[str, ...] = ()
     """The suspected lines of a library, indented below the evidence for them."""
     fuzzed: str = ""

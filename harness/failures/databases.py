@@ -20,6 +20,7 @@ _ERROR: Final = re.compile(
     r"(?:Database|Integrity|Operational|Programming|Data|Interface|Internal|NotSupported)Error"
 )
 """The exception classes of the DB-API."""
+_SYNTAX: Final = re.compile(r"(?i)syntax|unrecognized token|unterminated|no such column")
 _CONVERSION: Final = ("OverflowError", "UnicodeEncodeError", "ValueError")
 """The errors with which a compiled driver rejects a parameter."""
 _SENDING: Final = re.compile(r"\.(?:execute\w*|commit)\(")
@@ -39,6 +40,12 @@ _CONSTRAINT: Final = re.compile(
 def is_driver(frame: Frame) -> bool:
     """Return whether a call is in a database driver or an object-relational mapper."""
     return not frame.project and _DRIVER.match(frame.module) is not None
+
+
+def is_malformed_query(error: Failure) -> bool:
+    """Return whether a database could not parse a query, which suggests an injection."""
+    is_of_database = _ERROR.search(error.type) or _DRIVER.match(error.type)
+    return bool(is_of_database and _SYNTAX.search(error.message))
 
 
 def sender(error: Failure, own: Sequence[Frame]) -> Frame | None:

@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import dataclasses
 from collections.abc import Callable, Iterator, Mapping
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from fuzzfarm.targets.toolkit.explanations import InputClass
 from fuzzfarm.targets.toolkit.rules import Severity
 from fuzzfarm.targets.toolkit.scripts import Step
 from fuzzfarm.targets.toolkit.source_lines import Part, SourceLine
+
+UNASSESSED: Final = 2 * len(Severity) * len(InputClass)
+"""The weakness of a failure without a demonstration, which is above that of any other."""
 
 
 class RegressionTest(NamedTuple):
@@ -40,29 +43,43 @@ class Demonstration:
     needs: tuple[str, ...] = ()
     session: tuple[Step, ...] = ()
     """The statements to paste, beginning with the imports, each with its outcome."""
+    is_rejection: bool = False
+    """Whether the last statement raises an exception, so that a caller notices the failure."""
     line: SourceLine | None = None
+    """The line that has raised or returned the last outcome."""
+    suspect: SourceLine | None = None
+    """The line that passing inputs execute least, or one that the gate's change has touched."""
     test: RegressionTest | None = None
 
     @property
-    def weakness(self) -> tuple[int, int, bool]:
-        """A sort key that puts the better of two examples of one crash first."""
+    def weakness(self) -> int:
+        """A number that is lower for the better of two examples of one crash."""
         severity = [*Severity].index(self.severity or Severity.WRONG_ANSWER)
-        return severity, [*InputClass].index(self.input_class), not self.is_convincing
+        standing = severity * len(InputClass) + [*InputClass].index(self.input_class)
+        return 2 * standing + (not self.is_convincing)
+
+    @property
+    def is_ideal(self) -> bool:
+        """Whether no other input can be a better example, apart from its size."""
+        is_valid = self.input_class is InputClass.VALID
+        return is_valid and self.is_convincing and self.severity is not Severity.LENIENCY
 
     def texts(self) -> Iterator[str]:
         """Yield each text that could contain a secret."""
         yield from (self.function, self.summary, self.expected)
         yield from (text for step in self.session for text in step)
-        if self.line is not None:
-            yield from (self.line.file, self.line.code)
+        for line in filter(None, (self.line, self.suspect)):
+            yield from (line.file, line.code)
         if self.test is not None:
             yield from (*self.test.imports, *self.test.definitions, self.test.body)
 
     def with_texts(self, change: Callable[[str], str]) -> Demonstration:
         """Return a copy with each text changed. A test that would change is left out."""
-        line, test = self.line, self.test
-        if line is not None:
-            line = line._replace(file=change(line.file), code=change(line.code))
+
+        def changed(line: SourceLine | None) -> SourceLine | None:
+            return line and line._replace(file=change(line.file), code=change(line.code))
+
+        test = self.test
         if test is not None:
             source = "\n".join((*test.imports, *test.definitions, test.body))
             test = test if change(source) == source else None
@@ -72,7 +89,8 @@ class Demonstration:
             summary=change(self.summary),
             expected=change(self.expected),
             session=tuple(Step(change(code), change(outcome)) for code, outcome in self.session),
-            line=line,
+            line=changed(self.line),
+            suspect=changed(self.suspect),
             test=test,
         )
 
@@ -82,6 +100,7 @@ class Demonstration:
             **{field.name: getattr(self, field.name) for field in dataclasses.fields(self)},
             "session": [step._asdict() for step in self.session],
             "line": self.line and self.line._asdict(),
+            "suspect": self.suspect and self.suspect._asdict(),
             "test": self.test and self.test._asdict(),
         }
 
@@ -101,7 +120,9 @@ class Demonstration:
             expected=str(record["expected"]),
             needs=tuple(map(str, record["needs"])),
             session=tuple(Step(str(one["code"]), str(one["outcome"])) for one in record["session"]),
+            is_rejection=bool(record["is_rejection"]),
             line=_line(record["line"]) if record["line"] else None,
+            suspect=_line(record["suspect"]) if record["suspect"] else None,
             test=_test(record["test"]) if record["test"] else None,
         )
 

@@ -17,7 +17,7 @@ from types import CodeType, TracebackType
 from typing import Any
 
 from fuzzfarm.harness.failures import case_report, masking_note, ownership
-from fuzzfarm.harness.failures.demonstration import Demonstration
+from fuzzfarm.harness.failures.demonstration import UNASSESSED, Demonstration
 from fuzzfarm.harness.failures.handled_errors import is_known
 from fuzzfarm.harness.failures.judgement import Judgement
 from fuzzfarm.harness.failures.native_stack import native_calls
@@ -149,6 +149,11 @@ class Failure:
     call: case_report.CaseReport | None = None
     judgement: Judgement | None = None
     demonstration: Demonstration | None = None
+
+    @property
+    def weakness(self) -> int:
+        """A number that is lower for the more convincing of two failures with one fingerprint."""
+        return self.demonstration.weakness if self.demonstration else UNASSESSED
 
     @property
     def short_text(self) -> str:

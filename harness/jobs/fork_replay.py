@@ -12,6 +12,7 @@ import shutil
 import signal
 import time
 
+from fuzzfarm.harness.failures.demonstration import Demonstration
 from fuzzfarm.harness.failures.exit_cause import EXTERNAL, REPLAY_TIMERS, cause_of, timer_problem
 from fuzzfarm.harness.failures.extension_reports import failure_in
 from fuzzfarm.harness.failures.failure import Failure, as_hang, from_record
@@ -113,6 +114,9 @@ class ForkReplayer(Replayer):
         self._doubted_hang: str | None = None
         """The fingerprint of a fork's hang, while a new interpreter runs the same input."""
         self._real_hangs: set[str | None] = set()
+        self._explained_input: tuple[str, bytes] | None = None
+        self._explained = ReplayOutcome()
+        """The outcome for that check and input, whose demonstration a repeated replay reuses."""
 
     @property
     def is_starting(self) -> bool:
@@ -192,7 +196,9 @@ class ForkReplayer(Replayer):
     def _ask(self, worker: Worker, *, limited: bool) -> None:
         request = {"input": str(self._input), "folder": str(self._folder), "limited": limited}
         job = {"job": self._spec.job, "check": self._spec.check}
-        worker.request({**request, **job, "spare": self._spare, "may_fork": self._may_fork})
+        explains = not self._spare and self._explained_input != (self._spec.check, self._data)
+        options = {"spare": self._spare, "explains": explains, "may_fork": self._may_fork}
+        worker.request({**request, **job, **options})
         self._busy = True
         self._pid, self._outcome, self._used_too_much = None, None, False
         self._is_loading, self._loaded_s = False, 0.0
@@ -305,9 +311,20 @@ class ForkReplayer(Replayer):
             return outcome
         failure = dataclasses.replace(outcome.failure, case=log.report if log else None)
         failure = replay_meaning.with_reply(failure, reply, self._data)
+        failure = dataclasses.replace(failure, demonstration=self._demonstration(outcome))
         if preface := self._program() or self._notes():
             failure = dataclasses.replace(failure, text=f"{preface}\n\n{failure.text}")
         return dataclasses.replace(outcome, failure=failure)
+
+    def _demonstration(self, outcome: ReplayOutcome) -> Demonstration | None:
+        """Return the demonstration of a failure, which only its first replay has made."""
+        key = (self._spec.check, self._data)
+        if self._explained_input == key and self._explained.fingerprint == outcome.fingerprint:
+            outcome = self._explained
+        found = outcome.failure.demonstration if outcome.failure else None
+        if found is not None and found.function:
+            self._explained_input, self._explained = key, outcome
+        return found
 
     def _program(self) -> str:
         """Return the steps of the Hypothesis test case that ran; empty for other inputs."""

@@ -60,6 +60,8 @@ class Console:
         self._state: dict[str, str] = {}
         self._plain_s: dict[str, float] = {}
         self._began: set[str] = set()
+        self._causes: dict[tuple[str, bool], str] = {}
+        """The first new and the first known crash of each probable cause."""
         self._began_s = time.monotonic()
         self._end_s: float | None = None
         """The time at which the budget ends, or None if the run is not limited by time."""
@@ -87,7 +89,7 @@ class Console:
                 self._plain(row_of(job, self._rows))
             # The live table shows crashes itself.
             case CrashFound(is_optional=False) as found if self._screen is None:
-                self._line(f"{job}: {crash_line(found)}")
+                self._report_crash(job, found)
             case WorkerDied() as died:
                 self._report_worker_crash(job, died)
             case Noticed(message=message):
@@ -147,6 +149,12 @@ class Console:
                 sys.stderr.write(text + "\n")
             except OSError:  # a failed progress line must not abort the run
                 descriptors.discard(sys.stderr.fileno())
+
+    def _report_crash(self, job: str, found: CrashFound) -> None:
+        """Print a crash, unless another one with the same probable cause was printed."""
+        first = self._causes.setdefault((found.cause or found.crash, found.new), found.crash)
+        if first == found.crash or found.regressed or self._layout.every_crash:
+            self._line(f"{job}: {crash_line(found)}")
 
     def _report_node(self, event: NodeJoined | NodeLeftOut | NodeLost) -> None:
         if self._nodes is None:

@@ -7,9 +7,10 @@ from collections import Counter
 from collections.abc import Collection, Iterator, Sequence
 from typing import Final, NamedTuple
 
+from fuzzfarm.harness.crashes.cause_groups.severity import Harm
 from fuzzfarm.harness.events.events import PRIVATE, CrashesGrouped, CrashFound, RunFinished
 from fuzzfarm.harness.events.finding import Certainty, Finding
-from fuzzfarm.harness.output import blocked, fitting, packages
+from fuzzfarm.harness.output import blocked, fitting, packages, ranked_lines
 from fuzzfarm.harness.output.presentation import layout as text_layout
 from fuzzfarm.harness.output.run_record import RunRecord
 from fuzzfarm.harness.output.wording import counted
@@ -33,6 +34,8 @@ class SummaryLayout(NamedTuple):
     """Whether crashes are listed one by one instead of in groups."""
     terminal: int | None = None
     """The number of columns that no line may exceed."""
+    most_ranked: int = sys.maxsize
+    """The number of lines beyond which the least harmful groups of built-in targets are counted."""
 
     @property
     def width(self) -> int:
@@ -96,6 +99,9 @@ def crashes(
     described = record.descriptions.values()
     has_tests = any(finding.reproducer.test for event in described for finding in event.findings)
     shown = groups if every_crash else groups[: LISTED_TESTS if has_tests else LISTED]
+    is_ranked = any(group.harm for group in groups) and not (layout.is_verbose or has_tests)
+    if is_ranked:
+        shown = _fitting(record, groups, run.old_crashes, layout)
     ending = [""] if groups else []
     ending += packages.possible_bugs(
         [[record.found[crash] for crash in group.crashes] for group in possible],
@@ -104,20 +110,51 @@ def crashes(
         {} if groups else _short_reproducers(record, possible[:BRIEF], layout),
     )
     if len(shown) < (total if layout.is_verbose else len(groups)):
-        first = record.found[groups[0].crashes[0]]
-        option = triage_options(first)
-        left = len(groups) - len(shown)
-        hidden = f", of which the last {left:,} are not shown" if left else ""
-        listing = f"`triage list --all{option}` lists every crash"
-        ending.insert(0, f"{total:,} crashes in {counted(len(groups), 'group')}{hidden}; {listing}")
+        ending.insert(0, _count_line(record, groups, shown))
+    headings = [*ranked_lines.headings(shown)]
     parts = [[*_briefly(record, it, run.old_crashes, layout)] for it in shown]
+    others = sum(map(len, headings)) + len(ending)
     for number, group in enumerate(shown[:WHOLE]):
         whole = [*fitting.fitted(_whole(record, group, run.old_crashes, layout), layout.terminal)]
-        size = sum(map(len, parts)) - len(parts[number]) + len(whole) + len(ending)
-        if number and size > most_lines:
+        size = sum(map(len, parts)) - len(parts[number]) + len(whole) + others
+        is_lenient = group.harm == Harm.LENIENCY and not layout.is_verbose
+        if number and (size > most_lines or is_lenient):
             break
         parts[number] = whole or parts[number]
-    yield from (line for part in (*parts, ending) for line in part)
+    for heading, part in zip(headings, parts, strict=True):
+        yield from (*heading, *part)
+    yield from ending
+
+
+def _fitting(
+    record: RunRecord, groups: Sequence[CrashesGrouped], old: Collection[str], layout: SummaryLayout
+) -> list[CrashesGrouped]:
+    """Return the groups that fit on the screen below the first. Leniency keeps its lines."""
+    first, *rest = groups
+    lenient = [group for group in rest if group.harm == Harm.LENIENCY]
+    whole = [*fitting.fitted(_whole(record, first, old, layout), layout.terminal)]
+    size = len(whole) + len(lenient) + 2  # the count of the others, and an empty line
+    shown = [first]
+    for group, heading in zip(rest, [*ranked_lines.headings(groups)][1:], strict=True):
+        if group.harm != Harm.LENIENCY:
+            size += len(heading) + len([*_briefly(record, group, old, layout)])
+        if group.harm == Harm.LENIENCY or size <= layout.most_ranked or len(shown) < WHOLE:
+            shown.append(group)
+    return shown
+
+
+def _count_line(
+    record: RunRecord, groups: Sequence[CrashesGrouped], shown: Sequence[CrashesGrouped]
+) -> str:
+    """Return the numbers of crashes, of groups and of those that are not shown."""
+    option = triage_options(record.found[groups[0].crashes[0]])
+    total = sum(len(group.crashes) for group in groups)
+    left = [group for group in groups if group not in shown]
+    if tiers := ranked_lines.by_tier(left):
+        return f"{counted(len(left), 'more group')}{tiers}; see `triage list{option}`"
+    hidden = f", of which the last {len(left):,} are not shown" if left else ""
+    listing = f"`triage list --all{option}` lists every crash"
+    return f"{total:,} crashes in {counted(len(groups), 'group')}{hidden}; {listing}"
 
 
 def _short_reproducers(
@@ -165,6 +202,9 @@ def _briefly(
 ) -> Iterator[str]:
     first, *others = (record.found[crash] for crash in group.crashes)
     finding, further = _findings(record, group)
+    if finding is not None and group.harm and not layout.is_verbose:
+        yield ranked_lines.line(group, finding, _age(first, old), layout.width)
+        return
     if layout.is_verbose or finding is None:
         yield crash_line(first, old)
         if others:

@@ -35,6 +35,11 @@ def columns() -> int | None:
     return max(found, FEWEST_COLUMNS) if found else None
 
 
+def rows() -> int | None:
+    """Return the height of stdout's terminal, or that in the variable LINES, if there is one."""
+    return shutil.get_terminal_size((0, 0)).lines or None
+
+
 def fitted(lines: Iterable[str], width: int | None) -> Iterator[str]:
     r"""Yield the lines, with those that are too wide divided. A command can still be pasted.
 

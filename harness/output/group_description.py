@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 import contextlib
+import hashlib
+import json
 from collections.abc import Iterable, Iterator
 from typing import Final
 
 from fuzzfarm.harness.crashes import pending, store, store_lock
+from fuzzfarm.harness.crashes.cause_groups.demonstrated import demonstrated_traits
 from fuzzfarm.harness.crashes.cause_groups.groups import Group, SuspiciousLine, groups_of
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.events.events import CrashesGrouped, RunFinished
@@ -22,7 +25,7 @@ MAX_TEXT: Final = 300
 
 
 def of_run(home: Home, run: RunFinished) -> Iterator[CrashesGrouped]:
-    """Yield the groups of a run's crashes, the most severe first.
+    """Yield the groups of a run's crashes, the most harmful first.
 
     Flaky crashes are grouped among themselves, so that a gate's output does not depend on chance.
     """
@@ -48,12 +51,23 @@ def _stored(home: Home, names: set[str]) -> list[Crash]:
 def described(group: Group) -> CrashesGrouped:
     """Return a group as texts that are masked and have one bounded line each."""
     suspicious = group.suspicious if len(group.members) > 1 else ()
+    is_judged = any(crash.example.failure.demonstration for crash in group.members)
     return CrashesGrouped(
         crashes=tuple(crash.id for crash in group.members),
         severity=group.severity,
         evidence=_one_line_each(group.evidence[:MAX_EVIDENCE]),
         suspicious=_one_line_each(map(_located, suspicious[:MAX_SUSPICIOUS])),
+        harm=group.rank.harm if is_judged else "",
     )
+
+
+def cause_of(crash: Crash) -> str:
+    """Return the value of `CrashFound.cause`, which needs no other crash."""
+    trait = next(demonstrated_traits(crash), None)
+    if trait is None:
+        return ""
+    parts = [crash.target, crash.package, crash.example.owner, trait.basis.name, *trait.key]
+    return hashlib.sha256(json.dumps(parts).encode()).hexdigest()[:12]
 
 
 def _located(line: SuspiciousLine) -> str:

@@ -73,7 +73,8 @@ class Screen:
     def _view(self) -> Group:
         """Return the whole view, limited to the width and height of the terminal."""
         crashes = list(self._record.found.values())[::-1]
-        latest = sorted(crashes, key=_is_minor)[:LATEST]
+        firsts = {(found.cause or found.crash, _is_minor(found)): found for found in crashes}
+        latest = sorted(firsts.values(), key=_is_minor)[:LATEST]
         *_, activity = (self._passed(), *status_line.phases[self._outer_phases :])
         head = f"{activity}, {counted(len(crashes), 'crash', 'es')}"
         rows = max(self._terminal.height - len(latest) - 6, 3)

@@ -60,6 +60,8 @@ def summary(
     # A contract is shown only once, and must not cost the crashes their details.
     room = job_rows.VISIBLE_LINES if record.rows else SCREEN_LINES - len(lines) + len(contracts)
     most = sys.maxsize if layout.is_verbose else room - len(ending)
+    screen = (fitting.rows() or SCREEN_LINES + 1) - 1  # the prompt takes a line
+    layout = layout._replace(most_ranked=screen - len(lines) + len(contracts) - len(ending))
     found = [*fitting.fitted(findings.crashes(record, run, layout, most), layout.terminal)]
     if layout.is_verbose:
         yield from (*found, *lines, *ending)

@@ -109,7 +109,7 @@ class FailureIntake:
     def release(self, jobs: Sequence[RunningJob]) -> Iterator[None]:
         """Queue one postponed failure at each step, in an order that does not depend on timing.
 
-        For each failure, the smallest input comes first, and then larger ones until one has failed
+        For each failure, the best input comes first, and then the others until one has failed
         again. The caller must collect the verdict before the next step.
         """
         order = {running.job.name: number for number, running in enumerate(jobs)}
@@ -117,9 +117,9 @@ class FailureIntake:
         for at, (job, fingerprint, *_) in enumerate(self._postponed):
             first.setdefault((job.name, fingerprint), at)
 
-        def position(occurrence: Occurrence) -> tuple[int, int, int]:
-            job, fingerprint, _, data, _ = occurrence
-            return order[job.name], first[job.name, fingerprint], len(data)
+        def position(occurrence: Occurrence) -> tuple[int, ...]:
+            job, fingerprint, failure, data, _ = occurrence
+            return order[job.name], first[job.name, fingerprint], failure.weakness, len(data)
 
         postponed, self._postponed = sorted(self._postponed, key=position), []
         for occurrence in progress.tracked("confirming crashes", postponed, "failures"):

@@ -6,6 +6,7 @@ import dataclasses
 import pathlib
 from collections.abc import Sequence
 
+from fuzzfarm.harness.workers.convincing_examples import ConvincingExamples, assessor
 from fuzzfarm.harness.workers.failure_recorder import FailureRecorder
 from fuzzfarm.harness.workers.leak_detection.leaks import LeakWatch
 from fuzzfarm.harness.workers.loading import Loaded
@@ -34,4 +35,5 @@ class WorkerContext:
         """Create the recorder of failures. `recent` holds the latest inputs, oldest first."""
         recorder = FailureRecorder(self.channel, self.folder, self.loaded.own, recent, self.leaks)
         recorder.further.is_thorough = self.spec.deterministic
+        recorder.examples = ConvincingExamples(assessor(self.loaded, self.spec.check))
         return recorder

@@ -1,4 +1,4 @@
-"""Records a worker's failures: reports new fingerprints and smaller inputs, and counts the rest."""
+"""Records a worker's failures: reports new fingerprints and better inputs, and counts the rest."""
 
 from __future__ import annotations
 
@@ -20,6 +20,7 @@ from fuzzfarm.harness.failures.fingerprint import fingerprint, title
 from fuzzfarm.harness.failures.meaning import Meaning, from_record
 from fuzzfarm.harness.failures.unnamed import Variety
 from fuzzfarm.harness.workers import confinement, servers
+from fuzzfarm.harness.workers.convincing_examples import ConvincingExamples
 from fuzzfarm.harness.workers.failing_inputs import FailingInputs
 from fuzzfarm.harness.workers.failure_paths import MAX_PATHS, calls_of, message_of, path_of
 from fuzzfarm.harness.workers.further_inputs import FurtherInputs
@@ -89,6 +90,7 @@ class FailureRecorder:
         """A function that recognizes and counts the failures that the user has declared."""
         self.values_of: Callable[[BaseException, bytes], Meaning | None] = lambda *_: None
         """A function that returns the values of a test case that has just failed."""
+        self.examples = ConvincingExamples(lambda _error, _data: None)
         self.further = FurtherInputs(is_thorough=False)
         self.takes_smaller = True
         """Whether a smaller input of a known failure is reported."""
@@ -165,7 +167,11 @@ class FailureRecorder:
         is_sample = servers.is_failure(error) and self._variety.admits(
             key, servers.failure_of(error), data
         )
-        if known in self._smallest and not is_sample and not self._improves(known, size):
+        if (
+            known in self._smallest
+            and not is_sample
+            and not self._is_better(known, error, data, size)
+        ):
             self.latest = known
             self.count(known)
             return None
@@ -175,7 +181,8 @@ class FailureRecorder:
         fingerprint = self.latest = self._fingerprint(key, failure)
         self.count(fingerprint)
         new = fingerprint not in self._smallest
-        if new or is_sample or self._improves(fingerprint, size):
+        is_better = fingerprint == known and not new  # the test above has shown that
+        if new or is_sample or is_better or self._is_better(fingerprint, error, data, size):
             self._report(fingerprint, failure, data, error)
         return fingerprint if new else None
 
@@ -259,15 +266,22 @@ class FailureRecorder:
         self._fingerprint_of[key] = identity
         return identity
 
-    def _improves(self, fingerprint: str, size: float) -> bool:
-        return self.takes_smaller and is_worth_it(
-            size, self._smallest[fingerprint], self._reports[fingerprint] <= IMPROVEMENTS
-        )
+    def _is_better(self, fingerprint: str, error: BaseException, data: bytes, size: float) -> bool:
+        """Return whether an input is more convincing than the reported one, or else smaller."""
+        if not self.takes_smaller or size == math.inf:
+            return False
+        takes_any = self._reports[fingerprint] <= IMPROVEMENTS
+        is_smaller = is_worth_it(size, self._smallest[fingerprint], takes_any)
+        return self.examples.is_better(fingerprint, error, data, is_smaller=is_smaller)
 
     def _report(
         self, fingerprint: str, failure: Failure, data: bytes, error: BaseException
     ) -> None:
         size = doubts.size(data)
+        demonstration, is_best = self.examples.note(fingerprint, error, data)
+        failure = dataclasses.replace(failure, demonstration=demonstration)
+        if is_best:  # smaller inputs no longer count, because they are less convincing
+            self._smallest.pop(fingerprint, None)
         self._smallest[fingerprint] = min(size, self._smallest.get(fingerprint, size))
         self._reports[fingerprint] = self._reports.get(fingerprint, 0) + 1
         path = self._folder / f"sighting-{hashlib.sha256(data).hexdigest()[:16]}"

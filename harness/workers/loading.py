@@ -158,8 +158,8 @@ def load_job(
     except BrokenSampleError as broken:
         from fuzzfarm.targets.frontends.pyfunction.as_subject import broken_sample
 
-        adapter = broken_sample.BrokenSubject(broken)
-        check, explainer = broken_sample.in_place_of(check), None
+        adapter = broken_sample.BrokenSubject(broken, explainer)
+        check, explainer = broken_sample.in_place_of(check), broken_sample.EXPLAINER
     if isinstance(adapter, Callback):
         check = _with_flags(check, adapter)
     inputs = check.inputs(subject)

@@ -22,6 +22,7 @@ import threading
 import traceback
 from collections.abc import Callable
 
+from fuzzfarm.harness.failures.demonstration import Demonstration
 from fuzzfarm.harness.failures.failure import Failure, as_hang
 from fuzzfarm.harness.support import early_start
 from fuzzfarm.harness.workers import (
@@ -33,6 +34,7 @@ from fuzzfarm.harness.workers import (
     startup,
     uncaught_errors,
 )
+from fuzzfarm.harness.workers.convincing_examples import assessor
 from fuzzfarm.harness.workers.failure_paths import MAX_PATHS, path_of
 from fuzzfarm.harness.workers.failure_recorder import let_go
 from fuzzfarm.harness.workers.fork_watchdog import ASLEEP, BUSY, LOOK_S, WAITS, Vigil
@@ -272,7 +274,7 @@ class Warden:
         """
         loaded = self._loaded
         assert loaded is not None, "a fork has imported the subject"
-        run, subject = loaded.run, loaded.adapter
+        run, subject, assess = loaded.run, loaded.adapter, assessor(loaded, self._spec.check)
         wanted = self._want.fingerprint
         resource.every = 1 if self._want.measure else NEVER
         count = 0
@@ -313,6 +315,8 @@ class Warden:
                 fingerprint is None or fingerprint == wanted
             ):  # never accept a candidate on a cached name
                 known[path] = fingerprint = self._fingerprint(servers.failure_of(error))
+            if fingerprint == wanted and self._is_weaker(assess(error, last)):
+                return None  # it shows the same crash, but would convince nobody
             self._shared[PROMPT] |= is_prompt and fingerprint == wanted
             return fingerprint
 
@@ -320,6 +324,9 @@ class Warden:
         sanitizer.write_faults_to(os.open(self._folder / "fault.txt", flags, 0o644))
         Watchdog(self._want.limit_s, lambda: count, execute.__code__, lambda: None).start()
         return probe
+
+    def _is_weaker(self, found: Demonstration | None) -> bool:
+        return found is not None and found.weakness > self._want.weakness
 
     def _of_death(self, code: int, hung: bool) -> tuple[str, Failure]:
         from fuzzfarm.harness.failures.extension_reports import failure_in

@@ -2,7 +2,8 @@
 
 This process imports the subject and forks once per request. The fork runs one input and exits.
 Requests are JSON lines on stdin with the fields `job`, `check`, `input`, `folder`, `limited`
-(whether to limit memory), `spare` (whether the outline should include spare steps) and `may_fork`.
+(whether to limit memory), `spare` (whether the outline should include spare steps), `explains`
+(whether a failure gets its calls and its test) and `may_fork`.
 Replies go to the channel: `Begun` with the fork's PID, `Replayed` unless the fork died, and `Ended`
 with its exit code.
 
@@ -21,7 +22,7 @@ import pathlib
 import sys
 import threading
 import traceback
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Any, TextIO
 
 from fuzzfarm.harness.failures.check_errors import check_error
@@ -90,10 +91,7 @@ def execute_one(spec: Spec, loaded: Loaded, channel: Channel, request: dict[str,
     """Run one input in this process, which must be clean, and report the outcome."""
     folder = pathlib.Path(request["folder"])
     data = pathlib.Path(request["input"]).read_bytes()
-    confinement.begin_executing(spec, folder)
-    server_probes.request(spec, folder)
-    if request["limited"]:
-        limits.limit_memory(loaded.check.memory_mib)
+    _confine(spec, loaded, folder, is_limited=request["limited"])
     if input_sequences.expected(data) is not None:
         _probe_for_leak(loaded, channel, folder, data)
         return
@@ -135,15 +133,23 @@ def execute_one(spec: Spec, loaded: Loaded, channel: Channel, request: dict[str,
         if error is None:
             _write_caveats(loaded, folder, data, rejected)
     error = None if servers.is_undecided(error) else error
-    refusal = _refusal(loaded, error, undecided)
-    if refusal or error is None:
+    if (refusal := _refusal(loaded, error, undecided)) or error is None:
         channel.send(refusal or Replayed(None, None))
-    else:
-        # Showing the calls needs memory, which may be what has run out.
-        shown = () if isinstance(error, MemoryError) else made
-        failed = FailedCase(request["check"], data, loaded.adapter, error, shown, attempts.latest())
-        judgement = _judgement(loaded, failed, use, undecided)
-        _report(loaded, channel, failed, judgement, explains=not earlier)
+        return
+    # Showing the calls needs memory, which may be what has run out.
+    shown = () if isinstance(error, MemoryError) else made
+    failed = FailedCase(request["check"], data, loaded.adapter, error, shown, attempts.latest())
+    judgement = _judgement(loaded, failed, use, undecided)
+    # Calls cannot show a failure that needs earlier inputs.
+    for message in _reports(loaded, spec, failed, judgement, request["explains"] and not earlier):
+        channel.send(message)
+
+
+def _confine(spec: Spec, loaded: Loaded, folder: pathlib.Path, *, is_limited: bool) -> None:
+    confinement.begin_executing(spec, folder)
+    server_probes.request(spec, folder)
+    if is_limited:
+        limits.limit_memory(loaded.check.memory_mib)
 
 
 def _judgement(
@@ -204,29 +210,24 @@ def _refusal(
     return None
 
 
-def _report(
-    loaded: Loaded,
-    channel: Channel,
-    failed: FailedCase,
-    judgement: Judgement | None,
-    *,
-    explains: bool,
-) -> None:
-    """Send a failure, and send it again as its demonstration grows.
+def _reports(
+    loaded: Loaded, spec: Spec, failed: FailedCase, judgement: Judgement | None, explains: bool
+) -> Iterator[Replayed]:
+    """Yield the message for a failure, and yield it again as its demonstration grows.
 
-    Only with `explains` does it get calls, which cannot show a failure that needs earlier inputs.
-    Demonstrating runs the subject again. If that kills this process, the last message stands.
+    Explaining runs the subject again. If that kills this process, the last message stands.
     """
     failure = dataclasses.replace(servers.failure_of(failed.error), judgement=judgement)
     identity = fingerprint(failure, loaded.own)
     if loaded.explainer is None:
-        channel.send(Replayed(to_record(failure), identity))
+        yield Replayed(to_record(failure), identity)
         return
     from fuzzfarm.harness.workers.demonstrating import stages  # most targets do without it
 
-    for demonstration in stages.of(loaded, failed, explains=explains):
-        failure = dataclasses.replace(failure, demonstration=demonstration)
-        channel.send(Replayed(to_record(failure), identity))
+    for demonstration in stages.of(loaded, spec, failed, explains=explains):
+        yield Replayed(
+            to_record(dataclasses.replace(failure, demonstration=demonstration)), identity
+        )
 
 
 def _probe_for_leak(loaded: Loaded, channel: Channel, folder: pathlib.Path, row: bytes) -> None:

@@ -21,7 +21,7 @@ import jinja2
 from markupsafe import Markup
 
 from fuzzfarm.harness.corpora import history_files
-from fuzzfarm.harness.crashes.cause_groups.groups import SEVERITIES, Group, groups_of
+from fuzzfarm.harness.crashes.cause_groups.groups import Group, groups_of
 from fuzzfarm.harness.crashes.crash import AS, Crash
 from fuzzfarm.harness.measurement.blockers.results import Measurement
 from fuzzfarm.harness.output import trends
@@ -190,12 +190,14 @@ class Page:
             for change in changed
             for crash in change.crashes
         }
+        harm = {}
         for group in groups:
             first, *rest = sorted((bugs[it.id] for it in group.members), key=lambda bug: bug.rank)
             texts = described(group)
             titles = tuple((bug.crash.id, bug.crash.title) for bug in rest)
             kind = next(filter(None, map(news.get, texts.crashes)), "")
             name = first.crash.id
+            harm[name] = group.rank
             firsts.append((first, Membership(name, texts, titles, seen_s(group.members), kind)))
             for bug in rest:
                 kind = news.get(bug.crash.id, "")
@@ -203,8 +205,8 @@ class Page:
 
         def urgency(item: tuple[Bug, Membership]) -> tuple[float, ...]:
             bug, group = item[0], item[1].group
-            severity, state = SEVERITIES.index(group.severity), URGENCY.index(bug.state)
-            return bug.rank, severity, -len(group.crashes), state, -bug.crash.first_s
+            state = URGENCY.index(bug.state)
+            return bug.rank, *harm[bug.crash.id], -len(group.crashes), state, -bug.crash.first_s
 
         return sorted(firsts, key=urgency), others
 

@@ -51,7 +51,13 @@ def lines(items: Sequence[Selected], verb: str = "tested") -> list[str]:
 def is_projects(items: Sequence[Selected]) -> bool:
     """Return whether any job tests code of the project."""
     inventory = Inventory(project_root())
-    return any(not _is_kit(item) or _owner(item, inventory) == OWN for item in items)
+    for item in items:
+        owner = _owner(item, inventory) if _is_kit(item) else OWN
+        # In a clone of fuzzfarm, the references are the project's code.
+        is_in_clone = item.found.folder.is_relative_to(inventory.root.resolve())
+        if owner == OWN or (owner == REFERENCE and is_in_clone):
+            return True
+    return False
 
 
 def _is_kit(item: Selected) -> bool:
@@ -67,7 +73,7 @@ def _owner(item: Selected, inventory: Inventory) -> str:
     if subject.argument and not subject.of_target:
         return OWN  # a server or an application
     if not subject.of_target and not requirements.is_third_party(subject):
-        return OWN if item.found.folder.is_relative_to(inventory.root.resolve()) else REFERENCE
+        return REFERENCE
     tops = {module.partition(".")[0] for module in subject.instrument} - {"fuzzfarm"}
     packages = {package.name.partition(".")[0] for package in inventory.public_packages}
     if tops and tops <= sys.stdlib_module_names:

@@ -7,9 +7,10 @@ reports how many bytes it has used. Code that has once had a trait owes it from 
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
+from fuzzfarm.targets.toolkit.calls import Call
 from fuzzfarm.targets.toolkit.rules import Rule
 
 SETTING: Final = "contract"
@@ -103,6 +104,13 @@ class BrokenSampleError(Exception):
         self.failure = failure
         self.sample = sample
         """The calls that show the failure."""
+        self.calls: Sequence[Call] = ()
+        """The records of those calls, if they are known."""
+        self.trait = ""
+        """The trait that the code has lost, if that is the failure."""
+        self.module = ""
+        self.code: object = None
+        """The user's code in that module, unless the import has failed."""
 
 
 _learned = Contract()

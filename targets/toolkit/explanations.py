@@ -12,6 +12,7 @@ from collections.abc import Callable, Sequence
 from typing import Any
 
 from fuzzfarm.targets.toolkit.calls import Call
+from fuzzfarm.targets.toolkit.contracts import BrokenSampleError
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.rules import Rule
 from fuzzfarm.targets.toolkit.scripts import Script
@@ -84,7 +85,7 @@ class Explanation:
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Explainer:
-    """The two functions with which a target describes its failures."""
+    """The functions with which a target describes its failures."""
 
     assess: Callable[[FailedCase], Assessment | None]
     """Returns the assessment, or None for a check that the target does not explain.
@@ -93,3 +94,5 @@ class Explainer:
     """
     explain: Callable[[FailedCase], Explanation | None]
     """Returns the explanation. A replay calls it last, so it may run the subject again."""
+    explain_sample: Callable[[Any, BrokenSampleError], Explanation | None] | None = None
+    """Returns the explanation for the user's `Code` that fails on its sample, if it knows one."""

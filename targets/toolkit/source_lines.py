@@ -9,7 +9,7 @@ import linecache
 import sys
 import traceback
 from collections.abc import Iterator, Sequence
-from types import FrameType
+from types import CodeType, FrameType
 from typing import Any, NamedTuple
 
 
@@ -47,6 +47,8 @@ class LastLine:
 
     modules: Sequence[str]
     found: SourceLine | None = None
+    executed: dict[tuple[str, int], str] = dataclasses.field(default_factory=dict)
+    """The module of each file and line that has run, with the latest last."""
     _depth: int = 0
     _raised: dict[FrameType, BaseException] = dataclasses.field(default_factory=dict)
     _result: object = None
@@ -56,6 +58,15 @@ class LastLine:
         module = f"{frame.f_globals.get('__name__')}."
         is_generated = frame.f_code.co_filename.startswith("<")
         return not is_generated and module.startswith(tuple(f"{name}." for name in self.modules))
+
+    @contextlib.contextmanager
+    def paused(self) -> Iterator[None]:
+        """Ignore the calls within this context."""
+        found = self.found
+        try:
+            yield
+        finally:
+            self.found = found
 
     def on_call(self, frame: FrameType, _event: str, _argument: object) -> Any:
         """Return the trace function for a new frame, or None if it is of no interest."""
@@ -71,6 +82,9 @@ class LastLine:
             self._raised[frame] = argument[1]
         elif event == "line":  # the function has handled the exception, unless it raises again
             self._raised.pop(frame, None)
+            place = (frame.f_code.co_filename, frame.f_lineno)
+            self.executed.pop(place, None)
+            self.executed[place] = str(frame.f_globals["__name__"])
         elif event == "return":
             self._depth -= 1
             self._on_end(frame, argument, self._raised.pop(frame, None))
@@ -85,6 +99,17 @@ class LastLine:
         elif result is None or result is not self._result:
             # A wrapper that only passes a result on says less than the function that made it.
             self.found, self._result = SourceLine.of(frame, frame.f_lineno, Part.RETURNED), result
+
+
+def function_at(file: str, line: int) -> str:
+    """Return the qualified name of the innermost function that has a line of a source file."""
+    found, waiting = "<module>", [compile("".join(linecache.getlines(file)), file, "exec")]
+    while waiting:
+        code = waiting.pop(0)
+        if any(number == line for _, _, number in code.co_lines()) and code.co_name[0] != "<":
+            found = code.co_qualname
+        waiting += (constant for constant in code.co_consts if isinstance(constant, CodeType))
+    return found
 
 
 @contextlib.contextmanager

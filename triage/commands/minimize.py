@@ -14,6 +14,8 @@ from fuzzfarm.harness.commands.options.durations import SECONDS
 from fuzzfarm.harness.commands.options.sandbox_option import consent, no_sandbox
 from fuzzfarm.harness.crashes import stored_meanings
 from fuzzfarm.harness.crashes.store import load
+from fuzzfarm.harness.output import fitting
+from fuzzfarm.harness.output.presentation import layout, presenting
 from fuzzfarm.harness.support.exit_status import INTERRUPTED
 from fuzzfarm.harness.support.home import default_root, open_home
 from fuzzfarm.targets.discovery.registry import discover
@@ -65,7 +67,8 @@ def command(
       triage minimize crash-123 --seconds 300  # allow more time
 
     The input runs on the version in which the crash was found. At the time limit or on Ctrl-C, the
-    smallest input so far is saved, and the next call continues from it.
+    smallest input so far is saved, and the next call continues from it. For a built-in target, a
+    valid input stays valid, and the reduced calls are printed.
 
     Exits with code 1 if the crash cannot be reproduced.
     """
@@ -82,6 +85,10 @@ def command(
         store, discover(), crash, options, _ProgressPrinter(len(crash.data)).progress
     )
     click.echo(json.dumps(_record(done)) if as_json else _line(done, home))
+    finding = presenting.of_crash(done.crash)
+    if not as_json and done.result.reproducible and finding.reproducer.is_session:
+        for line in fitting.indented(layout.report(finding)):
+            click.echo(line)
     for other in done.others:
         click.echo(f"also found while minimizing: {other}", err=True)
     if done.result.interrupted:

@@ -19,6 +19,7 @@ from fuzzfarm.harness.jobs import replay_cases, replay_evidence
 from fuzzfarm.harness.runs.fix_check import USUAL_EFFORT, Effort, shown_input
 from fuzzfarm.harness.support.home import Home, default_root, open_home
 from fuzzfarm.targets.discovery.registry import discover
+from fuzzfarm.targets.support import progress
 from fuzzfarm.targets.support.errors import FarmError, MissingError
 from fuzzfarm.triage import damaged_folders
 from fuzzfarm.triage.text import safe
@@ -82,7 +83,7 @@ def command(crash_ids: tuple[str, ...], everything: bool, as_json: bool, **given
         else [crashes.load(store, item) for item in crash_ids]
     )
     code = 0
-    for crash in chosen:
+    for crash in progress.tracked("verifying", chosen, "crashes"):
         for selection in [on] if on else _selections(crash):
             try:
                 case = replay_cases.of_crash(crash, registry, selection)

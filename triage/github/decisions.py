@@ -5,7 +5,7 @@ from __future__ import annotations
 import dataclasses
 from collections.abc import Iterable, Iterator
 
-from fuzzfarm.harness.crashes.cause_groups.severity import SEVERITIES, severity_of
+from fuzzfarm.harness.crashes.cause_groups.severity import Rank, rank_of
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.triage.github import closing, markers, occurrences
 from fuzzfarm.triage.github.actions import (
@@ -66,10 +66,10 @@ def _limited(new: list[Create], view: KnownIssues, rules: FilingRules) -> Iterat
         yield Skip(create.crash, reason, postponed_by=option, others=create.others)
 
 
-def urgency(create: Create) -> tuple[int, int, float, str]:
-    """Return the sort key for filing: the most severe first, then the largest, then the oldest."""
-    severity = min(SEVERITIES.index(severity_of(crash)) for crash in create.crashes)
-    return (severity, -len(create.others), create.crash.first_s, create.crash.id)
+def urgency(create: Create) -> tuple[Rank, int, float, str]:
+    """Return the sort key for filing: the most harmful first, then the largest, then the oldest."""
+    rank = min(map(rank_of, create.crashes))
+    return (rank, -len(create.others), create.crash.first_s, create.crash.id)
 
 
 def filed_today(view: KnownIssues, now_s: float) -> int:

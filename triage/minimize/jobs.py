@@ -190,6 +190,8 @@ class _Minimization:
         self._confirmed_input = data
         if last.failure is None or identity != self._wanted_fingerprint:
             return self._result(data, data, outcomes, complete=False, interrupted=False)
+        if not self._options.by_kind:
+            self._want = dataclasses.replace(self._want, weakness=last.failure.weakness)
         self._pool.until_s = self._began_s + self._options.seconds - self._reserve_s(last.failure)
         is_rebuilt = stored_meanings.is_rebuilt(last.failure)
         if is_rebuilt or _is_opaque(self._job, data):
@@ -292,8 +294,11 @@ class _Minimization:
                 return True
 
     def _confirm(self, data: bytes) -> bool:
-        """Return whether the input fails in a fresh process, and if so keep it as the result."""
-        if self._fingerprint(self._clean.run(data)) != self._wanted_fingerprint:
+        """Return whether the input fails as convincingly in a fresh process, and if so keep it."""
+        outcome = self._clean.run(data)
+        if outcome.failure is None or self._fingerprint(outcome) != self._wanted_fingerprint:
+            return False
+        if outcome.failure.weakness > self._want.weakness:
             return False
         self._confirmed_input = data
         return True

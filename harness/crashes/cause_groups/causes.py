@@ -7,6 +7,7 @@ import json
 from collections.abc import Iterable, Sequence
 
 from fuzzfarm.harness.crashes.cause_groups.clues import Basis, Strength
+from fuzzfarm.harness.crashes.cause_groups.demonstrated import demonstrated_traits
 from fuzzfarm.harness.crashes.cause_groups.differences import difference_traits
 from fuzzfarm.harness.crashes.cause_groups.locations import location_traits, site_of
 from fuzzfarm.harness.crashes.cause_groups.severity import SEVERITIES, severity_of
@@ -74,7 +75,9 @@ def evidence_of(crash: Crash) -> dict[str, Basis]:
     if kind == "oracle":
         kind, law = "exception", doubts.property_of(crash.example.data)
     digests: dict[str, Basis] = {}
-    for basis, key, _ in (*location_traits(crash, site_of(crash)), *difference_traits(crash)):
+    # The traits of the wording stay, because decisions that are older than the fields have them.
+    traits = [*location_traits(crash, site_of(crash)), *difference_traits(crash)]
+    for basis, key, _ in (*demonstrated_traits(crash), *traits):
         if basis.strength is not Strength.WEAK and basis is not Basis.LINE_NUMBER:
             text = json.dumps([crash.package, kind, law, basis.name, *key])
             digests[hashlib.sha256(text.encode()).hexdigest()[:16]] = basis

@@ -19,10 +19,19 @@ from fuzzfarm.harness.crashes.cause_groups import traces
 from fuzzfarm.harness.crashes.cause_groups.acceptance import acceptance_of
 from fuzzfarm.harness.crashes.cause_groups.clues import Basis, Clue, ids
 from fuzzfarm.harness.crashes.cause_groups.cores import same_core
+from fuzzfarm.harness.crashes.cause_groups.demonstrated import has_fields, same_demonstration
 from fuzzfarm.harness.crashes.cause_groups.differences import same_difference
 from fuzzfarm.harness.crashes.cause_groups.fixes import Fix, contradict, fix_of, same_fix
+from fuzzfarm.harness.crashes.cause_groups.kinds import within_kinds
 from fuzzfarm.harness.crashes.cause_groups.locations import same_location
-from fuzzfarm.harness.crashes.cause_groups.severity import SEVERITIES, severity_of
+from fuzzfarm.harness.crashes.cause_groups.severity import (
+    SEVERITIES,
+    Harm,
+    Rank,
+    harm_of,
+    rank_of,
+    severity_of,
+)
 from fuzzfarm.harness.crashes.cause_groups.suspects import (
     SuspiciousLine,
     same_cause,
@@ -55,11 +64,13 @@ class Group:
     """Crashes that probably have one cause. The group is named after its simplest member."""
 
     members: tuple[Crash, ...]
-    """The crashes, with the simplest first."""
+    """The crashes, with the simplest first. It is among the most harmful."""
     simplest: Crash
     severity: str
     """The highest severity of a member, which is one of `SEVERITIES`."""
     title: str
+    rank: Rank
+    """The rank of the most harmful member."""
     evidence: tuple[str, ...] = ()
     """The sentences that state what the members share. A group of one crash has none."""
     suspicious: tuple[SuspiciousLine, ...] = ()
@@ -71,7 +82,7 @@ class Group:
 def groups_of(
     home: Home, crashes: Sequence[Crash], decided: Mapping[str, Rulings] | None = None
 ) -> list[Group]:
-    """Return the groups of these crashes, the most severe first. Each crash is in exactly one.
+    """Return the groups of these crashes, the most harmful first. Each crash is in exactly one.
 
     Fixed and accepted crashes have groups of their own, which come last. Possible security bugs
     are grouped only with each other, so that no public report covers one. `decided` replaces the
@@ -86,6 +97,8 @@ def groups_of(
         apart = ""
         if crash.split or ruled.keeps_apart(crash):
             apart = crash.id
+        elif harm_of(crash) is Harm.LENIENCY:  # it must not absorb a bug, nor be absorbed
+            apart = Harm.LENIENCY
         elif crash.kind == "oracle":  # a user accepts or rejects each property by itself
             apart = doubts.property_of(crash.example.data)
         is_security = severity_of(crash) == SEVERITIES[0]
@@ -95,7 +108,7 @@ def groups_of(
             (
                 key[:2],
                 it.simplest.grounds.weakness,
-                SEVERITIES.index(it.severity),
+                it.rank,
                 -len(it.members),
                 it.simplest.id,
             ),
@@ -117,13 +130,15 @@ def _decisions(crashes: Sequence[Crash]) -> dict[str, Rulings]:
     return decided
 
 
-def _simplicity(crash: Crash) -> tuple[bool, bool, int, int, str]:
+def _simplicity(crash: Crash) -> tuple[object, ...]:
     """Return a sort key that puts reliable inputs first, then ordinary and then short ones."""
     example = crash.example
     return (
         not example.failed,
         example.failed < example.tries,
         crash.grounds.weakness,
+        # Only built-in targets know which member shows the harm best.
+        (0, *rank_of(crash)) if example.failure.demonstration else (1,),
         len(crash.data),
         crash.id,
     )
@@ -134,11 +149,16 @@ def _groups(home: Home, crashes: Sequence[Crash]) -> Iterator[Group]:
     spectra = {it.id: trace.spectrum for it in crashes if (trace := traces.load(home, it))}
     # Two subjects may answer alike without sharing any code.
     subjects = subject_identity.by_subject(crashes)
+    # The other clues guess what the fields of a violation state.
+    plain = [crash for crash in crashes if not has_fields(crash)]
+    plain_subjects = [[crash for crash in own if not has_fields(crash)] for own in subjects]
+    plain_spectra = {crash.id: spectra[crash.id] for crash in plain if crash.id in spectra}
     kinds = [
-        list(same_location(crashes)),
-        [clue for own in subjects for clue in same_difference(own)],
-        [clue for own in subjects for clue in same_core(own)],
-        [*same_suspects(spectra), *same_cause(crashes)],
+        [clue for own in subjects for clue in same_demonstration(own)],
+        list(within_kinds(same_location(plain), plain)),
+        [clue for own in plain_subjects for clue in same_difference(own)],
+        [clue for own in plain_subjects for clue in same_core(own)],
+        list(within_kinds([*same_suspects(plain_spectra), *same_cause(plain)], plain)),
         list(same_fix(crashes)),
     ]
     of_crash: dict[str, list[tuple[int, Clue]]] = collections.defaultdict(list)
@@ -197,7 +217,8 @@ def _group(
     severity = min(map(severity_of, members), key=SEVERITIES.index)
     lines = suspicious(members, spectra)
     related = _relative(names, [clue for _, clue in clues])
-    return Group(tuple(members), members[0], severity, members[0].title, evidence, lines, related)
+    first, rank = members[0], min(map(rank_of, members))
+    return Group(tuple(members), first, severity, first.title, rank, evidence, lines, related)
 
 
 def _relative(members: frozenset[str], clues: Sequence[Clue]) -> Relative | None:

@@ -14,6 +14,7 @@ from fuzzfarm.harness.distributed.results.crashes import Crashes, SharedCrash
 from fuzzfarm.harness.distributed.results.untrusted import printable
 from fuzzfarm.harness.events.events import CrashFound, Event, Noticed
 from fuzzfarm.harness.output.crash_description import describe, early_title, has_choices
+from fuzzfarm.harness.output.group_description import cause_of
 from fuzzfarm.harness.planning.planning import Plan
 from fuzzfarm.harness.runs.confirmation import novelty
 from fuzzfarm.harness.support.home import home_option
@@ -84,6 +85,7 @@ class CrashEvents:
             evidence=printable(crash.grounds.evidence),
             weakness=crash.grounds.weakness,
             is_optional=crash.is_optional,
+            cause=cause_of(crash),
         )
         if before is None:
             for warning in corpus_secrets.warnings(crash, self._home.crash(crash.id)):

@@ -47,7 +47,7 @@ def report(
     """
     if finding.reproducer.is_session:
         session = reproducer_lines(finding, limits) if with_input else []
-        rest = [*_expectation(finding), *filter(None, [_source_line(finding)]), *finding.remarks]
+        rest = [*_expectation(finding), *_source_lines(finding), *finding.remarks]
         return [*session, *(_limited(line, limits) for line in rest)]
     test, lines = finding.reproducer.test, []
     if finding.verdict and not (test and finding.kind == "exception"):
@@ -103,11 +103,13 @@ def _expectation(finding: Finding) -> list[str]:
     return [*lines, f"because: {finding.reason}"] if finding.reason else lines
 
 
-def _source_line(finding: Finding) -> str:
-    """Return the line of the code under test, after the evidence for it."""
-    if finding.location is None or finding.location.is_check:
-        return ""
-    return f"{finding.location.part or 'raised'} at {where(finding, BRIEF.value)}"
+def _source_lines(finding: Finding) -> Iterator[str]:
+    """Yield the lines of the code under test, each after the evidence for it."""
+    for location in filter(None, (finding.location, finding.suspect)):
+        if not location.is_check:
+            code = f": {fitting.cut(location.code, BRIEF.value)}" if location.code else ""
+            verb = "stuck" if finding.kind == "hang" else "raised"
+            yield f"{location.part or verb} at {location}{code}"
 
 
 def where(finding: Finding, most_code: int = FULL.value) -> str:

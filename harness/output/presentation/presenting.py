@@ -25,6 +25,7 @@ from fuzzfarm.harness.output.wording import counted
 from fuzzfarm.targets.discovery.own_code import short_form
 from fuzzfarm.targets.support.secrets.publishing import published
 from fuzzfarm.targets.toolkit import input_sequences
+from fuzzfarm.targets.toolkit.source_lines import Part, SourceLine
 
 MOST_CAUSES: Final = 8
 MOST_EARLIER: Final = 12
@@ -39,7 +40,7 @@ def of_crash(crash: Crash, options: str = "", root: pathlib.Path | None = None) 
     `options` is appended to commands. Paths are relative to `root`, or to the working directory.
     """
     example = crash.example
-    finding = of_failure(failing_of(crash), root)
+    finding = located(of_failure(failing_of(crash), root), example.failure, example.own, root)
     level, verdict = certainty.verdict(crash)
     remarks = [*finding.remarks, *unnamed.notice(example.failure)]
     if count := sum(sample.failure is None for sample in crash.other_samples):
@@ -50,7 +51,6 @@ def of_crash(crash: Crash, options: str = "", root: pathlib.Path | None = None) 
         crash=crash.id,
         title=shown(crash.title),
         causes=all_shown(_causes(example.failure, example.own)),
-        location=_location(example.failure, example.own, root or pathlib.Path.cwd()),
         fuzzed=shown(short_form(example.selection.partition("==")[0])),
         package=shown(_package(crash)),
         certainty=level,
@@ -104,6 +104,8 @@ def of_failure(failing: Failing, root: pathlib.Path | None = None) -> Finding:
         kind=shown(failure.kind),
         title="",
         observed=all_shown(_observed(failure)),
+        function=shown(demonstration.function if demonstration else ""),
+        headline=shown(_headline(failure)),
         expected=shown(demonstration.expected if demonstration else ""),
         reason=shown(demonstration.reason if demonstration else ""),
         suspects=all_shown(suspects(failure, root)),
@@ -139,6 +141,18 @@ def _masked(reproducer: Reproducer) -> Reproducer:
     )
 
 
+def _headline(failure: Failure) -> str:
+    """Return the package, the symptom and the needs, or "" if the failure has no demonstration."""
+    demonstration = failure.demonstration
+    if demonstration is None or not demonstration.function:
+        return ""
+    name = ".".join(demonstration.function.split(".")[-2:])
+    symptom = demonstration.summary or failure.type.rpartition(".")[2]
+    if demonstration.needs:
+        return f"{name}, given {' and '.join(demonstration.needs)}: {symptom}"
+    return f"{name}: {symptom}" if demonstration.summary else ""
+
+
 def _observed(failure: Failure) -> list[str]:
     """Return the type and the message, which has pytest's explanation of an assertion."""
     errors = [
@@ -160,24 +174,48 @@ def _causes(failure: Failure, own: tuple[str, ...]) -> list[str]:
     return titles
 
 
-def _location(failure: Failure, own: tuple[str, ...], root: pathlib.Path) -> Location | None:
-    failing, part = locations.failing_frame(failure, own), ""
-    line = failure.demonstration.line if failure.demonstration else None
-    if line is not None and (failing is None or failure.kind == "oracle"):
-        failing = Frame(line.module, line.function, line.line, line.file, source=line.code)
-        part = line.part
-    frame = failing or locations.checking_frame(failure)
-    if frame is None:
-        return None
+def located(
+    finding: Finding, failure: Failure, own: tuple[str, ...], root: pathlib.Path | None = None
+) -> Finding:
+    """Add the line that raised, or else the suspect, or else the line that returned.
+
+    A suspect that does not take the first place is shown as a second line.
+    """
+    root = root or pathlib.Path.cwd()
+    location, demonstration = _of_stack(failure, own, root), failure.demonstration
+    if demonstration is None:
+        return dataclasses.replace(finding, location=location)
+    line, suspect = (
+        one and _of_line(one, root) for one in (demonstration.line, demonstration.suspect)
+    )
+    if location is None or location.is_check or failure.kind == "oracle":
+        is_raised = line is not None and line.part == Part.RAISED
+        location = (line if is_raised else suspect or line) or location
+    is_further = suspect is not None and str(suspect) != str(location)
+    return dataclasses.replace(finding, location=location, suspect=suspect if is_further else None)
+
+
+def _of_line(line: SourceLine, root: pathlib.Path) -> Location:
+    frame = Frame(line.module, line.function, line.line, line.file, source=line.code)
+    return dataclasses.replace(_of_frame(frame, root), part=line.part)
+
+
+def _of_stack(failure: Failure, own: tuple[str, ...], root: pathlib.Path) -> Location | None:
+    if failing := locations.failing_frame(failure, own):
+        return _of_frame(failing, root)
+    if frame := locations.checking_frame(failure):
+        is_built_in = locations.is_built_in(frame)
+        return dataclasses.replace(_of_frame(frame, root), is_check=True, is_built_in=is_built_in)
+    return None
+
+
+def _of_frame(frame: Frame, root: pathlib.Path) -> Location:
     return Location(
         file=shown(locations.path_of(frame, root)),
         line=max(frame.line, 0),
         module=shown(frame.module),
         function=shown(frame.function),
         code=shown(frame.source or frame.statement),
-        is_check=failing is None,
-        is_built_in=failing is None and locations.is_built_in(frame),
-        part=part,
     )
 
 

@@ -47,10 +47,15 @@ def of_crash(crash: Crash, root: pathlib.Path | None = None) -> str:
     return text or "(none: the process ended without printing a stack)"
 
 
-def of_replay(failing: Failing, *, is_verbose: bool) -> str:
+def of_replay(failing: Failing, own: tuple[str, ...], *, is_verbose: bool) -> str:
     """Return the output for the replay of any input. The report of a test follows its stack."""
     stack = from_tested_code(failing.failure.short_text).rstrip()
     test = front_ends.named(failing.target).owning_test(failing.last_input)
+    demonstration = failing.failure.demonstration
+    if demonstration and demonstration.session and not is_verbose:
+        finding = presenting.located(presenting.of_failure(failing), failing.failure, own)
+        stack = _without_our_frames(_without_reproducer(failing.failure, ""))
+        return "\n".join([stack, "", *layout.report(finding, layout.UNLIMITED)])
     if not test:
         return stack
     if not is_verbose:

@@ -20,6 +20,7 @@ from fuzzfarm.harness.crashes.rulings import Rulings
 from fuzzfarm.harness.crashes.store import Occurrence
 from fuzzfarm.harness.crashes.succession import shared_ids
 from fuzzfarm.harness.events.events import CrashFound, CrashTold, Evidence, Noticed
+from fuzzfarm.harness.failures.demonstration import UNASSESSED
 from fuzzfarm.harness.failures.exit_cause import EXTERNAL
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.unnamed import Variety
@@ -32,6 +33,7 @@ from fuzzfarm.harness.output.crash_description import (
     has_choices,
     replay_command,
 )
+from fuzzfarm.harness.output.group_description import cause_of
 from fuzzfarm.harness.planning.options import Options
 from fuzzfarm.harness.runs.confirmation import novelty, preceding_inputs, rechecks
 from fuzzfarm.harness.runs.confirmation.earlier_inputs import EarlierInputs, is_accepted_elsewhere
@@ -109,9 +111,9 @@ class Findings:
     ) -> None:
         """Queue a failure for reproduction.
 
-        A known failure is queued again only if its input is much smaller, if its replays showed
-        another fingerprint, if it is unnamed and unlike its earlier occurrences, or if it is the
-        example of another test or cause.
+        A known failure is queued again only if its input is more convincing or much smaller, if its
+        replays showed another fingerprint, if it is unnamed and unlike its earlier occurrences, or
+        if it is the example of another test or cause.
         `recent` is a file that may contain the inputs that the worker ran just before.
         """
         key = (job.selected.name, fingerprint)
@@ -122,8 +124,12 @@ class Findings:
         is_sample = self._variety.admits(key, failure, data)
         if known is not None and len(known.inputs) < EXAMPLES:
             known.inputs.add(data)
-        is_example = self._known.setdefault(key, Known(size)).admits_example(job, failure, data)
-        if known is not None and not known.admits_input(size, is_sample=is_sample or is_example):
+        first = Known(size, failure.weakness)
+        is_example = self._known.setdefault(key, first).admits_example(job, failure, data)
+        is_wanted = is_sample or is_example
+        if known is not None and not known.admits_input(
+            size, failure.weakness, is_sample=is_wanted
+        ):
             return
         corpus = self.home.corpus(job.selected.found.name, job.corpus)
         before = functools.partial(
@@ -226,7 +232,7 @@ class Findings:
         """
         known = self._known.get((job.selected.name, fingerprint))
         if known is not None and not known.settled:
-            known.smallest_bytes = size_bytes + 1
+            known.smallest_bytes, known.weakness = size_bytes + 1, UNASSESSED
 
     def forget(self, job: Job, fingerprint: str) -> None:
         """Drop a failure that instrumentation caused, so that its next occurrence counts as new."""
@@ -438,6 +444,7 @@ class Findings:
             # Whoever has kept its input takes a possible bug for a real one.
             is_optional=crash.is_optional and crash.id not in self.kept,
             former=self._withdraw_aliases(crash) if verdict.failed else (),
+            cause=cause_of(crash),
         )
         self.found[crash.id] = event
         return event
@@ -449,7 +456,9 @@ class Findings:
         self._occurrences[crash] = occurrence
         self._jobs.setdefault(crash, job)
         best, data = self.smallest.get(crash), occurrence.data
-        if occurrence.failed and (best is None or doubts.size(data) <= doubts.size(best.data)):
+        order = (occurrence.failure.weakness, doubts.size(data))
+        is_best = best is None or order <= (best.failure.weakness, doubts.size(best.data))
+        if occurrence.failed and is_best:
             self.smallest[crash] = FailedInput(job, data, occurrence.failure)
 
     def _withdraw_aliases(self, crash: Crash) -> tuple[str, ...]:

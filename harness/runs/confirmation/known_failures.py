@@ -7,6 +7,7 @@ import dataclasses
 from fuzzfarm.harness.crashes.crash import Crash
 from fuzzfarm.harness.crashes.samples import MAX_EXAMPLES
 from fuzzfarm.harness.failures.case_report import CaseReport
+from fuzzfarm.harness.failures.demonstration import UNASSESSED
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.jobs.plan import Job
 from fuzzfarm.harness.runs.confirmation.reproduction import Verdict
@@ -24,6 +25,8 @@ class Known:
     """The state of one fingerprint of one job in this run."""
 
     smallest_bytes: int
+    weakness: int = UNASSESSED
+    """The lowest `Failure.weakness` so far. `smallest_bytes` is of an input that has it."""
     crash: str | None = None
     settled: bool = False
     improvements: int = 0
@@ -46,6 +49,8 @@ class Known:
         """Record that a verdict has been stored, as `count` occurrences of a crash."""
         self.inputs.add(verdict.suspect.data)
         self.unrecorded = max(self.unrecorded - count, 0)
+        if verdict.failed and verdict.failure.weakness < self.weakness:
+            self.smallest_bytes, self.weakness = len(verdict.suspect.data), verdict.failure.weakness
         self.crash, self.settled = crash.id, verdict.failed > 0
         self.differs = verdict.failed > 0 and not verdict.same and not verdict.suspect.regression
         self.is_sequence = len(input_sequences.split(crash.data)) > 1
@@ -54,12 +59,16 @@ class Known:
         """Return whether the replay of a single input has shown the worker's very failure."""
         return self.settled and not (self.differs or self.is_sequence)
 
-    def admits_input(self, size: int, *, is_sample: bool) -> bool:
+    def admits_input(self, size: int, weakness: int, *, is_sample: bool) -> bool:
         """Note a further input of this size, and return whether it is worth a replay."""
-        if is_sample:
+        if weakness < self.weakness:
+            self.smallest_bytes, self.weakness = size, weakness
+        elif is_sample:
             self.smallest_bytes = min(self.smallest_bytes, size)
         elif self.differs and self.others < OTHERS:
             self.others += 1
+        elif self.weakness < weakness < UNASSESSED:
+            return False
         elif is_worth_it(size, self.smallest_bytes, self.improvements < IMPROVEMENTS):
             self.smallest_bytes = size
             self.improvements += 1

@@ -7,8 +7,8 @@ import contextlib
 import pathlib
 import textwrap
 import types
-from collections.abc import Iterator, Sequence
-from typing import Any, Final, NoReturn
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any, Final, NamedTuple, NoReturn
 
 from fuzzfarm.harness.failures.demonstration import RegressionTest
 from fuzzfarm.harness.workers.demonstrating import sources
@@ -16,7 +16,7 @@ from fuzzfarm.targets.support.temporary_folders import temporary_folder
 from fuzzfarm.targets.toolkit import source_lines
 from fuzzfarm.targets.toolkit.outcomes import of_exception, of_value
 from fuzzfarm.targets.toolkit.scripts import Step
-from fuzzfarm.targets.toolkit.source_lines import SourceLine
+from fuzzfarm.targets.toolkit.source_lines import LastLine, SourceLine
 
 _FILE: Final = "<finding>"
 
@@ -49,20 +49,32 @@ def _folder() -> Iterator[pathlib.Path]:
         yield parent / "tmp"
 
 
-def session(steps: Sequence[Step], own: Sequence[str]) -> tuple[list[Step], SourceLine | None]:
-    """Return the steps with their outcomes, and the line that has ended the last call."""
+class Session(NamedTuple):
+    """The statements of a session with their outcomes."""
+
+    steps: Sequence[Step]
+    line: SourceLine | None
+    """The line that has ended the last call into the code under test."""
+    has_raised: bool
+    """Whether the last statement has raised an exception."""
+    executed: Mapping[tuple[str, int], str]
+    """See `LastLine.executed`."""
+
+
+def session(steps: Sequence[Step], own: Sequence[str]) -> Session:
+    """Run a session. `own` has the modules of the code under test."""
     namespace: dict[str, Any] = {"__name__": "__main__"}
-    done = []
+    done, has_raised = [], False
     with _folder() as folder, source_lines.watching(own) as tracer:
         for step in steps:
             if step.code == sources.NEW_FOLDER:
                 namespace[sources.FOLDER], outcome = folder, ""
             else:
-                outcome = _outcome(step.code, namespace, tracer)
+                outcome, has_raised = _outcome(step.code, namespace, tracer)
             done.append(Step(step.code, outcome.replace(str(folder), f"{{{sources.FOLDER}}}")))
     if not done[-1].outcome and _is_expression(done[-1].code):
         done[-1] = Step(done[-1].code, "None")
-    return done, tracer.found
+    return Session(done, tracer.found, has_raised, tracer.executed)
 
 
 def _is_expression(code: str) -> bool:
@@ -70,21 +82,16 @@ def _is_expression(code: str) -> bool:
     return len(statements) == 1 and isinstance(statements[0], ast.Expr)
 
 
-def _outcome(code: str, namespace: dict[str, Any], tracer: source_lines.LastLine) -> str:
-    """Run one statement, and return what an interactive interpreter would print last."""
+def _outcome(code: str, namespace: dict[str, Any], tracer: LastLine) -> tuple[str, bool]:
+    """Run one statement. Return what an interpreter would print last, and whether it has raised."""
     mode = "eval" if _is_expression(code) else "exec"
-    value = error = None
     try:
         value = eval(compile(code, _FILE, mode), namespace)
-    except Exception as raised:  # the exception is the outcome
-        error = raised
-    found = tracer.found  # showing an object may run its class's code
-    if error is not None:
-        text = of_exception(error)
-    else:
-        text = "" if value is None else of_value(value)
-    tracer.found = found
-    return text
+    except Exception as error:  # the exception is the outcome
+        with tracer.paused():
+            return of_exception(error), True
+    with tracer.paused():  # showing an object may run its class's code
+        return "" if value is None else of_value(value), False
 
 
 def fails(test: RegressionTest, error: BaseException) -> bool:

@@ -12,12 +12,15 @@ from typing import Final
 
 from fuzzfarm.harness.failures.demonstration import Demonstration
 from fuzzfarm.harness.failures.frames import OURS
+from fuzzfarm.harness.workers.convincing_examples import assessed
 from fuzzfarm.harness.workers.demonstrating import running, sources
+from fuzzfarm.harness.workers.demonstrating.suspects import suspect
 from fuzzfarm.harness.workers.loading import Loaded
-from fuzzfarm.targets.toolkit import notes
+from fuzzfarm.harness.workers.protocol.spec import Spec
+from fuzzfarm.targets.toolkit import notes, resource
 from fuzzfarm.targets.toolkit.explanations import Explainer, Explanation, FailedCase
 from fuzzfarm.targets.toolkit.references import load
-from fuzzfarm.targets.toolkit.rules import Rule
+from fuzzfarm.targets.toolkit.source_lines import Part
 
 MOST_S: Final = 4.0
 """The CPU seconds after which a stage is abandoned."""
@@ -30,20 +33,30 @@ class _AbandonedError(BaseException):
     """A stage took too long. It is no Exception, so that the subject does not catch it."""
 
 
-def of(loaded: Loaded, failed: FailedCase, *, explains: bool) -> Iterator[Demonstration | None]:
+def of(
+    loaded: Loaded, spec: Spec, failed: FailedCase, *, explains: bool
+) -> Iterator[Demonstration | None]:
     """Yield ever more complete demonstrations. The first has not run the subject again."""
     assert loaded.explainer is not None, "the caller has checked that"
     notes.record_with(None)  # further calls are no part of the failure
     explainer: Explainer = load(loaded.explainer)
-    demonstration = None
+    found = None
     with _optional():
-        demonstration = assessed(explainer, failed)
-    yield demonstration
-    if demonstration is None or not explains:
+        found = assessed(explainer, failed)
+    yield found
+    if found is None or not explains:
         return
+    executed: dict[tuple[str, int], str] = {}
     with _optional():
-        demonstration = explained(demonstration, explainer.explain(failed), failed, loaded.own)
-    yield demonstration
+        found = explained(found, explainer.explain(failed), failed, loaded.own, executed)
+    yield found
+    is_returned = failed.violation is not None and not found.is_rejection
+    # The many crashes of a shipped library get their suspects together, at the end of a run.
+    if loaded.subject.of_target and (is_returned or spec.focus) and found.session:
+        resource.every = resource.NEVER  # measurements are slow, and some replace the tracer
+        with _optional():
+            found = dataclasses.replace(found, suspect=suspect(loaded, spec, failed, executed))
+        yield found
 
 
 @contextlib.contextmanager
@@ -64,28 +77,17 @@ def _optional() -> Iterator[None]:
         traceback.print_exc()
 
 
-def assessed(explainer: Explainer, failed: FailedCase) -> Demonstration | None:
-    """Return the rule and the class of the input, or None if the target does not know them."""
-    assessment = explainer.assess(failed)
-    if assessment is None:
-        return None
-    found = Demonstration(
-        input_class=assessment.input_class, is_convincing=assessment.is_convincing
-    )
-    rule = assessment.rule or (failed.violation and failed.violation.broken)
-    if not isinstance(rule, Rule):
-        return found
-    reason = f"{rule.sentence.removesuffix('.')} ({rule.source})"
-    return dataclasses.replace(found, rule=rule.name, severity=rule.severity, reason=reason)
-
-
 def explained(
     assessment: Demonstration,
     explanation: Explanation | None,
     failed: FailedCase,
     own: Sequence[str],
+    executed: dict[tuple[str, int], str] | None = None,
 ) -> Demonstration:
-    """Return an assessed failure with its calls, its line and its test, as far as it has them."""
+    """Return an assessed failure with its calls, its line and its test, as far as it has them.
+
+    `executed` receives the lines that the calls execute.
+    """
     if explanation is None:
         return assessment
     summary = explanation.summary
@@ -101,12 +103,23 @@ def explained(
     script = explanation.script
     if script is None or sum(map(len, (*script.test, *script.definitions))) > MOST_SOURCE:
         return found
-    session, line, test = sources.session_of(script), script.line, sources.test_of(script)
-    if not script.is_recorded:
-        if not running.fails(test, failed.error):  # then these calls do not show the failure
-            return found
-        session, line = running.session(session, _modules(explanation.function, own))
-    return dataclasses.replace(found, session=tuple(session), line=line, test=test)
+    steps, test = sources.session_of(script), sources.test_of(script)
+    if script.is_recorded:
+        has_raised = script.line is not None and script.line.part is Part.RAISED
+        session = running.Session(steps, script.line, has_raised, {})
+    elif running.fails(test, failed.error):
+        session = running.session(steps, _modules(explanation.function, own))
+    else:  # these calls do not show the failure
+        return found
+    if executed is not None:
+        executed.update(session.executed)
+    return dataclasses.replace(
+        found,
+        session=tuple(session.steps),
+        is_rejection=session.has_raised,
+        line=session.line,
+        test=test,
+    )
 
 
 def _modules(function: str, own: Sequence[str]) -> list[str]:

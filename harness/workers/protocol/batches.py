@@ -10,6 +10,7 @@ import pathlib
 import struct
 from collections.abc import Callable, Iterator
 
+from fuzzfarm.harness.failures.demonstration import UNASSESSED
 from fuzzfarm.harness.failures.failure import Failure
 from fuzzfarm.harness.failures.fingerprint import fingerprint
 from fuzzfarm.harness.workers.protocol.channel import Channel
@@ -53,6 +54,8 @@ class Want:
     """The texts by which users have split parts of the crash off into separate crashes."""
     by_kind: bool = False
     """Whether all failures of one kind, such as `oracle` or `hang`, get the same name."""
+    weakness: int = UNASSESSED
+    """The highest `Failure.weakness` that a candidate may have."""
 
     def name_of(self, failure: Failure, own: tuple[str, ...]) -> str:
         """Return the name by which a failure is compared with the wanted one.

@@ -17,12 +17,16 @@ if TYPE_CHECKING:
     from hypothesis.stateful import RuleBasedStateMachine
 
 REASON: Final = "the code fails on its sample: fix that crash"
+EXPLAINER: Final = "fuzzfarm.targets.frontends.pyfunction.as_subject.sample_findings:EXPLAINER"
 
 
 class BrokenSubject:
     """The failure of a sample, which was made in this process or in its parent."""
 
-    def __init__(self, broken: BrokenSampleError) -> None:
+    def __init__(self, broken: BrokenSampleError, explainer: str | None = None) -> None:
+        self.error = broken
+        self.explainer = explainer
+        """The target's own explainer, which may know the right answer to the sample."""
         self._sample = broken.sample
         self._failure = broken.failure
         self._traceback = broken.failure.__traceback__

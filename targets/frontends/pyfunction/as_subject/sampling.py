@@ -46,6 +46,12 @@ class _Attempt(NamedTuple):
         verb = "returns" if self.has_returned else "raises"
         return f"{self.description or 'a sample'} {verb} {shown(outcome)[:120]}"
 
+    def as_crash(self, error: Exception) -> BrokenSampleError:
+        """Return the crash for the exception that has ended this attempt."""
+        broken = BrokenSampleError(error, str(self))
+        broken.calls = self.calls
+        return broken
+
 
 class MisfitError(Exception):
     """The code has none of a target's shapes. The message is the reason, if there is a sure one."""
@@ -125,7 +131,11 @@ class Sampler:
             return
         self._shape = self._owed.shape
         advice = f'if that is intended, declare lacks = ["{trait}"]'
-        raise _broken(f"the code has lost the trait {trait}", advice, evidence or self._closest())
+        broken = _broken(
+            f"the code has lost the trait {trait}", advice, evidence or self._closest()
+        )
+        broken.trait = str(trait)
+        raise broken if evidence else self._with_closest_calls(broken)
 
     def verdict_on(self, misfit: MisfitError, target: str, shapes: Sequence[str]) -> Exception:
         """Return the crash or the usage error for code that fits no shape."""
@@ -136,7 +146,8 @@ class Sampler:
         cause = reason or self._closest()
         if self._owed.shape:
             detail = f'its shape was "{self._owed.shape}"'
-            return _broken("the code no longer answers its sample", detail, cause)
+            broken = _broken("the code no longer answers its sample", detail, cause)
+            return self._with_closest_calls(broken)
         verdict = "does not fit" if reason else "has a bug or does not fit"
         # Each worker reports this, and only equal messages are merged.
         return FarmError(
@@ -150,12 +161,21 @@ class Sampler:
         names = (self._owed.shape, self._owed.shape.partition(" -> ")[0])
         return [each for each in self._attempts if each.shape and each.shape in names]
 
-    def _closest(self) -> str:
-        """Describe the attempt that came closest to a shape."""
+    def _closest_attempt(self) -> _Attempt | None:
+        """Return the attempt that came closest to a shape."""
         described = [each for each in self._attempts if each.description]
         attempts = self._of_owed_shape() or described or self._attempts
         returned = [each for each in attempts if each.has_returned]
-        return str(next(iter(returned or attempts), "no call fits its parameters"))
+        return next(iter(returned or attempts), None)
+
+    def _closest(self) -> str:
+        """Describe that attempt."""
+        return str(self._closest_attempt() or "no call fits its parameters")
+
+    def _with_closest_calls(self, broken: BrokenSampleError) -> BrokenSampleError:
+        attempt = self._closest_attempt()
+        broken.calls = attempt.calls if attempt else ()
+        return broken
 
     def _accident(self) -> BrokenSampleError | None:
         """Return the crash of a fitting call that shows a bug, if there is one."""
@@ -169,12 +189,12 @@ class Sampler:
             if not isinstance(error, Exception) or isinstance(error, RejectionError):
                 continue
             if (owed or isinstance(error, NameError)) and accidents.is_inside(self.code, error):
-                return BrokenSampleError(error, str(attempt))
+                return attempt.as_crash(error)
             # An operation that has answered another kind of argument was not meant for this one.
             failed = (call for call in attempt.calls if call.ending is Ending.EXCEPTION)
             for call in failed:
                 if call.operation not in answering and accidents.is_accident(self.code, call):
-                    return BrokenSampleError(error, str(attempt))
+                    return attempt.as_crash(error)
         return None
 
 
@@ -196,19 +216,29 @@ def adapter(
         def adapt(settings: Settings) -> T:
             sampler = Sampler(_imported(load, settings))
             try:
-                with _stopping_hangs(sampler):
-                    return learn(sampler)
-            except MisfitError as misfit:
-                verdict = sampler.verdict_on(misfit, target, shapes)
-                raise verdict from getattr(verdict, "failure", None)
-            except SystemExit as error:
-                raise _broken("the code exits on a small sample", "", shown(error)) from error
+                return _learned(sampler, learn, target, shapes)
+            except BrokenSampleError as broken:
+                broken.module, broken.code = settings["module"], sampler.code
+                raise
             finally:
                 contracts.announce(sampler.contract)
 
         return adapt
 
     return decorate
+
+
+def _learned(
+    sampler: Sampler, learn: Callable[[Sampler], T], target: str, shapes: Sequence[str]
+) -> T:
+    try:
+        with _stopping_hangs(sampler):
+            return learn(sampler)
+    except MisfitError as misfit:
+        verdict = sampler.verdict_on(misfit, target, shapes)
+        raise verdict from getattr(verdict, "failure", None)
+    except SystemExit as error:
+        raise _broken("the code exits on a small sample", "", shown(error)) from error
 
 
 def _imported(load: Callable[[Settings], Code], settings: Settings) -> Code:
@@ -219,7 +249,9 @@ def _imported(load: Callable[[Settings], Code], settings: Settings) -> Code:
         return load(settings)
     except Exception as error:  # a module can raise anything
         if owed.shape and accidents.is_of_module(error, settings["module"]):
-            raise BrokenSampleError(error, f"import {settings['module']}") from error
+            broken = BrokenSampleError(error, f"import {settings['module']}")
+            broken.module = settings["module"]
+            raise broken from error
         raise
 
 
