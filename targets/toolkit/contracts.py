@@ -106,6 +106,8 @@ class BrokenSampleError(Exception):
         """The calls that show the failure."""
         self.calls: Sequence[Call] = ()
         """The records of those calls, if they are known."""
+        self.shape = ""
+        """The shape in which the code should have answered, if that is known."""
         self.trait = ""
         """The trait that the code has lost, if that is the failure."""
         self.module = ""

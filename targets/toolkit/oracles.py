@@ -13,8 +13,7 @@ class Violation(AssertionError):
     """The exception that a check raises when a property of its subject does not hold.
 
     `oracle` states in a few words what went wrong, and `detail` describes this occurrence.
-    `expected` and `actual` are shown on lines of their own. `facts` is for the explainer of a
-    built-in target.
+    `expected` and `actual` are shown on lines of their own. `facts` is for an `Explainer`.
 
     The crash ID is made from `key`, or from `oracle` if there is no key. That text must therefore
     not contain parts of the input. To reword a violation, pass its old text as the key.
@@ -27,9 +26,8 @@ class Violation(AssertionError):
 
     rule = ""
     needs: tuple[str, ...] = ()
-    """The name of the broken `Rule`, if there is one, and the features that it needs."""
     broken: object = None
-    """That rule itself."""
+    """The name of the broken `Rule`, if there is one, the features that it needs, and the rule."""
 
     def __init__(
         self,

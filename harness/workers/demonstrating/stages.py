@@ -6,6 +6,7 @@ import contextlib
 import dataclasses
 import re
 import signal
+import time
 import traceback
 from collections.abc import Iterator, Sequence
 from typing import Final
@@ -63,8 +64,11 @@ def of(
 def _optional() -> Iterator[None]:
     """Abandon a stage that fails or takes too long, because the crash counts without it."""
 
+    began_s = time.process_time()
+
     def abandon(_number: int, _frame: object) -> None:
-        raise _AbandonedError
+        if time.process_time() - began_s > MOST_S / 2:  # or else it is the watchdog's last tick
+            raise _AbandonedError
 
     signal.signal(signal.SIGVTALRM, abandon)
     signal.setitimer(signal.ITIMER_VIRTUAL, MOST_S, MOST_S)

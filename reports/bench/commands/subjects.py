@@ -92,7 +92,8 @@ def command(**given: Any) -> int:
     click.echo(f"the results and logs go to {output}", err=True)
     results = _measured(bench, chosen, packages, options)
     if results:
-        click.echo("\n".join((*table.survivors(results), "", *table.scores(results))))
+        lines = (*table.survivors(results), "", *table.reports(results), "", *table.scores(results))
+        click.echo("\n".join(lines))
     return 0 if len(results) == len(packages) else NOT_TESTED
 
 

@@ -12,12 +12,14 @@ from collections.abc import Collection, Sequence
 from typing import Final, NamedTuple
 
 from fuzzfarm.harness.planning.project_python import switch
+from fuzzfarm.harness.revisions.gate import state as gate_state
 from fuzzfarm.harness.runs.run_status import FAILED
 from fuzzfarm.reports.bench.harnesses import metering
 from fuzzfarm.reports.bench.subjects import drivers, own_tests, plain_harness, projects, screening
 from fuzzfarm.reports.bench.subjects.catalog import FrozenFault, Package
 from fuzzfarm.reports.bench.subjects.observing import observe
 from fuzzfarm.reports.bench.subjects.projects import Project
+from fuzzfarm.reports.bench.subjects.shown import Shown, new_groups, points_to
 from fuzzfarm.reports.bench.suites.mutations import Fault
 from fuzzfarm.reports.command import fuzz
 from fuzzfarm.targets.support.errors import FarmError
@@ -26,6 +28,7 @@ from fuzzfarm.targets.support.temporary_folders import temporary_folder
 LONGEST_S: Final = 120.0
 """The CPU seconds after which a command is stopped, and counts as having found nothing."""
 SAVE_EXECUTIONS: Final = 200
+_ONE_WORKER: Final = ("--jobs", "1")
 HARMLESS: Final = "harmless"
 """The key of the edit that changes no result, and so must pass the gate."""
 
@@ -47,6 +50,8 @@ class Verdict(NamedTuple):
     tool: str
     exit_code: int
     cpu_s: float
+    shown: Shown | None = None
+    """The reports of a gate that has failed."""
     is_subtle: bool = False
     """Whether the fault leaves the result of a simple call as it is."""
 
@@ -100,7 +105,9 @@ class Bench:
         saved, log = project.folder.with_name("saved.toml"), project.folder.with_name("save.log")
         if not saved.exists():
             options = ("--save", "--seed", "1", "--executions", str(SAVE_EXECUTIONS))
-            self._run(project, ["run", f"{package.target}@{package.code}", *options], log)
+            arguments = ["run", f"{package.target}@{package.code}", *options, *_ONE_WORKER]
+            with temporary_folder("fuzzfarm-state-") as home:
+                self._run(project, arguments, home, log)
             if "[tool.fuzzfarm" not in settings.read_text("utf-8"):
                 raise FarmError(f"{package.pin}: fuzz run --save has saved nothing: see {log}")
             saved.write_bytes(settings.read_bytes())
@@ -113,17 +120,35 @@ class Bench:
         name = key.rpartition("/")[2].replace(":", "-")
         stored = project.folder.with_name(f"{name}.{tool}.json")
         if not stored.exists():
-            log = stored.with_suffix(".log")
+            log, shown = stored.with_suffix(".log"), None
             if tool is Tool.TESTS:
                 exit_code, seconds = own_tests.run(project.package, fault, self.envs, log)
             elif tool is Tool.ATHERIS:
                 exit_code = FAILED if _atheris_finds(project, fault, seconds) else 0
             else:
-                with project.edited(fault) as edited:
-                    exit_code, seconds = self._run(edited, self._arguments(edited, tool), log)
+                with project.edited(fault) as edited, temporary_folder("fuzzfarm-state-") as home:
+                    arguments = [*self._arguments(edited, tool), *_ONE_WORKER]
+                    exit_code, seconds = self._run(edited, arguments, home, log)
+                    if tool is Tool.GATE and exit_code == FAILED:
+                        shown = self._shown(edited, fault, home, log)
             edit = f"{fault.old.strip()}  ->  {fault.new.strip()}"
-            stored.write_text(json.dumps((key, edit, tool, exit_code, round(seconds, 1))), "utf-8")
-        return Verdict(*json.loads(stored.read_bytes()))
+            stored.write_text(
+                json.dumps((key, edit, tool, exit_code, round(seconds, 1), shown)), "utf-8"
+            )
+        verdict = Verdict(*json.loads(stored.read_bytes()))
+        return verdict._replace(shown=verdict.shown and Shown(*verdict.shown))
+
+    def _shown(
+        self, project: Project, fault: Fault, home: pathlib.Path, log: pathlib.Path
+    ) -> Shown:
+        """Judge the output of a gate, and that of a replay of its first crash."""
+        output, replayed = log.read_text("utf-8", "replace"), log.with_suffix(".replay.log")
+        groups = new_groups(output)
+        if not groups:
+            return Shown()
+        self._run(project, ["replay", groups[0]], home / gate_state.FOLDER, replayed)
+        outputs = (output, replayed.read_text("utf-8", "replace"))
+        return Shown(len(groups), *(points_to(fault, project.folder, text) for text in outputs))
 
     def _arguments(self, project: Project, tool: Tool) -> list[str]:
         target = project.package.target
@@ -133,12 +158,12 @@ class Bench:
         return ["gate", target, "--base", "HEAD", *budget]
 
     def _run(
-        self, project: Project, arguments: Sequence[str], log: pathlib.Path
+        self, project: Project, arguments: Sequence[str], home: pathlib.Path, log: pathlib.Path
     ) -> tuple[int, float]:
-        """Run `fuzz` with a new state directory, and return its exit code and its CPU seconds."""
+        """Run `fuzz` with a state directory, and return its exit code and its CPU seconds."""
         start = [str(self.programs / "fuzz")] if self.programs else fuzz()
-        with temporary_folder("fuzzfarm-state-") as scratch, log.open("wb") as output:
-            options = ["--python", str(project.python), "--jobs", "1", "--home", str(scratch)]
+        with log.open("wb") as output:
+            options = ["--python", str(project.python), "--home", str(home)]
             command = metering.Command(
                 [*start, *arguments, *options],
                 project.folder,

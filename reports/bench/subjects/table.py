@@ -35,6 +35,20 @@ def scores(results: Results) -> Iterator[str]:
     yield _row("**all**", [verdicts for _, verdicts in results])
 
 
+def reports(results: Results) -> Iterator[str]:
+    """Yield a Markdown table about the reports of the faults that have failed the gate."""
+    yield "| subjects | line in the faulty function | without the change | groups for each fault |"
+    yield "|---|--:|--:|--:|"
+    shown = [
+        (one.target, verdict.shown) for one, own in results for verdict in own if verdict.shown
+    ]
+    for name in dict.fromkeys((*(target for target, _ in shown), "all") if shown else ()):
+        own = [found for target, found in shown if name in (target, "all")]
+        in_gate, in_replay = sum(one.in_gate for one in own), sum(one.in_replay for one in own)
+        groups = statistics.mean(one.groups for one in own)
+        yield f"| {name} | {in_gate} of {len(own)} | {in_replay} of {len(own)} | {groups:.1f} |"
+
+
 def _row(name: str, packages: Sequence[Sequence[Verdict]]) -> str:
     caught: dict[str, list[bool]] = {column: [] for column in _COLUMNS}
     alarms, seconds = 0, []

@@ -5,17 +5,20 @@ from __future__ import annotations
 import os
 import re
 import urllib.parse
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Final
 
+from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
 from fuzzfarm.targets.frontends.pyfunction.as_subject.spelling import Spelling
 from fuzzfarm.targets.path.checks.expectations import Avoids, Inside, Names
 from fuzzfarm.targets.path.findings import site_files
 from fuzzfarm.targets.path.inputs.request import parse
-from fuzzfarm.targets.path.inputs.site import LINKS
+from fuzzfarm.targets.path.inputs.site import LINKS, Site, make
 from fuzzfarm.targets.path.interface import ResolverSubject
-from fuzzfarm.targets.path.subjects.code import Shape
+from fuzzfarm.targets.path.subjects.code import Shape, shape_named
 from fuzzfarm.targets.toolkit import scripts
+from fuzzfarm.targets.toolkit.calls import Call
+from fuzzfarm.targets.toolkit.contracts import BrokenSampleError
 from fuzzfarm.targets.toolkit.explanations import (
     Assessment,
     Explainer,
@@ -30,6 +33,7 @@ LONGEST_USUAL: Final = 255
 """The length of the longest file name."""
 _VALID_TARGET: Final = re.compile(rb"(?:[A-Za-z0-9._~!$&'()*+,;=:@/?{}-]|%[0-9A-Fa-f]{2})*")
 """The targets of RFC 3986, and the braces of the placeholder for the site's folder."""
+_SAMPLE: Final = "hello.txt"
 _FILE_IN: Final = """\
 def file_in(result):
     is_sequence = isinstance(result, (tuple, list))
@@ -56,10 +60,12 @@ def explain(failed: FailedCase) -> Explanation | None:
     resolver = failed.subject
     if not isinstance(resolver, ResolverSubject) or not isinstance(resolver.resolve, Shape):
         return None
-    writer = _Writer(resolver, resolver.resolve, Spelling.of(resolver.resolve.code, failed.calls))
+    writer = _Writer(
+        resolver.site, resolver.resolve, Spelling.of(resolver.resolve.code, failed.calls)
+    )
     function, facts = writer.spelling.function, failed.facts
     if isinstance(facts, Inside | Names | Avoids):
-        expected, script = writer.for_wrong_answer(facts, failed)
+        expected, script = writer.for_wrong_answer(facts, failed.calls)
         needs = tuple(_needs(facts, resolver))
         return Explanation(function=function, expected=expected, needs=needs, script=script)
     if not isinstance(path := failed.attempt, str) or failed.violation is not None:
@@ -68,11 +74,22 @@ def explain(failed: FailedCase) -> Explanation | None:
     return Explanation(function=function, expected="a path or a rejection", script=script)
 
 
+def explain_sample(code: Code, broken: BrokenSampleError) -> Explanation | None:
+    """Return the call for an ordinary file, in the shape that the resolver has had."""
+    site = Site(make().base.resolve())
+    shape = shape_named(broken.shape, code, site.strict)
+    if shape is None:
+        return None
+    writer = _Writer(site, shape, Spelling.of(code, broken.calls))
+    expected, script = writer.for_wrong_answer(Names(f"/{_SAMPLE}", _SAMPLE, None), broken.calls)
+    return Explanation(function=writer.spelling.function, expected=expected, script=script)
+
+
 class _Writer:
     """The writer of calls to one resolver."""
 
-    def __init__(self, resolver: ResolverSubject, shape: Shape, spelling: Spelling) -> None:
-        self._site, self._shape, self.spelling = resolver.site, shape, spelling
+    def __init__(self, site: Site, shape: Shape, spelling: Spelling) -> None:
+        self._site, self._shape, self.spelling = site, shape, spelling
 
     def setting(self, path: str, *files: str) -> scripts.Setting:
         """Return the code that creates the entries of the site that a call needs."""
@@ -98,7 +115,7 @@ class _Writer:
         return " + ".join(spellings.get(one) or literal(one) for one in pieces if one) or '""'
 
     def for_wrong_answer(
-        self, facts: Inside | Names | Avoids, failed: FailedCase
+        self, facts: Inside | Names | Avoids, made: Sequence[Call]
     ) -> tuple[str, scripts.Script]:
         """Return the right outcome in words, and the script."""
         root, real = self._site.strict, "(root / file).resolve()"
@@ -119,7 +136,7 @@ class _Writer:
             )
             assertion = f"not file or {real} != root / {literal(facts.name)}"
         setting, call = self.setting(facts.path, *files), self.call(facts.path)
-        is_record = bool(failed.calls) and _is_record(failed.calls[-1].value)
+        is_record = bool(made) and _is_record(made[-1].value)
         results = {"file": f"file_in({call})" if is_record else call}
         script = scripts.asserting(setting, results, assertion, may_reject=may_reject, shown=[call])
         return expected, script
@@ -144,4 +161,4 @@ def _needs(facts: Inside | Names | Avoids, resolver: ResolverSubject) -> Iterato
         yield "percent-encoding"
 
 
-EXPLAINER: Final = Explainer(assess, explain)
+EXPLAINER: Final = Explainer(assess, explain, explain_sample)

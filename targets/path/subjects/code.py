@@ -106,6 +106,13 @@ def adapt(sampler: Sampler) -> ResolverSubject:
     return ResolverSubject(shape, test_site, code.features(Features))
 
 
+def shape_named(name: str, code: Code, root: pathlib.Path) -> Shape | None:
+    """Return the shape with a name that a contract stores, whether or not the code fits it."""
+    ways = itertools.product(_root_types(code), (True, False), (True, False))
+    shapes = (Shape(code, root, *way) for way in ways)
+    return next((shape for shape in shapes if shape.name == name), None)
+
+
 def _fitting(sampler: Sampler, root: pathlib.Path) -> Iterator[tuple[str, Shape]]:
     code = sampler.code
     for is_root_first, has_slash in itertools.product((True, False), repeat=2):

@@ -49,7 +49,7 @@ class _Attempt(NamedTuple):
     def as_crash(self, error: Exception) -> BrokenSampleError:
         """Return the crash for the exception that has ended this attempt."""
         broken = BrokenSampleError(error, str(self))
-        broken.calls = self.calls
+        broken.calls, broken.shape = self.calls, self.shape
         return broken
 
 
@@ -219,6 +219,7 @@ def adapter(
                 return _learned(sampler, learn, target, shapes)
             except BrokenSampleError as broken:
                 broken.module, broken.code = settings["module"], sampler.code
+                broken.shape = sampler.code.contract.shape or broken.shape
                 raise
             finally:
                 contracts.announce(sampler.contract)
