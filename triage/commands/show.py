@@ -43,7 +43,7 @@ MAX_MEMBERS = 20
 )
 @click.option("--json", "as_json", is_flag=True, help="Print the result as one JSON object.")
 @click.option(
-    "--verbose", "-v", is_flag=True, help="Also show internal names and the encoded input."
+    "--verbose", "-v", is_flag=True, help="Also show internal names and frames, and the input."
 )
 def command(
     crash_id: str, every_crash: bool, home: pathlib.Path | None, as_json: bool, verbose: bool
@@ -153,7 +153,8 @@ def _lines(
         if value:
             yield f"{name:<12} {safe(value)}"
     yield ""
-    yield "evidence" if example.failure.evidence else "stack"
+    heading = "stack" if is_verbose else stacks.heading(crash)
+    yield "evidence" if example.failure.evidence else heading
     stack = example.failure.text if is_verbose else stacks.of_crash(crash)
     yield from (f"  {safe(text, keep=chr(9))}" for text in stack.splitlines())
     if shows_bytes and not example.failure.evidence:  # a cluster's input is the schedule above

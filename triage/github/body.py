@@ -109,17 +109,21 @@ def report(crash: Crash, extras: TargetContent) -> list[str]:
     """Return the Markdown sections of a report, the most important first."""
     selection = short_form(crash.example.selection)
     finding = presenting.of_crash(crash, root=repository_root())
+    test = _test(crash, extras, is_short=finding.reproducer.is_session)
+    # A short test is the best way to reproduce a crash, because it needs no fuzzfarm.
+    is_first = finding.reproducer.is_session and bool(extras.test)
     return [
         _what_failed(crash, finding, extras),
         _facts(crash),
+        *(test if is_first else []),
         f"### Replay\n\n{_replay(crash)}",
         *_input(crash, finding),
-        f"### Stack\n\n{fence(_stack(crash))}",
+        f"### {stacks.heading(crash).capitalize()}\n\n{fence(_stack(crash))}",
         details("fingerprint", fence(crash.fingerprint)),
         f"Found by fuzzfarm as {code(crash.id)} with {code(selection[:MAX_FACT])}. "
         "fuzzfarm closes this issue once it has verified a fix. Add the label `wontfix` or "
         "`fuzz-ignore` to stop all updates.",
-        *_test(crash, extras),
+        *([] if is_first else test),
         *_further_examples(crash),
     ]
 
@@ -235,7 +239,8 @@ def _what_failed(crash: Crash, finding: Finding, extras: TargetContent) -> str:
     lines = CrashEntry(crash).report(finding)
     # The user has never typed the name of a check on a function or a harness.
     is_typed = target_name(crash.example.selection) == crash.target
-    listed = extras.invariants[:MAX_LISTED] if is_typed else ()
+    is_needed = is_typed and not finding.reproducer.is_session  # a session states its own rule
+    listed = extras.invariants[:MAX_LISTED] if is_needed else ()
     checks = [
         f"- check {code(f'{crash.target}:{name}')} requires: {code(summary)}"
         for name, summary in listed
@@ -363,9 +368,10 @@ def _stack(crash: Crash) -> str:
     return f"{text[:half]}\n… {len(text) - MAX_STACK} characters …\n{text[-half:]}"
 
 
-def _test(crash: Crash, extras: TargetContent) -> list[str]:
+def _test(crash: Crash, extras: TargetContent, *, is_short: bool) -> list[str]:
     if extras.test and len(extras.test) <= MAX_TEST:
-        return [details("stand-alone test", fence(extras.test, "python"))]
+        source = fence(extras.test, "python")
+        return [f"### Test\n\n{source}" if is_short else details("stand-alone test", source)]
     too_long = f"the test is too long for an issue; run `triage export {crash.id} --format pytest`"
     why = too_long if extras.test else extras.no_test
     return [f"No stand-alone test: {code(why)}" if why else ""]

@@ -7,7 +7,7 @@ import json
 from collections.abc import Iterable, Sequence
 
 from fuzzfarm.harness.crashes.cause_groups.clues import Basis, Strength
-from fuzzfarm.harness.crashes.cause_groups.demonstrated import demonstrated_traits
+from fuzzfarm.harness.crashes.cause_groups.demonstrated import demonstrated_traits, has_fields
 from fuzzfarm.harness.crashes.cause_groups.differences import difference_traits
 from fuzzfarm.harness.crashes.cause_groups.locations import location_traits, site_of
 from fuzzfarm.harness.crashes.cause_groups.severity import SEVERITIES, severity_of
@@ -39,7 +39,7 @@ def causes_of(members: Sequence[Crash], name: str, found: Found) -> list[Accepte
 
 def match(crash: Crash, causes: Iterable[AcceptedCause]) -> tuple[AcceptedCause, Basis] | None:
     """Return the first cause that explains a crash and is at least as serious, with the reason."""
-    evidence = evidence_of(crash)
+    evidence = evidence_of(crash, with_wording=True)
     for cause in causes:
         shared = [basis for digest, basis in evidence.items() if digest in cause.evidence]
         if shared and set(crash.checks) <= set(cause.checks) and not _is_worse(crash, cause):
@@ -63,10 +63,11 @@ def _is_worse(crash: Crash, cause: AcceptedCause) -> bool:
     return cause.severity not in as_severe or (cause.is_possible and not crash.doubt)
 
 
-def evidence_of(crash: Crash) -> dict[str, Basis]:
+def evidence_of(crash: Crash, *, with_wording: bool = False) -> dict[str, Basis]:
     """Return the digests of the facts that can identify a crash's cause, even after lines move.
 
-    A possible security bug has none, because each one needs a decision of its own.
+    A possible security bug has none, because each one needs a decision of its own. `with_wording`
+    is for decisions that were stored before the crash's violation had fields.
     """
     if crash.split or crash.example.has_secret or severity_of(crash) == SEVERITIES[0]:
         return {}
@@ -75,9 +76,15 @@ def evidence_of(crash: Crash) -> dict[str, Basis]:
     if kind == "oracle":
         kind, law = "exception", doubts.property_of(crash.example.data)
     digests: dict[str, Basis] = {}
-    # The traits of the wording stay, because decisions that are older than the fields have them.
-    traits = [*location_traits(crash, site_of(crash)), *difference_traits(crash)]
-    for basis, key, _ in (*demonstrated_traits(crash), *traits):
+    traits = [*location_traits(crash, site_of(crash))]
+    if with_wording or not has_fields(crash):
+        traits += difference_traits(crash)
+    # A rule alone, or mere leniency, would also cover bugs that a later change adds.
+    demonstration = crash.example.failure.demonstration
+    if demonstration is not None and demonstration.needs:
+        specific = (Basis.BROKEN_RULE, Basis.NEEDS)
+        traits += (trait for trait in demonstrated_traits(crash) if trait.basis in specific)
+    for basis, key, _ in traits:
         if basis.strength is not Strength.WEAK and basis is not Basis.LINE_NUMBER:
             text = json.dumps([crash.package, kind, law, basis.name, *key])
             digests[hashlib.sha256(text.encode()).hexdigest()[:16]] = basis

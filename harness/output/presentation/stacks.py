@@ -47,6 +47,14 @@ def of_crash(crash: Crash, root: pathlib.Path | None = None) -> str:
     return text or "(none: the process ended without printing a stack)"
 
 
+def heading(crash: Crash) -> str:
+    """Return the name of the text that `of_crash` gives. A wrong answer has no stack to show."""
+    failure = crash.example.failure
+    has_session = failure.demonstration is not None and bool(failure.demonstration.session)
+    is_message = has_session and failure.kind == "oracle" and not failure.chain
+    return "message of the check" if is_message else "stack"
+
+
 def of_replay(failing: Failing, own: tuple[str, ...], *, is_verbose: bool) -> str:
     """Return the output for the replay of any input. The report of a test follows its stack."""
     stack = from_tested_code(failing.failure.short_text).rstrip()
