@@ -51,6 +51,7 @@ def _description(crash: Crash) -> dict[str, str | list[str]]:
             **general,
             "input": layout.reproducer_lines(finding),
             "observed": layout.observed(finding),
+            "expected": finding.expected,
         }
     return {
         **general,

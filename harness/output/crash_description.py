@@ -87,6 +87,8 @@ def _notes(crash: Crash, finding: Finding) -> tuple[str, ...]:
     failure = crash.example.failure
     if not (failure.evidence or notes.split(failure.text)[0] or notes.exchanges(failure.text)):
         return ()
+    if finding.reproducer.is_session:
+        return presenting.all_shown(map(str, reproducer_of(presenting.failing_of(crash)).lines))
     return (*map(str, finding.reproducer.lines), *finding.history)
 
 

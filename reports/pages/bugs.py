@@ -43,6 +43,8 @@ MOST_STEPS: Final = 60
 MOST_REPORTS: Final = 8
 MOST_SCRIPT: Final = 8000
 """The most characters of a reproducer that is offered for copying."""
+_LAST_LINES: Final = 2
+"""The lines of a session that its row shows: the last call and its outcome."""
 _ROW: Final = layout.LineLimits(steps=6, message=0, value=140, command=600)
 _MARK: Final = re.compile(r"# at (\d[\d.]{0,15}) s: (.{1,20})")
 
@@ -104,6 +106,10 @@ class Bug:
     @property
     def reproducer(self) -> list[str]:
         """The lines of the reproducer for the table."""
+        if self.finding.reproducer.is_session:  # its imports and its set-up would fill the row
+            expected = self.finding.expected and f"expected: {self.finding.expected}"
+            lines = layout.reproducer_lines(self.finding, _ROW)[-_LAST_LINES:]
+            return [*lines, *filter(None, [fitting.cut(expected, _ROW.value)])]
         test = fitting.cut(self.finding.reproducer.test.split("::", 1)[-1], _ROW.value)
         return [*filter(None, [test, *layout.reproducer_lines(self.finding, _ROW)])]
 
@@ -116,6 +122,8 @@ class Bug:
     @property
     def is_exportable(self) -> bool:
         """Whether `triage export` can write a stand-alone test for this kind of input."""
+        if self.finding.reproducer.is_session:
+            return True
         return self.check is not None and not engine_of(self.check).not_exportable
 
     @property

@@ -54,8 +54,8 @@ def report(
         lines.append(f"finding: {finding.verdict}")
     if test:
         lines.append(f"test: {test}")
-    elif requirement:
-        lines.append(f"the check requires: {requirement}")
+    elif finding.reason or requirement:
+        lines.append(f"the check requires: {finding.reason or requirement}")
     lines += _promise(finding)
     if with_input:
         lines += reproducer_lines(finding, limits)
@@ -196,7 +196,7 @@ def details(finding: Finding, limits: LineLimits = FULL) -> list[str]:
     first, *rest = finding.observed
     is_in_title = first.partition(": ")[2] in finding.title
     if finding.kind == "oracle":
-        is_cut = "…" in finding.title and first not in finding.title
+        is_cut = (bool(finding.function) or "…" in finding.title) and first not in finding.title
         return _some([first, *rest] if is_cut else rest, limits.message)
     if finding.reproducer.test:
         return [] if is_in_title and not rest else observed(finding, limits)
