@@ -179,4 +179,5 @@ TARGET = Target(
         ),
     },
     faults=FAULTS,
+    explainer="fuzzfarm.targets.sql.findings.explainer:EXPLAINER",
 )

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from fuzzfarm.targets.sql.checks.expectations import Attempt
 from fuzzfarm.targets.sql.checks.type_and_tables import facts
 from fuzzfarm.targets.sql.interface import Implementation, read
+from fuzzfarm.targets.toolkit import attempts
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -14,6 +16,7 @@ def check(data: bytes, subject: Implementation) -> None:
     if subject.facts is None:
         return
     note("sent", text)
+    attempts.record(Attempt("facts", text))
     found = subject.facts(text)
     expected = facts(text) if found is not None else None
     if found is None or expected is None:

@@ -10,8 +10,11 @@ from collections.abc import Iterable, Iterator
 from typing import Final
 
 from fuzzfarm.targets.sql.checks import rules, scan
+from fuzzfarm.targets.sql.checks.expectations import Digests
 from fuzzfarm.targets.sql.checks.scan import Piece
 from fuzzfarm.targets.sql.checks.wording import reworded
+from fuzzfarm.targets.sql.inputs.owed_pairs import LENGTH
+from fuzzfarm.targets.sql.inputs.pairs import Claim, Pair
 from fuzzfarm.targets.sql.interface import LIST_LENGTH, Digest, Features, read
 from fuzzfarm.targets.toolkit.contracts import REJECTED
 from fuzzfarm.targets.toolkit.notes import note
@@ -52,12 +55,21 @@ def _require_hidden(pieces: list[Piece], other: _Other, digest: str, normalize: 
                 raise reworded(
                     f"literals: a {kind} shows in the digest",
                     f"the digest is {changed_digest[:120]!r}",
+                    facts=_compared(pieces, changed, digest, changed_digest),
                 )
     if changed_digest != digest:
         kind = _guilty(pieces, other, digest, normalize)
         raise reworded(
-            f"literals: another {kind} changes the digest", expected=digest, actual=changed_digest
+            f"literals: another {kind} changes the digest",
+            expected=digest,
+            actual=changed_digest,
+            facts=_compared(pieces, changed, digest, changed_digest),
         )
+
+
+def _compared(pieces: list[Piece], changed: str, digest: str, other: str | None) -> Digests:
+    text = "".join(piece.text for piece in pieces)
+    return Digests(Pair(text, changed, Claim.HIDDEN, "a literal"), digest, other)
 
 
 class _Other:
@@ -112,10 +124,12 @@ def _require_folded(pieces: list[Piece], digest: str, normalize: Digest) -> None
         note("sent with a longer list", longer)
         with rules.IGNORES_LIST_LENGTH:
             if (actual := normalize(longer)) != digest:
+                text = "".join(piece.text for piece in pieces)
                 raise reworded(
                     f"literals: another number of {what} changes the digest",
                     expected=digest,
                     actual=actual,
+                    facts=Digests(Pair(text, longer, Claim.SAME, LENGTH), digest, actual),
                 )
 
 

@@ -7,6 +7,7 @@ import zlib
 from typing import Final
 
 from fuzzfarm.targets.sql.checks import rules
+from fuzzfarm.targets.sql.checks.expectations import Shorter
 from fuzzfarm.targets.sql.interface import Implementation, read
 from fuzzfarm.targets.toolkit import resource
 from fuzzfarm.targets.toolkit.notes import note
@@ -15,7 +16,7 @@ from fuzzfarm.targets.toolkit.oracles import Violation
 SLACK: Final = 16
 OTHERS_SLACK: Final = 128
 """The constant for a normalizer of unknown design, which may return a hash."""
-_PLACEHOLDER: Final = re.compile(r"(?:[$?:]|[:@][a-z])[0-9]{1,6}|%s")
+PLACEHOLDER: Final = re.compile(r"(?:[$?:]|[:@][a-z])[0-9]{1,6}|%s")
 """The placeholders of database drivers, each of which counts as one character."""
 REPEATED_CHARACTERS: Final = 1024
 """The size to which a text is repeated, so that small growth per list or string adds up."""
@@ -40,6 +41,7 @@ def check(data: bytes, subject: Implementation) -> None:
                         f"bounds: the digest is longer than its text, {how}",
                         f"the digest has {len(digest)} characters, "
                         f"and the text has {len(statement)}",
+                        facts=Shorter(statement, len(statement) + SLACK),
                     )
         with rules.BOUNDED:
             _require_declared(statement, digest, subject.features.growth)
@@ -50,10 +52,13 @@ def check(data: bytes, subject: Implementation) -> None:
 def _require_declared(statement: str, digest: str, growth: float) -> None:
     # A change of case lengthens some letters, such as the German sharp s.
     length = len(statement.encode("utf-8", "replace"))
-    counted = len(_PLACEHOLDER.sub("?", digest))
+    counted = len(PLACEHOLDER.sub("?", digest))
     if counted > growth * length + OTHERS_SLACK:
         raise Violation(
             "bounds: the digest is longer than its text",
             f"{counted} for {length} bytes; if by design, declare growth = "
             f"{counted // max(length, 1) + 1}",
+            facts=Shorter(
+                statement, int(growth * length) + OTHERS_SLACK, counts_placeholders_once=True
+            ),
         )

@@ -7,6 +7,7 @@ import re
 from typing import Final
 
 from fuzzfarm.targets.sql.checks import rules
+from fuzzfarm.targets.sql.checks.expectations import Digests
 from fuzzfarm.targets.sql.inputs.pairs import NUMBER_MARKER, WORD_MARKER, Claim, Pair
 from fuzzfarm.targets.sql.interface import Digest, Features
 from fuzzfarm.targets.toolkit.contracts import REJECTED
@@ -52,6 +53,7 @@ def require(pair: Pair, digest: Digest, features: Features) -> None:
                 raise Violation(
                     f"literals: the digest ignores {pair.difference}",
                     f"{pair.first!r} and {pair.second!r} both give {first!r}",
+                    facts=Digests(pair, first, second),
                 )
         elif first != second:
             if pair.claim is Claim.HIDDEN:
@@ -61,6 +63,7 @@ def require(pair: Pair, digest: Digest, features: Features) -> None:
                 "the last two statements differ in nothing else",
                 expected=first,
                 actual=second,
+                facts=Digests(pair, first, second),
             )
 
 
@@ -80,13 +83,19 @@ def _require_no_marker(pair: Pair, first: str, second: str, send: Digest) -> Non
         # A clause that the normalizer skips reveals both kinds, and is one bug.
         swapped = send(_PLAIN_VALUE.sub(_of_other_kind, pair.first))
         what = "a value" if _MARKER.search(swapped or "") else pair.difference
-        raise Violation(f"literals: the digest reveals {what}", repr(pair.first), actual=first)
+        raise Violation(
+            f"literals: the digest reveals {what}",
+            repr(pair.first),
+            actual=first,
+            facts=Digests(pair, first, second),
+        )
     if _MARKER.search(second):
         raise Violation(
             f"literals: the digest reveals a value in or after {pair.difference}",
             repr(pair.second),
             expected=first,
             actual=second,
+            facts=Digests(pair, first, second),
         )
 
 
@@ -100,4 +109,5 @@ def _require_text(pair: Pair, digest: str) -> None:
             "literals: the digest changes a token that is not a value",
             expected=pair.second,
             actual=digest,
+            facts=Digests(pair, digest, None),
         )

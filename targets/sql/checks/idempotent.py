@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from fuzzfarm.targets.sql.checks import portable_statements, rules
+from fuzzfarm.targets.sql.checks.expectations import Attempt, Demand
 from fuzzfarm.targets.sql.interface import Implementation, read
+from fuzzfarm.targets.toolkit import attempts
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.rules import depends_on
@@ -25,9 +27,11 @@ def check(data: bytes, subject: Implementation) -> None:
     again = subject.digest(digest)
     with rules.IDEMPOTENT:
         if again != digest and (again is not None or subject.features.any_text):
+            attempts.record(Attempt("digest", text))
             raise Violation(
                 "idempotent: normalizing a digest changes it",
                 key="idempotent: the digest of a digest is another one",
                 expected=digest,
                 actual=again,
+                facts=Demand.IDEMPOTENT,
             )

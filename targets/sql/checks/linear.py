@@ -8,12 +8,14 @@ repeated characters, because exponential time shows at small sizes.
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import zlib
 from collections.abc import Iterator
 from typing import Final
 
 from fuzzfarm.targets.sql.checks import rules
+from fuzzfarm.targets.sql.checks.expectations import Attempt
 from fuzzfarm.targets.sql.checks.scan import (
     COMMENT,
     DOLLAR_TEXT,
@@ -24,8 +26,8 @@ from fuzzfarm.targets.sql.checks.scan import (
     TEXT,
     scan,
 )
-from fuzzfarm.targets.sql.interface import Choices, Implementation, Operation, read
-from fuzzfarm.targets.toolkit import growth, large_growth, resource
+from fuzzfarm.targets.sql.interface import Choices, Implementation, read
+from fuzzfarm.targets.toolkit import attempts, growth, large_growth, resource
 from fuzzfarm.targets.toolkit.cpu_time import Run
 from fuzzfarm.targets.toolkit.growth import Growth
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -68,7 +70,7 @@ def check(data: bytes, subject: Implementation) -> None:
     name = choices.choice(tuple(subject.operations))
     name = subject.timed_as.get(name, name)
     grown = choices.choice((_whole, _explicit_range, _tokens, _between))(text, choices)
-    run = functools.partial(_run, subject.operations[name], choices.rest())
+    run = functools.partial(_run, subject, name, choices.rest())
     subject.note_call(name, text, choices.rest())
     if resource.deterministic or resource.every >= resource.NEVER:
         run(_encoded(text))
@@ -76,7 +78,10 @@ def check(data: bytes, subject: Implementation) -> None:
     oracle = f"linear: {name}"
     with rules.LINEAR:
         if large is not None:
-            large_growth.require_linear(oracle, lambda data: run(_encoded(read(data)[0])), large)
+            with _growing(large):
+                large_growth.require_linear(
+                    oracle, lambda data: run(_encoded(read(data)[0])), large
+                )
             return
         growth.require_brief(oracle, run, _encoded(text))
         _require_brief_within(oracle, run, text)
@@ -85,13 +90,26 @@ def check(data: bytes, subject: Implementation) -> None:
         else:
             # All lexer rules run in one function, so the stack cannot distinguish their bugs.
             oracle += next((f" of {name}" for it, name in _OPENERS.items() if it in grown.left), "")
-            growth.require_slope(oracle, run, grown, limit_bytes=LIMIT_BYTES)
+            with _growing(grown):
+                growth.require_slope(oracle, run, grown, limit_bytes=LIMIT_BYTES)
 
 
-def _run(operation: Operation, options: bytes, data: bytes) -> object:
+@contextlib.contextmanager
+def _growing(pattern: Growth) -> Iterator[None]:
+    """Attach the pattern to a violation about its time."""
+    try:
+        yield
+    except Violation as violation:
+        if violation.facts is None and not violation.rule:
+            violation.facts = pattern
+        raise
+
+
+def _run(subject: Implementation, name: str, options: bytes, data: bytes) -> object:
     first, *rest = data.decode("utf-8", "replace").split(NUMBERED)
     text = first + "".join(f"{number:x}{part}" for number, part in enumerate(rest))
-    return operation(text, Choices(options))
+    attempts.record(Attempt(name, text, options))
+    return subject.operations[name](text, Choices(options))
 
 
 def _require_brief_within(oracle: str, run: Run, text: str) -> None:

@@ -14,7 +14,9 @@ from collections.abc import Iterator, Mapping
 from typing import Final
 
 from fuzzfarm.targets.sql.checks import claims, portable_statements, rules
+from fuzzfarm.targets.sql.checks.expectations import Digests
 from fuzzfarm.targets.sql.checks.portable_statements import Token, TokenKind
+from fuzzfarm.targets.sql.inputs.owed_pairs import TABLE
 from fuzzfarm.targets.sql.inputs.pairs import Claim, Pair
 from fuzzfarm.targets.sql.interface import CASE, COMMENTS, LIST_LENGTH, WHITESPACE, Digest, Features
 from fuzzfarm.targets.toolkit.contracts import REJECTED
@@ -31,7 +33,7 @@ _QUERY: Final = portable_statements.tokens("SELECT a FROM t WHERE b = ", "")
 """The tokens that any one literal makes a valid statement."""
 _LITERALS: Final = (TokenKind.STRING, TokenKind.NUMBER)
 _TABLES: Final = Pair(
-    "SELECT a FROM t WHERE b = 1", "SELECT a FROM tx WHERE b = 1", Claim.DIFFERENT, "the table"
+    "SELECT a FROM t WHERE b = 1", "SELECT a FROM tx WHERE b = 1", Claim.DIFFERENT, TABLE
 )
 _FEW_CHANGES: Final = 4
 """The number of names and operators up to which each is changed. Of more, only one is."""
@@ -71,12 +73,18 @@ class _Statement:
             return
         with rule:
             if digest != self.expected:
+                claim = Claim.HIDDEN if rule is rules.HIDES_LITERALS else Claim.SAME
                 raise Violation(
                     f"literals: the digest depends on {what}",
                     "the first and the last statement differ in nothing else",
                     expected=self.expected,
                     actual=digest,
+                    facts=self.compared(text, digest, claim, what),
                 )
+
+    def compared(self, text: str, digest: str | None, claim: Claim, what: str) -> Digests:
+        """Return the facts for a claim about the plain form and another text."""
+        return Digests(Pair(self.text, text, claim, what), str(self.expected), digest)
 
     def indexes(self, kind: TokenKind) -> list[int]:
         """Return the positions of the tokens of a kind."""
@@ -164,6 +172,9 @@ def _require_hidden(statement: _Statement, kind: TokenKind, indexes: list[int]) 
                 f"literals: the digest reveals {'a value' if reveals_both else kind.value}",
                 statement.plain[index],
                 actual=statement.expected,
+                facts=statement.compared(statement.text, None, Claim.HIDDEN, kind.value)._replace(
+                    shown=statement.plain[index]
+                ),
             )
     statement.require_same(rules.HIDES_LITERALS, kind.value, statement.own(indexes))
 
@@ -238,4 +249,5 @@ def _require_names(statement: _Statement) -> None:
                 raise Violation(
                     f"literals: the digest ignores {what}",
                     f"{statement.text!r} and {text!r} both give {digest!r}",
+                    facts=statement.compared(text, digest, Claim.DIFFERENT, what),
                 )

@@ -10,10 +10,11 @@ import zlib
 from typing import Final
 
 from fuzzfarm.targets.sql.checks import rules
+from fuzzfarm.targets.sql.checks.expectations import Attempt, Demand
 from fuzzfarm.targets.sql.checks.scan import is_blank
 from fuzzfarm.targets.sql.interface import Choices, Implementation, divide, read
 from fuzzfarm.targets.support.effort import Account
-from fuzzfarm.targets.toolkit import contracts, growth, resource
+from fuzzfarm.targets.toolkit import attempts, contracts, growth, resource
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 DEAR_BYTES: Final = 600
@@ -68,6 +69,7 @@ def _run(data: bytes, body: bytes, subject: Implementation) -> None:
     name = subject.chosen(text, choices)
     operation, options = subject.operations[name], choices.rest()
     subject.note_call(name, text, options)
+    attempts.record(Attempt(name, text, options))
     result: object = None
 
     def run(_: bytes) -> None:
@@ -90,6 +92,7 @@ def _require_answer(name: str, text: str, result: object, *, any_text: bool) -> 
             f"total: {name} returns an empty result for a statement",
             repr(text[:80]),
             key=f"total: {name} leaves nothing of a statement",
+            facts=Demand.NOT_EMPTY,
         )
     try:
         result.encode("utf-8")
@@ -98,4 +101,5 @@ def _require_answer(name: str, text: str, result: object, *, any_text: bool) -> 
             f"total: the result of {name} cannot be encoded as UTF-8",
             str(error),
             key=f"total: {name} gives no valid UTF-8",
+            facts=Demand.UTF_8,
         ) from None

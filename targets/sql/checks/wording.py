@@ -57,5 +57,5 @@ PHRASES: Final = {
 
 
 def reworded(key: str, detail: str = "", **values: object) -> Violation:
-    """Return a violation with this crash key. `values` may hold `expected` and `actual`."""
+    """Return a violation with this crash key. `values` has its other keyword arguments."""
     return Violation(replace_phrases(key, PHRASES), detail, key=key, **values)

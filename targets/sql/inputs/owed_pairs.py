@@ -13,7 +13,8 @@ from fuzzfarm.targets.sql.inputs.pairs import NUMBER_MARKER, WORD_MARKER, Claim,
 from fuzzfarm.targets.toolkit.drawing import Draw
 
 STRING, NUMBER = "a string", "a number"
-_LENGTH: Final = "the length of a list"
+LENGTH: Final = "the length of a list"
+TABLE: Final = "the table"
 QUERY: Final = "SELECT a FROM t WHERE {}"
 WITH_CONDITION: Final = (
     QUERY,
@@ -111,13 +112,13 @@ def examples() -> Iterator[Pair]:
     for form in _NUMBERS:
         yield hiding(_FOLLOWED, NUMBER, form.format(NUMBER_MARKER))
     for frame in _ON_TABLE:
-        yield Pair(frame.format("t"), frame.format("tx"), Claim.DIFFERENT, "the table")
+        yield Pair(frame.format("t"), frame.format("tx"), Claim.DIFFERENT, TABLE)
     for statement in WITH_CONDITION[1:]:
         yield _folding(statement, NUMBER, (1, 2))
         yield _folding(statement, STRING, (2, 3))
     for kind in (STRING, NUMBER):
         two, three, many = (QUERY.format(_list(kind, length)) for length in (2, 3, 9))
-        yield Pair(two, many, Claim.SAME, _LENGTH, premise=(two, three))
+        yield Pair(two, many, Claim.SAME, LENGTH, premise=(two, three))
 
 
 def build(draw: Draw) -> Pair:
@@ -161,4 +162,4 @@ def _folding(statement: str, kind: str, lengths: tuple[int, int]) -> Pair:
     conditions = [_list(kind, length) for length in lengths]
     first, second = map(statement.format, conditions)
     premise = tuple(map(QUERY.format, conditions))
-    return Pair(first, second, Claim.SAME, _LENGTH, premise=premise)
+    return Pair(first, second, Claim.SAME, LENGTH, premise=premise)

@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
+import dataclasses
 import re
 from collections.abc import Iterator
 from typing import Final
 
+from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
 from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import Sampler, adapter
 from fuzzfarm.targets.sql.checks import rules
+from fuzzfarm.targets.sql.checks.expectations import Attempt, Demand
 from fuzzfarm.targets.sql.interface import Features, Implementation, Trait
+from fuzzfarm.targets.toolkit import attempts
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.results import RejectionError
@@ -19,6 +23,18 @@ SHAPES: Final = (
 )
 _CALL: Final = "normalize(str)"
 _SAMPLES: Final = ("SELECT a FROM t WHERE b = 1", "INSERT INTO t VALUES ('x')")
+
+
+@dataclasses.dataclass(frozen=True, slots=True, kw_only=True)
+class OwnNormalizer(Implementation):
+    """The user's normalizer, with what a finding needs to write calls to it."""
+
+    code: Code
+    sample: object
+    """The result for a simple statement."""
+    field: int | None
+    """The position of the digest among the parts of a result that is a record."""
+    may_return_none: bool
 
 
 @adapter("sql", SHAPES)
@@ -33,6 +49,7 @@ def adapt(sampler: Sampler) -> Implementation:
     may_return_none = re.search("None|Optional", code.hints.get("return", "")) is not None
 
     def digest(text: str) -> str | None:
+        attempts.record(Attempt("digest", text))
         try:
             result = code(text)
         except RejectionError as rejection:
@@ -47,14 +64,23 @@ def adapt(sampler: Sampler) -> Implementation:
             code.note_rejection(text)
             return None
         with rules.ANSWERS:
-            raise Violation("total: the result is no string", repr(text[:80]), actual=result)
+            raise Violation(
+                "total: the result is no string",
+                repr(text[:80]),
+                actual=result,
+                facts=Demand.STRING,
+            )
 
-    return Implementation(
+    return OwnNormalizer(
         name=str(code.name),
         operations={"digest": lambda text, _choices: digest(text)},
         digest=digest,
         features=code.features(Features),
         modules=code.modules,
+        code=code,
+        sample=results[0],
+        field=field,
+        may_return_none=may_return_none,
     )
 
 

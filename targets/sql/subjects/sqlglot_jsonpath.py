@@ -51,7 +51,7 @@ class _Paths:
         try:
             tree = self._read(text)
         except self._sqlglot.refused as error:
-            if _is_plain(text):
+            if is_plain(text):
                 reason = str(error).partition(".")[0].partition("at index")[0].strip()
                 raise reworded(f"jsonpath: refuses a path: {reason[:60]}", repr(text)) from None
             return None
@@ -60,14 +60,14 @@ class _Paths:
         try:
             again = self._read(written)
         except self._sqlglot.refused as error:
-            if _is_plain(text):
+            if is_plain(text):
                 raise Violation(
                     "jsonpath: sqlglot cannot parse a path that it wrote",
                     f"{written!r}: {error!r}",
                     key="jsonpath: cannot read what it writes",
                 ) from None
             return None
-        if again != tree and _is_plain(text):
+        if again != tree and is_plain(text):
             raise Violation(
                 "jsonpath: a round trip changes the path",
                 f"{text!r} became {written!r}",
@@ -94,7 +94,7 @@ class _Paths:
         try:
             sqlglot.parse(f"SELECT {written}", target)
         except sqlglot.refused as error:
-            if _is_plain(text):
+            if is_plain(text):
                 description = f"jsonpath: {target or 'sqlglot'} refuses an extraction that it wrote"
                 raise reworded(description, f"{text!r} became {written!r}: {error}") from None
         return None
@@ -119,5 +119,6 @@ def unfinished(text: str) -> str:
     )
 
 
-def _is_plain(text: str) -> bool:
+def is_plain(text: str) -> bool:
+    """Return whether a text is a path that sqlglot must accept."""
     return PATHS.match(text, "path") is not None

@@ -11,13 +11,14 @@ import contextlib
 import itertools
 import math
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from typing import Any, Final
 
 import sqlparse
 from sqlparse.exceptions import SQLParseError
 
 from fuzzfarm.targets.sql.checks import scan
+from fuzzfarm.targets.sql.checks.expectations import Demand
 from fuzzfarm.targets.sql.checks.recursion_limit import little_room
 from fuzzfarm.targets.sql.checks.scan import Piece
 from fuzzfarm.targets.sql.checks.wording import reworded
@@ -65,6 +66,8 @@ _MINOR: Final = frozenset(
     ("wrap_after", "indent_width", "indent_tabs", "comma_first", "compact", "indent_after_first")
 )
 """The options that only adjust the effect of another option."""
+_OF_COMMENTS: Final = ("comments are not the same", "a comment stays", "a hint is lost")
+_OTHER_COMMENTS, _COMMENT_STAYS, _HINT_LOST = _OF_COMMENTS
 _HINTS: Final = ("/*+", "--+")
 _ESCAPE: Final = re.compile(r"\\([\s\S])")
 _PHP: Final = re.compile(r'\$sql\d* {0,2}(?:\.=|=) *"')
@@ -84,7 +87,11 @@ _PYTHON_ESCAPES: Final = {
 
 def format_(text: str, choices: Choices) -> None:
     """Format `text` with the options that the input selects, and check the result."""
-    options = drawn(choices)
+    require_formats(text, drawn(choices))
+
+
+def require_formats(text: str, options: Options) -> None:
+    """Raise Violation if the result for these options is wrong."""
     try:
         with little_room(ROOM):
             result = sqlparse.format(text, **options)
@@ -92,7 +99,10 @@ def format_(text: str, choices: Choices) -> None:
         return
     if not isinstance(result, str):
         raise Violation(
-            "format: the result is not a string", key="format: the result is no text", actual=result
+            "format: the result is not a string",
+            key="format: the result is no text",
+            actual=result,
+            facts=Demand.STRING,
         )
     language = options.pop("output_format", "sql")
     if language != "sql":
@@ -103,7 +113,11 @@ def format_(text: str, choices: Choices) -> None:
 
 def misuse(text: str, choices: Choices) -> None:
     """Format with invalid option values, which may raise only the documented SQLParseError."""
-    options = drawn_invalid(choices)
+    format_or_reject(text, drawn_invalid(choices))
+
+
+def format_or_reject(text: str, options: Mapping[str, Any]) -> None:
+    """Format a text, and ignore the documented error."""
     with contextlib.suppress(SQLParseError), little_room(ROOM):
         sqlparse.format(text, **options)
 
@@ -143,8 +157,11 @@ def require_kept(text: str, result: str, options: Options) -> None:
         if _broken(text, sqlparse.format(text, **fewer), fewer) == broken:
             needed = fewer
     how = ", ".join(name for name in needed if name not in _MINOR)
+    demand = Demand.SAME_COMMENTS if broken in _OF_COMMENTS else Demand.SAME_CODE
     raise reworded(
-        f"format: {broken}, by {how or 'default'}", f"{text[:80]!r} became {result[:80]!r}"
+        f"format: {broken}, by {how or 'default'}",
+        f"{text[:80]!r} became {result[:80]!r}",
+        facts=demand,
     )
 
 
@@ -160,11 +177,11 @@ def _broken(text: str, result: str, options: Options) -> str:
     expected = [ink(piece.text) for piece in old if _is_comment(piece)]
     found = [ink(piece.text) for piece in new if _is_comment(piece)]
     if not options.get("strip_comments"):
-        return "" if expected == found else "comments are not the same"
+        return "" if expected == found else _OTHER_COMMENTS
     if any(not comment.startswith(_HINTS) for comment in found):
-        return "a comment stays"
+        return _COMMENT_STAYS
     hints = [comment for comment in expected if comment.startswith(_HINTS)]
-    return "" if hints == found else "a hint is lost"
+    return "" if hints == found else _HINT_LOST
 
 
 def _is_comment(piece: Piece) -> bool:
@@ -222,6 +239,7 @@ def _require_source(text: str, result: str, options: Options, reader: Callable[[
             key=f"format: {reader.__name__} source gives another text{how}",
             expected=plain,
             actual=value,
+            facts=Demand.SAME_IN_SOURCE,
         )
 
 
@@ -239,6 +257,7 @@ def python(source: str) -> str:
                 "format: the generated Python code has a misquoted string",
                 source[at : at + 40],
                 key="format: a text in python source ends elsewhere",
+                facts=Demand.SAME_IN_SOURCE,
             )
         at = closing.end()
         values.append(_unescaped(source[opening + 1 : at - 1], _PYTHON_ESCAPES))
@@ -251,6 +270,7 @@ def python(source: str) -> str:
             "format: the generated Python code is a syntax error",
             str(error),
             key=f"format: python source is no Python for {reason}",
+            facts=Demand.SAME_IN_SOURCE,
         ) from None
     return "".join(values)
 
@@ -267,6 +287,7 @@ def php(source: str) -> str:
                 "format: the generated PHP code does more than assign a string",
                 source[at : at + 40],
                 key="format: php source does more than assign a text",
+                facts=Demand.SAME_IN_SOURCE,
             )
         value, at = _php_text(source, opening.end())
         values.append(value)
@@ -275,6 +296,7 @@ def php(source: str) -> str:
                 "format: a string in the generated PHP code ends too early",
                 source[at : at + 40],
                 key="format: a text in php source ends too early",
+                facts=Demand.SAME_IN_SOURCE,
             )
         at += 1
     return "".join(values)
@@ -287,12 +309,14 @@ def _php_text(source: str, at: int) -> tuple[str, int]:
         raise Violation(
             "format: a string in the generated PHP code is never closed",
             key="format: a text in php source is never closed",
+            facts=Demand.SAME_IN_SOURCE,
         )
     if _PHP_VARIABLE.search(found[1]):
         raise Violation(
             "format: a string in the generated PHP code interpolates a variable",
             found[1][:80],
             key="format: php source has a variable in a text",
+            facts=Demand.SAME_IN_SOURCE,
         )
     return _unescaped(found[1], _PHP_ESCAPES), found.end()
 

@@ -14,10 +14,12 @@ import sqlparse
 from sqlparse import tokens
 
 from fuzzfarm.targets.sql.checks import scan
+from fuzzfarm.targets.sql.checks.expectations import Answer, Attempt, Grouped, Named
 from fuzzfarm.targets.sql.checks.wording import reworded
 from fuzzfarm.targets.sql.inputs.groupings import match as match_statement
 from fuzzfarm.targets.sql.inputs.productions import Match
 from fuzzfarm.targets.sql.interface import Choices
+from fuzzfarm.targets.toolkit import attempts
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 CLASSES: Final[Mapping[str, str]] = {
@@ -28,6 +30,15 @@ CLASSES: Final[Mapping[str, str]] = {
     **{"values": "Values", "typed_literal": "TypedLiteral"},
 }
 """Maps grammar rules to the classes in `sqlparse.sql` that must group their text."""
+_COUNTED: Final = {
+    "case": "get_cases",
+    **dict.fromkeys(("identifier_list", "ordered_list"), "get_identifiers"),
+}
+_ACCESSORS: Final = {
+    **{"aliased": "get_alias", "ordered": "get_ordering", "cast": "get_typecast"},
+    **{"comparison": "left", "function": "get_name", "over": "get_window", **_COUNTED},
+}
+"""Maps a grammar rule to the accessor that `_require_answers` calls on its group."""
 _OTHER_BLANKS: Final = re.compile(r"[^\S ]|  ")
 """Whitespace other than one space. Multi-word keywords may fail on it, which is a separate bug."""
 
@@ -40,7 +51,9 @@ def groups(text: str, choices: Choices) -> None:
     bare = _without_comments(text)
     if bare != text:
         # The expected answers are cut from the text, so they hold only without its comments.
+        attempts.record(Attempt("groups", bare))
         groups(bare, choices)
+        attempts.record(Attempt("groups", text))
         if scan.is_plain(text):
             _require_kinds(text)
             _require_groups_despite_comments(match, text)
@@ -55,7 +68,7 @@ def groups(text: str, choices: Choices) -> None:
             description = (
                 f"groups: no {wanted} is made of {_describe(part, text)} in {above}{blanks}"
             )
-            raise reworded(description, f"{inside!r} in {text!r}")
+            raise reworded(description, f"{inside!r} in {text!r}", facts=Grouped(wanted, inside))
         _require_answers(part, group, text)
 
 
@@ -85,7 +98,9 @@ def _require_groups_despite_comments(match: Match, text: str) -> None:
         inside = text[part.start : part.end]
         if (wanted, _without_comments(inside).strip()) not in found:
             raise Violation(
-                "groups: a comment prevents a group", f"no {wanted} for {inside!r} in {text!r}"
+                "groups: a comment prevents a group",
+                f"no {wanted} for {inside!r} in {text!r}",
+                facts=Grouped(wanted, inside),
             )
 
 
@@ -99,6 +114,7 @@ def _require_kinds(text: str) -> None:
             key=f"groups: get_type does not answer {verb}",
             expected=verb,
             actual=statement.get_type(),
+            facts=Answer("Statement", text, "get_type", verb),
         )
     for token in statement.flatten():
         word = token.value.split(maxsplit=1)[0] if token.value.strip() else ""
@@ -107,12 +123,14 @@ def _require_kinds(text: str) -> None:
                 "groups: a name is not tokenized as a name",
                 f"{word!r} is {token.ttype} in {text!r}",
                 key="groups: a name is none",
+                facts=Named(word, is_name=True),
             )
         if word.isupper() and word.isalpha() and token.ttype in (tokens.Name, tokens.Error):
             raise Violation(
                 f"groups: the keyword {word} is tokenized as a name",
                 repr(text),
                 key=f"groups: {word} is taken for a name",
+                facts=Named(word, is_name=False),
             )
 
 
@@ -166,12 +184,19 @@ def _require_answers(part: Match, group: Any, text: str) -> None:
         case _:
             return
     if answer != wanted:
+        is_count = part.rule in _COUNTED
         raise Violation(
             f"groups: an accessor of the {part.rule} group returns a wrong result",
             repr(inside),
             key=f"groups: a {part.rule} answers otherwise",
             expected=wanted,
             actual=answer,
+            facts=Answer(
+                CLASSES[part.rule],
+                inside,
+                _ACCESSORS[part.rule],
+                int(wanted) if is_count else wanted,
+            ),
         )
 
 

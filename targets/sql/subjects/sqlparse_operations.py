@@ -15,6 +15,7 @@ import sqlparse
 from sqlparse import lexer, tokens
 from sqlparse.exceptions import SQLParseError
 
+from fuzzfarm.targets.sql.checks.expectations import Answer, Demand, Grouped
 from fuzzfarm.targets.sql.checks.recursion_limit import little_room
 from fuzzfarm.targets.sql.checks.scan import OPERATOR, WORD, Piece, is_plain, scan
 from fuzzfarm.targets.sql.inputs.groupings import match
@@ -60,6 +61,7 @@ def lex(text: str, _choices: Choices) -> None:
             "total: the tokens of sqlparse do not join to the text",
             expected=text,
             actual="".join(value for _, value in lexer.tokenize(text)),
+            facts=Demand.WHOLE_IN_TOKENS,
         )
 
 
@@ -80,6 +82,7 @@ def _parsed(text: str) -> tuple[Any, ...]:
             "total: the statements of sqlparse.parse do not join to the text",
             expected=text,
             actual=joined,
+            facts=Demand.WHOLE_IN_STATEMENTS,
         )
     return statements
 
@@ -92,13 +95,18 @@ def walk(text: str, choices: Choices) -> None:
         _require_type(statement)
         _require_list(statement)
         if statement.get_type() is None:
-            raise Violation("total: get_type returns None", key="total: get_type answers nothing")
+            raise Violation(
+                "total: get_type returns None",
+                key="total: get_type answers nothing",
+                facts=Demand.SOME_TYPE,
+            )
         for token in _all(statement):
             _ask(token, choices)
             if token.has_ancestor(statement) != (token is not statement):
                 raise Violation(
                     "total: has_ancestor is wrong about a token's statement",
                     key="total: has_ancestor does not know the statement of a token",
+                    facts=Demand.ANCESTORS,
                 )
             if nested and token.is_group:
                 _require_grouped(token)
@@ -134,6 +142,7 @@ def _require_grouped(group: Any) -> None:
         raise Violation(
             "total: balanced parentheses are not grouped as a Parenthesis",
             key="total: a bracket is closed, but no Parenthesis",
+            facts=Demand.PARENTHESES,
         )
 
 
@@ -149,6 +158,7 @@ def _all(statement: Any) -> Iterable[Any]:
                 raise Violation(
                     "total: a token in sqlparse's tree has the wrong parent",
                     key="total: a token in the tree of sqlparse has another parent",
+                    facts=Demand.PARENTS,
                 )
         else:
             leaves.append(token.value)
@@ -158,6 +168,7 @@ def _all(statement: Any) -> Iterable[Any]:
             "total: the leaves of a statement do not join to it",
             expected=str(statement),
             actual="".join(leaves),
+            facts=Demand.WHOLE_IN_LEAVES,
         )
 
 
@@ -208,7 +219,10 @@ def _require_type(statement: Any) -> None:
     found = statement.get_type()
     if verb in _TYPES and verb.isascii() and found != verb:
         raise Violation(
-            "total: get_type is not the verb of the statement", expected=verb, actual=found
+            "total: get_type is not the verb of the statement",
+            expected=verb,
+            actual=found,
+            facts=Answer("Statement", str(statement), "get_type", verb),
         )
 
 
@@ -224,6 +238,7 @@ def _require_list(statement: Any) -> None:
             "total: a list of columns is not grouped as an IdentifierList",
             listed[1],
             key="total: a list of columns is no IdentifierList",
+            facts=Grouped("IdentifierList", listed[1]),
         )
     if len(list(lists[0].get_identifiers())) != len(columns):
         raise Violation(
@@ -232,6 +247,7 @@ def _require_list(statement: Any) -> None:
             key="total: get_identifiers finds another number of columns",
             expected=len(columns),
             actual=len(list(lists[0].get_identifiers())),
+            facts=Answer("IdentifierList", listed[1], "get_identifiers", len(columns)),
         )
 
 
@@ -249,6 +265,7 @@ def _require_names(identifier: Any) -> None:
             text,
             expected=aliased[1],
             actual=identifier.get_alias(),
+            facts=Answer("Identifier", text, "get_alias", aliased[1]),
         )
     if _DOTTED.fullmatch(text):
         name = identifier.get_real_name()
@@ -258,6 +275,7 @@ def _require_names(identifier: Any) -> None:
                 text,
                 expected=text.rpartition(".")[2],
                 actual=name,
+                facts=Answer("Identifier", text, "get_real_name", text.rpartition(".")[2]),
             )
 
 
@@ -271,4 +289,5 @@ def _require_arguments(function: Any) -> None:
             key="total: get_parameters finds another number of arguments",
             expected=text.count(",") + 1,
             actual=len(found),
+            facts=Answer("Function", text, "get_parameters", text.count(",") + 1),
         )

@@ -18,8 +18,10 @@ import sqlparse
 from sqlparse import cli
 from sqlparse.exceptions import SQLParseError
 
+from fuzzfarm.targets.sql.checks.expectations import Attempt, Command, Source
 from fuzzfarm.targets.sql.interface import Choices, Implementation, divide, read
 from fuzzfarm.targets.support.temporary_folders import own_folder
+from fuzzfarm.targets.toolkit import attempts
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -72,14 +74,17 @@ def _require_library(source: bytes, encoding: str, _choices: Choices) -> None:
     }
     note("sent", source)
     note("encoding", encoding)
+    attempts.record(Attempt("split", text))
     expected = sqlparse.split(text)
     for name, arguments in others.items():
         if (found := sqlparse.split(*arguments)) != expected:
+            data = arguments[0] if isinstance(arguments[0], bytes) else None
             raise Violation(
                 f"sources: split returns different statements for {name}",
                 key=f"sources: other statements from {name}",
                 expected=expected,
                 actual=found,
+                facts=Source(text, data, *arguments[1:]),
             )
 
 
@@ -100,8 +105,10 @@ def _require_command(source: bytes, encoding: str, choices: Choices) -> None:
     folder = _folder(os.getpid())
     for name in "ab":
         (folder / name).write_bytes(source)
+    command = Command(f"{call} {options} --encoding {encoding}", source, encoding, code)
+    attempts.record(command)
     with contextlib.chdir(folder):
-        ended, printed = _sqlformat(f"{call} {options} --encoding {encoding}", source)
+        ended, printed = _sqlformat(command.arguments, source)
     if ended is None:
         return
     found = {name: (folder / name).read_bytes().decode(encoding) for name in "ab"}
@@ -113,6 +120,7 @@ def _require_command(source: bytes, encoding: str, choices: Choices) -> None:
                 key="sources: sqlformat writes another text than format gives",
                 expected=result,
                 actual=held,
+                facts=command._replace(owed={name: result}),
             )
         if name in found and name not in outputs and held != text:
             raise Violation(
@@ -120,6 +128,7 @@ def _require_command(source: bytes, encoding: str, choices: Choices) -> None:
                 f"the file {name} must stay unchanged",
                 expected=text,
                 actual=held,
+                facts=command._replace(owed={name: text}, destroys=True),
             )
     if ended != code:
         raise Violation(
@@ -127,6 +136,7 @@ def _require_command(source: bytes, encoding: str, choices: Choices) -> None:
             key="sources: sqlformat ends with a wrong code",
             expected=code,
             actual=ended,
+            facts=command,
         )
 
 

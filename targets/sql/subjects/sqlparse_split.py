@@ -10,6 +10,7 @@ from typing import Any
 import sqlparse
 from sqlparse.exceptions import SQLParseError
 
+from fuzzfarm.targets.sql.checks.expectations import Boundaries, Demand
 from fuzzfarm.targets.sql.checks.scan import is_plain
 from fuzzfarm.targets.sql.checks.splitting import Part, meaning, statements
 from fuzzfarm.targets.sql.interface import Choices
@@ -41,6 +42,7 @@ def split(text: str, choices: Choices) -> None:
             "whitespace is ignored",
             expected=expected,
             actual=found,
+            facts=Demand.WHOLE_IN_PARTS,
         )
     if not options and is_plain(text):
         _require_cuts(text, parts)
@@ -73,12 +75,18 @@ def _require_cuts(text: str, parts: list[str]) -> None:
                 f"split: a statement is split inside {blocks}",
                 repr(parts[:4]),
                 key=f"split: a statement is cut within {blocks}",
+                facts=_boundaries(certain),
             )
         raise Violation(
             f"split: no split after {_ending(expected)}",
             repr(parts[:4]),
             key=f"split: no cut behind {_ending(expected)}",
+            facts=_boundaries(certain),
         )
+
+
+def _boundaries(certain: list[Part]) -> Boundaries:
+    return Boundaries(tuple(part.words.count(";") for part in certain))
 
 
 def _around(part: Part, at: int) -> tuple[str, ...]:
