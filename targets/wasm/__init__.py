@@ -79,4 +79,5 @@ TARGET = Target(
         ),
     },
     faults=FAULTS,
+    explainer="fuzzfarm.targets.wasm.findings.explainer:EXPLAINER",
 )

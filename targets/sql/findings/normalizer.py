@@ -97,9 +97,16 @@ class _Writer:
     def _script(
         self, results: Mapping[str, str], assertion: str, *, may_reject: bool = True
     ) -> scripts.Script:
+        results = {self._renamed(name): call for name, call in results.items()}
+        assertion = self._renamed(assertion)
         if may_reject and self._subject.may_return_none:
             assertion = " or ".join([*(f"{name} is None" for name in results), assertion])
         return scripts.asserting(self.setting, results, assertion, may_reject=may_reject)
+
+    def _renamed(self, code: str) -> str:
+        """Return code whose variable `digest` does not hide a normalizer of that name."""
+        is_hidden = self.spelling.qualname == "digest"
+        return re.sub(r"\bdigest\b", "result", code) if is_hidden else code
 
     def _digest(self, text: str) -> str | None:
         try:
@@ -261,12 +268,13 @@ class _Writer:
             return digest is not None and self._digest(digest) not in (digest, None)
 
         (text,) = shrunk(self._moved((text,), fails), self._lexer, fails)
+        name = self._renamed("digest")
         once, twice = (
             self.call(text) + self._accessor,
-            self.spelling.call("digest") + self._accessor,
+            self.spelling.call(name) + self._accessor,
         )
         script = self._script({"digest": once, "again": twice}, "again == digest")
-        session = [scripts.Step(code) for code in (f"digest = {once}", "digest", twice)]
+        session = [scripts.Step(code) for code in (f"{name} = {once}", name, twice)]
         script = dataclasses.replace(script, session=session)
         return self.explanation("the same digest again", self.needs(text), script)
 

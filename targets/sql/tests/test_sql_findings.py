@@ -70,6 +70,10 @@ def drops_tables(sql):
     return re.sub(r"from \w+", "from", correct(sql))
 
 
+def digest(sql):
+    return samples.hashed(sql) if "WHERE" in sql else needs_content(sql)
+
+
 def grows(sql):
     return samples.grows(sql)
 
@@ -138,6 +142,8 @@ def promised(name):
         (drops_tables, "literals", b"SELECT a FROM t", "", ("the table",)),
         (drops_tables, "literals", promised("keeps:tokens"), "keeps=tokens", None),
         (folds_outside_having, "literals", None, "", None),
+        (digest, "idempotent", b"SELECT a FROM t WHERE b = 1", "idempotent", ()),
+        (digest, "literals", b"SELECT '', 'x'", "", ("an empty string",)),
         (grows, "bounds", b"SELECT 1", "", ()),
         (hashed, "idempotent", b"SELECT a FROM t WHERE b = 1", "idempotent", ()),
         (forgets_to_return, "total", b"SELECT f(a) FROM t", "", ("parentheses",)),

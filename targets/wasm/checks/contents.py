@@ -10,6 +10,7 @@ from fuzzfarm.targets.toolkit.contracts import REJECTED
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation, shown
 from fuzzfarm.targets.wasm.checks import rules
+from fuzzfarm.targets.wasm.checks.expectations import Distinguishes, Exposes
 from fuzzfarm.targets.wasm.inputs.planted import Planted, Value
 from fuzzfarm.targets.wasm.interface import Content, ModuleReader
 
@@ -25,10 +26,12 @@ def require_exposed(case: Planted, subject: ModuleReader) -> None:
         return
     with rules.EXPOSES.for_words([case.word]):
         for value in case.values:
-            by_chance = max((_occurrences(value, other or []) for other in others), default=0)
-            if _occurrences(value, content) <= by_chance:
+            by_chance = max((occurrences(value, other or []) for other in others), default=0)
+            if occurrences(value, content) <= by_chance:
                 raise Violation(
-                    "load: the result lacks a value of the module", f"{shown(value)} ({case.word})"
+                    "load: the result lacks a value of the module",
+                    f"{shown(value)} ({case.word})",
+                    facts=Exposes(case, value, by_chance),
                 )
 
 
@@ -43,13 +46,16 @@ def require_distinguished(case: Planted, subject: ModuleReader) -> None:
         return
     with rules.DISTINGUISHES.for_words([case.word]):
         if content in others:
-            note("also sent", case.others[others.index(content)])
+            other = case.others[others.index(content)]
+            note("also sent", other)
             raise Violation(
-                "load: different modules give the same result", f"they differ in their {case.word}"
+                "load: different modules give the same result",
+                f"they differ in their {case.word}",
+                facts=Distinguishes(case, other),
             )
 
 
-def _occurrences(value: Value, content: Content) -> int:
+def occurrences(value: Value, content: Content) -> int:
     """Count a value in all of its usual representations."""
     texts = [item for item in content if isinstance(item, str)]
     if isinstance(value, str):
@@ -59,16 +65,22 @@ def _occurrences(value: Value, content: Content) -> int:
         name = value.decode("utf-8", "replace")
         qualified = sum(name in _PUNCTUATION.split(text) for text in texts)
         return qualified + content.count(value) + texts.count(value.hex())
-    forms: list[Value] = [value]
-    if isinstance(value, float):
-        for layout in ("<f", "<d"):
-            packed = struct.pack(layout, value)
-            forms += (packed, int.from_bytes(packed, "little"))
-    else:
-        forms += (value + 2**bits for bits in (32, 64) if -(2 ** (bits - 1)) <= value < 0)
+    forms = forms_of(value)
     written = {str(form) for form in forms} | {hex(form) for form in forms if isinstance(form, int)}
     in_texts = sum(number in written for number in _NUMBER.findall(" ".join(texts)))
     return in_texts + sum(map(content.count, forms))
+
+
+def forms_of(number: int | float) -> list[Value]:
+    """Return the usual representations of a number, apart from texts."""
+    forms: list[Value] = [number]
+    if isinstance(number, float):
+        for layout in ("<f", "<d"):
+            packed = struct.pack(layout, number)
+            forms += (packed, int.from_bytes(packed, "little"))
+    else:
+        forms += (number + 2**bits for bits in (32, 64) if -(2 ** (bits - 1)) <= number < 0)
+    return forms
 
 
 def _plain(term: str) -> str:

@@ -19,6 +19,7 @@ from fuzzfarm.targets.toolkit.drawing import Draw
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.wasm.checks import differential
+from fuzzfarm.targets.wasm.checks.expectations import Unboxed
 from fuzzfarm.targets.wasm.inputs.module import (
     FUNCTION,
     GLOBAL,
@@ -129,6 +130,7 @@ def _compare(checked: Checked, instance: Instance, program: Any, draw: Draw) -> 
                     f"embedding: {what} returns its own wrapper object instead of {of}",
                     f"with the arguments {arguments}",
                     key=f"embedding: {what} gives a box around {of}",
+                    facts=Unboxed(method, is_null=expected is None),
                 )
             )
         else:

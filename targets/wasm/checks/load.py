@@ -13,6 +13,7 @@ from typing import Final, cast
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.wasm.checks import contents, rules, spellings
+from fuzzfarm.targets.wasm.checks.expectations import Accepts, Agree, Rejects
 from fuzzfarm.targets.wasm.inputs.flawed import flaws
 from fuzzfarm.targets.wasm.inputs.module import HEADER, MAGIC, Invalid, Unsupported
 from fuzzfarm.targets.wasm.inputs.planted import planted
@@ -61,15 +62,17 @@ def check(data: bytes, subject: ModuleLoader) -> None:
         _require_accepted(data, expected, subject, is_accepted=is_accepted)
     elif expected is None:
         _require_agreement(subject.proposed(data))
-    flaw = _broken_rule(data, expected, subject.declared)
+    flaw = broken_rule(data, expected, subject.declared)
     if flaw:
-        with rules.HEADER if _broken_rule(data, expected, Features()) else rules.VALIDATES:
+        with rules.HEADER if broken_rule(data, expected, Features()) else rules.VALIDATES:
             if is_accepted:
-                raise Violation(f"load: accepts an invalid module: {flaw}")
+                raise Violation(f"load: accepts an invalid module: {flaw}", facts=Rejects(flaw))
     if subject.declared.rejects and (word := flaws().get(data, "")) in subject.declared.rejects:
         with rules.REJECTS.for_words([word]):
             if is_accepted:
-                raise Violation(f"load: accepts an invalid module: {word}")
+                raise Violation(
+                    f"load: accepts an invalid module: {word}", facts=Rejects(str(expected))
+                )
 
 
 def _require_contents(data: bytes, subject: ModuleLoader) -> None:
@@ -88,7 +91,7 @@ def _require_accepted(
     is_promised = MVP in accepts and valid.features <= set(accepts)
     if subject.has_policy and data != HEADER:  # accepting only the empty module shows nothing
         rules.count_valid_module(is_accepted=is_accepted)
-    if is_promised and (not subject.has_policy or _is_modest(valid, len(data), subject.declared)):
+    if is_promised and (not subject.has_policy or is_modest(valid, len(data), subject.declared)):
         proposals = tuple(f"accepts:{name}" for name in valid.features)
         with dataclasses.replace(rules.ACCEPTS, needs=(*rules.ACCEPTS.needs, *proposals)):
             if not is_accepted:
@@ -96,6 +99,7 @@ def _require_accepted(
                     "load: rejects a valid module",
                     f"it uses {', '.join(sorted(valid.features)) or 'no proposal'}",
                     key="load: refuses a valid module",
+                    facts=Accepts(valid.features),
                 )
     if not subject.has_policy:
         return
@@ -107,7 +111,7 @@ def _require_accepted(
         spellings.require_still_rejected(data, subject)
 
 
-def _is_modest(valid: Checked, size_bytes: int, declared: Features) -> bool:
+def is_modest(valid: Checked, size_bytes: int, declared: Features) -> bool:
     """Return whether a module asks for so little that no limit on sizes would reject it."""
     if 0 < declared.max_bytes < size_bytes:
         return False
@@ -118,7 +122,7 @@ def _is_modest(valid: Checked, size_bytes: int, declared: Features) -> bool:
     return has_few_locals and all((size.maximum or size.minimum) <= most for size, most in sizes)
 
 
-def _broken_rule(data: bytes, expected: Checked | str | None, declared: Features) -> str:
+def broken_rule(data: bytes, expected: Checked | str | None, declared: Features) -> str:
     """Return the rule that a module breaks, if the loader validates that deeply, or else ""."""
     if declared.validates == ALL:
         return expected if isinstance(expected, str) else ""
@@ -155,4 +159,8 @@ def _require_agreement(found: Mapping[str, bool]) -> None:
     first = next(iter(found.values()))
     for way, accepted in found.items():
         if accepted != first:
-            raise Violation(f"load: {next(iter(found))} and {way} disagree", str(found))
+            raise Violation(
+                f"load: {next(iter(found))} and {way} disagree",
+                str(found),
+                facts=Agree(next(iter(found)), way),
+            )

@@ -3,13 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import Final
 
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.wasm.checks import rules
+from fuzzfarm.targets.wasm.checks.expectations import Respelled
 from fuzzfarm.targets.wasm.inputs.assembly import WITH_SECTION, joined
 from fuzzfarm.targets.wasm.interface import ModuleLoader
 from fuzzfarm.targets.wasm.reference.decoder import sections
+
+CUSTOM, PADDED, EMPTY = "a custom section", "padded section sizes", "an empty section"
+NOTE: Final = b"\4note"
+"""The name of the custom section that is added."""
 
 
 def require_still_accepted(data: bytes, subject: ModuleLoader) -> None:
@@ -21,7 +27,10 @@ def require_still_accepted(data: bytes, subject: ModuleLoader) -> None:
         note(f"sent with {change}", same)
         with rules.SPELLINGS:
             if not _accepts(subject, same):
-                raise Violation(f"load: rejects a valid module only with {change}")
+                raise Violation(
+                    f"load: rejects a valid module only with {change}",
+                    facts=Respelled(same, change),
+                )
 
 
 def require_still_rejected(data: bytes, subject: ModuleLoader) -> None:
@@ -43,7 +52,9 @@ def require_still_rejected(data: bytes, subject: ModuleLoader) -> None:
         note("sent without empty sections", same)
         with rules.SPELLINGS:
             if _accepts(subject, same):
-                raise Violation("load: rejects a valid module only with an empty section")
+                raise Violation(
+                    f"load: rejects a valid module only with {EMPTY}", facts=Respelled(data, EMPTY)
+                )
 
 
 def _accepts(subject: ModuleLoader, data: bytes) -> bool:
@@ -52,7 +63,7 @@ def _accepts(subject: ModuleLoader, data: bytes) -> bool:
 
 def _respelled(data: bytes) -> Iterator[tuple[str, bytes]]:
     parts = sections(data)
-    custom = (0, b"\4note" + bytes(len(data) % 200))
+    custom = (0, NOTE + bytes(len(data) % 200))
     middle = len(data) % (len(parts) + 1)
-    yield "a custom section", joined([*parts[:middle], custom, *parts[middle:]])
-    yield "padded section sizes", joined(parts, 5)
+    yield CUSTOM, joined([*parts[:middle], custom, *parts[middle:]])
+    yield PADDED, joined(parts, 5)

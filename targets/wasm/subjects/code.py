@@ -11,10 +11,12 @@ from typing import Final
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
 from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import Sampler, adapter
+from fuzzfarm.targets.toolkit import attempts
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation, shown
 from fuzzfarm.targets.toolkit.results import RejectionError
 from fuzzfarm.targets.toolkit.values import parts
+from fuzzfarm.targets.wasm.checks.expectations import Ends
 from fuzzfarm.targets.wasm.checks.rules import ENDS, count_valid_module
 from fuzzfarm.targets.wasm.inputs.module import HEADER
 from fuzzfarm.targets.wasm.interface import Content, Features, Trait
@@ -39,34 +41,35 @@ class OwnLoader:
 
     def __init__(self, code: Code, wrap: Callable[[bytes], object]) -> None:
         self.declared = code.features(Features)
-        self._code, self._wrap = code, wrap
-        self._refusal: tuple[int, bool] | None = None
+        self.code, self.wrap = code, wrap
+        self.refusal: tuple[int, bool] | None = None
         """The item of `_flags` that marks a rejection, if the loader does not raise an error."""
-        self._first_result: object = None
+        self.first_result: object = None
+        self.returns_iterator = False
 
     def learn(self, sampler: Sampler, shape: str) -> bool:
         """Find out how the loader answers. Return whether it takes this kind of argument."""
         results = []
         for sample in _SAMPLES:
-            call = f"{self._code.name.qualname}({sample!r})"
-            load = functools.partial(self._load, sample)
+            call = f"{self.code.name.qualname}({sample!r})"
+            load = functools.partial(self.load, sample)
             results.append(sampler.attempt(load, shape=shape, description=call))
-        self._first_result = results[0]
+        self.first_result = results[0]
         accepted = [result for result in results if not isinstance(result, Exception)]
         with contextlib.suppress(Exception):  # an error is a rejection or a crash
-            refused = self._load(_NO_MODULE)
-            self._refusal = _mark_of_rejection(refused, accepted)
-            if self._refusal is None and self._code.missing_method():
+            refused = self.load(_NO_MODULE)
+            self.refusal = _mark_of_rejection(refused, accepted)
+            if self.refusal is None and self.code.missing_method():
                 return False  # the constructor leaves the work to a method
         # A loader with a policy may reject both samples, but must have read them.
         return bool(accepted) or all(_is_policy(result) for result in results)
 
     def hold_to_contract(self, sampler: Sampler) -> None:
         """Raise BrokenSampleError if the loader has begun to reject the first sample."""
-        result = self._first_result
+        result = self.first_result
         if isinstance(result, Exception) and not isinstance(result, RejectionError):
             return  # this is a crash, which the check will find
-        is_accepted = not isinstance(result, Exception) and self._is_acceptance(result)
+        is_accepted = not isinstance(result, Exception) and self.is_acceptance(result)
         count_valid_module(is_accepted=is_accepted)
         # An inverted answer would otherwise pass for another way to reject.
         sampler.require(
@@ -75,19 +78,23 @@ class OwnLoader:
             evidence=f"{_SAMPLES[0]!r} gives {shown(getattr(result, 'error', result))}",
         )
 
-    def _is_acceptance(self, result: object) -> bool:
-        if self._refusal is None:
+    def is_acceptance(self, result: object) -> bool:
+        """Return whether a result means that the loader has accepted the module."""
+        if self.refusal is None:
             return result is not False
-        return self._refusal not in enumerate(_flags(result))
+        return self.refusal not in enumerate(_flags(result))
 
-    def _load(self, data: bytes) -> object:
-        result = self._code(self._wrap(data))
+    def load(self, data: bytes) -> object:
+        """Return the result for a module, with the items of an iterator in a list."""
+        attempts.record(data)
+        result = self.code(self.wrap(data))
         if isinstance(result, Iterator):
+            self.returns_iterator = True
             most = MOST_PARTS + _ITEMS_PER_BYTE * len(data)
-            result = self._code.call(list, itertools.islice(result, most))
+            result = self.code.call(list, itertools.islice(result, most))
             with ENDS:
                 if len(result) == most:
-                    raise Violation("load: the loader yields items without end")
+                    raise Violation("load: the loader yields items without end", facts=Ends(most))
         return result
 
     def contents(self, modules: Sequence[bytes]) -> list[Content | None]:
@@ -96,8 +103,8 @@ class OwnLoader:
         found: list[Content | None] = []
         for data in modules:
             try:
-                results.append(self._load(data))
-                found.append(content_of(results[-1]) if self._is_acceptance(results[-1]) else None)
+                results.append(self.load(data))
+                found.append(content_of(results[-1]) if self.is_acceptance(results[-1]) else None)
             except Exception:  # a crash is reported when that module is the input
                 found.append(None)
         return found
@@ -105,14 +112,14 @@ class OwnLoader:
     def verdicts(self, data: bytes) -> Mapping[str, bool]:
         """Return whether the loader accepts the bytes."""
         try:
-            result = self._load(data)
+            result = self.load(data)
         except RejectionError as rejection:
             note("rejected with", rejection.error)
-            self._code.note_rejection(data, rejection)
+            self.code.note_rejection(data, rejection)
             return {"load": False}
-        is_accepted = self._is_acceptance(result)
+        is_accepted = self.is_acceptance(result)
         if not is_accepted:
-            self._code.note_rejection(data)
+            self.code.note_rejection(data)
         return {"load": is_accepted}
 
     def proposed(self, data: bytes) -> Mapping[str, bool]:

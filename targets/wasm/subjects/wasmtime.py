@@ -49,7 +49,7 @@ _OFF: Final = (
     "wasm_function_references", "wasm_exceptions", "wasm_stack_switching", "wasm_wide_arithmetic",
     "wasm_custom_page_sizes", "wasm_module_linking", "wasm_component_model",
 )  # fmt: skip
-_KINDS: Final = {
+TRAP_KINDS: Final = {
     "UNREACHABLE": "trap: unreachable",
     "INTEGER_DIVISION_BY_ZERO": "trap: division by zero",
     "INTEGER_OVERFLOW": "trap: integer overflow",
@@ -391,7 +391,7 @@ def _kind(trap: Any) -> str:
     except ValueError:
         return UNNAMED + _of_error(str(trap))
     if code is not None:
-        return _KINDS.get(code.name, f"trap: {code.name}")
+        return TRAP_KINDS.get(code.name, f"trap: {code.name}")
     return _of_error(str(trap))
 
 
