@@ -50,6 +50,10 @@ def any_version(data):
     return correct(data[:4] + HEADER[4:] + data[8:])
 
 
+def reads_only_the_header(data):
+    return data.startswith(HEADER)
+
+
 def without_section(id_, data):
     if id_ in dict(sections(data)):
         raise ValueError("not supported")
@@ -202,6 +206,12 @@ def test_an_invalid_module_is_shrunk_and_its_flaw_is_located():
 )
 def test_a_flaw_is_described_with_its_section(data, place):
     assert flaw_texts.described(data, load.verdict(data)).startswith(place)
+
+
+@pytest.mark.parametrize(("section", "is_convincing"), [(b"\1\1\0", True), (b"\1\0", False)])
+def test_a_module_with_a_second_flaw_is_a_weak_example(section, is_convincing):
+    found = found_for(reads_only_the_header, HEADER + section * 2, "validates=sections")
+    assert found.is_convincing == is_convincing
 
 
 def test_one_cause_has_the_same_needs_for_any_module():
