@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import contextlib
 import enum
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
 from fuzzfarm.targets.sql.inputs.pairs import Pair
+from fuzzfarm.targets.toolkit.oracles import Violation
 
 
 class Attempt(NamedTuple):
@@ -41,6 +43,7 @@ class Demand(enum.Enum):
     STRING = enum.auto()
     NOT_EMPTY = enum.auto()
     UTF_8 = enum.auto()
+    QUICK = enum.auto()
     IDEMPOTENT = enum.auto()
     # The remaining ones are demanded of sqlparse.
     WHOLE_IN_TOKENS = enum.auto()
@@ -102,3 +105,14 @@ class Command(NamedTuple):
     encoding: str
     owed: Mapping[str, str] | int
     destroys: bool = False
+
+
+@contextlib.contextmanager
+def timing(oracle: str, facts: object) -> Iterator[None]:
+    """Attach facts to a violation about time, whose key begins with `oracle`."""
+    try:
+        yield
+    except Violation as violation:
+        if violation.facts is None and violation.oracle.startswith(f"{oracle}: "):
+            violation.facts = facts
+        raise

@@ -8,14 +8,13 @@ repeated characters, because exponential time shows at small sizes.
 
 from __future__ import annotations
 
-import contextlib
 import functools
 import zlib
 from collections.abc import Iterator
 from typing import Final
 
 from fuzzfarm.targets.sql.checks import rules
-from fuzzfarm.targets.sql.checks.expectations import Attempt
+from fuzzfarm.targets.sql.checks.expectations import Attempt, Demand, timing
 from fuzzfarm.targets.sql.checks.scan import (
     COMMENT,
     DOLLAR_TEXT,
@@ -76,9 +75,9 @@ def check(data: bytes, subject: Implementation) -> None:
         run(_encoded(text))
         return
     oracle = f"linear: {name}"
-    with rules.LINEAR:
+    with rules.LINEAR, timing(oracle, Demand.QUICK):
         if large is not None:
-            with _growing(large):
+            with timing(oracle, large):
                 large_growth.require_linear(
                     oracle, lambda data: run(_encoded(read(data)[0])), large
                 )
@@ -90,19 +89,8 @@ def check(data: bytes, subject: Implementation) -> None:
         else:
             # All lexer rules run in one function, so the stack cannot distinguish their bugs.
             oracle += next((f" of {name}" for it, name in _OPENERS.items() if it in grown.left), "")
-            with _growing(grown):
+            with timing(oracle, grown):
                 growth.require_slope(oracle, run, grown, limit_bytes=LIMIT_BYTES)
-
-
-@contextlib.contextmanager
-def _growing(pattern: Growth) -> Iterator[None]:
-    """Attach the pattern to a violation about its time."""
-    try:
-        yield
-    except Violation as violation:
-        if violation.facts is None and not violation.rule:
-            violation.facts = pattern
-        raise
 
 
 def _run(subject: Implementation, name: str, options: bytes, data: bytes) -> object:

@@ -10,7 +10,7 @@ import zlib
 from typing import Final
 
 from fuzzfarm.targets.sql.checks import rules
-from fuzzfarm.targets.sql.checks.expectations import Attempt, Demand
+from fuzzfarm.targets.sql.checks.expectations import Attempt, Demand, timing
 from fuzzfarm.targets.sql.checks.scan import is_blank
 from fuzzfarm.targets.sql.interface import Choices, Implementation, divide, read
 from fuzzfarm.targets.support.effort import Account
@@ -78,7 +78,8 @@ def _run(data: bytes, body: bytes, subject: Implementation) -> None:
 
     with rules.ANSWERS:
         if len(body) <= growth.BRIEF_BYTES:
-            growth.require_brief(f"total: {name}", run, body)
+            with timing(f"total: {name}", Demand.QUICK):
+                growth.require_brief(f"total: {name}", run, body)
         else:
             run(body)
         _require_answer(name, text, result, any_text=subject.features.any_text)

@@ -49,7 +49,7 @@ def explain(failed: FailedCase, subject: OwnNormalizer) -> Explanation:
         return writer.for_length(facts)
     if not isinstance(attempt, Attempt):
         return writer.explanation("")
-    if isinstance(facts, Demand):
+    if isinstance(facts, Demand) and facts is not Demand.QUICK:
         return writer.for_demand(facts, attempt.text, failed.error)
     if failed.violation is None:
         return writer.for_exception(attempt.text, failed.error)

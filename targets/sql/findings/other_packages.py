@@ -6,13 +6,12 @@ import traceback
 from collections.abc import Callable
 from typing import Final
 
-from fuzzfarm.targets.sql.checks.expectations import Attempt
+from fuzzfarm.targets.sql.checks.expectations import Attempt, Demand
 from fuzzfarm.targets.sql.findings import costs
 from fuzzfarm.targets.sql.inputs.dialects import DIALECTS
 from fuzzfarm.targets.sql.interface import Choices, Implementation
 from fuzzfarm.targets.toolkit import scripts
 from fuzzfarm.targets.toolkit.explanations import Explanation, FailedCase
-from fuzzfarm.targets.toolkit.growth import Growth
 from fuzzfarm.targets.toolkit.literals import literal
 
 FUNCTIONS: Final = {
@@ -36,8 +35,8 @@ def explain(failed: FailedCase, subject: Implementation) -> Explanation:
         if violation is None:
             text = literal(attempt.text)
             script = scripts.raising(_SETTING, call(text), failed.error, may_reject=True)
-        elif isinstance(failed.facts, Growth):
-            script = costs.growing(_SETTING, call, failed.facts, len(attempt.text))
+        elif failed.facts is Demand.QUICK:
+            script = costs.slow(_SETTING, call(literal(attempt.text)))
     expected = "" if violation else "a result or the documented error"
     return Explanation(function=function, expected=expected, needs=needs, script=script)
 

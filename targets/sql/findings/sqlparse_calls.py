@@ -114,7 +114,7 @@ def explain(failed: FailedCase, subject: Implementation) -> Explanation | None:
         script = costs.growing(SETTING, call.written, facts, len(call.text))
         repeated = (facts.left + facts.right).decode("utf-8", "replace")
         return dataclasses.replace(call, text=repeated).explanation("linear time", script)
-    if failed.violation is not None and facts is None:
+    if facts is Demand.QUICK:
         return call.explanation("a quick answer", costs.slow(SETTING, call.written()))
     if same_failure.is_cheap(error):
         call, error = _smallest(call, attempt, subject, error)
