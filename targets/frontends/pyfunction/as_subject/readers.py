@@ -10,12 +10,12 @@ import dataclasses
 import enum
 import functools
 import inspect
-import io
 import itertools
 from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Sequence
 from typing import Any, Final
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
+from fuzzfarm.targets.frontends.pyfunction.as_subject.memory_streams import AsyncStream, Stream
 from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import Sampler
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.results import Reading, RejectionError
@@ -25,8 +25,6 @@ BYTE_COUNT: Final = "byte-count"
 WAITING: Final = "waiting"
 """The traits of readers."""
 _END: Final = object()
-Read = Callable[[Sequence[bytes], list[object]], None]
-"""A function that reads chunks, appends each value to the list, and may raise RejectionError."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -49,7 +47,8 @@ class Reader:
 
     name: str
     """The name of the shape, which contracts store."""
-    shape: Read
+    shape: Fed | Buffered | Streamed | Whole
+    """A function that reads chunks, appends each value to a list, and may raise RejectionError."""
     counts_bytes: bool = True
     """Whether the code itself finds the end of each message."""
     resumes: bool = False
@@ -91,7 +90,7 @@ def under_contract(sampler: Sampler, reader: Reader, sample: Sample) -> Reader:
     """Return the chosen reader without the allowances that the code has not needed before."""
     sampler.require(BYTE_COUNT, is_observed=reader.counts_bytes)
     function = reader.shape
-    if not (sample.malformed and isinstance(function, _Function)):
+    if not (sample.malformed and isinstance(function, Buffered)):
         return reader
     # With one error for both, a caller cannot know whether to wait for more bytes or to give up.
     error = sampler.attempt(functools.partial(function.call_with, sample.malformed))
@@ -112,13 +111,13 @@ def _attempt_closest_shape(sampler: Sampler, sample: Sample) -> None:
     outcome = sampler.attempt(functools.partial(code, stream))
     if isinstance(outcome, AttributeError) and outcome.obj is stream:  # it wants a stream
         call = f"calling {name} twice on a stream of {stream!r}"
-        sampler.attempt(functools.partial(_read_twice, code, _Stream([stream])), description=call)
+        sampler.attempt(functools.partial(_read_twice, code, Stream([stream])), description=call)
     else:
         sampler.sample(stream)
 
 
-def _read_twice(code: Code, stream: _Stream) -> list[object]:
-    take = _taking(code, _AsyncStream(stream) if code.is_asynchronous else stream)
+def _read_twice(code: Code, stream: Stream) -> list[object]:
+    take = _taking(code, AsyncStream(stream) if code.is_asynchronous else stream)
     return [take(), take()]
 
 
@@ -162,27 +161,25 @@ def _extend(code: Code, values: list[object], result: Any, chunks: Sequence[byte
             return
 
 
-def _fed(sampler: Sampler, _sample: Sample) -> Iterator[Reader]:
-    """Yield readers for an object with `feed`, which returns the values or has a method for it."""
-    code = sampler.code
+@dataclasses.dataclass(frozen=True, slots=True)
+class Fed:
+    """An object that is fed with chunks, and returns the values or has a method for that."""
 
-    def make() -> Any:
-        function: Any = code.bound()
-        return function.__self__ if code.is_method else code.call(function, may_reject=False)
+    code: Code
+    feed: str
+    getter: str = ""
+    is_single: bool = False
+    """Whether the getter returns one value at a time."""
 
-    instance = sampler.attempt(make)
-    feed = code.name.qualname.rpartition(".")[2] if code.is_method else "feed"
-    if not callable(getattr(instance, feed, None)):
-        return
-
-    def read(getter: str, is_single: bool, chunks: Sequence[bytes], values: list[object]) -> None:
-        parser = make()
-        take = functools.partial(code.call, getattr(parser, getter or feed))
-        nothing, waiting = _nothing(take) if is_single else (None, None)
+    def __call__(self, chunks: Sequence[bytes], values: list[object]) -> None:
+        """Read the chunks with a new object."""
+        code, parser = self.code, _instance(self.code)
+        take = functools.partial(code.call, getattr(parser, self.getter or self.feed))
+        nothing, waiting = _nothing(take) if self.is_single else (None, None)
         for chunk in chunks:
-            result = code.call(getattr(parser, feed), chunk)
-            if not is_single:
-                _extend(code, values, take() if getter else result, chunks)
+            result = code.call(getattr(parser, self.feed), chunk)
+            if not self.is_single:
+                _extend(code, values, take() if self.getter else result, chunks)
                 continue
             # A getter that never runs dry returns more values than there are bytes.
             for _ in range(sum(map(len, chunks)) + 1):
@@ -191,21 +188,38 @@ def _fed(sampler: Sampler, _sample: Sample) -> Iterator[Reader]:
                     break
                 values.append(value)
 
-    yield Reader("feed(bytes) -> values", functools.partial(read, "", False), resumes=True)
+    def nothing(self) -> tuple[object, type[Exception] | None]:
+        """Return the result or the exception of a new object's getter."""
+        getter = getattr(_instance(self.code), self.getter)
+        return _nothing(functools.partial(self.code.call, getter))
+
+
+def _instance(code: Code) -> Any:
+    function: Any = code.bound()
+    return function.__self__ if code.is_method else code.call(function, may_reject=False)
+
+
+def _fed(sampler: Sampler, _sample: Sample) -> Iterator[Reader]:
+    """Yield readers for an object with `feed`, which returns the values or has a method for it."""
+    code = sampler.code
+    instance = sampler.attempt(functools.partial(_instance, code))
+    feed = code.name.qualname.rpartition(".")[2] if code.is_method else "feed"
+    if not callable(getattr(instance, feed, None)):
+        return
+    yield Reader("feed(bytes) -> values", Fed(code, feed), resumes=True)
     names = [name for name in dir(instance) if not name.startswith("_") and name != feed]
     for name in (*names, "__iter__"):
         if inspect.isroutine(inspect.getattr_static(instance, name, None)):
             with_getter = f"feed(bytes); {name}() ->"
-            shape = functools.partial(read, name, False)
-            yield Reader(f"{with_getter} values", shape, resumes=True)
+            yield Reader(f"{with_getter} values", Fed(code, feed, name), resumes=True)
+            shape = Fed(code, feed, name, is_single=True)
             try:
-                nothing, _ = _nothing(functools.partial(code.call, getattr(make(), name)))
+                nothing, _ = shape.nothing()
             except Exception:  # then the method is no getter
                 continue
             if nothing is True:  # every caller would take this for a value
                 continue
             is_ambiguous = nothing is None or nothing is False
-            shape = functools.partial(read, name, True)
             yield Reader(f"{with_getter} value", shape, resumes=True, hides_null=is_ambiguous)
 
 
@@ -217,7 +231,7 @@ def _nothing(take: Callable[[], object]) -> tuple[object, type[Exception] | None
         return _END, type(rejection.error)
 
 
-class _Progress(enum.Enum):
+class Progress(enum.Enum):
     """The ways in which a function reports how much of its buffer it has read."""
 
     COUNT = enum.auto()
@@ -226,19 +240,22 @@ class _Progress(enum.Enum):
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class _Function:
+class Buffered:
     """A function that returns the first message of a buffer, or all complete ones."""
 
-    call: Callable[[bytes | bytearray], object]
-    progress: _Progress
+    code: Code
+    progress: Progress
     index: int = 0
     """The position of the count or the rest in the result."""
     size: int = 0
     """The number of parts of a result."""
     returns_all: bool = False
     waiting: type[Exception] | None = None
+    offset: tuple[int, ...] = ()
+    """The argument after the buffer, if the function takes the offset at which to start."""
 
     def __call__(self, chunks: Sequence[bytes], values: list[object]) -> None:
+        """Call the function whenever the buffer has grown or a message has been removed."""
         buffer = b""
         for chunk in chunks:
             buffer += chunk
@@ -256,20 +273,21 @@ class _Function:
 
     def call_with(self, buffer: bytes) -> object:
         """Call the function once, with the type of buffer that it takes."""
-        return self.call(bytearray(buffer) if self.progress is _Progress.IN_PLACE else buffer)
+        given = bytearray(buffer) if self.progress is Progress.IN_PLACE else buffer
+        return self.code(given, *self.offset)
 
     def _next(self, buffer: bytes) -> tuple[int, object]:
         """Return the number of bytes that one call has used, and its value."""
-        given = bytearray(buffer) if self.progress is _Progress.IN_PLACE else buffer
-        result = _unless_waiting(self.waiting, functools.partial(self.call, given))
-        if self.progress is _Progress.IN_PLACE:
+        given = bytearray(buffer) if self.progress is Progress.IN_PLACE else buffer
+        result = _unless_waiting(self.waiting, functools.partial(self.code, given, *self.offset))
+        if self.progress is Progress.IN_PLACE:
             return (0, None) if result is _END else (len(buffer) - len(given), result)
         fields = parts(result)
         if len(fields) != self.size:
             return 0, None
         progress = fields.pop(self.index)
         value = fields[0] if len(fields) == 1 else tuple(fields)
-        if self.progress is _Progress.REST and isinstance(progress, bytes | bytearray | memoryview):
+        if self.progress is Progress.REST and isinstance(progress, bytes | bytearray | memoryview):
             return len(buffer) - len(progress), value
         # Some parsers return a count of -1 or None for an incomplete message.
         return (progress, value) if isinstance(progress, int) and progress != -1 else (0, None)
@@ -279,11 +297,8 @@ def _with_progress(sampler: Sampler, sample: Sample) -> Iterator[Reader]:
     """Yield readers for a function that takes a buffer, and maybe the offset at which to start."""
     stream = sample.first + sample.second
     code = sampler.code
-    ways: dict[str, Callable[[Any], object]] = {
-        "parse(bytes)": code,
-        "parse(bytes, offset)": lambda buffer: code(buffer, 0),
-    }
-    for way, call in ways.items():
+    for way, offset in (("parse(bytes)", ()), ("parse(bytes, offset)", (0,))):
+        call = functools.partial(_with_offset, code, offset)
         result = sampler.attempt(functools.partial(call, stream), shape=way)
         if isinstance(result, Exception):
             continue
@@ -292,110 +307,58 @@ def _with_progress(sampler: Sampler, sample: Sample) -> Iterator[Reader]:
         for (index, field), returns_all in itertools.product(enumerate(fields), (False, True)):
             used = len(stream) if returns_all else len(sample.first)
             if field in (used, stream[used:]):
-                progress = _Progress.COUNT if field == used else _Progress.REST
-                shape = _Function(call, progress, index, len(fields), returns_all, waiting)
+                progress = Progress.COUNT if field == used else Progress.REST
+                shape = Buffered(code, progress, index, len(fields), returns_all, waiting, offset)
                 results = ["values" if returns_all else "value"]
                 results.insert(index, progress.name.lower())
                 yield Reader(f"{way} -> {', '.join(results)}", shape)
     waiting = _waiting(lambda data: code(bytearray(data)), sample)
     for returns_all in (False, True):
         name = f"parse(bytearray) -> {'values' if returns_all else 'value'}"
-        yield Reader(name, _Function(code, _Progress.IN_PLACE, 0, 0, returns_all, waiting))
+        yield Reader(name, Buffered(code, Progress.IN_PLACE, 0, 0, returns_all, waiting))
 
 
-class _Stream(io.BytesIO):
-    """A file and a socket in one. Like a socket, `recv` returns at most the rest of a chunk."""
-
-    def __init__(self, chunks: Sequence[bytes]) -> None:
-        super().__init__(b"".join(chunks))
-        self._ends = list(itertools.accumulate(map(len, chunks), initial=0))
-        self.has_ended = False
-        """Whether a read has asked for more bytes than were left."""
-
-    def __repr__(self) -> str:
-        return f"io.BytesIO({self.getvalue()!r})"
-
-    def read(self, size: int | None = -1, /) -> bytes:
-        data = super().read(size)
-        self.has_ended |= size is None or not 0 <= size <= len(data)
-        return data
-
-    def readline(self, size: int | None = -1, /) -> bytes:
-        line = super().readline(size)
-        self.has_ended |= not line.endswith(b"\n") and self.tell() == self._ends[-1]
-        return line
-
-    def recv(self, size: int, _flags: int = 0, /) -> bytes:
-        end = next((end for end in self._ends if end > self.tell()), None)
-        return self.read(size if end is None else min(size, end - self.tell()))
+def _with_offset(code: Code, offset: tuple[int, ...], buffer: bytes) -> object:
+    return code(buffer, *offset)
 
 
-class _AsyncStream:
-    """The reading methods of `asyncio.StreamReader`."""
+@dataclasses.dataclass(frozen=True, slots=True)
+class Streamed:
+    """Code that takes a file, a socket or an asyncio stream."""
 
-    def __init__(self, stream: _Stream) -> None:
-        self._stream = stream
+    code: Code
+    is_async: bool
+    at_end: list[object] | None = None
+    """The flattened result for an empty stream, if that is no None."""
 
-    def __repr__(self) -> str:
-        return f"<StreamReader of {self._stream.getvalue()!r}>"
-
-    def getvalue(self) -> bytes:
-        return self._stream.getvalue()
-
-    async def read(self, n: int = -1) -> bytes:
-        return self._stream.read() if n < 0 else self._stream.recv(n)
-
-    async def readline(self) -> bytes:
-        return self._stream.readline()
-
-    async def readexactly(self, n: int) -> bytes:
-        if n < 0:
-            raise ValueError("readexactly size can not be less than zero")
-        return self._complete(self._stream.read(n), n)
-
-    async def readuntil(self, separator: bytes = b"\n") -> bytes:
-        start = self._stream.tell()
-        end = self._stream.getvalue().find(separator, start)
-        return self._complete(self._stream.read(-1 if end < 0 else end + len(separator) - start))
-
-    def at_eof(self) -> bool:
-        return self._stream.tell() == len(self._stream.getbuffer())
-
-    def _complete(self, data: bytes, expected: int | None = None) -> bytes:
-        if self._stream.has_ended:
-            import asyncio
-
-            raise asyncio.IncompleteReadError(data, expected)
-        return data
-
-
-def _streamed(sampler: Sampler, _sample: Sample) -> Iterator[Reader]:
-    """Yield readers for code that takes a file, a socket or an asyncio stream."""
-    code = sampler.code
-
-    def read(is_async: bool, at_end: object, chunks: Sequence[bytes], values: list[object]) -> None:
-        stream = _Stream(chunks)
-        given = _AsyncStream(stream) if is_async else stream
+    def __call__(self, chunks: Sequence[bytes], values: list[object]) -> None:
+        """Read the chunks from a stream that ends after them."""
+        stream = Stream(chunks)
+        given = AsyncStream(stream) if self.is_async else stream
         try:
-            take = _taking(code, given)
+            take = _taking(self.code, given)
             for _ in range(len(stream.getvalue()) + 1):
                 value = take()
                 if isinstance(value, Iterator | AsyncIterator):
-                    _extend(code, values, value, chunks)
+                    _extend(self.code, values, value, chunks)
                     return
-                if stream.has_ended and flattened(value) in (at_end, flattened(None)):
+                if stream.has_ended and flattened(value) in (self.at_end, flattened(None)):
                     return
                 values.append(value)
         except (RejectionError, EOFError):
             if not stream.has_ended:
                 raise
 
+
+def _streamed(sampler: Sampler, _sample: Sample) -> Iterator[Reader]:
+    """Yield readers for code that takes a file, a socket or an asyncio stream."""
+    code = sampler.code
     # A compiled or decorated coroutine function looks like a plain one.
     for is_async in dict.fromkeys((code.is_asynchronous, True)):
         empty: list[object] = []
         with contextlib.suppress(Exception):  # the checks report a crash at the end of a stream
-            read(is_async, None, (), empty)
-        shape = functools.partial(read, is_async, flattened(empty[0]) if empty else None)
+            Streamed(code, is_async)((), empty)
+        shape = Streamed(code, is_async, flattened(empty[0]) if empty else None)
         yield Reader("async read(stream)" if is_async else "read(stream)", shape)
 
 
@@ -408,22 +371,34 @@ def _taking(code: Code, stream: object) -> Callable[[], object]:
     return functools.partial(code.call, code.bound(), stream)
 
 
-def _whole(sampler: Sampler, sample: Sample) -> Iterator[Reader]:
-    """Yield readers for a function that does not report how many bytes it has used."""
-    code = sampler.code
-    waiting = _waiting(code, sample)
+@dataclasses.dataclass(frozen=True, slots=True)
+class Whole:
+    """A function that does not report how many bytes it has used."""
 
-    def read_all(chunks: Sequence[bytes], values: list[object]) -> None:
-        _unless_waiting(waiting, lambda: _extend(code, values, code(b"".join(chunks)), chunks))
+    code: Code
+    waiting: type[Exception] | None
+    split: Callable[[bytes], list[bytes]] | None = None
+    """The function that finds the messages, if the code takes one at a time."""
 
-    def read_each(chunks: Sequence[bytes], values: list[object]) -> None:
-        for message in sample.split(b"".join(chunks)):
-            value = _unless_waiting(waiting, functools.partial(code, message))
+    def __call__(self, chunks: Sequence[bytes], values: list[object]) -> None:
+        """Read the joined chunks."""
+        code, stream = self.code, b"".join(chunks)
+        if self.split is None:
+            _unless_waiting(self.waiting, lambda: _extend(code, values, code(stream), chunks))
+            return
+        for message in self.split(stream):
+            value = _unless_waiting(self.waiting, functools.partial(code, message))
             if value is _END or value is None:
                 return
             values.append(value)
 
-    yield Reader("parse(bytes) -> values", read_all)
+
+def _whole(sampler: Sampler, sample: Sample) -> Iterator[Reader]:
+    """Yield readers for a function that does not report how many bytes it has used."""
+    code = sampler.code
+    waiting = _waiting(code, sample)
+    yield Reader("parse(bytes) -> values", Whole(code, waiting))
     result = sampler.attempt(functools.partial(code, sample.first))
     if not isinstance(result, Exception) and not only_holds(result, sample.first):
-        yield Reader("parse(message) -> value", read_each, counts_bytes=False, hides_null=True)
+        shape = Whole(code, waiting, sample.split)
+        yield Reader("parse(message) -> value", shape, counts_bytes=False, hides_null=True)

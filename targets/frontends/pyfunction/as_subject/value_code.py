@@ -1,0 +1,36 @@
+"""Writes the Python code that names the user's classes, and takes their values apart."""
+
+from __future__ import annotations
+
+import types
+from collections.abc import Mapping
+from typing import Final
+
+from fuzzfarm.targets.toolkit.literals import literal
+
+_FIELDS: Final = (types.MemberDescriptorType, types.GetSetDescriptorType)
+
+
+def class_name(kind: type, imports: list[str]) -> str:
+    """Return the name of a class or else of its first importable base, and add its import."""
+    kind = next(base for base in kind.__mro__ if "<" not in base.__qualname__)
+    if kind.__module__ != "builtins":
+        imports.append(f"from {kind.__module__} import {kind.__qualname__.partition('.')[0]}")
+    return kind.__qualname__
+
+
+def part_sources(value: object, source: str) -> list[str]:
+    """Return an expression for each of the `values.parts` of a value that `source` gives.
+
+    >>> part_sources((1, 2), "result"), part_sources({"used": 2}, "result")
+    (['result[0]', 'result[1]'], ['"used"', 'result["used"]'])
+    """
+    if isinstance(value, Mapping):
+        return [part for key in map(literal, value) for part in (key, f"{source}[{key}]")]
+    if isinstance(value, list | tuple):
+        return [f"{source}[{index}]" for index in range(len(value))]
+    names = [*getattr(value, "__dict__", ())]
+    for kind in reversed(type(value).__mro__):
+        fields = (name for name, member in vars(kind).items() if isinstance(member, _FIELDS))
+        names += (name for name in fields if not name.startswith("__"))
+    return [f"{source}.{name}" for name in names]
