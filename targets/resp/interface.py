@@ -7,20 +7,22 @@ parts of a frame in its values.
 
 from __future__ import annotations
 
-import contextlib
 import dataclasses
 import enum
 import re
-from collections.abc import Callable, Iterable, Mapping
-from typing import Any, Final, Protocol
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol
 
 from fuzzfarm.targets.resp.inputs.flaws import Flaw
 from fuzzfarm.targets.resp.inputs.frames import Frame, ProtocolError
 from fuzzfarm.targets.resp.reference.parser import Limits
+from fuzzfarm.targets.toolkit import attempts, notes
 from fuzzfarm.targets.toolkit.deviations import Exemption, declare
 from fuzzfarm.targets.toolkit.features import feature
 
-_NO_RULE: Final = contextlib.nullcontext()
+if TYPE_CHECKING:
+    from fuzzfarm.targets.frontends.pyfunction.as_subject.readers import Reader
+
 _RESP3_TYPE_BYTE: Final = re.compile(rb"[_,#(!=%~>|]")
 
 
@@ -172,10 +174,8 @@ class Implementation:
     style: Style = dataclasses.field(default_factory=Style)
     is_exact: bool = True
     """Whether `read` returns frames, which can also be compared with each other."""
-    require_demands: Callable[[bytes, ParseOutcome], None] | None = None
-    """The oracle of `parse`. As a field, it stays out of the exported tests of other subjects."""
-    cost_rule: contextlib.AbstractContextManager[None] = _NO_RULE
-    """The rule for its cost, which is a field for the same reason."""
+    reader: Reader | None = None
+    """The user's code, if that is the parser."""
     limits: Limits | None = None
     """The limits of a parser that follows the contract in `scan.py` exactly, and None for
     others."""
@@ -241,6 +241,15 @@ def modes(subject: Implementation, data: bytes) -> tuple[Implementation, ...]:
     return (subject, *[variant for variant in subject.variants if not variant.resp3])
 
 
-def run(subject: Implementation, chunks: Iterable[bytes]) -> ParseOutcome:
+class Sent(NamedTuple):
+    """The chunks that a check has sent to one mode of a parser."""
+
+    subject: Implementation
+    chunks: Sequence[bytes]
+
+
+def run(subject: Implementation, chunks: Sequence[bytes]) -> ParseOutcome:
     """Parse one stream. An exception that the subject does not document propagates."""
+    if notes.is_recording():
+        attempts.record(Sent(subject, chunks))
     return subject.read(chunks)

@@ -7,7 +7,7 @@ import itertools
 import zlib
 from collections.abc import Iterator
 
-from fuzzfarm.targets.resp.checks import demands, outcomes, rules
+from fuzzfarm.targets.resp.checks import demands, outcomes, rules, validity
 from fuzzfarm.targets.resp.checks.deviations import not_a_command
 from fuzzfarm.targets.resp.checks.normalizing import view
 from fuzzfarm.targets.resp.checks.scan import is_broken, scan
@@ -22,11 +22,12 @@ Longer inputs would be too slow for parsers that restart the frame at every chun
 """
 MAX_CUTS = 24
 """The maximum number of cuts when an input is not fed byte by byte."""
+_PROPER = "of a proper stream"
 _WORDING = {
     "verdict": "the parser's error",
     "sequence of frames": "the parsed frames",
     "of a broken stream": "a malformed stream",
-    "of a proper stream": "a valid stream",
+    _PROPER: "a valid stream",
 }
 """The wording of each part of a crash key."""
 
@@ -70,13 +71,15 @@ def _require_same(
         return
     aspect, expected, actual = problem
     kind = _kind(data, subject)
-    raise Violation(
+    violation = Violation(
         f"chunks: splitting {_WORDING[kind]} changes {_WORDING[aspect]}",
         "the result for the unsplit stream is expected",
         key=f"chunks: the {aspect} depends on the chunks, {kind}",
         expected=expected,
         actual=actual,
     )
+    is_valid = all(map(validity.is_valid, validity.frames_for(subject, data)))
+    raise (rules.VALUES if is_valid and kind == _PROPER else rules.MALFORMED).broken(violation)
 
 
 def cuttings(data: bytes) -> Iterator[tuple[str, list[int]]]:
@@ -141,4 +144,4 @@ def _kind(data: bytes, subject: Implementation) -> str:
     """
     units = scan(data, resp3=subject.resp3)
     broken = any(map(is_broken, units)) or (subject.commands and any(map(not_a_command, units)))
-    return "of a broken stream" if broken else "of a proper stream"
+    return "of a broken stream" if broken else _PROPER

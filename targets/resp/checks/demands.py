@@ -21,6 +21,7 @@ from fuzzfarm.targets.resp.checks.specification import (
     Node,
     messages,
 )
+from fuzzfarm.targets.resp.checks.validity import is_odd_push
 from fuzzfarm.targets.resp.inputs.flaws import NO_COMMANDS, Flaw
 from fuzzfarm.targets.resp.inputs.samples import INLINE, SAMPLES
 from fuzzfarm.targets.resp.interface import COMMANDS, Features, Style, Trait
@@ -83,7 +84,7 @@ def frames(data: bytes, features: Features, style: Style) -> list[FrameDemand]:
 
 def _needs(frame: FrameDemand) -> Iterator[str]:
     """Yield the features and traits that make a parser owe this frame."""
-    if _flaw_as_command(frame.message):
+    if flaw_as_command(frame.message):
         yield from ("reads", Trait.REPLIES)
     for node in frame.message.nodes:
         if node.form in RESP3_FORMS:
@@ -105,7 +106,7 @@ def _demand_for(message: Message, features: Features, style: Style) -> FrameDema
     nodes = message.nodes
     if malformed := _demand_for_flaw(message, features, style):
         return malformed
-    if message.is_unclear or any(map(_is_odd_push, nodes)):
+    if message.is_unclear or any(map(is_odd_push, nodes)):
         return FrameDemand(Demand.NOTHING, message)
     if excess := _excess(nodes, features):
         demand = Demand.NOT_RETURN if excess is rules.MAX_DEPTH else Demand.REJECT
@@ -122,7 +123,8 @@ def _demand_for(message: Message, features: Features, style: Style) -> FrameDema
     return FrameDemand(Demand.RETURN_OR_REJECT if is_optional else demand, message)
 
 
-def _flaw_as_command(message: Message) -> Flaw | None:
+def flaw_as_command(message: Message) -> Flaw | None:
+    """Return the reason why a frame is no command, or None."""
     first, *arguments = message.nodes
     if first.form != INLINE and not message.data.startswith(b"*"):
         return Flaw.NO_ARRAY
@@ -138,7 +140,7 @@ def _demand_for_flaw(message: Message, features: Features, style: Style) -> Fram
     """Return the demand for a frame that is malformed or no command, and None for any other."""
     flaw, last = message.flaw, message.nodes[-1]
     if features.reads == COMMANDS:
-        as_command = _flaw_as_command(message)
+        as_command = flaw_as_command(message)
         if flaw is None or as_command is Flaw.NO_ARRAY:
             flaw = as_command
     if flaw is None:
@@ -181,15 +183,6 @@ def _described(flaw: Flaw, last: Node) -> str:
     if flaw in _NUMBERS and last.form not in ",(":
         return "a line that is no number"
     return "an invalid type or value"
-
-
-def _is_odd_push(node: Node) -> bool:
-    """Return whether a push is inside another frame, or does not begin with its kind."""
-    if node.form != ">":
-        return False
-    if node.depth or not node.children:
-        return True
-    return node.children[0].form not in ("+", "$") or not node.children[0].data.isalpha()
 
 
 def _looks_like_nothing(node: Node) -> bool:

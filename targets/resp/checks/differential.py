@@ -5,15 +5,20 @@ from __future__ import annotations
 import functools
 import re
 from collections.abc import Callable
-from typing import Final
+from decimal import Decimal
+from typing import Final, NamedTuple
 
+from fuzzfarm.targets.resp.checks import rules, validity
 from fuzzfarm.targets.resp.checks.deviations import comparable, is_negative, repeated_keys
-from fuzzfarm.targets.resp.checks.normalizing import view
-from fuzzfarm.targets.resp.checks.scan import Unit, scan
+from fuzzfarm.targets.resp.checks.normalizing import Item, view
+from fuzzfarm.targets.resp.checks.scan import BIG_NUMBER, Unit, scan
 from fuzzfarm.targets.resp.checks.scan import number as parsed
-from fuzzfarm.targets.resp.interface import Implementation, ParseOutcome, modes, run
+from fuzzfarm.targets.resp.checks.specification import OLD_NULLS, Message, messages
+from fuzzfarm.targets.resp.interface import Implementation, ParseOutcome, Sent, modes, run
+from fuzzfarm.targets.toolkit import attempts
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.rules import Rule
 
 KINDS: Final = {
     ord("+"): "simple",
@@ -34,6 +39,15 @@ KINDS: Final = {
 }
 _SUBJECT_DOES: Final = {"accepts": "accepts", "refuses": "rejects", "waits": "waits for more of"}
 _BASELINE_DOES: Final = {**_SUBJECT_DOES, "waits": "considers incomplete"}
+
+
+class Disagreement(NamedTuple):
+    """The facts of a frame on which two parsers differ."""
+
+    place: slice
+    """The bytes of the input that make up the frame."""
+    is_silent: bool
+    """Whether only the data of a frame that every parser must read differs, so that nothing warns."""
 
 
 def check(data: bytes, subject: Implementation) -> None:
@@ -72,77 +86,142 @@ def _compare(
         note(f"sent to {subject.name} and {baseline.name}", data)
     ours = run(subject, (data,))
     try:
-        theirs = run(baseline, (data,))
+        theirs = baseline.read((data,))
     except Exception:  # a crash of the baseline is found when it is fuzzed as the subject
         return
     odd = next((at for at in range(count) if _has_negative_length(units[at])), None)
     if odd is None or baseline.limits is None:
-        _require_equal(ours, theirs, units[:count], subject, baseline)
+        _require_equal(data, (ours, theirs), units[:count], subject, baseline)
         return
     # Only the reference owes a null for such a length. Another parser may as well reject it.
     if odd:
         _compare(data[: units[odd].start], units[:odd], subject, baseline)
+        attempts.record(Sent(subject, (data,)))
     if ours.error is not None and len(ours.frames) <= odd:
         return
     try:
-        _require_equal(ours, theirs, units[:count], subject, baseline)
+        _require_equal(data, (ours, theirs), units[:count], subject, baseline)
     except Violation as violation:
         merges = subject.merges | baseline.merges
         read, null = (view(each.frames[odd : odd + 1], merges) for each in (ours, theirs))
         if read == null:
             raise
-        raise Violation(
+        misreading = Violation(
             f"differential: {subject.name} takes a negative length for a real one",
             "an error or a null is expected",
             key=violation.oracle,
             actual=ours,
-        ) from None
+        )
+        raise rules.MALFORMED.broken(misreading) from None
 
 
 def _has_negative_length(unit: Unit) -> bool:
-    """Return whether a frame has a length or a count below -1."""
+    """Return whether a frame has a length or a count that is negative, and no null."""
     return any(
-        is_negative(token) and (parsed(token.line or b"") or 0) < -1 for token in unit.tokens
+        is_negative(token) and (parsed(token.line or b"") or 0) < -(token.kind in b"$*")
+        for token in unit.tokens
     )
 
 
 def _require_equal(
-    ours: ParseOutcome,
-    theirs: ParseOutcome,
+    data: bytes,
+    outcomes: tuple[ParseOutcome, ParseOutcome],
     units: list[Unit],
     subject: Implementation,
     baseline: Implementation,
 ) -> None:
+    ours, theirs = outcomes
     pair = f"differential: {subject.name} against {baseline.name}"
     merges = subject.merges | baseline.merges
     for number, frames in enumerate(zip(ours.frames, theirs.frames, strict=False)):
         seen, expected = (view((frame,), merges) for frame in frames)
         if seen == expected:
             continue
-        at = next(at for at in range(len(seen)) if seen[at] != expected[at])
+        unit = units[min(number, len(units) - 1)]
+        at = first_difference(seen, expected, unit)
+        if at is None:
+            continue
         repeated = number < len(units) and repeated_keys(units[number])
         kinds = "in a map of equal keys" if repeated else f"{seen[at][0]} for {expected[at][0]}"
-        raise Violation(
+        frame = _frame_of(data, unit)
+        is_silent = len(ours.frames) == len(theirs.frames) and not _may_reject(subject, frame)
+        violation = Violation(
             f"differential: {subject.name} returns a different value than {baseline.name}"
             + (" for a map with duplicate keys" if repeated else ""),
             f"item {at} of frame {number}",
             key=f"{pair}: another value: {kinds}",
             expected=expected[at],
             actual=seen[at],
+            facts=Disagreement(slice(unit.start, unit.end), is_silent and units[-1].complete),
         )
+        raise _rule_for(frame).broken(violation)
     our_verdict, their_verdict = _verdict(ours, theirs), _verdict(theirs, ours)
     if our_verdict != their_verdict:
         # The parsers disagree on the first frame that one of them has not returned.
         unit = units[min(len(ours.frames), len(theirs.frames), len(units) - 1)]
+        frame = _frame_of(data, unit)
+        if our_verdict == "refuses" and _may_reject(subject, frame):
+            return
+        if their_verdict == "refuses" and not _must_reject(subject, frame):
+            return
         cause = _cause(unit, ours, theirs)
-        raise Violation(
+        violation = Violation(
             f"differential: {subject.name} {_SUBJECT_DOES[our_verdict]} a frame "
             f"that {baseline.name} {_BASELINE_DOES[their_verdict]}",
             unit.refusal or ours.error or theirs.error or f"the frame type is {cause}",
             key=f"{pair}: {our_verdict} where the other {their_verdict}: {cause}",
             expected=theirs,
             actual=ours,
+            facts=Disagreement(slice(unit.start, unit.end), is_silent=False),
         )
+        raise _rule_for(frame).broken(violation)
+
+
+def first_difference(seen: list[Item], expected: list[Item], unit: Unit) -> int | None:
+    """Return the index of the first item that differs, apart from the spelling of a big number."""
+    spellings = {token.line for token in unit.tokens if token.kind == BIG_NUMBER}
+    for at, (ours, theirs) in enumerate(zip(seen, expected, strict=False)):
+        if ours != theirs and not _is_same_big_number(ours, theirs, spellings):
+            return at
+    return None
+
+
+def _is_same_big_number(ours: Item, theirs: Item, spellings: set[bytes | None]) -> bool:
+    texts = [str(item[1]) for item in (ours, theirs)]
+    if ours[0] != theirs[0] or spellings.isdisjoint(text.encode() for text in texts):
+        return False
+    try:
+        return Decimal(texts[0]) == Decimal(texts[1])
+    except ArithmeticError:
+        return False
+
+
+def _frame_of(data: bytes, unit: Unit) -> Message:
+    return next(messages(data[unit.start :], validity.ALL_FORMS))
+
+
+def _rule_for(frame: Message) -> Rule:
+    return rules.VALUES if validity.is_valid(frame) else rules.MALFORMED
+
+
+def _may_reject(subject: Implementation, frame: Message) -> bool:
+    """Return whether the specification lets a parser reject a frame that the reference reads."""
+    if not validity.is_valid(frame):
+        return True
+    # RESP3 has a null of its own.
+    unknown = OLD_NULLS - subject.style.forms if subject.resp3 else frozenset()
+    return any(node.form in unknown for node in frame.nodes)
+
+
+def _must_reject(subject: Implementation, frame: Message) -> bool:
+    """Return whether it is a finding that a parser does not reject what another one rejects."""
+    if not _may_reject(subject, frame):
+        return True  # one of the two is wrong
+    last = frame.nodes[-1]
+    is_streamed = last.data == b"?" and last.form in "$*%~"
+    # A parser may read a whole line before it looks at it. The reference follows its contract.
+    is_evident = frame.flaw is not None and last.has_header and not is_streamed
+    return is_evident and subject.limits is None
 
 
 def _verdict(outcome: ParseOutcome, other: ParseOutcome) -> str:

@@ -3,6 +3,7 @@ linearly."""
 
 from __future__ import annotations
 
+from fuzzfarm.targets.resp.checks import outcomes, rules
 from fuzzfarm.targets.resp.checks.resource_bounds import require_linear, require_small
 from fuzzfarm.targets.resp.checks.scan import Unit, scan
 from fuzzfarm.targets.resp.interface import Implementation, ParseOutcome, modes, run
@@ -25,22 +26,25 @@ def check(data: bytes, subject: Implementation) -> None:
 
 def _check(data: bytes, subject: Implementation) -> None:
     outcome = run(subject, (data,))
-    if subject.require_demands is not None:
-        subject.require_demands(data, outcome)
+    if not subject.is_exact:
+        outcomes.require(data, outcome, subject.features, subject.style)
     if subject.serves and outcome.error is not None:
-        _require_harmless(outcome.error)
+        with rules.ERROR_TEXTS:
+            _require_harmless(outcome.error)
     if subject.limits is not None:
         units = scan(data, resp3=subject.resp3, limits=subject.limits, with_tokens=False)
-        _require_verdict(subject, outcome, units)
+        with rules.CONTRACT:
+            _require_verdict(subject, outcome, units)
     if not subject.features.linear:
         return
+    cost_rule = rules.COSTS if subject.is_exact else rules.LINEAR
     # Measuring is far slower than parsing, so a worker samples. A replay measures every input.
     if resource.due():
         units = scan(data, resp3=subject.resp3, limits=subject.limits or CONTRACT)
-        with subject.cost_rule:
+        with cost_rule:
             require_linear(subject, data, units)
     elif resource.due_peak():
-        with subject.cost_rule:
+        with cost_rule:
             require_small(subject, data)
 
 

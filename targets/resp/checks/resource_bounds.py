@@ -6,14 +6,15 @@ stream, which is fed both in one piece and in many chunks.
 
 from __future__ import annotations
 
+import enum
 import itertools
 import math
 from collections.abc import Iterator
-from typing import Final
+from typing import Final, NamedTuple
 
 from fuzzfarm.targets.resp.checks.scan import Unit
-from fuzzfarm.targets.resp.interface import Implementation, run
-from fuzzfarm.targets.toolkit import resource
+from fuzzfarm.targets.resp.interface import Implementation, Sent, run
+from fuzzfarm.targets.toolkit import attempts, resource
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -43,17 +44,40 @@ _EXCESS: Final = {
 }
 
 
+class Derivation(enum.StrEnum):
+    """The ways to make a stream from an input, as crash keys name them."""
+
+    AS_SENT = "as sent"
+    IN_CHUNKS = "in chunks"
+    REPEATED = "frames repeated"
+    REPEATED_IN_CHUNKS = "frames repeated, in chunks"
+    PAYLOAD = "as payload"
+    PAYLOAD_IN_CHUNKS = "as payload, in chunks"
+
+
+class Excess(NamedTuple):
+    """The facts of a cost beyond its bound."""
+
+    derivation: Derivation
+    use: resource.Use
+
+
+def use_of(subject: Implementation, chunks: tuple[bytes, ...]) -> resource.Use:
+    """Return the cost of reading a stream."""
+    attempts.record(Sent(subject, chunks))
+    # A quadratic parser could run for minutes, so counting stops just above the bound.
+    return resource.measure(
+        lambda: subject.read(itertools.takewhile(_goes_on, chunks)),
+        subject.modules,
+        enough_lines=WORK.at(sum(map(len, chunks))) + 1,
+    )
+
+
 def require_linear(subject: Implementation, data: bytes, units: list[Unit]) -> None:
     """Raise Violation if the subject exceeds a bound on `data` or on a stream derived from it."""
     for derivation, chunks in _streams(subject, data, units):
         received = sum(map(len, chunks))
-
-        def once(chunks: tuple[bytes, ...] = chunks) -> object:
-            return run(subject, itertools.takewhile(_goes_on, chunks))
-
-        # A quadratic parser could run for minutes, so counting stops just above the bound.
-        enough = WORK.at(received) + 1
-        use = resource.measure(once, subject.modules, enough_lines=enough)
+        use = use_of(subject, chunks)
         for cost, used, bound in (
             ("work", use.lines, WORK),
             ("bytes allocated", use.volume_bytes, VOLUME),
@@ -66,6 +90,7 @@ def require_linear(subject: Implementation, data: bytes, units: list[Unit]) -> N
                     f"{used:,} for {received:,} bytes in {len(chunks)} chunk(s), "
                     f"but the limit is {bound.fixed:,} + {bound.per_byte} per byte",
                     key=f"resources: {cost} not linear in the bytes received, {derivation}",
+                    facts=Excess(derivation, use),
                 )
 
 
@@ -84,17 +109,18 @@ def require_small(subject: Implementation, data: bytes) -> None:
             f"{used:,} for {len(data):,} bytes, "
             f"but the limit is {PEAK.fixed:,} + {PEAK.per_byte} per byte",
             key="resources: peak memory not linear in the bytes received, as sent",
+            facts=Excess(Derivation.AS_SENT, resource.Use(0, 0, used)),
         )
 
 
 def _streams(
     subject: Implementation, data: bytes, units: list[Unit]
-) -> Iterator[tuple[str, tuple[bytes, ...]]]:
+) -> Iterator[tuple[Derivation, tuple[bytes, ...]]]:
     """Yield the chunks of each stream to measure, after its name in crash keys."""
-    yield "as sent", (data,)
+    yield Derivation.AS_SENT, (data,)
     # The adapter restarts a blocking parser for each chunk, and that cost is not the parser's.
     if subject.resumes and CHUNKS <= len(data) <= CHUNKED_BYTES:
-        yield "in chunks", pieces(data)
+        yield Derivation.IN_CHUNKS, pieces(data)
     complete = [unit for unit in units if unit.complete]
     if complete and complete[-1].end <= PUMPED_BYTES // 2:
         frames = data[: complete[-1].end]
@@ -103,15 +129,15 @@ def _streams(
         if not subject.commands:
             # One long array reveals a parser that starts over, or copies, for each element.
             repeated = b"*%d\r\n" % (times * len(complete)) + repeated
-        yield "frames repeated", (repeated,)
+        yield Derivation.REPEATED, (repeated,)
         if subject.resumes:
-            yield "frames repeated, in chunks", pieces(repeated)
+            yield Derivation.REPEATED_IN_CHUNKS, pieces(repeated)
     if 0 < len(data) <= PUMPED_BYTES // 2:
         payload = data * (PUMPED_BYTES // len(data))
         bulk = b"*1\r\n$%d\r\n%b\r\n" % (len(payload), payload)
-        yield "as payload", (bulk,)
+        yield Derivation.PAYLOAD, (bulk,)
         if subject.resumes:
-            yield "as payload, in chunks", pieces(bulk)
+            yield Derivation.PAYLOAD_IN_CHUNKS, pieces(bulk)
 
 
 def pieces(data: bytes) -> tuple[bytes, ...]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Final
+from typing import Final, NamedTuple
 
 from fuzzfarm.targets.resp.checks import demands, outcomes, rules, values
 from fuzzfarm.targets.resp.checks.normalizing import view
@@ -29,6 +29,14 @@ _LOOK_ALIKES: Final = (
     ),
 )
 """Frames that hold the same data, and that a parser must still distinguish."""
+
+
+class LookAlikes(NamedTuple):
+    """The facts of two different frames that have given the same value."""
+
+    description: str
+    first: bytes
+    second: bytes
 
 
 def check(data: bytes, subject: Implementation) -> None:
@@ -108,6 +116,7 @@ def _require_distinct(pair: tuple[str, bytes, bytes], subject: Implementation) -
             f"the parser returns the same value for {description}",
             f"{streams[0]!r} and {streams[1]!r} both give {shown(first[0])}",
             key=values.NULL if b"-1" in streams[0] else None,
+            facts=LookAlikes(*pair),
         )
 
 

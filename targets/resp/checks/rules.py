@@ -7,6 +7,7 @@ from typing import Final
 from fuzzfarm.targets.toolkit.rules import Rule, Severity
 
 _SPECIFICATION: Final = "the Redis serialization protocol specification"
+_REDIS_PY: Final = "the documentation of redis-py"
 _DECLARED: Final = "the subject's declaration"
 
 VALUES: Final = Rule(
@@ -87,4 +88,46 @@ LINEAR: Final = Rule(
     _DECLARED,
     Severity.RESOURCES,
     needs=("linear",),
+)
+
+# The following rules are for the built-in subjects only.
+MALFORMED: Final = Rule(
+    "malformed",
+    "A malformed frame causes an error, however it is split.",
+    _SPECIFICATION,
+    Severity.LENIENCY,
+)
+COSTS: Final = Rule(
+    "costs",
+    "A peer cannot cause work or memory out of proportion to the bytes that it sends.",
+    "the resource bounds of this target",
+    Severity.RESOURCES,
+)
+CONTRACT: Final = Rule(
+    "contract",
+    "The reference accepts and rejects the same frames as the scanner.",
+    "the contract of the reference",
+)
+ERROR_TEXTS: Final = Rule(
+    "error-texts", "A server's error message is one short line.", _SPECIFICATION
+)
+ONE_REPLY: Final = Rule(
+    "one-reply", "A server sends one well-formed and right reply to each command.", _SPECIFICATION
+)
+REPLY_DATA: Final = Rule(
+    "reply-data",
+    "A client returns all data of a well-formed reply, and raises an error reply.",
+    _REDIS_PY,
+)
+CLIENT_MODES: Final = Rule(
+    "client-modes", "The value of a reply does not depend on the client's mode.", _REDIS_PY
+)
+SUBSCRIBER: Final = Rule(
+    "subscriber", "A subscriber receives each message intact, and reads it only once.", _REDIS_PY
+)
+OWN_REPLY: Final = Rule(
+    "own-reply",
+    "A request never gets the reply to a cancelled one.",
+    "CVE-2023-28858",
+    Severity.SECURITY,
 )

@@ -6,9 +6,12 @@ commands.
 
 from __future__ import annotations
 
+import enum
 import zlib
 from collections.abc import Callable
+from typing import NamedTuple
 
+from fuzzfarm.targets.resp.checks import rules
 from fuzzfarm.targets.resp.inputs.frames import (
     NULL,
     Array,
@@ -21,6 +24,7 @@ from fuzzfarm.targets.resp.inputs.frames import (
 )
 from fuzzfarm.targets.resp.interface import Implementation
 from fuzzfarm.targets.resp.reference.parser import Decoder
+from fuzzfarm.targets.toolkit import attempts
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -37,6 +41,23 @@ server that fails it.
 """
 
 
+class Situation(enum.StrEnum):
+    """The kinds of request, as crash keys name them."""
+
+    ANY_INPUT = "to any input"
+    COMMANDS = "to proper commands"
+    UNKNOWN_COMMAND = "to an unknown command"
+    AFTER_ERROR = "after an error"
+
+
+class Request(NamedTuple):
+    """The bytes that were sent on one connection."""
+
+    data: bytes
+    commands: list[tuple[list[bytes], Wanted]] | None
+    """The commands in them with their replies, unless the bytes are arbitrary."""
+
+
 def check(data: bytes, subject: Implementation) -> None:
     """Raise Violation if a reply is malformed, missing or wrong.
 
@@ -44,13 +65,18 @@ def check(data: bytes, subject: Implementation) -> None:
     """
     if subject.serve is None:
         return
-    data = data[:MAX_SENT]
-    _replies("to any input", subject.serve(data))
+    with rules.ONE_REPLY:
+        _check(data[:MAX_SENT], subject.serve)
+
+
+def _check(data: bytes, serve: Serve) -> None:
+    attempts.record(Request(data, None))
+    _replies(Situation.ANY_INPUT, serve(data))
     cut = data[0] % len(data) if data else 0
     key, value = data[1 : 1 + cut], data[1 + cut :]
     _require(
-        subject.serve,
-        "to proper commands",
+        serve,
+        Situation.COMMANDS,
         [
             ([b"ECHO", value], value),
             ([b"SET", key, value], b"OK"),
@@ -63,15 +89,18 @@ def check(data: bytes, subject: Implementation) -> None:
         ],
     )
     if b"\r" in value or b"\n" in value:
-        _require(subject.serve, "to an unknown command", [([b"?" + value], Error)])
+        _require(serve, Situation.UNKNOWN_COMMAND, [([b"?" + value], Error)])
     # Excludes the empty input, which workers run first.
     if zlib.crc32(data) % AFTER_ERROR_EVERY == 1:
-        _require(subject.serve, "after an error", [([b"GET"], Error), ([b"PING"], b"PONG")])
+        _require(serve, Situation.AFTER_ERROR, [([b"GET"], Error), ([b"PING"], b"PONG")])
 
 
-def _require(serve: Serve, situation: str, commands: list[tuple[list[bytes], Wanted]]) -> None:
+def _require(
+    serve: Serve, situation: Situation, commands: list[tuple[list[bytes], Wanted]]
+) -> None:
     """Send the commands in `commands`, and raise Violation unless each gets its expected reply."""
     request = b"".join(encode(Array(tuple(map(Bulk, words)))) for words, _ in commands)
+    attempts.record(Request(request, commands))
     note("sent on a new connection", request)
     replies = _replies(situation, serve(request))
     if len(replies) != len(commands):
@@ -80,6 +109,7 @@ def _require(serve: Serve, situation: str, commands: list[tuple[list[bytes], Wan
             f"{len(replies)} replies to {len(commands)} commands",
             key=f"serve: {'more' if len(replies) > len(commands) else 'fewer'} replies {situation}",
             actual=replies,
+            facts=situation,
         )
     for (words, wanted), reply in zip(commands, replies, strict=True):
         if not _matches(reply, wanted):
@@ -89,20 +119,23 @@ def _require(serve: Serve, situation: str, commands: list[tuple[list[bytes], Wan
                 f"command {words}"[:300],
                 expected="any error reply" if wanted is Error else wanted,
                 actual=reply,
+                facts=situation,
             )
 
 
-def _replies(situation: str, sent: bytes) -> list[Frame]:
+def _replies(situation: Situation, sent: bytes) -> list[Frame]:
     """Parse the bytes that a server sent. Raise Violation if they are malformed or truncated."""
     decoder = Decoder(resp3=True)
     try:
         replies = decoder.feed(sent)
     except ProtocolError as error:
         raise Violation(
-            f"serve: a reply {situation} is malformed", f"{error}: {sent[:200]!r}"
+            f"serve: a reply {situation} is malformed", f"{error}: {sent[:200]!r}", facts=situation
         ) from None
     if decoder.consumed != len(sent):
-        raise Violation(f"serve: a reply {situation} is cut short", repr(sent[-200:]))
+        raise Violation(
+            f"serve: a reply {situation} is cut short", repr(sent[-200:]), facts=situation
+        )
     return replies
 
 

@@ -17,7 +17,8 @@ from fuzzfarm.targets.resp.inputs.samples import INLINE
 RESP2_FORMS: Final = frozenset((*"+-:$*", "$-1", "*-1"))
 RESP3_FORMS: Final = frozenset("_,#(!=%~")
 """The forms that `resp3` promises. Pushes and attributes may go to a handler instead."""
-NULLS: Final = frozenset(("$-1", "*-1", "_"))
+OLD_NULLS: Final = frozenset(("$-1", "*-1"))
+NULLS: Final = OLD_NULLS | {"_"}
 ERRORS: Final = frozenset("-!")
 PAYLOADS: Final = frozenset(("$", "!", "=", "$?"))
 AGGREGATES: Final = frozenset((*"*%~>|", "*?", "%?", "~?", INLINE))
@@ -45,6 +46,8 @@ class Node:
     size: int = 0
     """The length or count in the header."""
     children: list[Node] = dataclasses.field(default_factory=list)
+    start: int = 0
+    """The offset in the stream. The words of an inline command have none."""
 
     @property
     def keys(self) -> list[Node]:
@@ -149,6 +152,7 @@ class _Reader:
         if self._at == len(self._data):
             raise _Incomplete
         node = Node(chr(self._data[self._at]), len(enclosing))
+        node.start = self._at
         self.message.nodes.append(node)
         if enclosing:
             enclosing[-1].children.append(node)

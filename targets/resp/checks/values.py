@@ -67,6 +67,7 @@ def _changed(node: Node, message: Message, actual: object) -> Violation:
         key=NULL if node.form in NULLS else None,
         expected=None if node.form in NULLS else expected,
         actual=actual,
+        facts=node,
     )
 
 

@@ -1,7 +1,4 @@
-"""The baselines with which `differential` compares each parser, and the parser's deviations.
-
-They are apart from the adapters, so that an exported test of another check need not copy them.
-"""
+"""The baselines with which `differential` compares each parser, and the parser's deviations."""
 
 from __future__ import annotations
 

@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 import dataclasses
-import functools
 import tracemalloc
 from collections.abc import Iterable, Sequence
 from typing import Final
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject import acceptance, readers
 from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import Sampler, adapter
-from fuzzfarm.targets.resp.checks import demands, outcomes, rules, signatures
+from fuzzfarm.targets.resp.checks import demands, rules, signatures
 from fuzzfarm.targets.resp.checks.representation import as_bytes, leaves
 from fuzzfarm.targets.resp.checks.scan import scan
 from fuzzfarm.targets.resp.checks.specification import ERRORS
@@ -41,8 +40,8 @@ _WORDS: Final = ({b"GET", b"KEY"}, {b"PING"})
 def adapt(sampler: Sampler) -> Implementation:
     """Return the user's parser as a subject."""
     code = sampler.code
-    reader = sampler.choose(readers.fitting(sampler, _SAMPLE), code.missing_method())
-    reader = readers.under_contract(sampler, reader, _SAMPLE)
+    reader = sampler.choose(readers.fitting(sampler, SAMPLE), code.missing_method())
+    reader = readers.under_contract(sampler, reader, SAMPLE)
     features = code.features(Features)
     _require_known_types(features.returns)
     if not features.reads:
@@ -67,8 +66,7 @@ def adapt(sampler: Sampler) -> Implementation:
         features,
         style,
         is_exact=False,
-        require_demands=functools.partial(outcomes.require, features=features, style=style),
-        cost_rule=rules.LINEAR,
+        reader=reader,
         resumes=reader.resumes,
         modules=code.modules,
     )
@@ -121,4 +119,4 @@ def _split(data: bytes) -> list[bytes]:
     return [data[unit.start : unit.end] for unit in scan(data, resp3=True)]
 
 
-_SAMPLE: Final = readers.Sample(styles.GET_KEY, PING, _fits, _split, b"*x\r\n")
+SAMPLE: Final = readers.Sample(styles.GET_KEY, PING, _fits, _split, b"*x\r\n")

@@ -5,6 +5,7 @@ from __future__ import annotations
 import importlib
 import io
 from collections.abc import Iterable
+from types import ModuleType
 from typing import Any, Final
 
 from fuzzfarm.targets.resp.checks.deviations import (
@@ -137,18 +138,20 @@ def _fakeredis_socket(base: type[Any]) -> type[Any]:
     return Capturing
 
 
-def fakeredis() -> Implementation:
-    """Return the adapter for the command parser of fakeredis's TCP server."""
-    tcp: Any = None
+def tcp_module() -> ModuleType:
+    """Return the module of the TCP server."""
     for module_name in ("fakeredis._clients._tcp_server", "fakeredis._tcp_server"):
         try:
-            tcp = importlib.import_module(module_name)
-            break
+            return importlib.import_module(module_name)
         except ModuleNotFoundError as error:
             if error.name not in (module_name, "fakeredis._clients"):
                 raise
-    if tcp is None:
-        raise ModuleNotFoundError("fakeredis has no TCP server in this release", name="fakeredis")
+    raise ModuleNotFoundError("fakeredis has no TCP server in this release", name="fakeredis")
+
+
+def fakeredis() -> Implementation:
+    """Return the adapter for the command parser of fakeredis's TCP server."""
+    tcp = tcp_module()
     reader = getattr(tcp, "Reader", None)
     if reader is not None:
         return Implementation(

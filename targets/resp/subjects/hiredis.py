@@ -15,8 +15,9 @@ from fuzzfarm.targets.resp.checks.deviations import (
     repeated_keys,
 )
 from fuzzfarm.targets.resp.checks.scan import Token
+from fuzzfarm.targets.resp.checks.specification import OLD_NULLS
 from fuzzfarm.targets.resp.inputs.frames import Frame, ProtocolError
-from fuzzfarm.targets.resp.interface import RESP3, Implementation, incremental
+from fuzzfarm.targets.resp.interface import RESP3, Implementation, Style, incremental
 from fuzzfarm.targets.resp.subjects.client_values import to_frame
 from fuzzfarm.targets.resp.subjects.reference import reference_resp3
 from fuzzfarm.targets.toolkit.deviations import Exemption
@@ -172,6 +173,7 @@ def hiredis() -> Implementation:
         name="hiredis",
         read=incremental(lambda: _HiredisDecoder(module)),
         features=RESP3,
+        style=Style(forms=OLD_NULLS),
         merges=HIREDIS_MERGES,
         modules=("hiredis",),
         declines=CLAIMS,

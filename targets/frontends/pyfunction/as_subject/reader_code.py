@@ -112,9 +112,13 @@ class ReaderCode(abc.ABC):
     def session(self, chunks: Sequence[bytes], trace: Trace, wanted: int) -> list[str]:
         """Return the calls of a trace. A correct reader would have given `wanted` values."""
 
-    def values(self, chunks: Sequence[bytes], count: int) -> str:  # noqa: ARG002 - for streams
+    def values(self, chunks: Sequence[bytes], count: int) -> str:
         """Return an expression for the list of values. Of a stream, it takes `count` values."""
-        return f"values_of({_arguments(chunks)})"
+        return self.values_from(_arguments(chunks), count)
+
+    def values_from(self, arguments: str, count: int | str) -> str:  # noqa: ARG002 - for streams
+        """Return that expression for chunks and a count that are source code."""
+        return f"values_of({arguments})"
 
     def named(self, kind: type) -> str:
         """Return the name of a class, and import it."""
@@ -311,10 +315,10 @@ class StreamCode(ReaderCode):
             *end,
         )
 
-    def values(self, chunks: Sequence[bytes], count: int) -> str:
+    def values_from(self, arguments: str, count: int | str) -> str:
         """Return an expression for the first `count` results."""
-        arguments = [*map(literal, chunks), *([] if self.is_iterator else [f"count={count}"])]
-        call = f"values_of({', '.join(arguments)})"
+        given = filter(None, (arguments, "" if self.is_iterator else f"count={count}"))
+        call = f"values_of({', '.join(given)})"
         return f"asyncio.run({call})" if self.shape.is_async else call
 
     def session(self, chunks: Sequence[bytes], trace: Trace, wanted: int) -> list[str]:

@@ -150,6 +150,8 @@ class ReaderScripts:
     def raising(self, chunks: Sequence[bytes], error: BaseException, *, may_reject: bool) -> Script:
         """Return the script for chunks that cause an exception by accident, or a hang."""
         call = self.reading(chunks)
+        if not may_reject and getattr(self._reader.shape, "waiting", None):
+            call = self.code.values(chunks, 1)  # a correct function may raise that it needs more
         script = scripts.raising(self.setting(), call, error, may_reject=may_reject)
         if not is_repeatable(error):
             return script

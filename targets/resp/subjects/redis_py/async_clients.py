@@ -9,6 +9,16 @@ from fuzzfarm.targets.resp.subjects.redis_py.cancel import AsyncClient
 from fuzzfarm.targets.toolkit.notes import note
 
 
+def options_of(way: int) -> dict[str, Any]:
+    """Return the client's options, which the bits of `way` select."""
+    options: dict[str, Any] = {"single_connection_client": bool(way & 1)}
+    if not way & 1:
+        options["max_connections"] = 1
+    if way & 2:
+        options["health_check_interval"] = 1
+    return options
+
+
 def redis_asyncio() -> AsyncClient:
     """Return the adapter for the asyncio client of redis-py.
 
@@ -18,11 +28,7 @@ def redis_asyncio() -> AsyncClient:
     errors = importlib.import_module("redis.exceptions")
 
     def connect(host: str, port: int, way: int) -> Any:
-        options: dict[str, Any] = {"single_connection_client": bool(way & 1)}
-        if not way & 1:
-            options["max_connections"] = 1
-        if way & 2:
-            options["health_check_interval"] = 1
+        options = options_of(way)
         note("client options", options)
         return module.Redis(host=host, port=port, **options)
 

@@ -11,10 +11,12 @@ import asyncio
 import contextlib
 import dataclasses
 from collections.abc import Awaitable, Callable
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
+from fuzzfarm.targets.resp.checks import rules
 from fuzzfarm.targets.resp.inputs.frames import Array, Bulk, Frame
 from fuzzfarm.targets.resp.reference.parser import Decoder
+from fuzzfarm.targets.toolkit import attempts
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -63,6 +65,15 @@ class AsyncClient:
     """`echo(client, values, pipelined)` sends ECHO for each value and returns the replies."""
     close: Callable[[Any], Awaitable[None]]
     errors: tuple[type[BaseException], ...]
+
+
+class Cancelled(NamedTuple):
+    """A request that was cancelled."""
+
+    commands: int
+    is_pipelined: bool
+    given_bytes: int
+    """The size of the part of the reply that the server had sent."""
 
 
 class _Server:
@@ -167,6 +178,7 @@ async def _given_up(
     """Send a request, and cancel it once the server has sent the given number of reply bytes."""
     values, pipelined, given = step
     note(f"{_request(pipelined)} cancelled after up to {given} reply bytes", values)
+    attempts.record(Cancelled(len(values), pipelined, given))
     server.hold_at = given
     server.seen.clear()
     server.go_on.clear()
@@ -198,9 +210,11 @@ def _request(pipelined: bool) -> str:
 def _require_own(replies: list[bytes], values: list[bytes], pipelined: bool) -> None:
     if replies != values:
         what = "a pipeline" if pipelined else "a command"
-        raise Violation(
+        violation = Violation(
             f"cancel: {what} returns the reply to a cancelled request",
             key=f"cancel: {what} gets the reply to what was given up",
             expected=values,
             actual=replies,
+            facts=pipelined,
         )
+        raise rules.OWN_REPLY.broken(violation)

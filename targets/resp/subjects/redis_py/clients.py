@@ -50,15 +50,20 @@ class Way:
     pipelined: bool = False
     """Whether the command is sent as the only command of a transaction."""
 
-    def __str__(self) -> str:
-        """Return the configuration as a user of redis-py would write it."""
+    @property
+    def options(self) -> list[str]:
+        """The arguments of the client, as source code."""
         options = (
             f"protocol={self.protocol}" if self.protocol else "",
             "legacy_responses=False" if self.unified else "",
             "decode_responses=True" if self.decode else "",
         )
+        return [*filter(None, options)]
+
+    def __str__(self) -> str:
+        """Return the configuration as a user of redis-py would write it."""
         return (
-            f"{'asyncio.' * self.asynchronous}Redis({', '.join(filter(None, options))})"
+            f"{'asyncio.' * self.asynchronous}Redis({', '.join(self.options)})"
             f"{' with hiredis' * self.hiredis}{' in a transaction' * self.pipelined}"
         )
 
@@ -116,6 +121,10 @@ class Clients:
         if way.hiredis and self._parser(way) is None:
             return False
         return not way.asynchronous or self._asyncio is not None
+
+    def speaks_resp2(self, way: Way) -> bool:
+        """Return whether a client with this configuration gets the replies of RESP2."""
+        return way.protocol == 2 or (way.protocol is None and not self.unifies)
 
     # One entry per configuration, and `self` lives as long as the worker.
     @functools.cache  # noqa: B019 - see above

@@ -9,8 +9,9 @@ from __future__ import annotations
 import contextlib
 import importlib
 import socket
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
+from fuzzfarm.targets.resp.checks import rules
 from fuzzfarm.targets.resp.inputs.frames import Array, Bulk, encode
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -22,6 +23,12 @@ This check shares the parsers' seeds, which can be long.
 """
 
 
+class Lost(NamedTuple):
+    """The facts of a message that has not arrived intact."""
+
+    payload: bytes
+
+
 def check(data: bytes, _subject: object) -> None:
     """Send `data` to a subscriber as the payload of a message, and then as raw bytes.
 
@@ -29,7 +36,7 @@ def check(data: bytes, _subject: object) -> None:
     and errors than they have lines.
     """
     data = data[:MOST_BYTES]
-    with contextlib.ExitStack() as stack:
+    with rules.SUBSCRIBER, contextlib.ExitStack() as stack:
         subscriber, server = _subscribed(stack)
         sent = encode(Array((Bulk(b"message"), Bulk(b"news"), Bulk(data)))) + data
         note("sent to the subscriber (a valid message, then the input)", sent)
@@ -40,6 +47,7 @@ def check(data: bytes, _subject: object) -> None:
                 "pubsub: a message does not arrive as it was sent",
                 expected=data,
                 actual=first and first["data"],
+                facts=Lost(data),
             )
         for _ in range(data.count(b"\n") + 3):
             try:

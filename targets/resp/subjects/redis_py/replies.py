@@ -13,9 +13,10 @@ from __future__ import annotations
 import collections
 import dataclasses
 import reprlib
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, Final, NamedTuple
 
+from fuzzfarm.targets.resp.checks import rules
 from fuzzfarm.targets.resp.inputs.frames import (
     NULL,
     Array,
@@ -29,6 +30,7 @@ from fuzzfarm.targets.resp.inputs.frames import (
 from fuzzfarm.targets.resp.subjects.redis_py import reply_input
 from fuzzfarm.targets.resp.subjects.redis_py.catalogue.exchange import CallAndReply, leaves, older
 from fuzzfarm.targets.resp.subjects.redis_py.clients import Clients, Way
+from fuzzfarm.targets.toolkit import attempts
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -107,7 +109,7 @@ Some announce maintenance, so the connection is dropped afterwards.
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class _Case:
+class Case:
     """One test case: a command and its reply, with an optional error reply and preceding pushes."""
 
     name: str
@@ -118,12 +120,36 @@ class _Case:
     """Whether the whole reply is valid UTF-8 and `decode_responses` applies to it."""
 
 
-class _Read(NamedTuple):
+class Read(NamedTuple):
     """The value that one client returned for the reply of a test case."""
 
     way: Way
     value: Any
     pushes: tuple[Frame, ...] = ()
+
+
+class Asked(NamedTuple):
+    """A call of one client. It is also the facts of a reply that the client has not understood."""
+
+    case: Case
+    way: Way
+    pushes: tuple[Frame, ...] = ()
+
+
+class Loss(NamedTuple):
+    """The facts of a value that has a wrong type or size, or lacks these strings and numbers."""
+
+    case: Case
+    read: Read
+    lost: Sequence[object] = ()
+
+
+class Difference(NamedTuple):
+    """The facts of two clients that return different values."""
+
+    case: Case
+    left: Read
+    right: Read
 
 
 class _Code(str):
@@ -150,25 +176,26 @@ def check(data: bytes, clients: Clients) -> None:
     exchange = command(draw)
     if not clients.supports(exchange):
         return
-    case = _Case(name.decode(), exchange, error, pushes, _is_text(exchange))
-    note("command", lambda: _call_text(exchange))
-    if error:
-        _require_error(clients, case, WAYS[base])
-        return
-    values = {way: _value(clients, case, way) for way in WAYS if clients.can(way)}
-    for way, value in values.items():
-        _require_whole(clients, case, _Read(way, value))
+    case = Case(name.decode(), exchange, error, pushes, _is_text(exchange))
+    note("command", lambda: call_text(exchange))
+    with rules.REPLY_DATA:
+        if error:
+            _require_error(clients, case, WAYS[base])
+            return
+        values = {way: _value(clients, case, way) for way in WAYS if clients.can(way)}
+        for way, value in values.items():
+            _require_whole(clients, case, Read(way, value))
     for left, right, what in PAIRS:
         if left in values and right in values and (name in UNIFIED or not left.unified):
             _require_equal(
-                clients, case, _Read(left, values[left]), _Read(right, values[right]), what
+                clients, case, Read(left, values[left]), Read(right, values[right]), what
             )
     if WAYS[base] in values:
         _require_change(clients, case, (WAYS[base], values[WAYS[base]]), change)
 
 
 def _require_change(
-    clients: Clients, case: _Case, seen: tuple[Way, Any], change: tuple[str, ...]
+    clients: Clients, case: Case, seen: tuple[Way, Any], change: tuple[str, ...]
 ) -> None:
     """Raise Violation if the options in `change` or a preceding push change the returned value."""
     way, value = before = seen
@@ -180,28 +207,30 @@ def _require_change(
         changed = _value(clients, case, other)
         expected = _decoded(before[1]) if step == "decode" else before[1]
         what = f"it depends on {STEPS[step]}"
-        _require_equal(clients, case, _Read(before[0], expected), _Read(other, changed), what)
+        _require_equal(clients, case, Read(before[0], expected), Read(other, changed), what)
         before = other, changed
     if case.pushes and way.protocol == 3:
         behind = _value(clients, case, way, case.pushes)
         clients.forget(way)
         what = "it depends on a push before it"
-        _require_equal(clients, case, _Read(way, value), _Read(way, behind, case.pushes), what)
+        _require_equal(clients, case, Read(way, value), Read(way, behind, case.pushes), what)
 
 
-def _value(clients: Clients, case: _Case, way: Way, pushes: tuple[Frame, ...] = ()) -> Any:
+def _value(clients: Clients, case: Case, way: Way, pushes: tuple[Frame, ...] = ()) -> Any:
     """Return the client's value for the reply. Raise Violation if the client rejects the reply."""
     try:
         return _ask(clients, case, way, pushes)
     except clients.errors.RedisError as error:
-        raise Violation(
+        violation = Violation(
             f"replies: {case.name}: the client rejects a well-formed reply",
             f"{type(error).__name__}: {error}",
             key=f"replies: {case.name}: refuses a well-formed reply: {type(error).__name__}",
-        ) from error
+            facts=Asked(case, way, pushes),
+        )
+        raise rules.REPLY_DATA.broken(violation) from error
 
 
-def _ask(clients: Clients, case: _Case, way: Way, pushes: tuple[Frame, ...] = ()) -> Any:
+def _ask(clients: Clients, case: Case, way: Way, pushes: tuple[Frame, ...] = ()) -> Any:
     exchange = case.exchange
 
     def call(client: Any) -> Any:
@@ -209,18 +238,19 @@ def _ask(clients: Clients, case: _Case, way: Way, pushes: tuple[Frame, ...] = ()
             return exchange.read(client)
         return getattr(client, exchange.method)(*exchange.arguments, **exchange.options)
 
-    replies = _encoded(clients, case, way, pushes)
+    replies = encoded(clients, case, way, pushes)
     try:
         return clients.ask(way, call, replies)
     except BaseException:
+        attempts.record(Asked(case, way, pushes))
         _note_reply(clients, case, way, pushes)
         raise
 
 
-def _encoded(clients: Clients, case: _Case, way: Way, pushes: tuple[Frame, ...]) -> list[bytes]:
+def encoded(clients: Clients, case: Case, way: Way, pushes: tuple[Frame, ...]) -> list[bytes]:
     """Return the bytes with which the server answers each command of this client."""
     exchange = case.exchange
-    resp2 = way.protocol == 2 or (way.protocol is None and not clients.unifies)
+    resp2 = clients.speaks_resp2(way)
     null = b"$-1\r\n" if resp2 else b"_\r\n"
 
     def wire(frame: Frame) -> bytes:
@@ -237,22 +267,22 @@ def _encoded(clients: Clients, case: _Case, way: Way, pushes: tuple[Frame, ...])
     return [before + answer, *(wire(older(part) if resp2 else part) for part in exchange.more)]
 
 
-def _note_reply(clients: Clients, case: _Case, way: Way, pushes: tuple[Frame, ...] = ()) -> None:
+def _note_reply(clients: Clients, case: Case, way: Way, pushes: tuple[Frame, ...] = ()) -> None:
     """Note the bytes that one client received.
 
     Up to eight clients read each reply, so only those involved in a failure are noted.
     """
-    note(f"reply received by {way}", lambda: b"".join(_encoded(clients, case, way, pushes)))
+    note(f"reply received by {way}", lambda: b"".join(encoded(clients, case, way, pushes)))
 
 
-def _call_text(exchange: CallAndReply) -> _Code:
+def call_text(exchange: CallAndReply) -> _Code:
     """Return the client call of an exchange as Python code."""
     options = (f"{name}={value!r}" for name, value in exchange.options.items())
     arguments = ", ".join((*map(repr, exchange.arguments), *options))
     return _Code(exchange.read_as or f"client.{exchange.method}({arguments})")
 
 
-def _require_error(clients: Clients, case: _Case, way: Way) -> None:
+def _require_error(clients: Clients, case: Case, way: Way) -> None:
     """Raise Violation unless an error reply raises a RedisError, with the right redirect target."""
     if not clients.can(way):
         return
@@ -266,6 +296,7 @@ def _require_error(clients: Clients, case: _Case, way: Way) -> None:
                 key="replies: an error tells another node",
                 expected={"slot_id": 3999, "port": 6381},
                 actual={"slot_id": slot, "port": getattr(error, "port", None)},
+                facts=Asked(case, way),
             ) from error
         return
     _note_reply(clients, case, way)
@@ -274,17 +305,24 @@ def _require_error(clients: Clients, case: _Case, way: Way) -> None:
         case.name,
         key="replies: an error is not raised",
         actual=value,
+        facts=Asked(case, way),
     )
 
 
-def _require_whole(clients: Clients, case: _Case, read: _Read) -> None:
+def _require_whole(clients: Clients, case: Case, read: Read) -> None:
     """Raise Violation unless the value has the documented type and all the data of the reply."""
     exchange, value = case.exchange, read.value
 
-    def violation(summary: str, detail: str, *, key: str) -> Violation:
+    def violation(summary: str, detail: str, *, key: str, lost: Sequence[object] = ()) -> Violation:
         _note_reply(clients, case, read.way)
         start = f"replies: {case.name}"
-        return Violation(f"{start}: {summary}", detail, key=f"{start}: {key}", actual=value)
+        return Violation(
+            f"{start}: {summary}",
+            detail,
+            key=f"{start}: {key}",
+            actual=value,
+            facts=Loss(case, read, lost),
+        )
 
     if exchange.kinds and type(value) not in exchange.kinds and value is not None:
         found = type(value).__name__
@@ -308,21 +346,24 @@ def _require_whole(clients: Clients, case: _Case, read: _Read) -> None:
             "the returned value lacks data from the reply",
             f"missing {lost[:3]}",
             key="loses a part of the reply",
+            lost=lost,
         )
 
 
-def _require_equal(clients: Clients, case: _Case, left: _Read, right: _Read, what: str) -> None:
+def _require_equal(clients: Clients, case: Case, left: Read, right: Read, what: str) -> None:
     """Raise Violation unless `right` has the same value as `left`. `what` ends the crash key."""
     if not _same(left.value, right.value):
         for read in (left, right):
             _note_reply(clients, case, read.way, read.pushes)
-        raise Violation(
+        violation = Violation(
             f"replies: {case.name}: {_WORDING[what]}",
             _first_difference(left.value, right.value),
             key=f"replies: {case.name}: {what}",
             expected=left.value,
             actual=right.value,
+            facts=Difference(case, left, right),
         )
+        raise rules.CLIENT_MODES.broken(violation)
 
 
 def _first_difference(expected: Any, actual: Any, path: str = "value") -> str:

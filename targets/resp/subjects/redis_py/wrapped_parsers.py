@@ -14,6 +14,7 @@ from collections.abc import Callable, Coroutine
 from types import ModuleType
 from typing import Any, Final
 
+from fuzzfarm.targets.resp.checks.specification import OLD_NULLS
 from fuzzfarm.targets.resp.inputs.frames import Frame, ProtocolError
 from fuzzfarm.targets.resp.interface import RESP3, Implementation, Style, incremental
 from fuzzfarm.targets.resp.subjects.client_values import to_frame
@@ -129,6 +130,7 @@ def redis_py_hiredis() -> Implementation:
         name="redis-py-hiredis-async",
         read=incremental(_maker("_AsyncHiredisParser", pushes=pushes)),
         features=RESP3,
+        style=Style(forms=OLD_NULLS),
         merges=WRAPPED_MERGES,
         modules=("redis._parsers", "hiredis"),
     )
@@ -136,6 +138,7 @@ def redis_py_hiredis() -> Implementation:
         name="redis-py-hiredis",
         read=incremental(decoder),
         features=RESP3,
+        style=Style(forms=OLD_NULLS),
         merges=WRAPPED_MERGES,
         modules=("redis._parsers", "hiredis"),
         declines=CLAIMS,
