@@ -1,6 +1,7 @@
 """Replays a failure of a built-in target as a run does, and runs its exported test under pytest."""
 
 import pathlib
+import re
 import subprocess
 import sys
 
@@ -70,8 +71,11 @@ def source_of(demonstration, replacing=None):
     imports = "\n".join(test.imports)
     if replacing is not None:
         broken, fixed = replacing
-        assert f"import {broken}" in imports
-        imports = imports.replace(f"import {broken}", f"import {fixed} as {broken}")
+        pattern = rf"import {broken}\b(?: as (\w+))?"
+        imports, count = re.subn(
+            pattern, lambda found: f"import {fixed} as {found[1] or broken}", imports
+        )
+        assert count, imports
     body = "".join(f"    {line}\n" for line in test.body.splitlines())
     function = f"def test_finding({', '.join(test.fixtures)}):\n{body}"
     return "\n\n\n".join([imports, *test.definitions, function])

@@ -15,6 +15,7 @@ PARTS = {
     "interface.py",
     "README.md",
     "checks",
+    "findings",
     "inputs",
     "subjects",
     "reference",

@@ -81,6 +81,8 @@ class Explanation:
     """
     script: Script | None = None
     """The calls and the test, unless they have no short form."""
+    alternative: Explanation | None = None
+    """The explanation to use if the test of this one does not fail."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

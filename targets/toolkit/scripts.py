@@ -112,13 +112,14 @@ def raising(setting: Setting, call: str, error: BaseException, *, may_reject: bo
 
 def _in_time(setting: Setting, call: str, *, may_reject: bool) -> Script:
     test = [
-        'signal.signal(signal.SIGALRM, lambda *_: pytest.fail("the call does not return"))',
+        'usual = signal.signal(signal.SIGALRM, lambda *_: pytest.fail("the call hangs"))',
         f"signal.alarm({PATIENCE_S})",
         "try:",
         *indented([call]),
         *(["except Exception:  # a rejection is fine", "    pass"] if may_reject else []),
         "finally:",
         "    signal.alarm(0)",
+        "    signal.signal(signal.SIGALRM, usual)",
     ]
     return recorded(_importing(setting, "signal").script([call], test), _NO_ANSWER)
 

@@ -113,6 +113,8 @@ def explained(
         session = running.Session(steps, script.line, has_raised, {})
     elif running.fails(test, failed.error):
         session = running.session(steps, _modules(explanation.function, own))
+    elif explanation.alternative is not None:
+        return explained(assessment, explanation.alternative, failed, own, executed)
     else:  # these calls do not show the failure
         return found
     if executed is not None:

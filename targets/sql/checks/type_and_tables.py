@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 from fuzzfarm.targets.sql.inputs.dialects import grammar
 from fuzzfarm.targets.sql.inputs.productions import Match
 from fuzzfarm.targets.sql.interface import Facts
@@ -26,7 +28,7 @@ def facts(text: str) -> Facts | None:
     tables = {_text(part, text) for part in match.walk() if part.rule == "name"}
     if any('"' in table for table in tables):
         return None  # each parser may report quoted names in its own way
-    kind = text[match.start :].lstrip("(").split()[0].lower()
+    kind = re.split(r"\W", text[match.start :].lstrip("( \t\r\n"), maxsplit=1)[0].lower()
     return Facts("select" if kind == "with" else kind, frozenset(tables))
 
 

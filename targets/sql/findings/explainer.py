@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from fuzzfarm.targets.sql.findings import normalizer, other_packages
+from fuzzfarm.targets.sql.findings import normalizer, other_packages, samples
 from fuzzfarm.targets.sql.findings.assessing import assess
 from fuzzfarm.targets.sql.subjects.code import OwnNormalizer
 from fuzzfarm.targets.toolkit.explanations import Explainer, Explanation, FailedCase
@@ -24,4 +24,4 @@ def explain(failed: FailedCase) -> Explanation | None:
     return None
 
 
-EXPLAINER: Final = Explainer(assess, explain)
+EXPLAINER: Final = Explainer(assess, explain, samples.explain)

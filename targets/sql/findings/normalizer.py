@@ -11,7 +11,7 @@ from fuzzfarm.targets.frontends.pyfunction.as_subject.spelling import Spelling
 from fuzzfarm.targets.sql.checks.bounds import PLACEHOLDER
 from fuzzfarm.targets.sql.checks.expectations import Attempt, Demand, Digests, Shorter
 from fuzzfarm.targets.sql.checks.portable_statements import TokenKind
-from fuzzfarm.targets.sql.findings import costs, leaks, needs, same_failure
+from fuzzfarm.targets.sql.findings import costs, leaks, needs
 from fuzzfarm.targets.sql.findings.lexing import GAPS, LITERALS, Lexer
 from fuzzfarm.targets.sql.findings.shrinking import SECRET, SECRET_NUMBER, shrunk
 from fuzzfarm.targets.sql.inputs import pairs
@@ -19,7 +19,7 @@ from fuzzfarm.targets.sql.inputs.owed_pairs import LENGTH, TABLE
 from fuzzfarm.targets.sql.inputs.pairs import Claim, Pair
 from fuzzfarm.targets.sql.interface import IMPLIED_BY
 from fuzzfarm.targets.sql.subjects.code import OwnNormalizer
-from fuzzfarm.targets.toolkit import scripts
+from fuzzfarm.targets.toolkit import same_failure, scripts
 from fuzzfarm.targets.toolkit.contracts import ACCEPTS_VALID_INPUT
 from fuzzfarm.targets.toolkit.explanations import Explanation, FailedCase
 from fuzzfarm.targets.toolkit.growth import Growth
@@ -97,16 +97,9 @@ class _Writer:
     def _script(
         self, results: Mapping[str, str], assertion: str, *, may_reject: bool = True
     ) -> scripts.Script:
-        results = {self._renamed(name): call for name, call in results.items()}
-        assertion = self._renamed(assertion)
         if may_reject and self._subject.may_return_none:
             assertion = " or ".join([*(f"{name} is None" for name in results), assertion])
         return scripts.asserting(self.setting, results, assertion, may_reject=may_reject)
-
-    def _renamed(self, code: str) -> str:
-        """Return code whose variable `digest` does not hide a normalizer of that name."""
-        is_hidden = self.spelling.qualname == "digest"
-        return re.sub(r"\bdigest\b", "result", code) if is_hidden else code
 
     def _digest(self, text: str) -> str | None:
         try:
@@ -268,13 +261,12 @@ class _Writer:
             return digest is not None and self._digest(digest) not in (digest, None)
 
         (text,) = shrunk(self._moved((text,), fails), self._lexer, fails)
-        name = self._renamed("digest")
         once, twice = (
             self.call(text) + self._accessor,
-            self.spelling.call(name) + self._accessor,
+            self.spelling.call("digest") + self._accessor,
         )
         script = self._script({"digest": once, "again": twice}, "again == digest")
-        session = [scripts.Step(code) for code in (f"{name} = {once}", name, twice)]
+        session = [scripts.Step(code) for code in (f"digest = {once}", "digest", twice)]
         script = dataclasses.replace(script, session=session)
         return self.explanation("the same digest again", self.needs(text), script)
 

@@ -18,14 +18,14 @@ from fuzzfarm.targets.sql.checks.expectations import (
     Named,
     Source,
 )
-from fuzzfarm.targets.sql.findings import costs, needs, same_failure, sqlparse_helpers
+from fuzzfarm.targets.sql.findings import costs, needs, sqlparse_helpers
 from fuzzfarm.targets.sql.findings.lexing import Lexer
 from fuzzfarm.targets.sql.findings.shrinking import shrunk
 from fuzzfarm.targets.sql.findings.sqlparse_helpers import SETTING
 from fuzzfarm.targets.sql.interface import Choices, Implementation
 from fuzzfarm.targets.sql.subjects import sqlparse_format, sqlparse_split
 from fuzzfarm.targets.sql.subjects.sqlparse_sources import PRINTED
-from fuzzfarm.targets.toolkit import scripts
+from fuzzfarm.targets.toolkit import same_failure, scripts
 from fuzzfarm.targets.toolkit.explanations import Explanation, FailedCase
 from fuzzfarm.targets.toolkit.growth import Growth
 from fuzzfarm.targets.toolkit.literals import literal

@@ -22,7 +22,8 @@ SHAPES: Final = (
     "normalize(str), which returns the statement without its literals, alone or in a record",
 )
 _CALL: Final = "normalize(str)"
-_SAMPLES: Final = ("SELECT a FROM t WHERE b = 1", "INSERT INTO t VALUES ('x')")
+STRING_SHAPE: Final = f"{_CALL} -> str"
+SAMPLES: Final = ("SELECT a FROM t WHERE b = 1", "INSERT INTO t VALUES ('x')")
 
 
 @dataclasses.dataclass(frozen=True, slots=True, kw_only=True)
@@ -41,9 +42,9 @@ class OwnNormalizer(Implementation):
 def adapt(sampler: Sampler) -> Implementation:
     """Return the user's normalizer as a subject."""
     code = sampler.code
-    results = [sampler.sample(text, shape=_CALL) for text in _SAMPLES]
+    results = [sampler.sample(text, shape=_CALL) for text in SAMPLES]
     field = sampler.choose(_shapes(results), code.missing_method())
-    for trait, text, result in zip(Trait, _SAMPLES, results, strict=True):
+    for trait, text, result in zip(Trait, SAMPLES, results, strict=True):
         is_rejected = result is None or isinstance(result, RejectionError)
         sampler.require(trait, is_observed=not is_rejected, evidence=f"it rejects {text!r}")
     may_return_none = re.search("None|Optional", code.hints.get("return", "")) is not None
@@ -89,7 +90,7 @@ def _shapes(results: list[object]) -> Iterator[tuple[str, int | None]]:
     if (field := _field_of_digest(results[0])) is not None:
         yield f"{_CALL} -> field {field} of a record", field
     elif any(isinstance(result, str) for result in results):
-        yield f"{_CALL} -> str", None
+        yield STRING_SHAPE, None
 
 
 def _field_of_digest(result: object) -> int | None:
@@ -97,6 +98,6 @@ def _field_of_digest(result: object) -> int | None:
     if isinstance(result, Exception):
         return None
     for index, field in enumerate(parts(result)):
-        if isinstance(field, str) and field != _SAMPLES[0] and re.match("(?is)select.*from", field):
+        if isinstance(field, str) and field != SAMPLES[0] and re.match("(?is)select.*from", field):
             return index
     return None

@@ -21,6 +21,7 @@ QUERY = "WITH x1 AS (SELECT c1 FROM t1) SELECT c1 FROM x1 JOIN s1.t2 AS x2 ON x1
         ("DELETE FROM t1", "delete", {"t1"}),
         ("WITH x1 AS (SELECT c1 FROM t1) SELECT c1 FROM t2", "select", {"t1", "t2"}),
         (QUERY, "select", {"t1", "s1.t2"}),
+        ("SELECT/* a comment */ c1 FROM t1", "select", {"t1"}),
     ],
 )
 def test_statement_kind_and_tables_are_derived_from_the_grammar(

@@ -14,7 +14,7 @@ from fuzzfarm.targets.toolkit.explanations import (
 from fuzzfarm.targets.wasm.checks import engine_rules
 from fuzzfarm.targets.wasm.checks.expectations import Rejects
 from fuzzfarm.targets.wasm.checks.load import is_modest, verdict
-from fuzzfarm.targets.wasm.findings import engines, loader
+from fuzzfarm.targets.wasm.findings import engines, loader, samples
 from fuzzfarm.targets.wasm.inputs.planted import planted
 from fuzzfarm.targets.wasm.interface import Features
 from fuzzfarm.targets.wasm.reference.validator import Checked
@@ -48,4 +48,4 @@ def explain(failed: FailedCase) -> Explanation | None:
     return None
 
 
-EXPLAINER: Final = Explainer(assess, explain)
+EXPLAINER: Final = Explainer(assess, explain, samples.explain)

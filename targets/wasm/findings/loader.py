@@ -2,11 +2,8 @@
 
 from __future__ import annotations
 
-import traceback
-from collections.abc import Callable
-
 from fuzzfarm.targets.frontends.pyfunction.as_subject.spelling import Spelling
-from fuzzfarm.targets.toolkit import scripts
+from fuzzfarm.targets.toolkit import same_failure, scripts
 from fuzzfarm.targets.toolkit.contracts import ACCEPTS_VALID_INPUT
 from fuzzfarm.targets.toolkit.explanations import Explanation, FailedCase
 from fuzzfarm.targets.toolkit.oracles import Violation
@@ -102,13 +99,13 @@ def _for_spelling(facts: Respelled, calls: LoaderCalls) -> Explanation:
 def _for_accident(data: bytes, error: BaseException, calls: LoaderCalls) -> Explanation:
     """Explain an exception, a hang, a lack of memory, or an iterator without an end."""
     is_valid = isinstance(verdict(data), Checked)
-    is_costly = not isinstance(error, Exception) or isinstance(error, MemoryError)
     ends = error.facts if isinstance(error, Violation) else None
-    if not (is_costly or type(error).__name__ == "Hang" or ends):
+    if same_failure.is_cheap(error) and not ends:
 
         def fails(smaller: bytes) -> bool:
             is_sound = not is_valid or isinstance(verdict(smaller), Checked)
-            return is_sound and _origin_of(lambda: calls.loader.load(smaller)) == _origin(error)
+            found = same_failure.error_of(lambda: calls.loader.load(smaller)) if is_sound else None
+            return same_failure.is_same(found, error)
 
         data = (plainest if is_valid else shrunk)(data, fails)
     setting = calls.setting(module=data)
@@ -124,17 +121,3 @@ def _for_accident(data: bytes, error: BaseException, calls: LoaderCalls) -> Expl
         verdicts.rejection_of(data, flaw) if isinstance(flaw, str) else "a result or a rejection"
     )
     return _explanation(calls, expected, needs.of(data), script)
-
-
-def _origin_of(run: Callable[[], object]) -> object:
-    try:
-        run()
-    except Exception as error:  # any error of the loader is an outcome
-        return _origin(error)
-    return None
-
-
-def _origin(error: BaseException) -> object:
-    """Return the type of an exception and the line that has raised it."""
-    frames = [(frame.f_code, line) for frame, line in traceback.walk_tb(error.__traceback__)]
-    return type(error), frames[-1:]

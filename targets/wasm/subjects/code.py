@@ -25,7 +25,8 @@ from fuzzfarm.targets.wasm.subjects.code_results import MOST_PARTS, content_of
 SHAPES: Final = (
     "load(bytes) or load(stream), which raises an error or returns a false value to reject",
 )
-_SAMPLES: Final = (
+STREAM_SHAPE: Final = "load(stream)"
+SAMPLES: Final = (
     HEADER + b"\1\4\1\x60\0\0\3\2\1\0\7\x0b\1\7handler\0\0\x0a\4\1\2\0\x0b",
     HEADER,
 )
@@ -50,7 +51,7 @@ class OwnLoader:
     def learn(self, sampler: Sampler, shape: str) -> bool:
         """Find out how the loader answers. Return whether it takes this kind of argument."""
         results = []
-        for sample in _SAMPLES:
+        for sample in SAMPLES:
             call = f"{self.code.name.qualname}({sample!r})"
             load = functools.partial(self.load, sample)
             results.append(sampler.attempt(load, shape=shape, description=call))
@@ -75,7 +76,7 @@ class OwnLoader:
         sampler.require(
             Trait.SMALL_MODULES,
             is_observed=is_accepted and result is not False,
-            evidence=f"{_SAMPLES[0]!r} gives {shown(getattr(result, 'error', result))}",
+            evidence=f"{SAMPLES[0]!r} gives {shown(getattr(result, 'error', result))}",
         )
 
     def is_acceptance(self, result: object) -> bool:
@@ -161,7 +162,7 @@ def adapt(sampler: Sampler) -> OwnLoader:
 
 
 def _fitting(sampler: Sampler) -> Iterator[tuple[str, OwnLoader]]:
-    for shape, wrap in (("load(bytes)", bytes), ("load(stream)", io.BytesIO)):
+    for shape, wrap in (("load(bytes)", bytes), (STREAM_SHAPE, io.BytesIO)):
         loader = OwnLoader(sampler.code, wrap)
         if loader.learn(sampler, shape):
             yield shape, loader

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 from typing import Final
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject import transcripts
@@ -27,10 +28,15 @@ def explain(failed: FailedCase) -> Explanation | None:
     broken, code = subject.error, subject.error.code
     if not isinstance(code, Code):
         return _of_import(broken)
+    recorded = _of_calls(code, broken)
     explainer: Explainer | None = load(subject.explainer) if subject.explainer else None
     explain_sample = explainer.explain_sample if explainer else None
     if explain_sample is not None and (explanation := explain_sample(code, broken)):
-        return explanation
+        return dataclasses.replace(explanation, alternative=recorded)
+    return recorded
+
+
+def _of_calls(code: Code, broken: BrokenSampleError) -> Explanation:
     function = f"{code.name.module}.{code.name.qualname}"
     expected = f"the trait {broken.trait}" if broken.trait else "an answer"
     if code.contract.shape and not broken.trait:

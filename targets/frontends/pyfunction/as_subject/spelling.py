@@ -4,9 +4,19 @@ from __future__ import annotations
 
 import dataclasses
 from collections.abc import Iterable
+from typing import Final
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
 from fuzzfarm.targets.toolkit.calls import Call
+
+_NAMES_IN_SCRIPTS: Final = frozenset(
+    (
+        *("again", "buffer", "count", "data", "digest", "file", "first", "label", "module", "now"),
+        *("packet", "packets", "parser", "plain", "reader", "result", "root", "scheduler"),
+        *("second", "seconds", "size", "start", "store", "stream", "value", "values"),
+        *("asyncio", "collect", "contextlib", "io", "os", "re", "signal", "time", "Socket"),
+    )
+)
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -14,7 +24,8 @@ class Spelling:
     """The way in which a script names the user's code."""
 
     module: str
-    qualname: str
+    defined_as: str
+    """The qualified name in that module."""
     is_method: bool
     """Whether the code is a method that needs an instance."""
     is_awaited: bool
@@ -26,14 +37,22 @@ class Spelling:
         return cls(code.name.module, code.name.qualname, code.is_method, is_awaited)
 
     @property
+    def qualname(self) -> str:
+        """The name of the code in a script, which none of the script's own names may hide."""
+        is_hidden = self.defined_as.partition(".")[0] in _NAMES_IN_SCRIPTS
+        return f"tested_{self.defined_as}" if is_hidden else self.defined_as
+
+    @property
     def function(self) -> str:
         """The dotted name, for the title of a finding."""
-        return f"{self.module}.{self.qualname}"
+        return f"{self.module}.{self.defined_as}"
 
     @property
     def imports(self) -> tuple[str, ...]:
         """The import statements that the calls may need."""
-        return "import asyncio", f"from {self.module} import {self.qualname.partition('.')[0]}"
+        name, alias = (text.partition(".")[0] for text in (self.defined_as, self.qualname))
+        statement = f"from {self.module} import {name}"
+        return "import asyncio", statement if alias == name else f"{statement} as {alias}"
 
     def bound(self, *for_instance: str) -> str:
         """Return the callable. A method gets a new instance, which is made from the arguments."""

@@ -1,4 +1,4 @@
-"""Recognizes the same failure on another text, while its statement is shrunk."""
+"""Recognizes the same failure on another input, while an explainer shrinks its arguments."""
 
 from __future__ import annotations
 
