@@ -152,4 +152,5 @@ TARGET = Target(
         ),
     },
     faults=FAULTS,
+    explainer=f"{ME}.explaining.explainer:EXPLAINER",
 )

@@ -86,6 +86,8 @@ class Implementation:
     """Returns a store that follows this virtual clock."""
     spelled: Callable[..., str]
     """Returns a call, given as the name of an operation and its arguments, in the user's terms."""
+    stored: Callable[[str], object]
+    """Returns a value in the type that the store is given."""
     operations: frozenset[str]
     """The names of the operations that it has."""
     features: Features = Features()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Sequence
 from typing import Final
 
@@ -11,9 +12,8 @@ MARK: Final = "# | "
 
 def add(when: str, what: str) -> None:
     """Add a line to the story of the running test case, such as `12 s` and `get('a') is None`."""
-    import hypothesis  # reports read stories without it
-
-    if hypothesis.currently_in_test_context():
+    hypothesis = sys.modules.get("hypothesis")  # reports and exported tests do without it
+    if hypothesis is not None and hypothesis.currently_in_test_context():
         hypothesis.note(f"{MARK}at {when}: {what}")
 
 

@@ -7,10 +7,11 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import functools
 import inspect
 import math
 import time
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject import binding
@@ -61,11 +62,11 @@ _REAL_WAIT_S: Final = 1.2
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class _Shape:
+class Shape:
     """The way in which one kind of store is called."""
 
     code: Code
-    make: Callable[[], object]
+    make: functools.partial[object]
     methods: Mapping[str, str]
     """The name of the method for each operation that the store has."""
     of_set: Binding
@@ -93,12 +94,15 @@ class _Shape:
         """Return the arguments of an operation in the store's types."""
         arguments = [key.encode() if self.key_type is bytes else key, *rest]
         if name == "set":
-            value = str(rest[0])
-            kind = self.counter_type if self.counter_type and value.isdigit() else self.value_type
-            arguments[1] = value.encode() if kind is bytes else kind(value)
+            arguments[1] = self.stored(str(rest[0]))
         elif name == "expire":
             arguments[1] = self.units[name].of(rest[0])
         return arguments
+
+    def stored(self, value: str) -> object:
+        """Return a value in the type that the store is given."""
+        kind = self.counter_type if self.counter_type and value.isdigit() else self.value_type
+        return value.encode("latin-1", "replace") if kind is bytes else kind(value)
 
     def spelled(self, name: str, key: str, *rest: Any) -> str:
         """Return a call as the user would write it."""
@@ -109,15 +113,26 @@ class _Shape:
 
     def open(self, timeline: Timeline) -> Operations:
         """Return the operations of a new store."""
-        calls = _Calls(self, timeline, self.code.call(self.make, time=timeline, may_reject=False))
+        calls = self.calls(timeline)
         return Operations(**{name: getattr(calls, name) for name in self.methods})
+
+    def calls(self, timeline: Timeline) -> Calls:
+        """Return a new store."""
+        return Calls(self, timeline, self.code.call(self.make, time=timeline, may_reject=False))
+
+
+@dataclasses.dataclass(frozen=True, slots=True, kw_only=True)
+class OwnStore(Implementation):
+    """The user's store, with the shape from which a finding writes its calls."""
+
+    shape: Shape
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
-class _Calls:
+class Calls:
     """One store of the user's, whose results are converted to those of `Operations`."""
 
-    shape: _Shape
+    shape: Shape
     timeline: Timeline
     store: object
 
@@ -137,12 +152,14 @@ class _Calls:
             return REJECTED  # the key is missing
 
     def get(self, key: str) -> object:
+        """Return the value of a key as text, or None."""
         value = self.raw("get", key)
         if isinstance(value, bytes | bytearray | memoryview):
             return bytes(value).decode("latin-1")
         return None if value is None or value is REJECTED else str(value)
 
     def set(self, key: str, value: str, ttl: float | None) -> object:
+        """Write a key. Return REJECTED if the store rejects that."""
         result = self.raw("set", key, value, ttl=ttl)
         if result is REJECTED or (result is False and "set" in self.shape.reporting):
             self.shape.code.note_rejection((key, value, ttl), "a rejected write")
@@ -150,9 +167,11 @@ class _Calls:
         return result
 
     def delete(self, key: str) -> object:
+        """Remove a key. Return whether it existed, or UNKNOWN."""
         return self._existed("delete", self.raw("delete", key))
 
     def expire(self, key: str, seconds: float) -> object:
+        """Give a key a time to live. Return whether it existed, or UNKNOWN."""
         return self._existed("expire", self.raw("expire", key, seconds))
 
     def _existed(self, name: str, result: object) -> object:
@@ -161,10 +180,12 @@ class _Calls:
         return result is not REJECTED and bool(result)
 
     def ttl(self, key: str) -> object:
+        """Return the seconds that a key has left, or None."""
         left_s = self.shape.units["ttl"].seconds_in(self.raw("ttl", key))
         return left_s if left_s is not None and 0 < left_s < math.inf else None
 
     def incr(self, key: str, by: int) -> object:
+        """Add to a counter. Return its new value, or REJECTED."""
         try:
             total = self.raw("incr", key, by)
         except (ValueError, TypeError):  # the usual errors for a value that is no number
@@ -192,7 +213,7 @@ def adapt(sampler: Sampler) -> Implementation:
         if missing := [name for name in ("get", "set", "delete") if name not in methods]:
             kind = type(store).__name__
             raise MisfitError(f"{kind} has no suitable method {' or '.join(missing)}")
-        candidates = (_Calls(shape, timeline, store) for shape in _shapes(code, store, methods))
+        candidates = (Calls(shape, timeline, store) for shape in _shapes(code, store, methods))
         # Only the first counts, because most stores take any type, and their hints may change.
         first = next((calls for calls in candidates if _works(sampler, calls)), None)
         calls = sampler.choose([(first.shape.name, first)] if first else [])
@@ -203,7 +224,9 @@ def adapt(sampler: Sampler) -> Implementation:
         if not features.lifetime:
             _require_lasting_keys(sampler, calls)
     functions = (code.function, *(getattr(store, name) for name in methods.values()))
-    return Implementation(
+    return OwnStore(
+        shape=shape,
+        stored=shape.stored,
         open=shape.open,
         spelled=shape.spelled,
         operations=frozenset(methods),
@@ -215,7 +238,7 @@ def adapt(sampler: Sampler) -> Implementation:
     )
 
 
-def _require_operations(sampler: Sampler, shape: _Shape) -> None:
+def _require_operations(sampler: Sampler, shape: Shape) -> None:
     """Name the optional operations that the store lacks. It must keep those that it has had."""
     for trait, call in _OPTIONAL.items():
         is_there = shape.sets_expiry if trait is Trait.SET_TTL else trait in shape.methods
@@ -224,7 +247,7 @@ def _require_operations(sampler: Sampler, shape: _Shape) -> None:
             remarks.leave_out(call)
 
 
-def _factory(code: Code) -> Callable[[], object]:
+def _factory(code: Code) -> functools.partial[object]:
     """Return the call that makes a store. One that requires a `clock` gets the virtual one."""
     make = code.bound()
     values: dict[str, object] = {"clock": time.time}
@@ -253,7 +276,7 @@ def _takes(method: object, count: int) -> bool:
     return needs_key and found.takes_leading and not found.unknown
 
 
-def _shapes(code: Code, store: object, methods: Mapping[str, str]) -> Iterator[_Shape]:
+def _shapes(code: Code, store: object, methods: Mapping[str, str]) -> Iterator[Shape]:
     """Yield the types of keys and values to try, beginning with those in the type hints."""
     of_set = binding.match(getattr(store, methods["set"]), [_TIME_TO_LIVE], leading=2)
     ttl = of_set.parameter("ttl")
@@ -268,10 +291,10 @@ def _shapes(code: Code, store: object, methods: Mapping[str, str]) -> Iterator[_
     wants_text = "str" in value_hint and "bytes" not in value_hint
     for key_type in (bytes, str) if wants_bytes else (str, bytes):
         for value_type in (str, bytes) if wants_text else (bytes, str):
-            yield _Shape(code, _factory(code), methods, of_set, units, key_type, value_type)
+            yield Shape(code, _factory(code), methods, of_set, units, key_type, value_type)
 
 
-def _works(sampler: Sampler, calls: _Calls) -> bool:
+def _works(sampler: Sampler, calls: Calls) -> bool:
     def written() -> object:
         calls.set("sample", "value", None)
         return calls.get("sample")
@@ -280,7 +303,7 @@ def _works(sampler: Sampler, calls: _Calls) -> bool:
     return sampler.attempt(written, shape=calls.shape.name, description=call) == "value"
 
 
-def _learned(sampler: Sampler, calls: _Calls) -> _Shape:
+def _learned(sampler: Sampler, calls: Calls) -> Shape:
     """Return the shape with the meaning of the results, and with the type of a counter."""
     reporting, counter_type = set(), None
     # An error in any of these calls is a crash, which the machine will find.
@@ -320,14 +343,14 @@ def _learned(sampler: Sampler, calls: _Calls) -> _Shape:
     )
 
 
-def _with_observed_units(calls: _Calls) -> _Calls:
+def _with_observed_units(calls: Calls) -> Calls:
     """Return the calls with the units that no signature shows."""
 
-    def changed(operation: str, unit: Unit) -> _Calls:
+    def changed(operation: str, unit: Unit) -> Calls:
         shape = dataclasses.replace(calls.shape, units={**calls.shape.units, operation: unit})
         return dataclasses.replace(calls, shape=shape)
 
-    def succeeds(candidate: _Calls, operation: str) -> bool:
+    def succeeds(candidate: Calls, operation: str) -> bool:
         with contextlib.suppress(Exception):  # a wrong type can fail in any way
             if operation == "set":
                 return candidate.set("sample", "value", 60) is not REJECTED
@@ -346,7 +369,7 @@ def _with_observed_units(calls: _Calls) -> _Calls:
     return calls
 
 
-def _require_lasting_keys(sampler: Sampler, calls: _Calls) -> None:
+def _require_lasting_keys(sampler: Sampler, calls: Calls) -> None:
     """Raise FarmError if a new key without a time to live expires, as it does in many caches."""
     try:
         calls.set("lasting", "value", None)
@@ -365,7 +388,7 @@ def _require_lasting_keys(sampler: Sampler, calls: _Calls) -> None:
         )
 
 
-def _require_virtual_time(calls: _Calls) -> None:
+def _require_virtual_time(calls: Calls) -> None:
     """Raise FarmError if keys expire by a real clock, such as a server's or a thread's."""
     try:
         calls.set("sample", "value", 1 if calls.shape.sets_expiry else None)

@@ -8,12 +8,13 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import sys
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from typing import Any, ClassVar, Final
 
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, precondition, rule
 
+from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Log
 from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
 from fuzzfarm.targets.kv.checks import rules
 from fuzzfarm.targets.kv.checks.machine.in_process_model import Effect, ExpiringValue, Model, State
@@ -38,7 +39,7 @@ _SECONDS: Final = st.sampled_from(SECONDS)
 
 
 @dataclasses.dataclass(frozen=True, slots=True, eq=False, repr=False)
-class _About:
+class About:
     """A time to live, which equals any number that is close enough."""
 
     seconds: float
@@ -61,15 +62,18 @@ class StoreSteps(RuleBasedStateMachine):
 
     subject: ClassVar[Implementation]
 
-    def __init__(self) -> None:
+    def __init__(self, stale_keys: Iterable[str] = KEYS) -> None:
+        """Make a store, and delete the keys that it may share with earlier instances."""
         super().__init__()
+        self.log = Log()
         self._has_repeated = self._has_filled = self._is_quiet = False
         with contextlib.ExitStack() as cleanup:
             timeline = Timeline(is_asynchronous=self.subject.is_asynchronous)
             self.timeline = cleanup.enter_context(timeline)
             self.store = self.subject.open(timeline)
             self.model = Model(self.subject.features, lambda: timeline.elapsed_s)
-            for key in KEYS:  # the instances may share their data
+            for key in stale_keys:
+                self.log.add("delete", key)
                 self.store.delete(key)
             self._cleanup = cleanup.pop_all()
 
@@ -82,9 +86,17 @@ class StoreSteps(RuleBasedStateMachine):
             after = (deadline_s + self._step_s for deadline_s in self.model.deadlines)
             for time_s in sorted({self.timeline.elapsed_s, *after}):
                 if time_s >= self.timeline.elapsed_s:
-                    self.timeline.wait(time_s - self.timeline.elapsed_s)
+                    self._advance(time_s - self.timeline.elapsed_s)
                     for key in KEYS:
                         self.get(key)
+
+    def close(self) -> None:
+        """End the test case without further reads."""
+        self._cleanup.close()
+
+    def _advance(self, seconds: float) -> None:
+        self.log.add("wait", seconds)
+        self.timeline.wait(seconds)
 
     @property
     def _step_s(self) -> float:
@@ -96,6 +108,7 @@ class StoreSteps(RuleBasedStateMachine):
         ttl = ttl if self.subject.sets_expiry else None
         call = self.subject.spelled("set", key, value, ttl)
         self._record(call)
+        self.log.add("set", key, value, ttl)
         if self.store.set(key, value, ttl) is REJECTED:
             with rules.HAS_ROOM:
                 self._require_full(call, key, value)
@@ -141,7 +154,7 @@ class StoreSteps(RuleBasedStateMachine):
             if state is None or state.deadline_s is None:
                 return [(None, state)]
             left_s = state.deadline_s - self.timeline.elapsed_s
-            return [(_About(left_s, self.subject.features.precision), state)]
+            return [(About(left_s, self.subject.features.precision), state)]
 
         self._call("ttl", (key,), effect)
 
@@ -174,7 +187,7 @@ class StoreSteps(RuleBasedStateMachine):
     @rule(seconds=_SECONDS)
     def wait(self, seconds: int) -> None:
         """Advance the clock."""
-        self.timeline.wait(seconds)
+        self._advance(seconds)
 
     @precondition(lambda self: self.model.deadlines)
     @rule(late=st.sampled_from((1, 0, -1)))
@@ -182,7 +195,7 @@ class StoreSteps(RuleBasedStateMachine):
         """Advance the clock to the next deadline, or to just after or before it."""
         times = (deadline_s + late * self._step_s for deadline_s in self.model.deadlines)
         now_s = self.timeline.elapsed_s
-        self.timeline.wait(min((time_s - now_s for time_s in times if time_s > now_s), default=0))
+        self._advance(min((time_s - now_s for time_s in times if time_s > now_s), default=0))
 
     @precondition(lambda self: not self._has_repeated)  # this rule costs as much as all others
     @rule(key=_KEYS, value=_VALUES, then=st.sampled_from(("overwrite", "delete", "expire")))
@@ -200,7 +213,7 @@ class StoreSteps(RuleBasedStateMachine):
             if then == "delete":
                 self.delete(key)
             elif ttl:
-                self.timeline.wait(ttl + self._step_s)
+                self._advance(ttl + self._step_s)
                 self.get(key)
         self._is_quiet = False
         self.model.deadlines = {it for it in self.model.deadlines if it >= self.timeline.elapsed_s}
@@ -219,6 +232,15 @@ class StoreSteps(RuleBasedStateMachine):
             self.set(key, "x", None)
         count = sum(self._read(key) is not None for key in (*KEYS, *keys))
         self._is_quiet = False
+        self._require_capacity(count)
+
+    def count(self) -> None:
+        """Count the written keys that remain. A replay does that in place of `fill`."""
+        self._require_capacity(sum(self.store.get(key) is not None for key in self.model.held))
+
+    def _require_capacity(self, count: int) -> None:
+        capacity = self.subject.features.capacity
+        self.log.add("count")
         with rules.CAPACITY:
             if count > capacity:
                 raise Violation("the store exceeds its capacity", expected=capacity, actual=count)
@@ -234,12 +256,13 @@ class StoreSteps(RuleBasedStateMachine):
     def _call(self, name: str, arguments: tuple[str] | tuple[str, int], effect: Effect) -> object:
         """Call an operation, and raise Violation unless the model allows its result."""
         key, call = arguments[0], self.subject.spelled(name, *arguments)
+        self.log.add(name, *arguments)
         try:
             result = getattr(self.store, name)(*arguments)
         except Exception:  # the story must end with the call that failed
             stories.add(self._now, call)
             raise
-        line = call if result is UNKNOWN else f"{call} gives {_shown(result)}"
+        line = call if result is UNKNOWN else f"{call} gives {self._shown(name, result)}"
         applied = self._rule_for(name, key)
         applied.count()
         correct = self.model.apply(key, result, effect)
@@ -247,10 +270,16 @@ class StoreSteps(RuleBasedStateMachine):
             self._record(line)
             return result
         stories.add(self._now, line)
-        expected = " or ".join(dict.fromkeys(map(_shown, correct)))
+        expected = " or ".join(dict.fromkeys(self._shown(name, one) for one in correct))
         symptom = self._symptom(name, arguments, result, effect)
         summary = "the store reports a wrong time to live" if name == "ttl" else symptom
-        raise applied.broken(Violation(summary, f"{call} should give {expected}", key=symptom))
+        detail = f"{call} should give {expected}"
+        raise applied.broken(Violation(summary, detail, key=symptom, facts=tuple(correct)))
+
+    def _shown(self, name: str, result: object) -> str:
+        if name == "get" and isinstance(result, str):
+            return repr(self.subject.stored(result))
+        return "an error" if result is REJECTED else repr(result)
 
     def _rule_for(self, name: str, key: str) -> Rule:
         """Return the rule for a call, with the features and traits that decide its answer."""
@@ -305,7 +334,3 @@ def machine_for(subject: Implementation) -> type[StoreSteps]:
     if not 0 < subject.features.capacity <= MOST_FILLED:
         unfit.add("fill")
     return type("Store", (StoreSteps,), {"subject": subject, **dict.fromkeys(unfit)})
-
-
-def _shown(result: object) -> str:
-    return "an error" if result is REJECTED else repr(result)
