@@ -148,4 +148,5 @@ TARGET = Target(
         ),
     },
     faults=FAULTS,
+    explainer=f"{ME}.findings.explainer:EXPLAINER",
 )

@@ -5,6 +5,7 @@ Signatures show which arguments the code takes, and samples show how it represen
 
 from __future__ import annotations
 
+import dataclasses
 import datetime
 import functools
 import inspect
@@ -51,10 +52,20 @@ _PARAMETERS: Final = (
     Role("callback", r"callback|func|function|fn|action|handler|target"),
     Role("clock", r"clock|(time|now)_?(fn|func)", keeps_default=True),  # a default is virtual too
 )
-_SAMPLE: Final = "* * * * *"
-_SAMPLE_S: Final = 1_709_294_430  # 2024-03-01 12:00:30
-_LONGEST_DELAY_S: Final = 10**9
+SAMPLE: Final = "* * * * *"
+SAMPLE_S: Final = 1_709_294_430  # 2024-03-01 12:00:30
+LONGEST_DELAY_S: Final = 10**9
 """The number above which a result is a timestamp, rather than the seconds to wait."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True, kw_only=True)
+class OwnParts(Parts):
+    """The user's code, with all that a finding needs to write its calls."""
+
+    code: Code
+    form: Form
+    calls: Mapping[str, Binding]
+    """The parameters of each method in `names`, and those of the constructor as `create`."""
 
 
 @adapter("scheduler", SHAPES, imported)
@@ -102,22 +113,25 @@ def _functions(sampler: Sampler, features: Features) -> Iterator[tuple[str, Part
             continue
         shape = f"{call} with {form.value}"
         ask = functools.partial(_answer, code, calls, form)
-        with Timeline(begin_s=_SAMPLE_S, is_asynchronous=code.is_asynchronous) as timeline:
-            after = moment_of(_SAMPLE_S)
+        with Timeline(begin_s=SAMPLE_S, is_asynchronous=code.is_asynchronous) as timeline:
+            after = moment_of(SAMPLE_S)
             answer = sampler.attempt(
-                functools.partial(ask, timeline, _SAMPLE, after),
+                functools.partial(ask, timeline, SAMPLE, after),
                 shape=shape,
-                description=f"{name}({_SAMPLE!r}, {in_form(after, form)!r})",
+                description=f"{name}({SAMPLE!r}, {in_form(after, form)!r})",
             )
         if (found := _time_in(answer, after)) is None:
             continue
-        parts = Parts(
+        parts = OwnParts(
             features,
             next_time=functools.partial(_next_time, ask),
             names={"next_time": name},
             is_asynchronous=code.is_asynchronous,
+            code=code,
+            form=form,
+            calls={"create": calls[0], "next_time": calls[-1]},
         )
-        if found == moment_of(_SAMPLE_S + 30):
+        if found == moment_of(SAMPLE_S + 30):
             yield shape, parts
         else:
             wrong[shape] = parts
@@ -173,7 +187,7 @@ def _time_in(answer: object, after: datetime.datetime) -> datetime.datetime | No
         answer = (answer if answer.tzinfo else answer.replace(tzinfo=after.tzinfo)).timestamp()
     elif isinstance(answer, bool) or not isinstance(answer, int | float):
         return None
-    elif answer < _LONGEST_DELAY_S:
+    elif answer < LONGEST_DELAY_S:
         answer += after.timestamp()
     try:
         return datetime.datetime.fromtimestamp(answer, after.tzinfo)
@@ -193,8 +207,17 @@ def _schedulers(sampler: Sampler, features: Features) -> Iterator[tuple[str, Par
         )
     for form in _forms(shape.calls.values()):
         make = functools.partial(_Scheduler, code, shape, form)
-        parts = Parts(features, make, None, shape.names, shape.is_asynchronous)
-        calls = f"{shape.names['add']}('a', {_SAMPLE!r}) and then {shape.names['run_due']}()"
+        parts = OwnParts(
+            features,
+            make,
+            None,
+            shape.names,
+            shape.is_asynchronous,
+            code=code,
+            form=form,
+            calls={"create": shape.constructor, **shape.calls},
+        )
+        calls = f"{shape.names['add']}('a', {SAMPLE!r}) and then {shape.names['run_due']}()"
         name = f"{shape.names['add']}, {shape.names['run_due']} with {form.value}"
         sample = functools.partial(_sample_runs, parts)
         runs = sampler.attempt(sample, shape=name, description=calls)
@@ -205,9 +228,9 @@ def _schedulers(sampler: Sampler, features: Features) -> Iterator[tuple[str, Par
 def _sample_runs(parts: Parts) -> list[str]:
     """Return the runs of a job at several ticks, so that one bug cannot hide the shape."""
     assert parts.scheduler is not None
-    with Timeline(begin_s=_SAMPLE_S, is_asynchronous=parts.is_asynchronous) as timeline:
+    with Timeline(begin_s=SAMPLE_S, is_asynchronous=parts.is_asynchronous) as timeline:
         scheduler = parts.scheduler(timeline)
-        scheduler.add("a", _SAMPLE, moment_of(timeline.time()), "UTC")
+        scheduler.add("a", SAMPLE, moment_of(timeline.time()), "UTC")
         for seconds in (30, 1, 29, 30, 1, 600):
             timeline.wait(seconds)
             if runs := list(scheduler.run_due(moment_of(timeline.time()))):
@@ -243,6 +266,8 @@ class _Scheduler:
     def __init__(self, code: Code, shape: _Shape, form: Form, timeline: Timeline) -> None:
         self._code, self._shape, self._form, self._timeline = code, shape, form, timeline
         self._called: list[str] = []
+        self.has_called = False
+        """Whether the last tick has reported its runs through their callbacks."""
         values = {"now": self._now(), "clock": lambda: in_form(self._now(), form)}
         make = _bound(shape.constructor, code.function, form, values)
         self._instance = code.call(make, time=timeline, may_reject=False)
@@ -262,6 +287,7 @@ class _Scheduler:
         returned = self._code.call(list, result) if isinstance(result, Iterable) else []
         self._timeline.wait(0)  # a callback may run in a task of its own
         called, self._called = self._called, []
+        self.has_called = bool(called)
         return called or [_name_in(item) for item in returned]
 
     def pause(self, name: str) -> None:

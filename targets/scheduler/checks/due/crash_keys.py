@@ -6,6 +6,7 @@ of term.
 
 from __future__ import annotations
 
+import calendar
 import datetime
 from typing import Final, NamedTuple
 
@@ -26,6 +27,17 @@ _ORDINARY: Final = datetime.datetime(2021, 7, 14, 12, 30, tzinfo=datetime.UTC)
 """A time that is far from the end of any unit, where a search may have bugs of its own."""
 
 
+class Verdict(NamedTuple):
+    """The facts about a violation that its explanation needs."""
+
+    job: str = ""
+    fewest: int = 0
+    most: int = 0
+    """The number of that job's runs that the last tick may have."""
+    culprit: str = ""
+    """The field or the kind of term that is misread, if one is wrong by itself."""
+
+
 def rejected(summary: str, call: str, rejection: RejectionError) -> Violation:
     """Return the violation for a rejection. The key omits its message, which names the input."""
     kind = type(rejection.error).__name__
@@ -43,7 +55,9 @@ def blamed(parts: Parts, expression: str, violation: Violation) -> Violation:
     if found is None:
         return violation
     culprit, evidence = found
-    renamed = Violation(f"due: {culprit} selects the wrong times", evidence.text)
+    verdict = violation.facts if isinstance(violation.facts, Verdict) else Verdict()
+    summary = f"due: {culprit} selects the wrong times"
+    renamed = Violation(summary, evidence.text, facts=verdict._replace(culprit=culprit))
     renamed.args = (f"{renamed}\n{str(violation).removeprefix('due: ')}",)
     return renamed
 
@@ -64,12 +78,12 @@ def _culprit(parts: Parts, expression: str) -> tuple[str, _Evidence] | None:
             continue
         for term in (str(evidence.value), *text.split(",")):
             if of_term := _misread(parts, field, term):
-                return _kind(term) or f"the {field} field", of_term
+                return kind_of(term) or f"the {field} field", of_term
         return "a list", evidence
     return None
 
 
-def _kind(term: str) -> str:
+def kind_of(term: str) -> str:
     """Name the syntax of a term. Return an empty string for a plain number."""
     span, _, step = term.partition("/")
     kind = "a star" if span == "*" else "a range" if "-" in span else "a number"
@@ -92,7 +106,10 @@ def _misread(parts: Parts, field: str, text: str) -> _Evidence | None:
         is_due = _is_due(parts, alone, moment)
         if is_due != schedule.due_at(moment.replace(tzinfo=None)):
             verb = "selects" if is_due else "omits"
-            return _Evidence(value, f"{alone!r} {verb} {moment:%A, %Y-%m-%d %H:%M}")
+            # A date would differ from those of the test case.
+            is_weekday = field == "weekday"
+            what = f"{calendar.day_name[moment.weekday()]}s" if is_weekday else f"{field} {value}"
+            return _Evidence(value, f"{alone!r} {verb} {what}")
     return None
 
 

@@ -8,6 +8,7 @@ from typing import ClassVar
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, precondition, rule
 
+from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Log
 from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
 from fuzzfarm.targets.scheduler.checks import rules
 from fuzzfarm.targets.scheduler.checks.cron.strict_grammar import read
@@ -29,6 +30,7 @@ class NextTimes(RuleBasedStateMachine):
 
     def __init__(self) -> None:
         super().__init__()
+        self.log = Log()
         self.expression, self.zone, self.answer_s = "* * * * *", "UTC", 0.0
 
     @rule(data=st.data())
@@ -53,6 +55,7 @@ class NextTimes(RuleBasedStateMachine):
         when = text_of(after_s, self.zone) + ("" if self.zone == "UTC" else f" in {self.zone}")
         portable_expressions.note_features(self.expression, self.zone)
         rules.NEXT_TIME.count()
+        self.log.add("next_time", after_s, self.expression, self.zone)
         call, outcome = f"{name}({self.expression!r})", ""
         try:
             answer = self.answer(after)

@@ -10,9 +10,10 @@ from typing import Any, ClassVar, Final
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule
 
+from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Log
 from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
 from fuzzfarm.targets.scheduler.checks import rules
-from fuzzfarm.targets.scheduler.checks.due.crash_keys import blamed, rejected
+from fuzzfarm.targets.scheduler.checks.due.crash_keys import Verdict, blamed, rejected
 from fuzzfarm.targets.scheduler.checks.due.model import ModelJob
 from fuzzfarm.targets.scheduler.inputs import portable_expressions
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import moment_of, text_of
@@ -37,6 +38,7 @@ class Runs(RuleBasedStateMachine):
 
     def __init__(self) -> None:
         super().__init__()
+        self.log = Log()
         self.jobs: dict[str, ModelJob] = {}
         self.removed: dict[str, ModelJob] = {}
         self.cleanup = contextlib.ExitStack()
@@ -50,13 +52,10 @@ class Runs(RuleBasedStateMachine):
     @initialize(data=st.data())
     def start(self, data: st.DataObject) -> None:
         """Create a scheduler, and add the first jobs."""
-        assert self.parts.scheduler is not None
         begin_s = portable_expressions.seconds_of(
             data.draw(portable_expressions.starts(self.parts.features))
         )
-        timeline = Timeline(begin_s=begin_s, is_asynchronous=self.parts.is_asynchronous)
-        self.timeline = self.cleanup.enter_context(timeline)
-        self.scheduler = self.parts.scheduler(timeline)
+        self.create(begin_s)
         first = data.draw(
             st.lists(portable_expressions.jobs(self.parts.features), max_size=len(NAMES))
         )
@@ -88,13 +87,20 @@ class Runs(RuleBasedStateMachine):
     def remove(self, when: When, name: str) -> None:
         """Remove a job."""
         self.wait(when)
-        name = _among(name, list(self.jobs))
-        self.call("remove", repr(name), lambda: self.scheduler.remove(name))
-        self.removed[name] = self.jobs.pop(name)
+        self.remove_job(_among(name, list(self.jobs)))
 
-    def wait(self, when: When) -> float:
-        """Advance the clock, and return its time."""
+    def create(self, begin_s: float) -> None:
+        """Create the scheduler at this time."""
+        assert self.parts.scheduler is not None
+        timeline = Timeline(begin_s=begin_s, is_asynchronous=self.parts.is_asynchronous)
+        self.timeline = self.cleanup.enter_context(timeline)
+        self.log.add("create", begin_s)
+        self.scheduler = self.parts.scheduler(timeline)
+
+    def wait(self, when: When) -> None:
+        """Advance the clock."""
         anchor, delay_s = when
+        self.log.add("wait", anchor, delay_s)
         now_s = base_s = self.timeline.time()
         known = {**self.removed, **self.jobs}
         if anchor != "now" and known:
@@ -103,27 +109,51 @@ class Runs(RuleBasedStateMachine):
             base_s = next(job.upcoming()).at_s
         wanted_s = max(base_s + delay_s, now_s)
         if not now_s < wanted_s < portable_expressions.END_S:
-            return now_s
+            return
         for job in self.jobs.values():
             wanted_s = job.reachable(wanted_s)
         self.timeline.wait(wanted_s - now_s)
         for job in self.jobs.values():
             job.advance(wanted_s)
-        return wanted_s
 
     def add_job(self, name: str, expression: str, zone: str) -> None:
         """Add a job to both the subject and the model."""
         features, now_s = self.parts.features, self.timeline.time()
         portable_expressions.note_features(expression, zone)
-        arguments = f"{name!r}, {expression!r}" + ("" if zone == "UTC" else f", {zone!r}")
+        now = moment_of(now_s)
         self.call(
-            "add", arguments, lambda: self.scheduler.add(name, expression, moment_of(now_s), zone)
+            "add", lambda: self.scheduler.add(name, expression, now, zone), name, expression, zone
         )
         self.jobs[name] = ModelJob(expression, zone, features, now_s)
 
-    def call(self, method: str, arguments: str, action: Callable[[], Any]) -> Any:
+    def remove_job(self, name: str) -> None:
+        """Remove a job from both the subject and the model."""
+        self.call("remove", lambda: self.scheduler.remove(name), name)
+        self.removed[name] = self.jobs.pop(name)
+
+    def toggle_job(self, name: str) -> None:
+        """Pause or resume a job. Runs that fall into a pause may be dropped or made up."""
+        job, now = self.jobs[name], moment_of(self.timeline.time())
+        if job.is_paused:
+            self.call("resume", lambda: self.scheduler.resume(name, now), name)
+        else:
+            self.call("pause", lambda: self.scheduler.pause(name), name)
+        job.is_paused = not job.is_paused
+        job.excuse()
+
+    def restart_now(self) -> None:
+        """Restart the scheduler. Pending runs must survive if it declares that it makes them up."""
+        now = moment_of(self.timeline.time())
+        self.call("restart", lambda: self.scheduler.restart(now))
+        if self.parts.features.missed not in ("once", "all"):
+            for job in self.jobs.values():
+                job.excuse()
+
+    def call(self, method: str, action: Callable[[], Any], *arguments: str) -> Any:
         """Make a valid call, and add it to the story."""
-        when, line = text_of(self.timeline.time()), f"{self.parts.names[method]}({arguments})"
+        self.log.add(method, self.timeline.time(), *arguments)
+        words = ", ".join(repr(argument) for argument in arguments if argument != "UTC")
+        when, line = text_of(self.timeline.time()), f"{self.parts.names[method]}({words})"
         try:
             result = action()
             if method == "run_due":
@@ -137,16 +167,14 @@ class Runs(RuleBasedStateMachine):
     def run_due(self) -> None:
         """Tick, and compare the number of each job's runs with the model."""
         now = moment_of(self.timeline.time())
-        runs = collections.Counter(
-            self.call("run_due", "", lambda: list(self.scheduler.run_due(now)))
-        )
+        runs = collections.Counter(self.call("run_due", lambda: list(self.scheduler.run_due(now))))
         for name in runs:
             with rules.INACTIVE:
                 if name not in self.jobs:
                     kind = "a removed" if name in self.removed else "an unknown"
-                    raise Violation(f"due: {kind} job runs", repr(name))
+                    raise Violation(f"due: {kind} job runs", repr(name), facts=Verdict(name))
                 if self.jobs[name].is_paused:
-                    raise Violation("due: a paused job runs", repr(name))
+                    raise Violation("due: a paused job runs", repr(name), facts=Verdict(name))
         for name, job in self.jobs.items():
             if job.is_paused:
                 continue
@@ -163,16 +191,9 @@ class Pauses(Runs):
     @precondition(lambda self: self.jobs)
     @rule(when=_MOSTLY_NOW, name=_NAME)
     def pause_or_resume(self, when: When, name: str) -> None:
-        """Pause or resume a job. Runs that fall into a pause may be dropped or made up."""
-        now = moment_of(self.wait(when))
-        name = _among(name, list(self.jobs))
-        job = self.jobs[name]
-        if job.is_paused:
-            self.call("resume", repr(name), lambda: self.scheduler.resume(name, now))
-        else:
-            self.call("pause", repr(name), lambda: self.scheduler.pause(name))
-        job.is_paused = not job.is_paused
-        job.excuse()
+        """Pause or resume a job."""
+        self.wait(when)
+        self.toggle_job(_among(name, list(self.jobs)))
 
 
 class Restarts(Runs):
@@ -180,12 +201,9 @@ class Restarts(Runs):
 
     @rule(when=_MOSTLY_NOW)
     def restart(self, when: When) -> None:
-        """Restart the scheduler. Pending runs must survive if it declares that it makes them up."""
-        now = moment_of(self.wait(when))
-        self.call("restart", "", lambda: self.scheduler.restart(now))
-        if self.parts.features.missed not in ("once", "all"):
-            for job in self.jobs.values():
-                job.excuse()
+        """Restart the scheduler."""
+        self.wait(when)
+        self.restart_now()
 
 
 def _among(name: str, names: list[str]) -> str:
@@ -207,7 +225,8 @@ def _judged(name: str, job: ModelJob, runs: int) -> Violation | None:
         summary = "due: a job runs although no run is due"
         fact = f"is next due at {text_of(next(job.upcoming()).at_s)}"
         expected = f"at most {_runs(most)}" if most else _runs(0)
-    return Violation(summary, f"{name!r} {fact}{policy}", expected=expected, actual=_runs(runs))
+    detail, verdict = f"{name!r} {fact}{policy}", Verdict(name, fewest, most)
+    return Violation(summary, detail, expected=expected, actual=_runs(runs), facts=verdict)
 
 
 def _runs(count: int) -> str:

@@ -1,0 +1,196 @@
+"""Reduces the operations of a failure by replaying simpler ones against the model.
+
+Each operation but `wait` has its time as its first argument. A replay of a scheduler takes only the
+first of those times, and follows the waits, which may refer to the next due time of a job.
+"""
+
+from __future__ import annotations
+
+import calendar
+import itertools
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Final, TypeVar
+
+from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import (
+    Operation,
+    Reduction,
+    is_same_failure,
+    replaced,
+)
+from fuzzfarm.targets.scheduler.checks.due.machines import machine
+from fuzzfarm.targets.scheduler.checks.due.next_times import NextTimes
+from fuzzfarm.targets.scheduler.checks.due.runs import NAMES, Runs
+from fuzzfarm.targets.scheduler.inputs.portable_expressions import schedule_of
+from fuzzfarm.targets.scheduler.interface import Features, Parts
+
+T = TypeVar("T")
+
+MOST_REPLAYS: Final = 150
+PLAIN_START_S: Final = calendar.timegm((2024, 1, 1, 12, 0, 30))
+_PLAIN_DELAYS_S: Final = (1, 0, 61, 60, 121, 120, 601)
+"""The seconds after a due time. A tick at the exact time is only kept if the bug needs it."""
+_EVERY_MINUTE: Final = "* * * * *"
+HOURLY: Final = "30 * * * *"
+"""The plain expression for a bug that needs minutes in which the job is not due."""
+_AFTER_LEAP_DAY_S: Final = calendar.timegm((2024, 3, 1, 0, 0, 0))
+_LEAP_YEAR: Final = 2024
+
+
+def reduced(
+    parts: Parts, operations: Sequence[Operation], error: BaseException
+) -> tuple[list[Operation], BaseException]:
+    """Return the simplest story with the same failure, and the error with which it ends."""
+    kind = machine(parts)
+    errors = {tuple(operations): error}
+
+    def replay(candidate: Sequence[Operation]) -> list[Operation] | None:
+        state = kind()
+        assert isinstance(state, Runs | NextTimes)
+        state.log.is_kept = True
+        try:
+            _play(state, candidate)
+        except Exception as raised:  # it may be the failure, or another one
+            if is_same_failure(raised, error):
+                errors[tuple(state.log.operations)] = raised
+                return state.log.operations
+        finally:
+            state.teardown()
+        return None
+
+    reduction = Reduction(operations, replay, lambda _: 1, MOST_REPLAYS)
+    # These two often make most other steps needless.
+    if not reduction.accepts(operations[-1:]):
+        any(map(reduction.accepts, _with_one_job(operations)))
+    story = reduction.run(lambda it: _variants(parts.features, it))
+    return story, errors[tuple(story)]
+
+
+def _play(state: Runs | NextTimes, story: Sequence[Operation]) -> None:
+    """Make the calls of a story, except for those that are not valid at their turn."""
+    if isinstance(state, NextTimes):
+        for _, (after_s, state.expression, state.zone) in story:
+            state.check(after_s)
+        return
+    if not story or story[0].name != "create":
+        return
+    for operation in story:
+        match operation:
+            case ("create", (begin_s,)):
+                state.create(begin_s)
+            case ("wait", when):
+                state.wait(when)
+            case ("add", (_, name, expression, zone)) if name not in state.jobs:
+                state.add_job(name, expression, zone)
+            case ("remove", (_, name)) if name in state.jobs:
+                state.remove_job(name)
+            case ("pause" | "resume", (_, name)) if name in state.jobs:
+                if state.jobs[name].is_paused == (operation.name == "resume"):
+                    state.toggle_job(name)
+            case ("restart", _):
+                state.restart_now()
+            case ("run_due", _):
+                state.run_due()
+
+
+def job_of(operation: Operation) -> str:
+    """Return the name of the job that an operation changes, or an empty string."""
+    is_named = operation.name in ("add", "remove", "pause", "resume")
+    return operation.arguments[1] if is_named else ""
+
+
+def _with_one_job(story: Sequence[Operation]) -> Iterator[list[Operation]]:
+    for name in NAMES:
+        yield [operation for operation in story if job_of(operation) in ("", name)]
+
+
+def _with_plain_times(story: Sequence[Operation]) -> Iterator[list[Operation]]:
+    """Yield the calls for a job with a plain expression. Its waits must change with it."""
+    for expression, delay_s in itertools.product((_EVERY_MINUTE, HOURLY), _PLAIN_DELAYS_S):
+        plain = []
+        for name, arguments in story:
+            replacements = {
+                "create": (PLAIN_START_S,),
+                "add": (*arguments[:2], expression, "UTC"),
+                "wait": (NAMES[0], delay_s),
+            }
+            plain.append(Operation(name, replacements.get(name, arguments)))
+        yield plain
+
+
+def _is_plain(story: Sequence[Operation]) -> bool:
+    jobs = [arguments[2] for name, arguments in story if name == "add"]
+    return (
+        set(jobs) in (set(), {_EVERY_MINUTE}, {HOURLY})
+        and len(set(map(job_of, story))) <= 2
+        and story[0].arguments == (PLAIN_START_S,)
+    )
+
+
+def _variants(features: Features, story: list[Operation]) -> Iterator[list[Operation]]:
+    if story[0].name == "create" and not _is_plain(story):
+        for one_job in filter(lambda it: any(map(job_of, it)), _with_one_job(story)):
+            yield from _with_plain_times(one_job)
+    yield from _with_simpler_jobs(features, story)
+    yield from _with_simpler_times(story)
+    yield from _with_first_names(story)
+
+
+def _with_simpler_jobs(features: Features, story: list[Operation]) -> Iterator[list[Operation]]:
+    for index, (name, arguments) in enumerate(story):
+        if name in ("add", "next_time"):
+            *first, expression, zone = arguments
+            yield replaced(story, index, Operation(name, (*first, expression, "UTC")))
+            for simpler in _simpler_expressions(expression):
+                if _has_days(simpler, features):
+                    yield replaced(story, index, Operation(name, (*first, simpler, zone)))
+
+
+def _with_simpler_times(story: list[Operation]) -> Iterator[list[Operation]]:
+    for index, (name, arguments) in enumerate(story):
+        if name == "wait":
+            anchor = NAMES[0] if arguments[0] == "now" else arguments[0]
+            for when in _before(arguments, [(anchor, delay_s) for delay_s in _PLAIN_DELAYS_S]):
+                yield replaced(story, index, Operation(name, when))
+        elif name in ("create", "next_time"):
+            at_s, *rest = arguments
+            rounded = (at_s // unit_s * unit_s for unit_s in (86_400, 3600, 60, 1))
+            for plain_s in _before(
+                at_s, (PLAIN_START_S, PLAIN_START_S - 30, _AFTER_LEAP_DAY_S, *rounded)
+            ):
+                yield replaced(story, index, Operation(name, (plain_s, *rest)))
+
+
+def _with_first_names(story: list[Operation]) -> Iterator[list[Operation]]:
+    used = set(map(job_of, story))
+    for new, old in itertools.combinations(NAMES, 2):
+        if old in used and new not in used:
+            yield [
+                Operation(name, tuple(new if it == old else it for it in rest))
+                for name, rest in story
+            ]
+
+
+def _before(current: T, simpler: Iterable[T]) -> Iterator[T]:
+    return itertools.takewhile(lambda it: it != current, simpler)
+
+
+def _simpler_expressions(expression: str) -> Iterator[str]:
+    fields = expression.split()
+    yield _EVERY_MINUTE
+    for index, text in enumerate(fields):
+        terms = text.split(",")
+        simpler = ["*"]
+        if len(terms) > 1:
+            simpler += [*terms, *(",".join(replaced(terms, at)) for at in range(len(terms)))]
+        for at, term in enumerate(terms):
+            span = term.partition("/")[0]
+            simpler += (",".join(replaced(terms, at, it)) for it in (*span.split("-"), span))
+        yield from (" ".join(replaced(fields, index, it)) for it in simpler if it != text)
+
+
+def _has_days(expression: str, features: Features) -> bool:
+    """Return whether an expression ever matches. The search of correct code may not end if not."""
+    schedule = schedule_of(expression, features)
+    return any(
+        min(schedule.days) <= calendar.monthrange(_LEAP_YEAR, it)[1] for it in schedule.months
+    )
