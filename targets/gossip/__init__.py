@@ -101,4 +101,5 @@ TARGET = Target(
         ),
     },
     faults=FAULTS,
+    explainer=f"{ME}.findings.explainer:EXPLAINER",
 )

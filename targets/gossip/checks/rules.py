@@ -32,6 +32,13 @@ REPLICATES: Final = Rule(
     _DECLARED,
     needs=("map",),
 )
+KEEPS_OUT: Final = Rule(
+    "keeps-out",
+    "A node with another secret does not become a member.",
+    _DECLARED,
+    Severity.SECURITY,
+    needs=("secret",),
+)
 LEAVES: Final = Rule(
     "leaves", "All members notice a graceful leave in time.", _DECLARED, needs=("leaves-within",)
 )

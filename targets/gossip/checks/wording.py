@@ -7,12 +7,12 @@ from typing import Final
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 ENTRIES_STAY: Final = "gossip: entries of a member that is gone stay"
+KEY_DIFFERS: Final = "gossip: a key differs between members for good"
+STRANGER_JOINS: Final = "gossip: somebody takes part who does not know the secret"
 _MESSAGES: Final = {
     ENTRIES_STAY: "the entries of a dead member are still readable",
-    "gossip: a key differs between members for good": "members never agree on the value of a key",
-    "gossip: somebody takes part who does not know the secret": (
-        "a node with the wrong secret is accepted as a member"
-    ),
+    KEY_DIFFERS: "members never agree on the value of a key",
+    STRANGER_JOINS: "a node with the wrong secret is accepted as a member",
     "gossip: a member that is gone counts as there": "a stopped member is considered alive",
     "gossip: a member that is there counts as gone": "a running member is considered dead",
     "gossip: a member says goodbye, and stays": "a member keeps running after it has left",

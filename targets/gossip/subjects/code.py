@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import contextlib
+import dataclasses
 import functools
 from collections.abc import Callable
 from typing import Final
 
+from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
 from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import MisfitError, Sampler, adapter
 from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import UPTIME_S, imported
 from fuzzfarm.targets.gossip.checks import rules
@@ -27,6 +29,18 @@ SHAPES: Final = (
 _SAMPLE_TICKS: Final = 5
 
 
+@dataclasses.dataclass(frozen=True, slots=True, kw_only=True)
+class OwnNodes(Implementation):
+    """The user's kind of node."""
+
+    code: Code
+
+    @classmethod
+    def of(cls, code: Code, features: Features) -> OwnNodes:
+        """Return the subject for a class or a factory."""
+        return cls(functools.partial(OwnNode, code, features), features, _surroundings, code=code)
+
+
 @adapter("gossip", SHAPES, imported)
 def adapt(sampler: Sampler) -> Implementation:
     """Return the user's node as a subject."""
@@ -34,10 +48,10 @@ def adapt(sampler: Sampler) -> Implementation:
     features = code.features(Features)
     if not (features.tick and features.converges_within):
         raise FarmError(f"gossip@{code.name}: tick and converges-within must be more than 0")
-    make = functools.partial(OwnNode, code, features)
+    subject = OwnNodes.of(code, features)
     world = World()
     with _surroundings(world), world:
-        sample = functools.partial(_sample, world, make, features)
+        sample = functools.partial(_sample, world, subject.make, features)
         # Its signatures decide how a node is called, so this is the only attempt.
         node = sampler.attempt(sample, shape=code.contract.shape, description="a sample node")
     if isinstance(node, MisfitError | Violation):
@@ -46,12 +60,12 @@ def adapt(sampler: Sampler) -> Implementation:
         raise MisfitError
     sampler.choose([(node.shape, node)])
     if not features.map:
-        return Implementation(make, features, _surroundings)
+        return subject
     deletes = node.store.deletes
     sampler.require(Trait.DELETE, is_observed=deletes, evidence="the map has no delete(key)")
     if not deletes:
         remarks.leave_out("delete(key)")
-    return Implementation(make, features, _surroundings, deletes=deletes)
+    return dataclasses.replace(subject, deletes=deletes)
 
 
 def _sample(world: World, make: Callable[..., OwnNode], features: Features) -> OwnNode:

@@ -136,13 +136,14 @@ def test_a_crash_is_minimized_and_exported_as_a_test(tmp_path: pathlib.Path):
     )
     farm = Farm(tmp_path / "home", project, variables={"GOSSIP_BUG": "ghost"})
     done = farm.hunt("run", "gossip", "--executions", "150", "--jobs", "1", crashes=1)
-    assert "at 0 s: start a, b, c" in done.stdout
+    assert 'cluster.start("a", "b", "c")' in done.stdout
     (crash,) = farm.crashes
     minimized = farm.triage("minimize", crash)
     assert minimized.code == 0, minimized.stderr
     (project / "test_it.py").write_text(farm.triage("export", crash, "--format", "pytest").stdout)
+    assert len((project / "test_it.py").read_text().splitlines()) <= 60
 
-    (project / "fuzzfarm.py").write_text("raise ImportError")  # this hides the installed package
+    (project / "hypothesis.py").write_text("raise ImportError")  # this hides the installed package
 
     def run_test(bug):
         command = [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", "test_it.py"]

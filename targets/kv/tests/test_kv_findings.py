@@ -146,6 +146,7 @@ def test_a_story_has_only_the_steps_that_it_needs(monkeypatch):
     ],
     ids=lambda value: value if isinstance(value, str) else "",
 )
+@pytest.mark.integration
 def test_the_test_fails_until_the_bug_is_fixed(code, declarations, bug, steps, needs, request):
     monkeypatch = request.getfixturevalue("monkeypatch")
     found = found_with(bug, code, declarations, steps, monkeypatch)

@@ -118,12 +118,9 @@ def _with_plain_times(story: Sequence[Operation]) -> Iterator[list[Operation]]:
 
 
 def _is_plain(story: Sequence[Operation]) -> bool:
-    jobs = [arguments[2] for name, arguments in story if name == "add"]
-    return (
-        set(jobs) in (set(), {_EVERY_MINUTE}, {HOURLY})
-        and len(set(map(job_of, story))) <= 2
-        and story[0].arguments == (PLAIN_START_S,)
-    )
+    jobs = {arguments[1:3] for name, arguments in story if name == "add"}
+    is_plain_job = all(expression in (_EVERY_MINUTE, HOURLY) for _, expression in jobs)
+    return len(jobs) <= 1 and is_plain_job and story[0].arguments == (PLAIN_START_S,)
 
 
 def _variants(features: Features, story: list[Operation]) -> Iterator[list[Operation]]:

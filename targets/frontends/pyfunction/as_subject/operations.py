@@ -59,6 +59,7 @@ class Reduction(Generic[T]):
 
     `replay` returns the steps of a story up to that failure, or None if it ends otherwise. All
     replays together may cost `budget`, so that the result does not depend on the machine's speed.
+    `cost` is called after each replay.
     """
 
     def __init__(
@@ -85,8 +86,8 @@ class Reduction(Generic[T]):
         if self._budget <= 0 or tuple(candidate) in self._tried:
             return False
         self._tried.add(tuple(candidate))
-        self._budget -= self._cost(candidate)
         played = self._replay(candidate)
+        self._budget -= self._cost(candidate)
         if played is None or tuple(played) in self._accepted:
             return False
         self._accepted.add(tuple(played))

@@ -2,14 +2,19 @@
 
 from __future__ import annotations
 
-from hypothesis.stateful import RuleBasedStateMachine
+from typing import TYPE_CHECKING
 
-from fuzzfarm.targets.gossip.checks.machine.schedules import WorstOrders
 from fuzzfarm.targets.gossip.interface import OWNED, Implementation
+
+if TYPE_CHECKING:
+    from hypothesis.stateful import RuleBasedStateMachine
 
 
 def machine(subject: Implementation) -> type[RuleBasedStateMachine]:
     """Return the state machine for a subject, without the rules that its features do not allow."""
+    # An exported test imports this package for its cluster, and must not need Hypothesis.
+    from fuzzfarm.targets.gossip.checks.machine.schedules import WorstOrders
+
     absent = {name: None for name, applies in _rules(subject).items() if not applies}
     return type("Cluster", (WorstOrders,), {"subject": subject, **absent})
 

@@ -3,21 +3,24 @@
 from __future__ import annotations
 
 import contextlib
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from typing import Any, Final
 
+from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Log
 from fuzzfarm.targets.gossip.checks import rules
-from fuzzfarm.targets.gossip.checks.machine.model import StoreModel, WrittenValues
-from fuzzfarm.targets.gossip.checks.wording import violation
+from fuzzfarm.targets.gossip.checks.machine.model import StoreModel, WrittenValues, describe
+from fuzzfarm.targets.gossip.checks.wording import KEY_DIFFERS, STRANGER_JOINS, violation
 from fuzzfarm.targets.gossip.interface import OWNED, Implementation, SimulatedMember
 from fuzzfarm.targets.toolkit import costs, stories
 from fuzzfarm.targets.toolkit.oracles import Violation, shown
 from fuzzfarm.targets.toolkit.rules import depends_on
 from fuzzfarm.targets.toolkit.world.hosts import Host, World
+from fuzzfarm.targets.toolkit.world.links import Link
 
 STABLE_TICKS: Final = 5
 """The ticks for which agreement must last, because updates may still be in transit."""
 STRANGER: Final = "stranger"
+USUAL_DELAY_S: Final = Link().delay_s
 _EXCHANGE: Final = 3
 """The number of datagrams that may follow from one that a paused node has received."""
 _EVENT_BYTES: Final = 1000
@@ -32,6 +35,10 @@ class Cluster:
     """
 
     def __init__(self, subject: Implementation, seed: int, *, is_thorough: bool) -> None:
+        self.log = Log()
+        """The steps so far, as the calls of a `Simulation` that repeat them."""
+        self.log.add("create", seed, is_thorough)
+        self._is_in_step = False
         self.world = World(seed)
         self.members: list[SimulatedMember] = []
         self._make, self._features, self._is_thorough = subject.make, subject.features, is_thorough
@@ -55,9 +62,10 @@ class Cluster:
         self._cleanup.enter_context(subject.surroundings(self.world))
         self._cleanup.enter_context(self.world)
 
-    def start(self, count: int) -> None:
+    def start(self, names: Sequence[str]) -> None:
         """Start the first nodes."""
-        hosts = [self.world.host(name) for name in "abcdefgh"[:count]]
+        self._note("start", *names)
+        hosts = [self.world.host(name) for name in names]
         self.record(f"start {_names(hosts)}")
         depends_on("discovers", "tick")
         for host in hosts:
@@ -85,6 +93,20 @@ class Cluster:
         return host.start(self._make, tuple(seed.address for seed in seeds if seed is not host))
 
     # The story
+
+    def _note(self, name: str, *arguments: object) -> None:
+        if not self._is_in_step:
+            self.log.add(name, *arguments)
+
+    @contextlib.contextmanager
+    def _step(self, name: str, *arguments: object) -> Iterator[None]:
+        """Log a step that consists of others, which are not logged."""
+        self._note(name, *arguments)
+        outer, self._is_in_step = self._is_in_step, True
+        try:
+            yield
+        finally:
+            self._is_in_step = outer
 
     def record(self, event: str) -> None:
         """Add an event to the story of the test case."""
@@ -114,6 +136,7 @@ class Cluster:
 
     def part(self, side: Collection[SimulatedMember]) -> None:
         """Partition the network between these members and the others."""
+        self._note("partition", *(member.name for member in side))
         near = [member.host for member in side]
         far = [host for host in self.hosts if host not in near]
         if far:
@@ -122,13 +145,72 @@ class Cluster:
 
     def heal(self) -> None:
         """Remove all network failures."""
+        self._note("heal")
         if self._has_bad_links:
             self._has_bad_links = False
             self.record("heal the network")
         self.world.network.heal()
 
+    def _link(self, source: Host, target: Host, failure: str) -> Link:
+        """Return the one-way link from one node to another, which is about to get a failure."""
+        self.impair(f"{failure} from {source.name} to {target.name}")
+        return self.world.network.link(source.address, target.address)
+
+    def cut(self, source: Host, target: Host) -> None:
+        """Drop all traffic from one node to another."""
+        self._note("cut", source.name, target.name)
+        self._link(source, target, "drop all messages").is_cut = True
+
+    def refuse(self, source: Host, target: Host) -> None:
+        """Make sending from one node to another fail with an error."""
+        self._note("refuse", source.name, target.name)
+        self._link(source, target, "fail every attempt to send").refuses = True
+
+    def delay(self, source: Host, target: Host, seconds: float) -> None:
+        """Set the time that the datagrams from one node to another take."""
+        self._note("delay", source.name, target.name, seconds)
+        failure = f"add {seconds:g} s of delay" if seconds > USUAL_DELAY_S else "end the delay"
+        self._link(source, target, failure).delay_s = seconds
+        self.late_s = max(self.late_s, seconds)
+
+    def lose(self, source: Host, target: Host, count: int, *, twice: bool) -> None:
+        """Drop the next datagrams on a link, or deliver them twice."""
+        verb = "duplicate" if twice else "drop"
+        self._note(verb, source.name, target.name, count)
+        messages = "message" if count == 1 else f"{count} messages"
+        link = self._link(source, target, f"{verb} the next {messages}")
+        link.lose, link.double = (0, count) if twice else (count, 0)
+
+    def pause(self, host: Host) -> None:
+        """Pause a host, if it is running."""
+        if host.is_running and not host.is_paused:
+            self._note("pause", host.name)
+            self.impair(f"pause {host.name}", is_link=False)
+            host.pause()
+
+    def pause_task(self, host: Host, number: int) -> None:
+        """Pause one task of a running node while its other tasks continue."""
+        if host.is_running:
+            self._note("pause_task", host.name, number)
+            self.impair(f"pause task {number} of {host.name}", is_link=False)
+            depends_on("stalls")
+            host.pause_task(number)
+
+    def kill(self, host: Host) -> None:
+        """Kill a node, unless it is the last one running."""
+        if len(self.running) > 1:
+            self._note("kill", host.name)
+            if host.is_running:
+                self.disturb(f"kill {host.name}")
+            host.kill()
+
+    def can_leave(self, member: SimulatedMember) -> bool:
+        """Return whether a node is running, and is not the last one."""
+        return len(self.running) > 1 and member.host.is_running
+
     def resume(self, host: Host) -> None:
         """Resume a host and all of its tasks."""
+        self._note("resume", host.name)
         if host.is_held:
             self.record(f"resume {host.name}")
         self._owed += _EXCHANGE * host.backlog
@@ -136,6 +218,7 @@ class Cluster:
 
     def restart(self, member: SimulatedMember, *, moves: bool) -> None:
         """Kill a node if it is running, and start a new incarnation."""
+        self._note("restart", member.name, moves)
         self.disturb(f"restart {member.name}{' at a new address' if moves else ''}")
         member.host.kill()
         if moves:
@@ -147,13 +230,15 @@ class Cluster:
 
     def stop(self, member: SimulatedMember) -> None:
         """Stop a node gracefully."""
-        self.resume(member.host)
-        self.disturb(f"{member.name} leaves")
-        depends_on("leaves-within")
-        member.host.stop()
+        with self._step("leave", member.name):
+            self.resume(member.host)
+            self.disturb(f"{member.name} leaves")
+            depends_on("leaves-within")
+            member.host.stop()
 
     def set_clock(self, host: Host, seconds: float) -> None:
         """Move the wall clock of a host forward or back."""
+        self._note("move_clock", host.name, seconds)
         self.disturb(f"move the clock of {host.name} by {seconds:+,.0f} s")
         depends_on("clock-jumps")
         host.skew_s += seconds
@@ -164,6 +249,7 @@ class Cluster:
 
         Raise a violation if the nodes flood the network or a node returns a stale value.
         """
+        self._note("run", round(seconds, 6), step_s)
         left_s, network = seconds, self.world.network
         limit = self._features.max_rate * len(self.members)
         while left_s > 0.001:
@@ -189,6 +275,7 @@ class Cluster:
 
     def stranger(self) -> None:
         """Start a node with the wrong secret that tries to join the cluster."""
+        self._note("start_stranger")
         self.record("start a stranger, which has the wrong secret")
         depends_on("secret")
         host = self.world.hosts.get(STRANGER) or self.world.host(STRANGER)
@@ -198,19 +285,37 @@ class Cluster:
     def announce_departure(self, member: SimulatedMember) -> None:
         """Stop a node gracefully in a converged cluster, and check that the others notice
         promptly."""
-        self.settle(lasting=True)
-        self.stop(member)
-        self.run(self._features.leaves_within)
-        for other in self.running:
-            with rules.LEAVES:
-                if other.node.members().get(member.name) and not self._may_be_split:
-                    raise Violation(
-                        "gossip: a member that left gracefully is still considered alive",
-                        self._shown(other, _seen(other)),
-                        key="gossip: who said goodbye counts as there",
-                    )
+        with self._step("notices_departure", member.name):
+            self.settle(lasting=True)
+            self.stop(member)
+            self.run(self._features.leaves_within)
+            for other in self.running:
+                with rules.LEAVES:
+                    if other.node.members().get(member.name) and not self._may_be_split:
+                        raise Violation(
+                            "gossip: a member that left gracefully is still considered alive",
+                            self._shown(other, seen_by(other)),
+                            key="gossip: who said goodbye counts as there",
+                        )
 
-    def stay_calm(self, seconds: float, *, but: SimulatedMember | None = None) -> None:
+    def outlive(self, member: SimulatedMember, *, is_polite: bool) -> None:
+        """Remove a node for good, later restart another, and check that all forget the first."""
+        with self._step("forgets", member.name, is_polite):
+            self.settle()
+            if not is_polite:
+                self.kill(member.host)
+            elif self.can_leave(member):
+                self.stop(member)
+            self.run(self._features.detects_within)
+            self.settle(lasting=True)
+            late = self.running[-1]
+            self.restart(late, moves=False)
+            with rules.STAYS_CALM:
+                self._stay_calm(self._features.detects_within, but=late)
+                self._stay_calm(self._features.forgets_after)
+            self._must_have_forgotten()
+
+    def _stay_calm(self, seconds: float, *, but: SimulatedMember | None = None) -> None:
         """Advance time in a converged cluster, and check that its membership stays stable.
 
         `but` is a node that has just started. If it is given, missing members are tolerated,
@@ -220,7 +325,7 @@ class Cluster:
         for _ in range(round(seconds)):
             self.run(1.0)
             for member in self.running:
-                seen = _seen(member)
+                seen = seen_by(member)
                 if seen - running:
                     raise Violation(
                         "gossip: a dead member is considered alive again",
@@ -235,7 +340,7 @@ class Cluster:
                         key="gossip: a member counts as gone without a reason",
                     )
 
-    def must_have_forgotten(self) -> None:
+    def _must_have_forgotten(self) -> None:
         """Raise a violation if any node still lists a member that is not running."""
         running = {member.name for member in self.running}
         for member in self.running:
@@ -246,6 +351,35 @@ class Cluster:
                         f"{member.name} still lists {gone}, expected only {sorted(running)}",
                         key="gossip: a member is never forgotten",
                     )
+
+    # The map
+
+    def write(self, member: SimulatedMember, key: str, size: int, ttl_s: float | None) -> None:
+        """Write a new value of at least `size` bytes."""
+        self._note("write", member.name, key, size, ttl_s)
+        depends_on("map")
+        text = f"{member.name} sets {key!r} to {describe(self.promises.next_value(size))}"
+        if ttl_s is None:
+            self.record(text)
+        else:
+            self.disturb(f"{text} for {ttl_s:g} s")
+        self.promises.write(member, key, size, ttl_s)
+
+    def fill(self, member: SimulatedMember, numbers: range, size: int) -> None:
+        """Write a key for each number."""
+        self._note("write_many", member.name, numbers, size)
+        keys = f"'many-{numbers[0]}' to 'many-{numbers[-1]}'"
+        self.record(f"{member.name} sets the keys {keys} to values of {size} or more bytes")
+        depends_on("map")
+        for number in numbers:
+            self.promises.write(member, f"many-{number}", size)
+
+    def delete(self, member: SimulatedMember, key: str) -> None:
+        """Delete a key."""
+        self._note("delete", member.name, key)
+        self.record(f"{member.name} deletes {key!r}")
+        depends_on("map")
+        self.promises.delete(member, key)
 
     # Invariants
 
@@ -276,18 +410,19 @@ class Cluster:
         Raise a violation if it does not converge, or converges on a wrong state. With `lasting`,
         the agreement must last for a while even if nothing was written.
         """
-        self._undo_failures()
-        end_s = self._now_s() + self._features.deadline_s
-        self._wait(self._who_is_wrong, end_s)
-        if lasting or self._is_thorough or self.promises.has_writes:
-            whole_s = self._now_s() + self._stable_s
-            self._watch(end_s)
-            if not self._may_be_split:
-                with rules.REPLICATES if self.promises.has_writes else rules.CONVERGES:
-                    self.promises.judge(self.running, whole_s)
-        if self._has_news and not self._may_be_split:
-            self.record("all nodes agree")
-        self._has_news = False
+        with self._step("settle", lasting):
+            self._undo_failures()
+            end_s = self._now_s() + self._features.deadline_s
+            self._wait(self._who_is_wrong, end_s)
+            if lasting or self._is_thorough or self.promises.has_writes:
+                whole_s = self._now_s() + self._stable_s
+                self._watch(end_s)
+                if not self._may_be_split:
+                    with rules.REPLICATES if self.promises.has_writes else rules.CONVERGES:
+                        self.promises.judge(self.running, whole_s)
+            if self._has_news and not self._may_be_split:
+                self.record("all nodes agree")
+            self._has_news = False
 
     def _undo_failures(self) -> None:
         self.heal()
@@ -341,15 +476,15 @@ class Cluster:
         if found is not None or self._may_be_split:
             return found
         text = self.promises.difference(self.running)
-        return ("gossip: a key differs between members for good", text) if text else None
+        return (KEY_DIFFERS, text) if text else None
 
     def _who_is_wrong(self) -> tuple[str, str] | None:
         running = {member.name for member in self.running}
         for member in self.running:
-            seen = _seen(member)
+            seen = seen_by(member)
             if STRANGER in seen:
                 text = self._shown(member, seen)
-                return "gossip: somebody takes part who does not know the secret", text
+                return STRANGER_JOINS, text
             if seen - running:
                 return "gossip: a member that is gone counts as there", self._shown(member, seen)
             if running - seen and not self._may_be_split:
@@ -365,6 +500,6 @@ def _names(hosts: Iterable[Host]) -> str:
     return ", ".join(host.name for host in hosts)
 
 
-def _seen(member: SimulatedMember) -> set[str]:
+def seen_by(member: SimulatedMember) -> set[str]:
     """Return the names of the members that a node considers alive."""
     return {name for name, there in member.node.members().items() if there}

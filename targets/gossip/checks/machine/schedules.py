@@ -5,7 +5,7 @@ from __future__ import annotations
 from hypothesis import strategies as st
 from hypothesis.stateful import precondition, rule
 
-from fuzzfarm.targets.gossip.checks import rules
+from fuzzfarm.targets.gossip.checks.machine.cluster import USUAL_DELAY_S
 from fuzzfarm.targets.gossip.checks.machine.steps import KEYS, YEAR_S, Clients
 from fuzzfarm.targets.gossip.interface import SimulatedMember
 from fuzzfarm.targets.toolkit.rules import depends_on
@@ -25,19 +25,8 @@ class WorstOrders(Clients):
         """
         self.has_outlived = True
         depends_on("forgets-after")
-        self.cluster.settle()
-        if polite and self.features.leaves_within:
-            self.leave(one, calm=False)
-        else:
-            self.kill(one)
-        self.cluster.run(self.features.detects_within)
-        self.cluster.settle(lasting=True)
-        late = self.cluster.running[-1]
-        self.restart(self.cluster.members.index(late), moves=False)
-        with rules.STAYS_CALM:
-            self.cluster.stay_calm(self.features.detects_within, but=late)
-            self.cluster.stay_calm(self.features.forgets_after)
-        self.cluster.must_have_forgotten()
+        is_polite = polite and bool(self.features.leaves_within)
+        self.cluster.outlive(self.member(one), is_polite=is_polite)
 
     @rule(one=HOSTS, moves=st.booleans(), years=st.integers(0, 2))
     def upgrade(self, one: int, moves: bool, years: int) -> None:
@@ -98,7 +87,7 @@ class WorstOrders(Clients):
         if dies:
             self.restart(self.target(one, other), moves=False)
         else:
-            self.link(one, other, "end the delay").delay_s = 0.001
+            self.delay(one, other, USUAL_DELAY_S)
             self.put(writer, "y")
         self.cluster.run(4.0, step_s=0.2)
         self.cluster.settle()  # the next restart would erase the evidence
@@ -115,14 +104,14 @@ class WorstOrders(Clients):
         writer, members = self.member(one), self.cluster.members
         away = members[self.target(one, other)]
         if much:
-            self.fill(writer, range(150), 400)
+            self.cluster.fill(writer, range(150), 400)
         self.put(writer, key)
         if much:
-            self.fill(writer, range(150, 300), 400)
+            self.cluster.fill(writer, range(150, 300), 400)
         self.cluster.settle()
         self.cluster.part([away])
         if writer.host.is_running:
-            self.remove(writer, key)
+            self.cluster.delete(writer, key)
         depends_on("keeps-deletions")
         self.cluster.run(self.features.keeps_deletions + 5)
         others = [member for member in members if member is not writer and member is not away]
@@ -130,7 +119,8 @@ class WorstOrders(Clients):
             new = others[0]
             self.restart(members.index(new), moves=False)
             self.leave_alone(new, writer)
-            self.cluster.world.waits(lambda: writer.name in new.node.members(), 10.0)
+            waited_s = self.cluster.world.waits(lambda: writer.name in new.node.members(), 10.0)
+            self.cluster.log.add("run", 10.0 if waited_s is None else round(waited_s, 6), 1.0)
             self.leave_alone(new, away)
             self.cluster.run(10.0)
         self.cluster.settle()

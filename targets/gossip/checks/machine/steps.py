@@ -7,19 +7,16 @@ any other change to a rule's name or arguments changes the meaning of stored tes
 from __future__ import annotations
 
 import sys
-from collections.abc import Sequence
 from typing import ClassVar, Final
 
 from hypothesis import strategies as st
 from hypothesis.stateful import initialize, precondition, rule
 
 from fuzzfarm.targets.gossip.checks.machine.cluster import Cluster
-from fuzzfarm.targets.gossip.checks.machine.model import WATCHED, describe
+from fuzzfarm.targets.gossip.checks.machine.model import WATCHED
 from fuzzfarm.targets.gossip.interface import OWNED, Features, Implementation, SimulatedMember
-from fuzzfarm.targets.toolkit.rules import depends_on
 from fuzzfarm.targets.toolkit.world.fault_rules import HOSTS, FaultRules
 from fuzzfarm.targets.toolkit.world.hosts import Host
-from fuzzfarm.targets.toolkit.world.links import Link
 
 KEYS = st.sampled_from(WATCHED)
 YEAR_S = 365 * 86_400
@@ -57,7 +54,7 @@ class Membership(FaultRules[Cluster]):
     def begin(self, count: int, seed: int) -> None:
         """Start a small cluster and wait until it converges."""
         self.cluster = Cluster(self.subject, seed, is_thorough=seed < THOROUGH_SEEDS)
-        self.cluster.start(count)
+        self.cluster.start("abcdefgh"[:count])
         self.cluster.settle()
         # The rule `outlive` ages the nodes that declare a time to forget.
         if seed >= OLD_SEEDS and not self.features.forgets_after:
@@ -75,11 +72,9 @@ class Membership(FaultRules[Cluster]):
         count = len(self.cluster.members)
         return (one + 1 + other % (count - 1)) % count
 
-    def link(self, one: int, other: int, failure: str) -> Link:
-        """Return the one-way link from one node to another, which is about to get a failure."""
-        source, target = self.member(one), self.member(self.target(one, other))
-        self.cluster.impair(f"{failure} from {source.name} to {target.name}")
-        return self.cluster.world.network.link(source.host.address, target.host.address)
+    def link(self, one: int, other: int) -> tuple[Host, Host]:
+        """Return the two ends of a one-way link."""
+        return self.member(one).host, self.member(self.target(one, other)).host
 
     @rule(seconds=st.sampled_from((1.0, 0.1, 5.0, PAST_DETECTION, PAST_DEADLINES)))
     def wait(self, seconds: float) -> None:
@@ -103,10 +98,7 @@ class Membership(FaultRules[Cluster]):
     @rule(one=HOSTS)
     def pause(self, one: int) -> None:
         """Pause a host."""
-        host = self.host(one)
-        if host.is_running and not host.is_paused:
-            self.cluster.impair(f"pause {host.name}", is_link=False)
-            host.pause()
+        self.cluster.pause(self.host(one))
 
     @rule(one=HOSTS)
     def resume(self, one: int) -> None:
@@ -116,40 +108,33 @@ class Membership(FaultRules[Cluster]):
     @rule(one=HOSTS, other=HOSTS)
     def cut(self, one: int, other: int) -> None:
         """Drop all traffic from one node to another, in that direction only."""
-        self.link(one, other, "drop all messages").is_cut = True
+        self.cluster.cut(*self.link(one, other))
 
     @rule(one=HOSTS, other=HOSTS)
     def refuse(self, one: int, other: int) -> None:
         """Make sending from one node to another fail with an error."""
-        self.link(one, other, "fail every attempt to send").refuses = True
+        self.cluster.refuse(*self.link(one, other))
 
     @rule(one=HOSTS, other=HOSTS, seconds=st.sampled_from((0.5, 3.0, 20.0)))
     def delay(self, one: int, other: int, seconds: float) -> None:
         """Delay the datagrams from one node to another, so that other traffic overtakes them."""
-        self.link(one, other, f"add {seconds:g} s of delay").delay_s = seconds
-        self.cluster.late_s = max(self.cluster.late_s, seconds)
+        self.cluster.delay(*self.link(one, other), seconds)
 
     @rule(one=HOSTS, other=HOSTS, count=st.integers(1, 5), twice=st.booleans())
     def lose(self, one: int, other: int, count: int, twice: bool) -> None:
         """Drop or duplicate the next datagrams on a link."""
-        messages = "message" if count == 1 else f"{count} messages"
-        link = self.link(one, other, f"{'duplicate' if twice else 'drop'} the next {messages}")
-        link.lose, link.double = (0, count) if twice else (count, 0)
+        self.cluster.lose(*self.link(one, other), count, twice=twice)
 
     @rule(one=HOSTS)
     def kill(self, one: int) -> None:
         """Kill a node, unless it is the last one running."""
-        host = self.host(one)
-        if len(self.cluster.running) > 1:
-            if host.is_running:
-                self.cluster.disturb(f"kill {host.name}")
-            host.kill()
+        self.cluster.kill(self.host(one))
 
     @rule(one=HOSTS, calm=st.booleans())
     def leave(self, one: int, calm: bool) -> None:
         """Stop a node gracefully. With `calm`, converge first and check that all others notice."""
         member = self.member(one)
-        if len(self.cluster.running) < 2 or not member.host.is_running:
+        if not self.cluster.can_leave(member):
             return
         if calm:
             self.cluster.announce_departure(member)
@@ -169,11 +154,7 @@ class Membership(FaultRules[Cluster]):
     @rule(one=HOSTS, number=st.integers(0, 3))
     def hold_up(self, one: int, number: int) -> None:
         """Pause one task of a node while its other tasks continue."""
-        host = self.host(one)
-        if host.is_running:
-            self.cluster.impair(f"pause task {number} of {host.name}", is_link=False)
-            depends_on("stalls")
-            host.pause_task(number)
+        self.cluster.pause_task(self.host(one), number)
 
     @rule(one=HOSTS, seconds=st.sampled_from((-60.0, 60.0, -YEAR_S, 2.0 * YEAR_S)))
     def set_clock(self, one: int, seconds: float) -> None:
@@ -211,20 +192,7 @@ class Clients(Membership):
         """Write a key. Only an owned map gets large values and values that expire."""
         if self.features.map != OWNED:
             size, ttl_s = 1, None
-        depends_on("map")
-        value = self.cluster.promises.next_value(size)
-        text = f"{member.name} sets {key!r} to {describe(value)}"
-        if ttl_s is None:
-            self.cluster.record(text)
-        else:
-            self.cluster.disturb(f"{text} for {ttl_s:g} s")
-        self.cluster.promises.write(member, key, size, ttl_s)
-
-    def remove(self, member: SimulatedMember, key: str) -> None:
-        """Delete a key."""
-        self.cluster.record(f"{member.name} deletes {key!r}")
-        depends_on("map")
-        self.cluster.promises.delete(member, key)
+        self.cluster.write(member, key, size, ttl_s)
 
     @precondition(lambda self: self.cluster.running)
     @rule(one=HOSTS, key=KEYS, size=st.sampled_from((1, 2000)), ttl=st.sampled_from((None, 15.0)))
@@ -253,18 +221,10 @@ class Clients(Membership):
     def delete(self, one: int, key: str) -> None:
         """Delete a key, regardless of which node wrote it."""
         if self.can_write(one):
-            self.remove(self.member(one), key)
-
-    def fill(self, member: SimulatedMember, numbers: Sequence[int], size: int) -> None:
-        """Write a key for each number."""
-        keys = f"'many-{numbers[0]}' to 'many-{numbers[-1]}'"
-        self.cluster.record(f"{member.name} sets the keys {keys} to values of {size} or more bytes")
-        depends_on("map")
-        for number in numbers:
-            self.cluster.promises.write(member, f"many-{number}", size)
+            self.cluster.delete(self.member(one), key)
 
     @rule(one=HOSTS, count=st.sampled_from((300, 40)), size=st.sampled_from((1, 400)))
     def write_many(self, one: int, count: int, size: int) -> None:
         """Write many keys, possibly more than fit into one datagram."""
         if self.can_write(one):
-            self.fill(self.member(one), range(count), size)
+            self.cluster.fill(self.member(one), range(count), size)
