@@ -129,7 +129,7 @@ class Writer:
             size = len(loop.body)
             made = self._seen.calls[start : start + size * loop.rounds]
             start += size * loop.rounds
-            steps = []
+            steps: list[Step] = []
             for index, operation in enumerate(loop.body):
                 rounds = [call for call in made[index::size] if call is not None]
                 raised = [call for call in rounds if call.ending is not Ending.RESULT]

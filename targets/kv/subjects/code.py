@@ -101,7 +101,7 @@ class Shape:
 
     def stored(self, value: str) -> object:
         """Return a value in the type that the store is given."""
-        kind = self.counter_type if self.counter_type and value.isdigit() else self.value_type
+        kind = self.counter_type if self.counter_type and value.isdecimal() else self.value_type
         return value.encode("latin-1", "replace") if kind is bytes else kind(value)
 
     def spelled(self, name: str, key: str, *rest: Any) -> str:
