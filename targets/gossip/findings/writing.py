@@ -51,7 +51,10 @@ def written(
         ending, check = [Step(last, "False"), evidence], [f"assert {last}, cluster.problem"]
     else:
         raising = story_scripts.surviving(last, error, may_reject=False)
-        expected, line = "no exception", story_scripts.raising_line(error, subject.code.modules)
+        expected, line = (
+            story_scripts.instead_of(error),
+            story_scripts.raising_line(error, subject.code.modules),
+        )
         ending, check = [*raising.session], [*raising.test]
         imports += raising.imports
     if len(steps) + len(check) > story_scripts.MOST_LINES:

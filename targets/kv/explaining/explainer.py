@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import itertools
 from collections.abc import Iterator, Sequence
 from typing import Final
 
@@ -41,7 +42,9 @@ def explain(failed: FailedCase) -> Explanation | None:
     if can_replay(error):
         story, error = reduced(subject, log.operations, error)
     else:
-        story = folded([it for it in log.operations if it != Operation("wait", (0,))])
+        *earlier, last = log.operations
+        useful = itertools.dropwhile(lambda it: it.name == "delete", earlier)  # the store is new
+        story = folded([*(it for it in useful if it != Operation("wait", (0,))), last])
     expected, script = Writer(subject, story, error).write()
     return Explanation(
         function=function,

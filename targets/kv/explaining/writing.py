@@ -57,7 +57,7 @@ class Writer:
             raising = story_scripts.surviving(call, self._error, may_reject=last.name == "incr")
             imports += raising.imports
             demand, outcome = (
-                assertions.Demand("no exception", raising.test),
+                assertions.Demand(story_scripts.instead_of(self._error), raising.test),
                 raising.session[-1][1],
             )
         elif (made := self._seen.calls[-1]) is None:

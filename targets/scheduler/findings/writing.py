@@ -45,7 +45,7 @@ def written(
         raised = outcomes[-1].calls[-1].value if isinstance(error, Violation) else error
         assert isinstance(raised, BaseException), "a rejection is an exception"
         script = story_scripts.surviving(writer.call(story[-1]), raised, may_reject=False)
-        ending = Ending("no exception, as the call is valid", script.session[-1], script.test)
+        ending = Ending(story_scripts.instead_of(raised), script.session[-1], script.test)
         imports += script.imports
         line = story_scripts.raising_line(raised, parts.code.modules) or line
     if use.has_other_clock and not use.parameters:

@@ -71,8 +71,8 @@ WITHOUT_FUZZFARM = (
 @pytest.mark.parametrize(
     ("name", "right", "wrong", "step"),
     [
-        ("next_time", "t.isoweekday() % 7", "t.weekday()", ": next_time('* * * * "),
-        ("Scheduler", "due <= now", "due < now", ": add('a', '* * * * *')"),
+        ("next_time", "t.isoweekday() % 7", "t.weekday()", '>>> next_time("* * * * '),
+        ("Scheduler", "due <= now", "due < now", '>>> scheduler.add("a", "* * * * *", now='),
     ],
 )
 def test_a_bug_has_a_story_and_exports_as_a_test(tmp_path, name, right, wrong, step):
@@ -86,7 +86,7 @@ def test_a_bug_has_a_story_and_exports_as_a_test(tmp_path, name, right, wrong, s
     (tmp_path / "exported.py").write_text(farm.triage("export", crash, "--format", "pytest").stdout)
     command = [sys.executable, "-c", WITHOUT_FUZZFARM]
     failed = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
-    assert "Violation: due: " in failed.stderr
+    assert "AssertionError" in failed.stderr
     (tmp_path / "jobs.py").write_text(CRON)
     subprocess.run(command, cwd=tmp_path, check=True)
 

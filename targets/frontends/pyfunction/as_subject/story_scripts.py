@@ -176,6 +176,11 @@ def surviving(call: str, error: BaseException, *, may_reject: bool) -> Script:
     return script if script.is_recorded else scripts.recorded(script, of_exception(error))
 
 
+def instead_of(error: BaseException) -> str:
+    """Return the right outcome, in words, of a valid call that raises `error` or hangs."""
+    return "no exception, as the call is valid" if isinstance(error, Exception) else "an answer"
+
+
 def raising_line(error: object, modules: Sequence[str]) -> SourceLine | None:
     """Return the innermost line of these modules that an exception has passed, if it is one."""
     if not isinstance(error, BaseException):
