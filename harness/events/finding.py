@@ -62,8 +62,8 @@ class Finding:
     """The broken rule, with its source."""
 
     location: Location | None = None
-    suspect: Location | None = None
-    """A suspected line of a built-in target's subject, if `location` is the line that raised."""
+    changed: Location | None = None
+    """A line of the gate's change that the calls of a built-in target execute."""
     suspects: tuple[str, ...] = ()
     """The suspected lines of a library, indented below the evidence for them."""
     fuzzed: str = ""

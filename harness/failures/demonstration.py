@@ -48,7 +48,9 @@ class Demonstration:
     line: SourceLine | None = None
     """The line that has raised or returned the last outcome."""
     suspect: SourceLine | None = None
-    """The line that passing inputs execute least, or one that the gate's change has touched."""
+    """The line that passing inputs execute least."""
+    changed: SourceLine | None = None
+    """The most suspicious line of the gate's change that the calls execute."""
     test: RegressionTest | None = None
 
     @property
@@ -68,7 +70,7 @@ class Demonstration:
         """Yield each text that could contain a secret."""
         yield from (self.function, self.summary, self.expected)
         yield from (text for step in self.session for text in step)
-        for line in filter(None, (self.line, self.suspect)):
+        for line in filter(None, (self.line, self.suspect, self.changed)):
             yield from (line.file, line.code)
         if self.test is not None:
             yield from (*self.test.imports, *self.test.definitions, self.test.body)
@@ -76,7 +78,7 @@ class Demonstration:
     def with_texts(self, change: Callable[[str], str]) -> Demonstration:
         """Return a copy with each text changed. A test that would change is left out."""
 
-        def changed(line: SourceLine | None) -> SourceLine | None:
+        def of_line(line: SourceLine | None) -> SourceLine | None:
             return line and line._replace(file=change(line.file), code=change(line.code))
 
         test = self.test
@@ -89,8 +91,9 @@ class Demonstration:
             summary=change(self.summary),
             expected=change(self.expected),
             session=tuple(Step(change(code), change(outcome)) for code, outcome in self.session),
-            line=changed(self.line),
-            suspect=changed(self.suspect),
+            line=of_line(self.line),
+            suspect=of_line(self.suspect),
+            changed=of_line(self.changed),
             test=test,
         )
 
@@ -101,6 +104,7 @@ class Demonstration:
             "session": [step._asdict() for step in self.session],
             "line": self.line and self.line._asdict(),
             "suspect": self.suspect and self.suspect._asdict(),
+            "changed": self.changed and self.changed._asdict(),
             "test": self.test and self.test._asdict(),
         }
 
@@ -123,6 +127,7 @@ class Demonstration:
             is_rejection=bool(record["is_rejection"]),
             line=_line(record["line"]) if record["line"] else None,
             suspect=_line(record["suspect"]) if record["suspect"] else None,
+            changed=_line(record["changed"]) if record["changed"] else None,
             test=_test(record["test"]) if record["test"] else None,
         )
 

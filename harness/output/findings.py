@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 import sys
 from collections import Counter
 from collections.abc import Collection, Iterator, Sequence
@@ -173,6 +174,8 @@ def _whole(
     finding, further = _findings(record, group)
     if finding is None:
         return
+    if first.crash in old:  # the change has not caused it
+        finding = dataclasses.replace(finding, changed=None)
     package = f", found in {finding.package}" if finding.package else ""
     width = None if layout.is_verbose else layout.width
     lines = text_layout.summary(finding, width and width - 2)

@@ -10,7 +10,6 @@ from fuzzfarm.harness.crashes.cause_groups.severity import Harm
 from fuzzfarm.harness.events.events import CrashesGrouped
 from fuzzfarm.harness.events.finding import Finding
 from fuzzfarm.harness.output import fitting
-from fuzzfarm.harness.output.wording import counted
 
 HEADINGS: Final[dict[str, str]] = {
     Harm.SECURITY: "possible security bugs",
@@ -28,12 +27,11 @@ _COUNTED_AS: Final[dict[str, str]] = {
 
 def line(group: CrashesGrouped, finding: Finding, age: str, width: int) -> str:
     """Return the one line of a group whose first crash has this finding and this age."""
-    count = len(group.crashes)
+    more = f" (+{len(group.crashes) - 1})" if len(group.crashes) > 1 else ""
     if group.harm == Harm.LENIENCY:
         name = finding.package.partition(" ")[0] or finding.function or finding.fuzzed
-        text = f"{age}: {name} tolerates malformed input in {counted(count, 'way')}"
+        text = f"{age}{more}: {name} tolerates malformed input"
     else:
-        more = f" (+{count - 1})" if count > 1 else ""
         text = f"{age}{more}: {finding.headline or finding.title}"
     return fitting.cut(f"{finding.crash}  {text}", width)
 

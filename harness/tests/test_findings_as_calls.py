@@ -155,7 +155,7 @@ def test_a_crash_stands_if_explaining_it_kills_the_process(tmp_path):
 
 
 @pytest.mark.integration
-def test_the_gate_suspects_the_changed_line_of_a_broken_sample(tmp_path):
+def test_the_gate_shows_the_changed_line_of_a_broken_sample(tmp_path):
     correct = RESOLVER.replace(BUG, FIX)
     farm = project_in(tmp_path, correct)
     git(farm.project, "init", "--initial-branch", "main")
@@ -168,7 +168,7 @@ def test_the_gate_suspects_the_changed_line_of_a_broken_sample(tmp_path):
     assert done.code == 1
     assert session_in(done.stdout)[-1] == 'locate(str(root), "/hello.txt")'
     assert "expected: the path of 'hello.txt'" in done.stdout
-    assert "suspected at box/files.py:6: return None" in done.stdout
+    assert "changed at box/files.py:6: return None" in done.stdout
 
 
 @pytest.mark.integration

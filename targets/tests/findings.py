@@ -17,7 +17,7 @@ from fuzzfarm.targets.toolkit.references import load
 
 def demonstrated(target, check, data, subject, run, own):
     """Return the demonstration of `run()`, which must fail. Unlike a replay, it hides no error."""
-    explainer = load(f"fuzzfarm.targets.{target}.findings.explainer:EXPLAINER")
+    explainer = load(load(f"fuzzfarm.targets.{target}:TARGET").explainer)
     notes.record_with(lambda _line: None)
     try:
         with rules.watching(), calls.recording() as made:

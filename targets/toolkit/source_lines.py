@@ -5,18 +5,23 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import enum
+import functools
 import linecache
+import re
 import sys
 import traceback
 from collections.abc import Iterator, Sequence
-from types import CodeType, FrameType
-from typing import Any, NamedTuple
+from types import CodeType, FrameType, TracebackType
+from typing import Any, Final, NamedTuple
+
+_COMPREHENSION: Final = re.compile(r"(?:\.<locals>)?(?:\.<\w+>)+$")
 
 
 class Part(enum.StrEnum):
     """The parts that a line plays in a failure, from the strongest evidence to the weakest."""
 
     RAISED = "raised"
+    CHANGED = "changed"
     SUSPECTED = "suspected"
     RETURNED = "returned"
 
@@ -34,11 +39,10 @@ class SourceLine(NamedTuple):
     @classmethod
     def of(cls, frame: FrameType, line: int, part: Part) -> SourceLine:
         """Return a line of the function that a frame runs."""
-        file = frame.f_code.co_filename
+        file, function = frame.f_code.co_filename, frame.f_code.co_qualname
+        function = _COMPREHENSION.sub("", function)
         code = linecache.getline(file, line).strip()
-        return cls(
-            str(frame.f_globals["__name__"]), frame.f_code.co_qualname, file, line, code, part
-        )
+        return cls(str(frame.f_globals["__name__"]), function, file, line, code, part)
 
 
 @dataclasses.dataclass(slots=True)
@@ -50,7 +54,7 @@ class LastLine:
     executed: dict[tuple[str, int], str] = dataclasses.field(default_factory=dict)
     """The module of each file and line that has run, with the latest last."""
     _depth: int = 0
-    _raised: dict[FrameType, BaseException] = dataclasses.field(default_factory=dict)
+    _raised: dict[FrameType, TracebackType] = dataclasses.field(default_factory=dict)
     _result: object = None
 
     def is_own(self, frame: FrameType) -> bool:
@@ -79,7 +83,9 @@ class LastLine:
 
     def _on_event(self, frame: FrameType, event: str, argument: Any) -> Any:
         if event == "exception":
-            self._raised[frame] = argument[1]
+            kind, _, entry = argument
+            if not issubclass(kind, StopIteration):  # that is how an awaited call returns
+                self._raised[frame] = entry
         elif event == "line":  # the function has handled the exception, unless it raises again
             self._raised.pop(frame, None)
             place = (frame.f_code.co_filename, frame.f_lineno)
@@ -90,9 +96,9 @@ class LastLine:
             self._on_end(frame, argument, self._raised.pop(frame, None))
         return self._on_event
 
-    def _on_end(self, frame: FrameType, result: object, error: BaseException | None) -> None:
-        if error is not None and not isinstance(error, StopIteration):
-            frames = traceback.walk_tb(error.__traceback__)
+    def _on_end(self, frame: FrameType, result: object, raised: TracebackType | None) -> None:
+        if raised is not None:
+            frames = traceback.walk_tb(raised)
             own = [(inner, line) for inner, line in frames if self.is_own(inner)]
             inner, line = own[-1] if own else (frame, frame.f_lineno)
             self.found, self._result = SourceLine.of(inner, line, Part.RAISED), None
@@ -112,9 +118,24 @@ def function_at(file: str, line: int) -> str:
     return found
 
 
+def clear_caches(modules: Sequence[str]) -> None:
+    """Empty the `functools` caches of some modules, which would keep a call from running again."""
+    prefixes, cached = tuple(f"{name}." for name in modules), type(functools.cache(len))
+    for name, module in [*sys.modules.items()]:
+        if not f"{name}.".startswith(prefixes):
+            continue
+        # `isinstance` would ask a lazy object for its class.
+        members = [*getattr(module, "__dict__", {}).values()]
+        classes = [member for member in members if issubclass(type(member), type)]
+        for member in (*members, *(inner for kind in classes for inner in vars(kind).values())):
+            if type(member) is cached:
+                member.cache_clear()
+
+
 @contextlib.contextmanager
 def watching(modules: Sequence[str]) -> Iterator[LastLine]:
     """Yield the tracer of the calls into these modules and their submodules within this context."""
+    clear_caches(modules)
     tracer, previous = LastLine(modules), sys.gettrace()
     sys.settrace(tracer.on_call)
     try:

@@ -15,6 +15,7 @@ from fuzzfarm.harness.engines.reproducers import Line, Role
 from fuzzfarm.harness.events.finding import Certainty, Finding
 from fuzzfarm.harness.output import fitting
 from fuzzfarm.harness.output.wording import counted
+from fuzzfarm.targets.toolkit.source_lines import Part
 
 MOST_LISTED: Final = 30
 """The number of further examples that get a line below a finding."""
@@ -105,11 +106,17 @@ def _expectation(finding: Finding) -> list[str]:
 
 def _source_lines(finding: Finding) -> Iterator[str]:
     """Yield the lines of the code under test, each after the evidence for it."""
-    for location in filter(None, (finding.location, finding.suspect)):
-        if not location.is_check:
-            code = f": {fitting.cut(location.code, BRIEF.value)}" if location.code else ""
-            verb = "stuck" if finding.kind == "hang" else "raised"
-            yield f"{location.part or verb} at {location}{code}"
+    usual, changed = finding.location, finding.changed
+    if usual is None or usual.is_check:
+        locations = [changed]
+    elif usual.part in ("", Part.RAISED):
+        locations = [usual, changed if str(changed) != str(usual) else None]
+    else:  # a change is better evidence than a guess
+        locations = [changed or usual]
+    for location in filter(None, locations):
+        code = f": {fitting.cut(location.code, BRIEF.value)}" if location.code else ""
+        verb = "stuck" if finding.kind == "hang" else "raised"
+        yield f"{location.part or verb} at {location}{code}"
 
 
 def where(finding: Finding, most_code: int = FULL.value) -> str:

@@ -177,22 +177,17 @@ def _causes(failure: Failure, own: tuple[str, ...]) -> list[str]:
 def located(
     finding: Finding, failure: Failure, own: tuple[str, ...], root: pathlib.Path | None = None
 ) -> Finding:
-    """Add the line that raised, or else the suspect, or else the line that returned.
-
-    A suspect that does not take the first place is shown as a second line.
-    """
+    """Add the line that raised, or else the suspect, or else the line that returned."""
     root = root or pathlib.Path.cwd()
     location, demonstration = _of_stack(failure, own, root), failure.demonstration
     if demonstration is None:
         return dataclasses.replace(finding, location=location)
-    line, suspect = (
-        one and _of_line(one, root) for one in (demonstration.line, demonstration.suspect)
-    )
+    found = (demonstration.line, demonstration.suspect, demonstration.changed)
+    line, suspect, changed = (one and _of_line(one, root) for one in found)
     if location is None or location.is_check or failure.kind == "oracle":
         is_raised = line is not None and line.part == Part.RAISED
         location = (line if is_raised else suspect or line) or location
-    is_further = suspect is not None and str(suspect) != str(location)
-    return dataclasses.replace(finding, location=location, suspect=suspect if is_further else None)
+    return dataclasses.replace(finding, location=location, changed=changed)
 
 
 def _of_line(line: SourceLine, root: pathlib.Path) -> Location:

@@ -52,7 +52,7 @@ def heading(crash: Crash) -> str:
     failure = crash.example.failure
     has_session = failure.demonstration is not None and bool(failure.demonstration.session)
     is_message = has_session and failure.kind == "oracle" and not failure.chain
-    return "message of the check" if is_message else "stack"
+    return "message of the check, for the stored input" if is_message else "stack"
 
 
 def of_replay(failing: Failing, own: tuple[str, ...], *, is_verbose: bool) -> str:

@@ -15,7 +15,7 @@ from fuzzfarm.harness.failures.demonstration import Demonstration
 from fuzzfarm.harness.failures.frames import OURS
 from fuzzfarm.harness.workers.convincing_examples import assessed
 from fuzzfarm.harness.workers.demonstrating import running, sources
-from fuzzfarm.harness.workers.demonstrating.suspects import suspect
+from fuzzfarm.harness.workers.demonstrating.suspects import suspects
 from fuzzfarm.harness.workers.loading import Loaded
 from fuzzfarm.harness.workers.protocol.spec import Spec
 from fuzzfarm.targets.toolkit import notes, resource
@@ -56,7 +56,8 @@ def of(
     if loaded.subject.of_target and (is_returned or spec.focus) and found.session:
         resource.every = resource.NEVER  # measurements are slow, and some replace the tracer
         with _optional():
-            found = dataclasses.replace(found, suspect=suspect(loaded, spec, failed, executed))
+            suspect, changed = suspects(loaded, spec, failed, executed)
+            found = dataclasses.replace(found, suspect=suspect, changed=changed)
         yield found
 
 

@@ -25,7 +25,7 @@ from fuzzfarm.harness.workers.protocol.spec import Spec
 from fuzzfarm.targets.toolkit.explanations import FailedCase
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.references import load
-from fuzzfarm.targets.toolkit.source_lines import Part, SourceLine, function_at
+from fuzzfarm.targets.toolkit.source_lines import Part, SourceLine, clear_caches, function_at
 
 MOST_VARIANTS: Final = 30
 MOST_SAMPLES: Final = 60
@@ -52,6 +52,7 @@ class _Spectrum:
 
     def trace(self, data: bytes, *, is_variant: bool) -> bool:
         """Run an input, and return whether it fails with the same key."""
+        clear_caches(self._loaded.own)
         run = functools.partial(self._loaded.run, data, self._loaded.adapter)
         steps, error = self._tracer.run(run)
         if error is not None and not isinstance(error, Exception):
@@ -66,13 +67,12 @@ class _Spectrum:
         return is_same
 
 
-def suspect(
+def suspects(
     loaded: Loaded, spec: Spec, failed: FailedCase, executed: Executed
-) -> SourceLine | None:
-    """Return the best suspect of a failure, or None if no line stands out.
+) -> tuple[SourceLine | None, SourceLine | None]:
+    """Return the line that stands out, and the most suspicious changed one. Either may be None.
 
-    `executed` has the lines that the shown calls execute, if those are known. In a gate, the
-    changed ones among them are the first suspects.
+    `executed` has the lines that the shown calls execute, if those are known.
     """
     spectrum = _Spectrum(loaded, failed.error)
     if failed.violation is not None and spectrum.trace(failed.data, is_variant=True):
@@ -82,12 +82,11 @@ def suspect(
     steps.sort(key=spectrum.passing.__getitem__)
     others = [(module, file, 0, line) for (file, line), module in executed.items()][::-1]
     points = focus.read(spec.focus).points if spec.focus else ()
-    for step in (*steps, *others):
-        if _is_changed(step, points):
-            return _line(step)
-    if steps and spectrum.passed >= LEAST_PASSING:
-        return _line(steps[0]) if spectrum.passing[steps[0]] <= RARE * spectrum.passed else None
-    return None
+    changed = next((step for step in (*steps, *others) if _is_changed(step, points)), None)
+    is_tested = bool(steps) and spectrum.passed >= LEAST_PASSING
+    is_rare = is_tested and spectrum.passing[steps[0]] <= RARE * spectrum.passed
+    suspect = _line(steps[0], Part.SUSPECTED) if is_rare else None
+    return suspect, _line(changed, Part.CHANGED) if changed else None
 
 
 def _compare(spectrum: _Spectrum, loaded: Loaded, failed: FailedCase, seeds: Sequence[str]) -> None:
@@ -129,7 +128,7 @@ def _is_changed(step: Step, points: Sequence[focus.Point]) -> bool:
     return bool(nearby) and os.path.realpath(file) in nearby
 
 
-def _line(step: Step) -> SourceLine:
+def _line(step: Step, part: Part) -> SourceLine:
     module, file, _, line = step
     code, function = linecache.getline(file, line).strip(), function_at(file, line)
-    return SourceLine(module, function, file, line, code, Part.SUSPECTED)
+    return SourceLine(module, function, file, line, code, part)

@@ -10,7 +10,7 @@ from fuzzfarm.reports.bench.suites.mutations import Fault
 from fuzzfarm.targets.toolkit.source_lines import function_at
 
 _NEW_GROUP: Final = re.compile(r"(?m)^(crash-[0-9a-f]+)  (?:new|regressed)\b")
-_LINE: Final = re.compile(r"(?m)^ *(?:raised|suspected|returned|stuck) at (\S+?):(\d+)")
+_LINE: Final = re.compile(r"(?m)^ *(?:raised|changed|suspected|returned|stuck) at (\S+?):(\d+)")
 
 
 class Shown(NamedTuple):
