@@ -9,13 +9,12 @@ from typing import Final
 from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import (
     Operation,
     Reduction,
-    is_same_failure,
     replaced,
 )
 from fuzzfarm.targets.gossip.findings.replaying import play, simulation_for
 from fuzzfarm.targets.gossip.interface import Features
 from fuzzfarm.targets.gossip.subjects.code import OwnNodes
-from fuzzfarm.targets.toolkit import costs
+from fuzzfarm.targets.toolkit import costs, same_failure
 
 MOST_EVENTS: Final = 15_000
 """The simulated seconds and datagrams that all replays together may take."""
@@ -37,7 +36,7 @@ def reduced(
             return None
         with simulation_for(subject, candidate) as simulation:
             count, raised = play(simulation, candidate)
-        if raised is None or not is_same_failure(raised, error):
+        if raised is None or not same_failure.is_same(raised, error):
             return None
         errors[tuple(candidate[:count])] = raised
         return candidate[:count]

@@ -13,13 +13,13 @@ from typing import Final
 from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import (
     Operation,
     Reduction,
-    is_same_failure,
     replaced,
 )
 from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
 from fuzzfarm.targets.kv.checks.machine.in_process import KEYS, SECONDS, StoreSteps
 from fuzzfarm.targets.kv.explaining.loops import Loop, folded, key_of, unfolded, with_key
 from fuzzfarm.targets.kv.interface import Implementation
+from fuzzfarm.targets.toolkit import same_failure
 
 MOST_OPERATIONS: Final = 12_000
 """The number of operations that all replays together may make."""
@@ -39,7 +39,7 @@ def reduced(
 
     def replay(candidate: Sequence[Loop]) -> list[Loop] | None:
         played, raised = _played(machine, [*unfolded(candidate)])
-        if raised is None or not is_same_failure(raised, error):
+        if raised is None or not same_failure.is_same(raised, error):
             return None
         errors[tuple(found := folded(played))] = raised
         return found

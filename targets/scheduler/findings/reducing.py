@@ -14,7 +14,6 @@ from typing import Final, TypeVar
 from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import (
     Operation,
     Reduction,
-    is_same_failure,
     replaced,
 )
 from fuzzfarm.targets.scheduler.checks.due.machines import machine
@@ -22,6 +21,7 @@ from fuzzfarm.targets.scheduler.checks.due.next_times import NextTimes
 from fuzzfarm.targets.scheduler.checks.due.runs import NAMES, Runs
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import schedule_of
 from fuzzfarm.targets.scheduler.interface import Features, Parts
+from fuzzfarm.targets.toolkit import same_failure
 
 T = TypeVar("T")
 
@@ -50,7 +50,7 @@ def reduced(
         try:
             _play(state, candidate)
         except Exception as raised:  # it may be the failure, or another one
-            if is_same_failure(raised, error):
+            if same_failure.is_same(raised, error):
                 errors[tuple(state.log.operations)] = raised
                 return state.log.operations
         finally:

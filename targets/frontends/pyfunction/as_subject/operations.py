@@ -5,13 +5,11 @@ Minimizing a stored test case can only drop whole rules, and one rule may make h
 
 from __future__ import annotations
 
-import traceback
 from collections.abc import Callable, Hashable, Iterable, Sequence
 from typing import Any, Generic, NamedTuple, TypeVar
 
 from fuzzfarm.targets.support.chunk_removal import starts_of, without_chunks
 from fuzzfarm.targets.toolkit import attempts, notes
-from fuzzfarm.targets.toolkit.oracles import Violation
 
 T = TypeVar("T", bound=Hashable)
 
@@ -40,18 +38,6 @@ class Log:
 def can_replay(error: BaseException) -> bool:
     """Return whether a failure may be provoked again, unlike a hang or a lack of memory."""
     return isinstance(error, Exception) and not isinstance(error, MemoryError)
-
-
-def is_same_failure(one: BaseException, other: BaseException) -> bool:
-    """Return whether two failures have one crash key, or one type and one line that has raised."""
-    return _identity(one) == _identity(other)
-
-
-def _identity(error: BaseException) -> object:
-    if isinstance(error, Violation):
-        return error.oracle
-    lines = [(frame.f_code, line) for frame, line in traceback.walk_tb(error.__traceback__)]
-    return type(error), lines[-1:]
 
 
 class Reduction(Generic[T]):
