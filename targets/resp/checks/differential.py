@@ -47,7 +47,7 @@ class Disagreement(NamedTuple):
     place: slice
     """The bytes of the input that make up the frame."""
     is_silent: bool
-    """Whether only the data of a frame that every parser must read differs, so that nothing warns."""
+    """Whether only the data differs, in a frame that every parser must read."""
 
 
 def check(data: bytes, subject: Implementation) -> None:

@@ -1,4 +1,4 @@
-"""Explains the failures of `pubsub` and `cancel`, in which a redis-py connection gets out of step."""
+"""Explains the failures of `pubsub` and `cancel`, in which a connection gets out of step."""
 
 from __future__ import annotations
 
@@ -44,12 +44,13 @@ async def serve(reader, writer):
 _CANCELLING: Final = """\
 async def echo_after_cancelling():
     server = await asyncio.start_server(serve, "127.0.0.1", 0)
-    client = redis.asyncio.Redis(host="127.0.0.1", port=server.sockets[0].getsockname()[1], {options})
+    client = redis.asyncio.Redis(host="127.0.0.1", port=server.sockets[0].getsockname()[1], \
+{options})
     with contextlib.closing(server):
         await client.ping()
         with contextlib.suppress(asyncio.TimeoutError):
             await asyncio.wait_for({old}, 0.1)
-        reply = await {new}
+        [reply] = await asyncio.gather({new}, return_exceptions=True)
         await client.connection_pool.disconnect()
     return reply"""
 
@@ -126,8 +127,7 @@ def explain_cancelling(failed: FailedCase) -> Explanation | None:
         script=scripts.asserting(
             Setting(imports, (), definitions),
             results,
-            f"reply == {expected}",
-            may_reject=failed.violation is not None,
+            f"reply == {expected} or isinstance(reply, redis.RedisError)",
         ),
     )
 

@@ -19,7 +19,7 @@ from fuzzfarm.targets.resp.inputs.samples import INLINE
 
 PLAIN: Final = {
     **dict.fromkeys("+$", b"a"),
-    **dict.fromkeys("-!", b"ERR a"),
+    **dict.fromkeys("-!", b"ERR oops"),
     **dict.fromkeys(":(", b"1"),
     ",": b"1.5",
     "#": b"t",

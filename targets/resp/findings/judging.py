@@ -130,12 +130,12 @@ def _require_waiting(frame: Message, outcome: ParseOutcome) -> None:
 def _require_rejection(frame: Message, outcome: ParseOutcome, index: int) -> None:
     if frame.flaw is None or not frame.nodes[-1].has_header:
         return  # parsers differ on it, or may read the line to its end
+    has_ended = frame.data.endswith(b"\r\n") and (frame.is_complete or frame.is_unclear)
     if len(outcome.frames) > index:
         if not (has_negative_length(frame) and ("null", 0) in view(outcome.frames[index:])):
             raise Violation("the parser returns a value for a malformed frame")
-    elif outcome.error is None and frame.data.endswith(b"\r\n"):
-        if frame.is_complete or frame.is_unclear:
-            raise Violation("the parser waits for the rest of a malformed frame")
+    elif outcome.error is None and has_ended:
+        raise Violation("the parser waits for the rest of a malformed frame")
 
 
 def has_negative_length(frame: Message) -> bool:

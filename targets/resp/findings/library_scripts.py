@@ -10,7 +10,7 @@ from fuzzfarm.targets.frontends.pyfunction.as_subject.reader_scripts import is_r
 from fuzzfarm.targets.resp.checks import rules, validity
 from fuzzfarm.targets.resp.checks.parse import MAX_ERROR_TEXT
 from fuzzfarm.targets.resp.checks.representation import body_of
-from fuzzfarm.targets.resp.checks.specification import ERRORS, Message
+from fuzzfarm.targets.resp.checks.specification import ERRORS, OLD_NULLS, Message
 from fuzzfarm.targets.resp.findings import classes, judging, value_sources, wording
 from fuzzfarm.targets.resp.findings.libraries import Library
 from fuzzfarm.targets.resp.findings.wording import Finding
@@ -112,20 +112,18 @@ class LibraryScripts:
         sources = [*map(literal, values)]
         forms = {node.form for frame in frames for node in frame.nodes}
         assertion = f"replies == {literal(values)}"
-        if [node.form for frame in frames for node in frame.nodes] == ["("]:  # in any spelling
+        is_big = count == 1 and forms == {"("}
+        if is_big:  # any spelling will do
             sources = [str(int(frames[0].nodes[0].data))]
             assertion = f"[int(reply) for reply in replies] == [{sources[0]}]"
         # RESP3 has a null of its own, so that a parser may reject the old ones.
-        may_reject = self._subject.resp3 and bool(
-            forms & {"$-1", "*-1"} - self._subject.style.forms
-        )
+        may_reject = self._subject.resp3 and bool(forms & OLD_NULLS - self._subject.style.forms)
         script = scripts.asserting(
             self.setting(), {"replies": call}, assertion, may_reject=may_reject
         )
-        if self._subject.name == "hiredis" and len(chunks) == count == given == 1:
-            if assertion.startswith("replies"):
-                test = [*self._feeding(chunks[0]), f"assert reader.gets() == {sources[0]}"]
-                script = dataclasses.replace(script, test=test)
+        if self._subject.name == "hiredis" and len(chunks) == count == given == 1 and not is_big:
+            test = [*self._feeding(chunks[0]), f"assert reader.gets() == {sources[0]}"]
+            script = dataclasses.replace(script, test=test)
         expected = wording.values(sources) + (", or a protocol error" if may_reject else "")
         return Finding(expected, self._direct(script, chunks, min(max(count, given), count + 1)))
 

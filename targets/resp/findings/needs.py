@@ -22,6 +22,8 @@ NULL: Final = "a null"
 NESTING: Final = "a nested aggregate"
 MANY_ELEMENTS: Final = "many elements"
 LONG_STRING: Final = "a long string"
+_OTHERS: Final = (b"$1\r\nz\r\n", b":9\r\n")
+"""Ordinary scalars that differ from those in a reduced stream."""
 MOST_ABLATED: Final = 20
 """The number of parts beyond which a reduced stream needs its size rather than any of them."""
 
@@ -91,7 +93,7 @@ def _of_node(reducer: Reducer, stream: Stream, node: Node) -> Iterator[str]:
         if node.size > 9:
             yield MANY_ELEMENTS
         return
-    others = [edits.scalar(form, PLAIN[form]) for form in "$:" if form != node.form]
+    others = [other for other in _OTHERS if other[:1].decode() != node.form]
     if node.children:
         elements = [*map(stream.bytes_of, node.children)]
         others = [b"*%d\r\n" % len(elements) + b"".join(elements)]

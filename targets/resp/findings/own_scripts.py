@@ -11,13 +11,14 @@ from fuzzfarm.targets.frontends.pyfunction.as_subject.reader_scripts import (
     ReaderScripts,
     is_repeatable,
 )
-from fuzzfarm.targets.frontends.pyfunction.as_subject.value_code import part_sources
+from fuzzfarm.targets.frontends.pyfunction.as_subject.value_code import part_sources, source_of
 from fuzzfarm.targets.resp.checks import demands, rules, signatures
 from fuzzfarm.targets.resp.checks.demands import VALID, Demand, FrameDemand
-from fuzzfarm.targets.resp.checks.representation import as_bytes, body_of, is_text, leaves
+from fuzzfarm.targets.resp.checks.representation import as_bytes, body_of, holds, is_text, leaves
 from fuzzfarm.targets.resp.checks.roundtrip import LookAlikes
 from fuzzfarm.targets.resp.checks.specification import AGGREGATES, ERRORS, NULLS, Message, Node
 from fuzzfarm.targets.resp.findings import value_sources, wording
+from fuzzfarm.targets.resp.findings.edits import Stream, scalar
 from fuzzfarm.targets.resp.findings.wording import Finding
 from fuzzfarm.targets.resp.inputs.samples import ONE_ELEMENT, SAMPLES
 from fuzzfarm.targets.resp.interface import Implementation
@@ -30,17 +31,19 @@ from fuzzfarm.targets.toolkit.scripts import Setting
 from fuzzfarm.targets.toolkit.values import parts
 
 MOST_CONDITIONS: Final = 3
+MOST_NODES: Final = 8
+_MARKERS: Final = {**dict.fromkeys("+$", b"marker"), **dict.fromkeys(":(", b"4711"), ",": b"47.25"}
+"""For each type, data that shows where a parser puts a scalar."""
 _DATA_IN: Final = """\
 def data_in(value):
     if isinstance(value, (bytes, bytearray, memoryview, str, numbers.Number)):
-        return [bytes(value) if isinstance(value, (bytearray, memoryview)) else value]
-    if not isinstance(value, collections.abc.Collection):
-        slots = [getattr(value, name) for name in getattr(value, "__slots__", ())]
-        fields = {} if isinstance(value, enum.Enum) else getattr(value, "__dict__", {})
-        value = [*getattr(value, "args", ()), *fields.values(), *slots]
-    parts = value.items() if isinstance(value, dict) else value
+        return [value]
+    parts = [*value.items()] if isinstance(value, dict) else value
+    if not isinstance(parts, (list, tuple, set, frozenset)):
+        names = [*getattr(value, "__dict__", ()), *getattr(value, "__slots__", ())]
+        parts = [getattr(value, name, ()) for name in ("args", *names) if name[-1] != "_"]
     return [item for part in parts for item in data_in(part)]"""
-_IMPORTS: Final = ("import collections.abc", "import enum", "import numbers", "import pickle")
+_IMPORTS: Final = ("import numbers", "import pickle")
 
 
 class OwnScripts:
@@ -98,6 +101,9 @@ class OwnScripts:
         last = frames[count]
         if last.demand is Demand.REJECT or rule is rules.FAILS_FAST:
             return Finding("an error, without a wait for more bytes", writer.rejecting(chunks))
+        is_free = last.demand in (Demand.NO_DATA, Demand.NOTHING)
+        if rule is rules.BYTES_USED and is_free and (within := writer.staying_within(chunks)):
+            return Finding("an error, or a count of bytes that the buffer has", within)
         if last.demand is Demand.NO_DATA and last.message.is_complete:
             return self._for_negative_length(chunks, last.message, count)
         if last.demand is Demand.NOTHING and count:  # the failure is in an earlier frame
@@ -134,10 +140,16 @@ class OwnScripts:
         *,
         may_reject: bool,
     ) -> Finding:
-        """Return the finding for values in the parser's own classes, which are searched for data."""
+        """Return the finding for values in the parser's own classes, which have no literal."""
         wrong = error.facts if isinstance(error, Violation) else None
         nodes = [wrong] if isinstance(wrong, Node) else [n for one in messages for n in one.nodes]
-        conditions = [*filter(None, map(self._has_data, nodes))][:MOST_CONDITIONS]
+        stream = Stream(messages)
+        places = (self._is_in_place(stream, node) for node in nodes[:MOST_NODES])
+        conditions = [*filter(None, places)][:MOST_CONDITIONS]
+        if isinstance(wrong, Node) and (order := self._is_in_order(stream, wrong)):
+            conditions = [order]
+        elif not conditions and (isinstance(wrong, Node) or nodes[0].form in ERRORS):
+            conditions = [*filter(None, map(self._has_data, nodes[:1]))]
         expected = wording.described(messages)
         if nodes[0].form in self._subject.style.raised and conditions and len(messages) == 1:
             call = self._writer.code.values(chunks, 1)
@@ -147,8 +159,11 @@ class OwnScripts:
         if isinstance(wrong, Node) and not conditions:
             conditions = [*self._has_structure(messages, wrong)]
         assertion = " and ".join([f"len(values) == {len(messages)}", *conditions])
-        script = self._writer.asserting(chunks, assertion, len(messages), may_reject=may_reject)
-        if not isinstance(wrong, Node) and len(chunks) == 1 and self._subject.reader is not None:
+        is_first = isinstance(wrong, Node) and len(messages) == 1
+        script = self._writer.asserting(
+            chunks, assertion, len(messages), may_reject=may_reject, is_about_first=is_first
+        )
+        if not isinstance(wrong, Node) and len(chunks) == 1:
             script = self._with_next_frame(script, chunks[0], len(messages), conditions, may_reject)
         return Finding(expected, script)
 
@@ -166,6 +181,32 @@ class OwnScripts:
         longer = self._writer.asserting(chunks, assertion, count + 1, may_reject=may_reject)
         return dataclasses.replace(script, test=longer.test)
 
+    def _is_in_place(self, stream: Stream, node: Node) -> str:
+        """Return the condition that a scalar is where the parser puts other data of its type."""
+        own = next((other for other in stream.nodes if _is_among(node, [other])), None)
+        if own is None or node.form not in _MARKERS or node.data in self._subject.style.constants:
+            return ""
+        marker = _MARKERS[node.form]
+        values = [*self._values([stream.replacing(own, scalar(node.form, marker))])]
+        converters = (bytes, bytes.decode, value_sources.USUAL[node.form])
+        for convert in converters if is_text(node.data) else converters[:1]:
+            if source := source_of(convert(marker), values, "values"):
+                return f"{source} == {literal(convert(node.data))}"
+        return ""
+
+    def _is_in_order(self, stream: Stream, wrong: Node) -> str:
+        """Return the condition on the order of the data, if the wrong scalar is only misplaced."""
+        found, style = leaves(self._values([stream.data])), self._subject.style
+        scalars = [node for node in stream.nodes if node.form not in AGGREGATES | NULLS]
+        held = [[leaf for leaf in found if holds(leaf, node, style)][:1] for node in scalars]
+        wanted = [leaf for leaves_of_node in held for leaf in leaves_of_node]
+        if not (_is_among(wrong, scalars) and all(held)):
+            return ""
+        if [leaf for leaf in found if leaf in wanted] == wanted:
+            return ""
+        source = literal(wanted)
+        return f"[item for item in data_in(values) if item in {source}] == {source}"
+
     def _has_data(self, node: Node) -> str:
         """Return the condition that `values` holds the data of a scalar, in any usual class."""
         body = body_of(node)
@@ -174,7 +215,9 @@ class OwnScripts:
         if node.form in ERRORS:
             text = body.decode("latin-1")
             is_quotable = body and body.isascii() and repr(text)[1:-1] == text
-            return f"{literal(text)} in str(data_in(values))" if is_quotable else ""
+            has_repr = " at 0x" not in repr(self._values([SAMPLES[node.form].frame]))
+            shown = "repr(values)" if has_repr else "repr(data_in(values))"
+            return f"{literal(text)} in {shown}" if is_quotable else ""
         if node.form == "+" and body.strip() in self._subject.style.constants:
             return ""
         forms: list[object] = [body, node.data]
@@ -187,7 +230,10 @@ class OwnScripts:
             forms += (body.decode("latin-1"), body.decode("utf-8", "surrogateescape"))
         # The sample shows the class, which a fix keeps.
         usual = {type(leaf) for leaf in leaves(self._values([SAMPLES[node.form].frame]))}
-        likely = [form for form in dict.fromkeys(forms) if type(form) in usual] or forms
+        likely = [form for form in dict.fromkeys(forms) if type(form) in usual]
+        if not likely and node.form in ":(,":  # such as a Decimal
+            return f"{literal(body.decode())} in map(str, data_in(values))"
+        likely = likely or [*dict.fromkeys(forms)]
         if len(likely) == 1:
             return f"{literal(likely[0])} in data_in(values)"
         return f"any(item in {literal(tuple(likely))} for item in data_in(values))"
@@ -219,15 +265,22 @@ class OwnScripts:
             yield f"type({source}).__name__ == {literal(usual.__name__)}"
 
     def _for_negative_length(self, chunks: Sequence[bytes], frame: Message, count: int) -> Finding:
-        stream, found = b"".join(chunks).lower(), leaves(self._values(chunks)[count:])
-        after = stream.partition(frame.data.lower())[2]
-        taken = [leaf for leaf in found if as_bytes(leaf) and as_bytes(leaf).lower() in after]
-        assertion = f"len(data_in(values[{count}:])) < {len(found)}"
-        if taken:
-            assertion = f"not any(data_in(values[{count}:{count + 1}]))"
-            if not self._subject.style.is_plain or len(frame.nodes) > 2:
-                assertion = f"{literal(taken[0])} not in data_in(values)"
-        script = self._writer.asserting(chunks, assertion, count + 1, may_reject=True)
+        found = leaves(self._values(chunks)[count : count + 1])
+        own = {*self._subject.style.tags, b"", *(node.data for node in frame.nodes)}
+        surplus = [leaf for leaf in found if as_bytes(leaf) not in own]
+        value = f"data_in(values[{count}:{count + 1}])"
+        assertion = (
+            f"{literal(surplus[0])} not in {value}" if surplus else f"len({value}) < {len(found)}"
+        )
+        if (
+            surplus
+            and self._subject.style.is_plain
+            and len(frame.nodes) == frame.nodes[-1].depth + 1
+        ):
+            assertion = f"not any({value})"
+        script = self._writer.asserting(
+            chunks, assertion, count + 1, may_reject=True, is_about_first=not count
+        )
         return Finding("an error, or no data for the negative length", script)
 
     def _for_classes(self, chunks: Sequence[bytes], frame: Message) -> Finding:

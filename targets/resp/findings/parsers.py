@@ -20,8 +20,10 @@ from fuzzfarm.targets.resp.inputs.samples import SIZED
 from fuzzfarm.targets.resp.interface import Implementation, Sent
 from fuzzfarm.targets.toolkit.explanations import Assessment, Explanation, FailedCase, InputClass
 from fuzzfarm.targets.toolkit.oracles import Violation
-from fuzzfarm.targets.toolkit.rules import Rule, Severity
+from fuzzfarm.targets.toolkit.rules import Severity
 
+_ON_VALID_FRAMES: Final = (rules.VALUES, rules.WAITS, rules.RETURNS)
+"""The rules that a malformed frame later in the stream has no part in breaking."""
 _WITH_FIXED_INPUT: Final = (rules.RETURNS, rules.ERROR_TEXTS)
 
 
@@ -33,14 +35,18 @@ def assess(failed: FailedCase) -> Assessment:
         return Assessment(InputClass.EXTREME, rule)
     if judging.is_about_malformed_input(rule):
         return Assessment(InputClass.MALFORMED, rule)
-    input_class = _class_of_input(failed, rule)
+    input_class = _class_of_input(failed)
+    if rule is rules.VALUES and input_class is InputClass.MALFORMED:  # a wrong count of bytes
+        frames = validity.frames_for(subject, failed.data)
+        is_negative = any(map(judging.has_negative_length, frames))
+        return Assessment(input_class, rules.NEGATIVE_LENGTHS if is_negative else None)
     if rule is rules.VALUES and subject.is_exact:
         # A library that fails loudly, or on a whole type, does less harm than one that corrupts.
         return Assessment(input_class, rule, isinstance(facts, Disagreement) and facts.is_silent)
     return Assessment(input_class, rule)
 
 
-def _class_of_input(failed: FailedCase, rule: Rule | None) -> InputClass:
+def _class_of_input(failed: FailedCase) -> InputClass:
     subject: Implementation = failed.subject
     if failed.check == "roundtrip":  # the input only stands for valid frames
         is_sized = failed.data.decode("latin-1") in SIZED
@@ -51,7 +57,7 @@ def _class_of_input(failed: FailedCase, rule: Rule | None) -> InputClass:
     found = []
     for mode in (subject, *subject.variants):
         frames = validity.frames_for(mode, data)
-        if rule in (rules.VALUES, rules.RETURNS):  # these rules stop at a malformed frame
+        if failed.violation and failed.violation.broken in _ON_VALID_FRAMES:
             frames = [frame for frame in frames if classes.is_valid_for(mode, frame)]
         found.append(classes.of_frames(mode, frames))
     return min(found, key=classes.rank)

@@ -10,9 +10,9 @@ from typing import Any, Final
 from fuzzfarm.targets.resp.checks.representation import body_of, has_equal_keys
 from fuzzfarm.targets.resp.checks.specification import AGGREGATES, NULLS, Node
 from fuzzfarm.targets.resp.findings import classes, edits
-from fuzzfarm.targets.resp.inputs.samples import INLINE, ONE_ELEMENT, SAMPLES
+from fuzzfarm.targets.resp.inputs.samples import INLINE, ONE_ELEMENT, SAMPLES, WORDS
 from fuzzfarm.targets.resp.interface import Implementation
-from fuzzfarm.targets.toolkit.values import flattened
+from fuzzfarm.targets.toolkit.values import parts
 
 Convert = Callable[[Any], object]
 """A function that makes a value from the data of a scalar, or from the values of the elements."""
@@ -99,5 +99,5 @@ def _is_bare(form: str, value: object, known: Mapping[str, Convert]) -> bool:
         return value in (b"some text", "some text")
     if form not in AGGREGATES or form == "|":
         return True
-    first = flattened(value)[1:2]
-    return bool(first) and str(known["$"](b"FIRST")).lower() == str(first[0]).lower()
+    words = [known["$"](spelling) for word in WORDS for spelling in (word, word.lower())]
+    return bool(parts(value)) and all(part in words for part in parts(value))

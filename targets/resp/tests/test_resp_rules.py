@@ -55,7 +55,8 @@ def run_examples(subject, names=CHECKS):
 
 
 def test_each_rule_has_a_wrong_parser():
-    assert list(BROKEN) == own_code.rules_of("resp")
+    table = own_code.rules_of("resp")
+    assert list(BROKEN) == table[: table.index(rules.MALFORMED)]  # the rest is for built-in ones
 
 
 @pytest.mark.parametrize("rule", BROKEN, ids=lambda rule: rule.name)

@@ -71,11 +71,34 @@ class ReaderScripts:
         return [self.code.values(chunks, max(wanted, trace.count + trace.has_failed))]
 
     def asserting(
-        self, chunks: Sequence[bytes], assertion: str, count: int, *, may_reject: bool = False
+        self,
+        chunks: Sequence[bytes],
+        assertion: str,
+        count: int,
+        *,
+        may_reject: bool = False,
+        is_about_first: bool = False,
     ) -> Script:
-        """Return the script for an assertion on the list `values`, which should have `count`."""
-        results = {"values": self.code.values(chunks, count)}
-        return self._script(chunks, count, results, assertion, may_reject)
+        """Return the script for an assertion on the list `values`, which should have `count`.
+
+        If only the first value matters, the test of a stateless function is a single call.
+        """
+        values = self.code.values(chunks, count)
+        if is_about_first and len(chunks) == 1 and (shape := self._pair_shape()):
+            assert isinstance(self.code, FunctionCode), "only a function returns a pair"
+            call = self.code.call(chunks[0])
+            results = {"values": f"[{call}[{1 - shape.index}]]"}
+            return self._of_call(call, results, assertion, may_reject)
+        return self._script(chunks, count, {"values": values}, assertion, may_reject)
+
+    def staying_within(self, chunks: Sequence[bytes]) -> Script | None:
+        """Return the script for a count of bytes outside the buffer, if it has a short form."""
+        shape, buffer = self._pair_shape(), self.buffers(chunks)[-1:]
+        if shape is None or shape.progress is not Progress.COUNT or not buffer:
+            return None
+        assert isinstance(self.code, FunctionCode), "only a function returns a pair"
+        call, assertion = self.code.call(buffer[0]), f"0 <= used <= {len(buffer[0])}"
+        return self._of_call(call, {"used": f"{call}[{shape.index}]"}, assertion, True)
 
     def returning(
         self,
@@ -100,9 +123,9 @@ class ReaderScripts:
                 row.insert(shape.index, item)
             call, pair = self.code.call(chunks[0]), f"({', '.join(owed)})"
             if not (view or may_reject):
-                return self._script(chunks, 1, {}, f"{call} == {pair}", may_reject)
+                return self._of_call(call, {}, f"{call} == {pair}", may_reject)
             assertion = f"({', '.join(seen)}) == {pair}"
-            return self._script(chunks, 1, {", ".join(names): call}, assertion, may_reject)
+            return self._of_call(call, {", ".join(names): call}, assertion, may_reject)
         values = f"[{view}(value) for value in values]" if view else "values"
         assertion = f"{values} == [{', '.join(expected)}]"
         return self.asserting(chunks, assertion, len(expected), may_reject=may_reject)
@@ -127,8 +150,8 @@ class ReaderScripts:
                 return self.setting().script([call], test)
             if self._waits_with_none():
                 if may_reject:
-                    return self._script(chunks, 0, {"result": call}, "result is None", may_reject)
-                return self._script(chunks, 0, {}, f"{call} is None", may_reject)
+                    return self._of_call(call, {"result": call}, "result is None", may_reject)
+                return self._of_call(call, {}, f"{call} is None", may_reject)
         assertion = f"len(values) {'<=' if may_reject else '=='} {after}"
         return self.asserting(
             chunks, assertion if after else "values == []", after, may_reject=may_reject
@@ -175,6 +198,13 @@ class ReaderScripts:
         shown = self.session(chunks, wanted)
         return scripts.asserting(
             self.setting(), results, assertion, may_reject=may_reject, shown=shown
+        )
+
+    def _of_call(
+        self, call: str, results: dict[str, str], assertion: str, may_reject: bool
+    ) -> Script:
+        return scripts.asserting(
+            self.setting(), results, assertion, may_reject=may_reject, shown=[call]
         )
 
     def _pair_shape(self) -> Buffered | None:

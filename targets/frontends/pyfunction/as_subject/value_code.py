@@ -7,7 +7,9 @@ from collections.abc import Mapping
 from typing import Final
 
 from fuzzfarm.targets.toolkit.literals import literal
+from fuzzfarm.targets.toolkit.values import parts
 
+MOST_DEPTH: Final = 12
 _FIELDS: Final = (types.MemberDescriptorType, types.GetSetDescriptorType)
 
 
@@ -34,3 +36,18 @@ def part_sources(value: object, source: str) -> list[str]:
         fields = (name for name, member in vars(kind).items() if isinstance(member, _FIELDS))
         names += (name for name in fields if not name.startswith("__"))
     return [f"{source}.{name}" for name in names]
+
+
+def source_of(wanted: object, value: object, source: str, depth: int = MOST_DEPTH) -> str:
+    """Return an expression for the place of a scalar in a value, or "" if it has none.
+
+    >>> source_of(7, [{"number": 7}], "values")
+    'values[0]["number"]'
+    """
+    if type(value) is type(wanted):
+        return source if value == wanted else ""
+    if not depth:
+        return ""
+    inside = zip(parts(value), part_sources(value, source), strict=False)
+    places = (source_of(wanted, part, one, depth - 1) for part, one in inside if source in one)
+    return "" if isinstance(value, BaseException) else next(filter(None, places), "")
