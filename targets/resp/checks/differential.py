@@ -13,7 +13,7 @@ from fuzzfarm.targets.resp.checks.deviations import comparable, is_negative, rep
 from fuzzfarm.targets.resp.checks.normalizing import Item, view
 from fuzzfarm.targets.resp.checks.scan import BIG_NUMBER, Unit, scan
 from fuzzfarm.targets.resp.checks.scan import number as parsed
-from fuzzfarm.targets.resp.checks.specification import OLD_NULLS, Message, messages
+from fuzzfarm.targets.resp.checks.specification import Message, messages
 from fuzzfarm.targets.resp.interface import Implementation, ParseOutcome, Sent, modes, run
 from fuzzfarm.targets.toolkit import attempts
 from fuzzfarm.targets.toolkit.notes import note
@@ -144,7 +144,9 @@ def _require_equal(
         repeated = number < len(units) and repeated_keys(units[number])
         kinds = "in a map of equal keys" if repeated else f"{seen[at][0]} for {expected[at][0]}"
         frame = _frame_of(data, unit)
-        is_silent = len(ours.frames) == len(theirs.frames) and not _may_reject(subject, frame)
+        is_silent = len(ours.frames) == len(theirs.frames) and not validity.may_reject(
+            subject, frame
+        )
         violation = Violation(
             f"differential: {subject.name} returns a different value than {baseline.name}"
             + (" for a map with duplicate keys" if repeated else ""),
@@ -160,7 +162,7 @@ def _require_equal(
         # The parsers disagree on the first frame that one of them has not returned.
         unit = units[min(len(ours.frames), len(theirs.frames), len(units) - 1)]
         frame = _frame_of(data, unit)
-        if our_verdict == "refuses" and _may_reject(subject, frame):
+        if our_verdict == "refuses" and validity.may_reject(subject, frame):
             return
         if their_verdict == "refuses" and not _must_reject(subject, frame):
             return
@@ -204,18 +206,9 @@ def _rule_for(frame: Message) -> Rule:
     return rules.VALUES if validity.is_valid(frame) else rules.MALFORMED
 
 
-def _may_reject(subject: Implementation, frame: Message) -> bool:
-    """Return whether the specification lets a parser reject a frame that the reference reads."""
-    if not validity.is_valid(frame):
-        return True
-    # RESP3 has a null of its own.
-    unknown = OLD_NULLS - subject.style.forms if subject.resp3 else frozenset()
-    return any(node.form in unknown for node in frame.nodes)
-
-
 def _must_reject(subject: Implementation, frame: Message) -> bool:
     """Return whether it is a finding that a parser does not reject what another one rejects."""
-    if not _may_reject(subject, frame):
+    if not validity.may_reject(subject, frame):
         return True  # one of the two is wrong
     last = frame.nodes[-1]
     is_streamed = last.data == b"?" and last.form in "$*%~"

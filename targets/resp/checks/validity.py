@@ -8,6 +8,7 @@ from typing import Final
 from fuzzfarm.targets.resp.checks.specification import (
     ERRORS,
     FORMAT_BYTES,
+    OLD_NULLS,
     RESP2_FORMS,
     RESP3_FORMS,
     Message,
@@ -51,6 +52,15 @@ def is_valid(message: Message) -> bool:
         return bool(_BEGUN_LINES[last.form].fullmatch(last.data))
     colon = last.data[FORMAT_BYTES - 1 : FORMAT_BYTES]
     return last.form != "=" or (last.size >= FORMAT_BYTES and colon in (b"", b":"))
+
+
+def may_reject(subject: Implementation, frame: Message) -> bool:
+    """Return whether the specification lets a parser reject a frame that the reference reads."""
+    if not is_valid(frame):
+        return True
+    # RESP3 has a null of its own.
+    unknown = OLD_NULLS - subject.style.forms if subject.resp3 else frozenset()
+    return any(node.form in unknown for node in frame.nodes)
 
 
 def _is_odd(node: Node) -> bool:

@@ -33,14 +33,14 @@ def subscriber_for(data):
     return subscriber"""
 _SLOW_SERVER: Final = """\
 async def serve(reader, writer):
-    while header := await reader.readline():
-        lines = [await reader.readline() for _ in range(2 * int(header[1:]))]
-        replies = {{b"ECHO": b"".join(lines[2:]), b"HELLO": b"%1\\r\\n+proto\\r\\n:3\\r\\n"}}
-        reply = replies.get(lines[1].strip(), b"+PONG\\r\\n" if len(lines) == 2 else b"+OK\\r\\n")
-        writer.write(reply[:{given}])
-        await asyncio.sleep(0.2 if b"old" in reply else 0)
-        writer.write(reply[{given}:])
-    writer.close()"""
+    with contextlib.closing(writer):
+        while header := await reader.readline():
+            lines = [await reader.readline() for _ in range(2 * int(header[1:]))]
+            replies = {{b"ECHO": b"".join(lines[2:]), b"HELLO": b"%1\\r\\n+proto\\r\\n:3\\r\\n"}}
+            reply = replies.get(lines[1].strip(), b"+OK\\r\\n" if lines[2:] else b"+PONG\\r\\n")
+            writer.write(reply[:{given}])
+            await asyncio.sleep(0.2 if b"old" in reply else 0)
+            writer.write(reply[{given}:])"""
 _CANCELLING: Final = """\
 async def echo_after_cancelling():
     server = await asyncio.start_server(serve, "127.0.0.1", 0)

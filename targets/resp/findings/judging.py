@@ -13,6 +13,7 @@ from fuzzfarm.targets.resp.checks.normalizing import view
 from fuzzfarm.targets.resp.checks.scan import scan
 from fuzzfarm.targets.resp.checks.specification import NEGATIVE, Message
 from fuzzfarm.targets.resp.findings import classes
+from fuzzfarm.targets.resp.inputs.flaws import Flaw
 from fuzzfarm.targets.resp.inputs.frames import Frame
 from fuzzfarm.targets.resp.interface import Implementation, ParseOutcome
 from fuzzfarm.targets.resp.subjects import baselines
@@ -101,6 +102,7 @@ def _require_specified(subject: Implementation, stream: bytes, outcome: ParseOut
                 raise Violation("the parser returns a value for a part of a frame")
             if not _is_same(subject, frame, outcome.frames[index]):
                 is_silent = len(outcome.frames) == len(frames) and frames[-1].is_complete
+                is_silent &= not validity.may_reject(subject, frame)
                 raise Violation(CHANGES_DATA if is_silent else "the parser misreads a valid frame")
     with rules.VALUES:
         if len(outcome.frames) > len(frames) or outcome.error is not None:
@@ -130,7 +132,9 @@ def _require_waiting(frame: Message, outcome: ParseOutcome) -> None:
 def _require_rejection(frame: Message, outcome: ParseOutcome, index: int) -> None:
     if frame.flaw is None or not frame.nodes[-1].has_header:
         return  # parsers differ on it, or may read the line to its end
-    has_ended = frame.data.endswith(b"\r\n") and (frame.is_complete or frame.is_unclear)
+    # A parser may wait for both bytes after a payload before it looks at them.
+    is_cut = frame.flaw is Flaw.MISSING_CRLF and not frame.data.endswith(b"\r\n")
+    has_ended = (frame.is_complete or frame.is_unclear) and not is_cut
     if len(outcome.frames) > index:
         if not (has_negative_length(frame) and ("null", 0) in view(outcome.frames[index:])):
             raise Violation("the parser returns a value for a malformed frame")

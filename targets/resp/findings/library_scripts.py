@@ -10,7 +10,7 @@ from fuzzfarm.targets.frontends.pyfunction.as_subject.reader_scripts import is_r
 from fuzzfarm.targets.resp.checks import rules, validity
 from fuzzfarm.targets.resp.checks.parse import MAX_ERROR_TEXT
 from fuzzfarm.targets.resp.checks.representation import body_of
-from fuzzfarm.targets.resp.checks.specification import ERRORS, OLD_NULLS, Message
+from fuzzfarm.targets.resp.checks.specification import ERRORS, Message
 from fuzzfarm.targets.resp.findings import classes, judging, value_sources, wording
 from fuzzfarm.targets.resp.findings.libraries import Library
 from fuzzfarm.targets.resp.findings.wording import Finding
@@ -116,8 +116,7 @@ class LibraryScripts:
         if is_big:  # any spelling will do
             sources = [str(int(frames[0].nodes[0].data))]
             assertion = f"[int(reply) for reply in replies] == [{sources[0]}]"
-        # RESP3 has a null of its own, so that a parser may reject the old ones.
-        may_reject = self._subject.resp3 and bool(forms & OLD_NULLS - self._subject.style.forms)
+        may_reject = any(validity.may_reject(self._subject, frame) for frame in frames)
         script = scripts.asserting(
             self.setting(), {"replies": call}, assertion, may_reject=may_reject
         )
