@@ -33,8 +33,11 @@ def _check(data: bytes, subject: Implementation) -> None:
             _require_harmless(outcome.error)
     if subject.limits is not None:
         units = scan(data, resp3=subject.resp3, limits=subject.limits, with_tokens=False)
-        with rules.CONTRACT:
+        try:
             _require_verdict(subject, outcome, units)
+        except Violation as violation:  # `with` would cost a few percent of an execution
+            rules.CONTRACT.broken(violation)
+            raise
     if not subject.features.linear:
         return
     cost_rule = rules.COSTS if subject.is_exact else rules.LINEAR

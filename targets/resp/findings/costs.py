@@ -19,7 +19,7 @@ from fuzzfarm.targets.toolkit.literals import literal
 
 CHUNK_BYTES: Final = 128
 _SIZES_FOR_WORK: Final = (4096, 32768)
-_SIZES_FOR_COPIES: Final = (32768, 1 << 20)
+_SIZES_FOR_COPIES: Final = (1 << 14, 1 << 19)
 """The two stream sizes of a test, in bytes. Copying is so fast that it shows only in large ones."""
 _ELEMENT: Final = b"$1\r\na\r\n"
 
@@ -31,7 +31,7 @@ class _Pattern(NamedTuple):
     unit_bytes: int
     """The number of bytes that each step of `size` adds."""
     need: str
-    count: int | str = 1
+    frames: int | str = 1
     """The source for the number of frames."""
     example: bytes = b""
     """The stream in a size that can be measured, unless the check has measured it."""
@@ -56,7 +56,7 @@ def explain(
         return found
     is_split = is_split and not (pattern.example and _exceeds(sent.subject, (pattern.example,)))
     small, large = _SIZES_FOR_WORK if is_work else _SIZES_FOR_COPIES
-    if isinstance(writer, LibraryScripts) and not is_split:
+    if isinstance(writer, LibraryScripts) and writer.uses_socket and not is_split:
         small, large = min(small, MOST_BYTES // 32), min(large, MOST_BYTES)
     steps = max(1, small // pattern.unit_bytes)
     chunks = (
@@ -66,7 +66,7 @@ def explain(
     )
     setting = writer.setting()
     setting = dataclasses.replace(setting, imports=[*setting.imports, "import re"])
-    call = writer.reading(chunks, pattern.count)
+    call = writer.reading(chunks, pattern.frames)
     script = scripts.linear(setting, call, steps, steps * (large // small))
     return dataclasses.replace(
         found, needs=(pattern.need, *(["many chunks"] if is_split else [])), script=script
@@ -80,7 +80,7 @@ def _for_peak(
     nodes = [node for frame in validity.frames_for(subject, stream) for node in frame.nodes]
     sized = [node for node in nodes if node.form in AGGREGATES or node.form in PAYLOADS]
     largest = max(sized, key=lambda node: node.size, default=None)
-    need = ()
+    need: tuple[str, ...] = ()
     if largest is not None:
         is_count = largest.form in AGGREGATES
         header = b"*%d\r\n" % (1 << 20) if is_count else b"*1\r\n$%d\r\n" % (1 << 24)

@@ -77,6 +77,8 @@ class Library:
     rejection: str = "Exception"
     """The class of the documented errors."""
     converters: Mapping[str, Convert] = dataclasses.field(default_factory=lambda: USUAL)
+    uses_socket: bool = False
+    """Whether a chunk has to fit into the buffer of a socket."""
 
 
 def library_of(subject: Implementation, *, has_push: bool = False) -> Library | None:
@@ -107,6 +109,7 @@ def library_of(subject: Implementation, *, has_push: bool = False) -> Library | 
         "asyncio.run(read_replies({}))" if is_async else "read_replies({})",
         "redis.RedisError",
         {**USUAL, "(": bytes} if "Hiredis" in name else USUAL,
+        uses_socket=not is_async,
     )
 
 

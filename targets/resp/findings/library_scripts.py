@@ -34,6 +34,7 @@ class LibraryScripts:
         """Take the mode of the subject that has failed."""
         self._subject, self._library = subject, library
         self.function = library.function
+        self.uses_socket = library.uses_socket
 
     def setting(self) -> Setting:
         """Return the imports and the definitions."""

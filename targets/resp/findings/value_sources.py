@@ -58,7 +58,7 @@ def own_value(subject: Implementation, root: Node, nodes: list[Node]) -> object:
     """Return the value that the user's parser owes for a frame. This runs it on samples."""
     if any(map(has_equal_keys, nodes)):
         raise NotPlainError
-    converters = {}
+    converters: dict[str, Convert] = {}
     for form in ("$", "*", *sorted({node.form for node in nodes} - {"$", "*"})):
         converters[form] = _learned(subject, form, converters)
     if subject.style.folds_name is not None and root.children:
@@ -77,7 +77,7 @@ def _learned(subject: Implementation, form: str, known: Mapping[str, Convert]) -
     values: tuple[Any, ...] = ()
     with contextlib.suppress(Exception):  # a rejected sample shows no class
         values = subject.read([sample]).frames
-    value = values[0] if values else None
+    value: Any = values[0] if values else None
     if is_nested and values:
         if type(value) not in (list, tuple) or len(value) > 1:
             raise NotPlainError
