@@ -34,6 +34,7 @@ class LibraryScripts:
         """Take the mode of the subject that has failed."""
         self._subject, self._library = subject, library
         self.function = library.function
+        self.uses_socket = library.uses_socket
 
     def setting(self) -> Setting:
         """Return the imports and the definitions."""
@@ -112,20 +113,17 @@ class LibraryScripts:
         sources = [*map(literal, values)]
         forms = {node.form for frame in frames for node in frame.nodes}
         assertion = f"replies == {literal(values)}"
-        if [node.form for frame in frames for node in frame.nodes] == ["("]:  # in any spelling
+        is_big = count == 1 and forms == {"("}
+        if is_big:  # any spelling will do
             sources = [str(int(frames[0].nodes[0].data))]
             assertion = f"[int(reply) for reply in replies] == [{sources[0]}]"
-        # RESP3 has a null of its own, so that a parser may reject the old ones.
-        may_reject = self._subject.resp3 and bool(
-            forms & {"$-1", "*-1"} - self._subject.style.forms
-        )
+        may_reject = any(validity.may_reject(self._subject, frame) for frame in frames)
         script = scripts.asserting(
             self.setting(), {"replies": call}, assertion, may_reject=may_reject
         )
-        if self._subject.name == "hiredis" and len(chunks) == count == given == 1:
-            if assertion.startswith("replies"):
-                test = [*self._feeding(chunks[0]), f"assert reader.gets() == {sources[0]}"]
-                script = dataclasses.replace(script, test=test)
+        if self._subject.name == "hiredis" and len(chunks) == count == given == 1 and not is_big:
+            test = [*self._feeding(chunks[0]), f"assert reader.gets() == {sources[0]}"]
+            script = dataclasses.replace(script, test=test)
         expected = wording.values(sources) + (", or a protocol error" if may_reject else "")
         return Finding(expected, self._direct(script, chunks, min(max(count, given), count + 1)))
 

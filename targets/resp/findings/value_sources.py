@@ -10,9 +10,9 @@ from typing import Any, Final
 from fuzzfarm.targets.resp.checks.representation import body_of, has_equal_keys
 from fuzzfarm.targets.resp.checks.specification import AGGREGATES, NULLS, Node
 from fuzzfarm.targets.resp.findings import classes, edits
-from fuzzfarm.targets.resp.inputs.samples import INLINE, ONE_ELEMENT, SAMPLES
+from fuzzfarm.targets.resp.inputs.samples import INLINE, ONE_ELEMENT, SAMPLES, WORDS
 from fuzzfarm.targets.resp.interface import Implementation
-from fuzzfarm.targets.toolkit.values import flattened
+from fuzzfarm.targets.toolkit.values import parts
 
 Convert = Callable[[Any], object]
 """A function that makes a value from the data of a scalar, or from the values of the elements."""
@@ -58,7 +58,7 @@ def own_value(subject: Implementation, root: Node, nodes: list[Node]) -> object:
     """Return the value that the user's parser owes for a frame. This runs it on samples."""
     if any(map(has_equal_keys, nodes)):
         raise NotPlainError
-    converters = {}
+    converters: dict[str, Convert] = {}
     for form in ("$", "*", *sorted({node.form for node in nodes} - {"$", "*"})):
         converters[form] = _learned(subject, form, converters)
     if subject.style.folds_name is not None and root.children:
@@ -77,7 +77,7 @@ def _learned(subject: Implementation, form: str, known: Mapping[str, Convert]) -
     values: tuple[Any, ...] = ()
     with contextlib.suppress(Exception):  # a rejected sample shows no class
         values = subject.read([sample]).frames
-    value = values[0] if values else None
+    value: Any = values[0] if values else None
     if is_nested and values:
         if type(value) not in (list, tuple) or len(value) > 1:
             raise NotPlainError
@@ -99,5 +99,5 @@ def _is_bare(form: str, value: object, known: Mapping[str, Convert]) -> bool:
         return value in (b"some text", "some text")
     if form not in AGGREGATES or form == "|":
         return True
-    first = flattened(value)[1:2]
-    return bool(first) and str(known["$"](b"FIRST")).lower() == str(first[0]).lower()
+    words = [known["$"](spelling) for word in WORDS for spelling in (word, word.lower())]
+    return bool(parts(value)) and all(part in words for part in parts(value))
