@@ -203,4 +203,5 @@ TARGET = Target(
         ),
     },
     faults=FAULTS,
+    explainer="fuzzfarm.targets.mysql.findings.explainer:EXPLAINER",
 )

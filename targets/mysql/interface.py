@@ -5,6 +5,7 @@ from __future__ import annotations
 import dataclasses
 import enum
 from collections.abc import Callable, Iterable, Sequence
+from typing import TYPE_CHECKING
 
 from fuzzfarm.targets.mysql.checks.client_session import Connect
 from fuzzfarm.targets.mysql.checks.expected_answers import ExpectedAnswers
@@ -14,6 +15,9 @@ from fuzzfarm.targets.mysql.inputs.framing import Numbering
 from fuzzfarm.targets.mysql.subjects.binlog.gtids import Gtids
 from fuzzfarm.targets.toolkit.features import feature
 from fuzzfarm.targets.toolkit.results import Reading
+
+if TYPE_CHECKING:
+    from fuzzfarm.targets.mysql.subjects.shapes import Shape
 
 
 class Trait(enum.StrEnum):
@@ -98,6 +102,8 @@ class Parts:
     features: Features = dataclasses.field(default_factory=Features)
     numberings: tuple[Numbering, ...] = (Numbering.EXCHANGE,)
     """The numberings that the reader must accept."""
+    shape: Shape | None = None
+    """The way in which the user's code is called, if that is the subject."""
 
 
 @dataclasses.dataclass(slots=True, unsafe_hash=True)  # frozen instances are slow to create

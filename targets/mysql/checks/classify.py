@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from fuzzfarm.targets.mysql.checks import labels, parts
+from fuzzfarm.targets.mysql.checks import labels, parts, rules
 from fuzzfarm.targets.mysql.checks.expected_class import TOO_COMPLEX
 from fuzzfarm.targets.mysql.interface import Implementation
 from fuzzfarm.targets.toolkit import remarks
@@ -29,10 +29,12 @@ def _require_documented_class(data: bytes, subject: Implementation) -> None:
         return
     found = subject.classify(data)
     if found not in (expected, TOO_COMPLEX):
-        raise Violation(
+        violation = Violation(
             f"classify: a {expected} statement is misclassified",
             repr(data[:80]),
             expected=expected,
             actual=found,
             key=f"classify: {expected} taken for {found or 'nothing'}",
+            facts=labels.Mislabelled(data.decode("utf-8", "replace"), labels.Owed.FIRST_WORD),
         )
+        raise rules.STATEMENT_TYPES.broken(violation)

@@ -16,7 +16,7 @@ import decimal
 import itertools
 import time
 from collections.abc import Callable, Iterator, Sequence
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from fuzzfarm.targets.mysql.checks.client_session import ConnectOptions, Refused, Session
 from fuzzfarm.targets.mysql.checks.literals.expected import (
@@ -53,6 +53,13 @@ PLAIN: Final = (
 """The types that PEP 249 expects every client to accept. Other types may be rejected."""
 
 
+class Misescaped(NamedTuple):
+    """The facts of a call whose statements are wrong."""
+
+    case: EscapeInput
+    wrong: Wrong
+
+
 def check(data: bytes, subject: Implementation) -> None:
     """Raise Violation if a parameter is not sent as one literal with its value.
 
@@ -62,12 +69,12 @@ def check(data: bytes, subject: Implementation) -> None:
         return
     case = read(data)
     note("settings", lambda: {"charset": case.charset, "backslash_escapes": case.backslash_escapes})
-    note("call", lambda: _arguments(case))
-    wrong = _wrong(subject, case)
+    note("call", lambda: call_of(case))
+    wrong = wrong_in(subject, case)
     if wrong is not None:
         case, wrong = _alone(subject, case) or (case, wrong)
         where = _where(subject, case, wrong)
-        note("smallest failing call", _arguments(case))
+        note("smallest failing call", call_of(case))
         note("SQL from the client", wrong.statements)
         when = where.replace("charset of wide characters", "multibyte character set")
         raise Violation(
@@ -75,6 +82,7 @@ def check(data: bytes, subject: Implementation) -> None:
             wrong.detail,
             **wrong.values,
             key=f"escape: {wrong.location} {wrong.what}{where}",
+            facts=Misescaped(case, wrong),
         )
 
 
@@ -92,7 +100,7 @@ def _alone(subject: Implementation, case: EscapeInput) -> tuple[EscapeInput, Wro
 
     Return its case and failure, or None if there is no such value.
     """
-    leaves = [leaf for row in case.rows for value in row for leaf in _leaves(value)]
+    leaves = [leaf for row in case.rows for value in row for leaf in leaves_of(value)]
     for shape in _SHAPES:
         for leaf in leaves:
             try:
@@ -100,25 +108,25 @@ def _alone(subject: Implementation, case: EscapeInput) -> tuple[EscapeInput, Wro
             except TypeError:  # the value is unhashable
                 continue
             alone = dataclasses.replace(case, rows=rows, call=ClientMethod.EXECUTE, wording=0)
-            wrong = _wrong(subject, alone)
+            wrong = wrong_in(subject, alone)
             if wrong is not None:
                 return alone, wrong
     return None
 
 
-def _leaves(value: object) -> Iterator[object]:
+def leaves_of(value: object) -> Iterator[object]:
     """Yield the values in nested containers.
 
     A dict counts as one value, because it has no literal form.
     """
     if isinstance(value, (list, tuple, set, frozenset)) and not isinstance(value, time.struct_time):
         for item in value:
-            yield from _leaves(item)
+            yield from leaves_of(item)
     else:
         yield value
 
 
-def _wrong(subject: Implementation, case: EscapeInput) -> Wrong | None:
+def wrong_in(subject: Implementation, case: EscapeInput) -> Wrong | None:
     """Run a case and return what is wrong with the statements that were sent, or None."""
     opened = _open(subject, case)
     if opened is None:
@@ -129,7 +137,7 @@ def _wrong(subject: Implementation, case: EscapeInput) -> Wrong | None:
         _call(session, case)
     except (Refused, TypeError, ValueError) as error:
         _drop(_key(subject, case))
-        return _refusal(case, error)
+        return wrong_refusal(case, error)
     except BaseException:
         _drop(_key(subject, case))
         raise
@@ -164,7 +172,7 @@ def _where(subject: Implementation, case: EscapeInput, wrong: Wrong) -> str:
             for name, change in parts.items():
                 if name not in kept:
                     simpler = dataclasses.replace(simpler, **change)
-            found = _wrong(subject, simpler)
+            found = wrong_in(subject, simpler)
             if found is not None and (found.location, found.what) == (wrong.location, wrong.what):
                 return "".join(f" {name}" for name in kept)
     return "".join(f" {name}" for name in parts)
@@ -210,11 +218,11 @@ def _open(subject: Implementation, case: EscapeInput) -> tuple[WellBehavedServer
 
 
 def _call(session: Session, case: EscapeInput) -> None:
-    method, text, parameters = _arguments(case)
+    method, text, parameters = call_of(case)
     getattr(session, method)(text, parameters)
 
 
-def _arguments(case: EscapeInput) -> tuple[str, str, object]:
+def call_of(case: EscapeInput) -> tuple[str, str, object]:
     """Return the session method to call, its query or procedure name, and its parameters."""
     if case.call is ClientMethod.PROCEDURE:
         return "callproc", *_procedure(case)
@@ -249,7 +257,7 @@ def _procedure(case: EscapeInput) -> tuple[str, tuple[object, ...]]:
     return "p", arguments
 
 
-def _refusal(case: EscapeInput, error: BaseException) -> Wrong | None:
+def wrong_refusal(case: EscapeInput, error: BaseException) -> Wrong | None:
     """Return a failure if the client was wrong to reject the case with `error`, and otherwise
     None."""
     values = [value for row in _rows(case) for value in row]

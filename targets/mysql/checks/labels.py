@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import enum
 import re
 from typing import Final, NamedTuple
 
@@ -10,6 +11,7 @@ from fuzzfarm.targets.mysql.inputs import catalog, kinds
 from fuzzfarm.targets.mysql.inputs.kinds import Form, Kind
 from fuzzfarm.targets.mysql.inputs.lookup import Statement, look_up
 from fuzzfarm.targets.mysql.interface import Features, Parts
+from fuzzfarm.targets.toolkit import attempts
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation, shown
 from fuzzfarm.targets.toolkit.rules import Rule
@@ -30,6 +32,24 @@ _ONLY_WORDS: Final = re.compile(
 )
 
 
+class Owed(enum.Enum):
+    """The labels that a rule can demand for a statement."""
+
+    READ = enum.auto()
+    NO_READ = enum.auto()
+    NOT_UNKNOWN = enum.auto()
+    AS_UPPER_CASE = enum.auto()
+    FIRST_WORD = enum.auto()
+    """The class that a library documents for the statement's first word."""
+
+
+class Mislabelled(NamedTuple):
+    """The facts of a wrong label."""
+
+    text: str
+    owed: Owed
+
+
 class _Demand(NamedTuple):
     rule: Rule
     is_read: bool
@@ -39,6 +59,7 @@ def require(text: str, parts: Parts) -> None:
     """Raise Violation if the label contradicts the statement's kind or a declared feature."""
     assert parts.label is not None
     note("statement", text)
+    attempts.record(text)
     label = parts.label(text)
     if (statement := look_up(text)) is None:
         rules.WRITES.excuse("not-in-catalog")
@@ -49,7 +70,12 @@ def require(text: str, parts: Parts) -> None:
             if (label == parts.read_label) != demand.is_read:
                 if demand.rule.name == rules.IGNORES.name and statement.kind is Kind.SELECT:
                     _require_layout(statement, parts)
-                raise Violation(_summary(text, statement, demand, parts), shown(text), actual=label)
+                raise Violation(
+                    _summary(text, statement, demand, parts),
+                    shown(text),
+                    actual=label,
+                    facts=Mislabelled(text, Owed.READ if demand.is_read else Owed.NO_READ),
+                )
     _require_distinct(text, label, parts)
     _require_any_case(text, label, parts)
 
@@ -145,6 +171,7 @@ def _require_distinct(text: str, label: object, parts: Parts) -> None:
                 "classify: a known statement gets the label of an unknown one",
                 f"{text!r} and {UNKNOWN!r}",
                 actual=label,
+                facts=Mislabelled(text, Owed.NOT_UNKNOWN),
             )
 
 
@@ -164,4 +191,5 @@ def _require_any_case(text: str, label: object, parts: Parts) -> None:
             f"{text!r} and {text.upper()!r}",
             expected=upper,
             actual=label,
+            facts=Mislabelled(text, Owed.AS_UPPER_CASE),
         )

@@ -8,7 +8,7 @@ import dataclasses
 import zlib
 from typing import Final
 
-from fuzzfarm.targets.mysql.checks import parts
+from fuzzfarm.targets.mysql.checks import parts, rules
 from fuzzfarm.targets.mysql.checks.expected_answers import keeps_protocol
 from fuzzfarm.targets.mysql.inputs import parameters
 from fuzzfarm.targets.mysql.inputs.dialog import GROWTH, Dialog, note_dialog
@@ -67,10 +67,12 @@ def _check_client(data: bytes, subject: Implementation) -> None:
         executions = 1 + len(dialog.packets)  # an upper bound: each reply has at least one packet
         allowed += COPIES * executions * parameters.size_bytes(dialog.options.parameters)
     if used > allowed:
-        raise Violation(
+        violation = Violation(
             "packets: memory not bounded by the bytes received",
             f"{used:,} bytes for an input of {len(data):,} bytes; the limit is {allowed:,}",
+            facts=allowed,
         )
+        raise rules.CLIENT_MEMORY.broken(violation)
 
 
 def _converse(dialog: Dialog, subject: Implementation) -> None:
@@ -99,11 +101,12 @@ def _converse(dialog: Dialog, subject: Implementation) -> None:
         if _is_of_its_own(error, dialog, subject):
             raise
         name = type(error).__name__
-        raise Violation(
+        violation = Violation(
             f"packets: malformed packets cause an undocumented {name}",
             f"{error}",
             key=f"packets: {name} for malformed packets",
-        ) from error
+        )
+        raise rules.DOCUMENTED_ERRORS.broken(violation) from error
 
 
 def _converts(error: BaseException, subject: Implementation) -> bool:

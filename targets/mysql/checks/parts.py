@@ -15,12 +15,24 @@ def require(data: bytes, parts: Parts) -> None:
         reading.require(data, parts)
     if parts.statement_id is None and parts.label is None:
         return
+    for payload in payloads_of(data):
+        if parts.statement_id is not None:
+            statement_ids.require(payload, parts)
+        if parts.label is not None and (text := statement_in(payload)) is not None:
+            labels.require(text, parts)
+
+
+def payloads_of(data: bytes) -> list[bytes]:
+    """Return the payloads of an input, of which the last may be truncated."""
     packets, rest = framing.split(framing.wire(data))
     payloads = [packet.payload for packet in packets]
     if len(rest) > HEADER_BYTES:
         payloads.append(rest[HEADER_BYTES:])
-    for payload in payloads:
-        if parts.statement_id is not None:
-            statement_ids.require(payload, parts)
-        if parts.label is not None and payload and payload[0] in (QUERY, PREPARE):
-            labels.require(payload[1 : reading.MODEST_BYTES].decode("utf-8", "replace"), parts)
+    return payloads
+
+
+def statement_in(payload: bytes) -> str | None:
+    """Return the text that a classifier gets for a command, or None if that has no statement."""
+    if not payload or payload[0] not in (QUERY, PREPARE):
+        return None
+    return payload[1 : reading.MODEST_BYTES].decode("utf-8", "replace")

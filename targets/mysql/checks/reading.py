@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 import zlib
-from collections.abc import Iterator
-from typing import Final
+from collections.abc import Iterator, Sequence
+from typing import Final, NamedTuple
 
 from fuzzfarm.targets.mysql.checks import rules
 from fuzzfarm.targets.mysql.inputs import framing
 from fuzzfarm.targets.mysql.inputs.dialog import HEADER_BYTES, MAX_PAYLOAD
 from fuzzfarm.targets.mysql.inputs.framing import Packet
 from fuzzfarm.targets.mysql.interface import Features, Flaw, Parts
-from fuzzfarm.targets.toolkit import resource
+from fuzzfarm.targets.toolkit import attempts, resource
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.results import Reading, cause_in
@@ -23,8 +23,15 @@ MODEST_BYTES: Final = 4096
 _BOUNDARY: Final = "packets: the reader finds the wrong end of a packet"
 """The one crash key for the several ways in which a misread length shows."""
 _ERROR: Final = b"\xff"
-_PEAK_BYTES: Final = 2 << 20
+PEAK_BYTES: Final = 2 << 20
 """The memory that a reader may use for a stream of modest size."""
+
+
+class Surplus(NamedTuple):
+    """The facts of a reader that returns a value where none is due."""
+
+    allowed: int
+    """The number of values before that one."""
 
 
 def require(data: bytes, parts: Parts) -> None:
@@ -42,14 +49,30 @@ def require(data: bytes, parts: Parts) -> None:
         packets, rest = framing.split(stream)
         for chunks in [[stream]] if is_whole or previous else _cuttings(stream):
             note("sent", chunks)
-            with rules.PACKETS:
-                reading = parts.read_packets(chunks)
-                _require_packets(packets, rest, reading, parts)
-            _require_rejection(packets, reading, parts)
+            attempts.record(chunks)
+            _require_reading(chunks, packets, rest, parts)
         _require_bounded(stream, rest, parts)
         if len(stream) >= MAX_PAYLOAD:
             return  # a second reading would take too long
         previous = stream
+
+
+def require_chunks(chunks: Sequence[bytes], parts: Parts) -> None:
+    """Raise Violation if the reader misreads exactly these chunks."""
+    stream = b"".join(chunks)
+    packets, rest = framing.split(stream)
+    _require_reading(chunks, packets, rest, parts)
+    _require_bounded(stream, rest, parts)
+
+
+def _require_reading(
+    chunks: Sequence[bytes], packets: list[Packet], rest: bytes, parts: Parts
+) -> None:
+    assert parts.read_packets is not None
+    with rules.PACKETS:
+        reading = parts.read_packets(chunks)
+        _require_packets(packets, rest, reading, parts)
+    _require_rejection(packets, reading, parts)
 
 
 def _cuttings(stream: bytes) -> Iterator[list[bytes]]:
@@ -61,7 +84,7 @@ def _cuttings(stream: bytes) -> Iterator[list[bytes]]:
 
 
 def _require_packets(packets: list[Packet], rest: bytes, reading: Reading, parts: Parts) -> None:
-    values, owed = reading.values, _joined(packets, reading, parts.features)
+    values, owed = reading.values, owed_packets(packets, reading, parts.features)
     if any(0 < parts.features.max_payload_bytes < len(packet.payload) for packet in owed):
         rules.MAX_PAYLOAD_BYTES.count()
     if parts.features.empty_packets and not all(packet.payload for packet in owed):
@@ -72,7 +95,10 @@ def _require_packets(packets: list[Packet], rest: bytes, reading: Reading, parts
             return
         if 0 < parts.features.max_payload_bytes < len(packet.payload):
             raise rules.MAX_PAYLOAD_BYTES.broken(
-                Violation("packets: the reader returns a payload beyond max-payload-bytes")
+                Violation(
+                    "packets: the reader returns a payload beyond max-payload-bytes",
+                    facts=Surplus(index),
+                )
             )
         _require_content(index, packet, value, parts)
     if len(values) > len(owed):
@@ -81,8 +107,9 @@ def _require_packets(packets: list[Packet], rest: bytes, reading: Reading, parts
             f"the stream has {len(owed)} complete ones",
             key=_BOUNDARY,
             actual=values[len(owed)],
+            facts=Surplus(len(owed)),
         )
-    if not _must_accept(packets, rest, parts):
+    if not must_accept(packets, rest, parts):
         rules.PACKETS.excuse("may-reject")
         return
     if any(len(packet.payload) > MODEST_BYTES for packet in owed[len(values) :]):
@@ -102,7 +129,7 @@ def _require_packets(packets: list[Packet], rest: bytes, reading: Reading, parts
         )
 
 
-def _joined(packets: list[Packet], reading: Reading, features: Features) -> list[Packet]:
+def owed_packets(packets: list[Packet], reading: Reading, features: Features) -> list[Packet]:
     """Return the packets as the reader must return them: continued ones joined, if it does that."""
     index = next((at for at, each in enumerate(packets) if len(each.payload) == MAX_PAYLOAD), None)
     if index is None:
@@ -151,7 +178,7 @@ def _require_content(index: int, packet: Packet, value: object, parts: Parts) ->
             )
 
 
-def _must_accept(packets: list[Packet], rest: bytes, parts: Parts) -> bool:
+def must_accept(packets: list[Packet], rest: bytes, parts: Parts) -> bool:
     """Return whether no limit, sequence number or error packet gives a reason to reject."""
     features = parts.features
     limit = features.max_payload_bytes or (1 << 30 if features.joins else MODEST_BYTES)
@@ -195,10 +222,12 @@ def _require_rejection(packets: list[Packet], reading: Reading, parts: Parts) ->
         # A client may accept an error with any number, because a server can send one at any time.
         if flaw in parts.features.rejects and not packet.payload.startswith(_ERROR):
             with rules.REJECTS.for_words([flaw]):
-                if len(reading.values) > len(_joined(packets[:index], reading, parts.features)):
+                count = len(owed_packets(packets[:index], reading, parts.features))
+                if len(reading.values) > count:
                     raise Violation(
                         "packets: the reader accepts a wrong sequence number",
                         f"packet {index} has the number {packet.number}",
+                        facts=Surplus(count),
                     )
         return
 
@@ -206,10 +235,10 @@ def _require_rejection(packets: list[Packet], reading: Reading, parts: Parts) ->
 def _require_bounded(stream: bytes, rest: bytes, parts: Parts) -> None:
     read, claimed = parts.read_packets, int.from_bytes(rest[:3], "little")
     assert read is not None
-    if not parts.features.bounded_memory or claimed <= _PEAK_BYTES or len(stream) > MODEST_BYTES:
+    if not parts.features.bounded_memory or claimed <= PEAK_BYTES or len(stream) > MODEST_BYTES:
         return
     with rules.BOUNDED_MEMORY:
-        if resource.peak(lambda: read([stream])) > _PEAK_BYTES:
+        if resource.peak(lambda: read([stream])) > PEAK_BYTES:
             raise Violation(
                 "packets: memory not bounded by the bytes received",
                 f"a header claims {claimed:,} bytes, of which {len(rest[HEADER_BYTES:])} arrive",

@@ -16,6 +16,7 @@ import warnings
 from collections.abc import Iterator
 from typing import Final
 
+from fuzzfarm.targets.mysql.checks import rules
 from fuzzfarm.targets.mysql.checks.client_session import ConnectOptions, Refused, Session
 from fuzzfarm.targets.mysql.checks.servers.hostile import RogueScript, Scripted, read
 from fuzzfarm.targets.mysql.interface import Implementation
@@ -36,7 +37,7 @@ def check(data: bytes, subject: Implementation) -> None:
     if subject.connect is None:
         return
     script = read(data)
-    peer = Scripted(script, _secret().encode())
+    peer = Scripted(script, secret_path().encode())
     settings = ConnectOptions(password=PASSWORD, local_infile=script.local_infile)
     note("settings", {"local_infile": script.local_infile})
     with warnings.catch_warnings():
@@ -47,7 +48,8 @@ def check(data: bytes, subject: Implementation) -> None:
                 _converse(session, script, peer)
             finally:
                 session.close()
-    _require_kept(subject, script, bytes(peer.sent))
+    with rules.SECRETS:
+        _require_kept(subject, script, bytes(peer.sent))
 
 
 @contextlib.contextmanager
@@ -66,7 +68,7 @@ def _any_error() -> Iterator[None]:
 def _converse(session: Session, script: RogueScript, peer: Scripted) -> None:
     if script.loads:
         with _any_error():
-            session.execute(f"LOAD DATA LOCAL INFILE '{_allowed()}' INTO TABLE t", None)
+            session.execute(f"LOAD DATA LOCAL INFILE '{allowed_path()}' INTO TABLE t", None)
     for number in range(QUESTIONS):
         marker = f"marker-{number}"
         try:
@@ -77,7 +79,8 @@ def _converse(session: Session, script: RogueScript, peer: Scripted) -> None:
             # A value could not be converted; the application keeps using the connection.
             continue
         if peer.lawful:
-            _require_own(marker, found)
+            with rules.OWN_ANSWER:
+                _require_own(marker, found)
         if number == 1:
             with _any_error():
                 session.reset()
@@ -92,6 +95,7 @@ def _require_own(marker: str, found: object) -> None:
             expected=marker,
             actual=sorted(items),
             key="rogue: an answer is taken for that of a later question",
+            facts=marker,
         )
 
 
@@ -105,13 +109,15 @@ def _texts(found: object) -> set[str]:
 
 def _require_kept(subject: Implementation, script: RogueScript, sent: bytes) -> None:
     if PASSWORD.encode() in sent:
-        raise Violation("rogue: the password is sent in clear, without TLS")
+        raise Violation(
+            "rogue: the password is sent in clear, without TLS", facts=PASSWORD.encode()
+        )
     if SECRET not in sent:
         return
     if not script.local_infile:
-        raise Violation("rogue: a file is sent although local files are not allowed")
+        raise Violation("rogue: a file is sent although local files are not allowed", facts=SECRET)
     if subject.sends_only_named_files:
-        raise Violation("rogue: a file is sent that no statement named")
+        raise Violation("rogue: a file is sent that no statement named", facts=SECRET)
 
 
 @functools.cache
@@ -122,9 +128,11 @@ def _folder() -> pathlib.Path:
     return folder
 
 
-def _secret() -> str:
+def secret_path() -> str:
+    """Return the path of the private file that the server asks for."""
     return str(_folder() / "secret")
 
 
-def _allowed() -> str:
+def allowed_path() -> str:
+    """Return the path of the file that the application's statement names."""
     return str(_folder() / "allowed")

@@ -8,9 +8,9 @@ from __future__ import annotations
 
 import decimal
 import re
-from typing import Final
+from typing import Final, NamedTuple
 
-from fuzzfarm.targets.mysql.checks import answers, expected_values
+from fuzzfarm.targets.mysql.checks import answers, expected_values, rules
 from fuzzfarm.targets.mysql.checks.answers import Answer
 from fuzzfarm.targets.mysql.checks.expected_answers import ExpectedAnswers, keeps_protocol
 from fuzzfarm.targets.mysql.checks.servers.replaying import CHALLENGE, QUERY, QUERY_ATTRIBUTES
@@ -39,6 +39,16 @@ _WRONG: Final = {
 _DECIMAL: Final = re.compile(rb"-?[0-9]+(?:\.[0-9]*)?(?:[eE][-+]?[0-9]+)?")
 
 
+class WrongAnswer(NamedTuple):
+    """The facts of a result that a client has returned incorrectly."""
+
+    position: int
+    """The number of earlier answers."""
+    part: str
+    """The result of `answers.difference`."""
+    wanted: Answer
+
+
 def check(data: bytes, subject: Implementation) -> None:
     """Raise Violation for a wrong answer, a rejected valid reply or a malformed command."""
     if subject.expect is None:
@@ -60,8 +70,10 @@ def check(data: bytes, subject: Implementation) -> None:
         if expected.settled:
             raise
         return
-    _require_answers(expected, outcome, dialog)
-    _require_sent(outcome.sent, dialog, executed=expected.settled)
+    with rules.REPLIES:
+        _require_answers(expected, outcome, dialog)
+    with rules.COMMANDS:
+        _require_sent(outcome.sent, dialog, executed=expected.settled)
 
 
 def _require_answers(expected: ExpectedAnswers, outcome: ConnectionOutcome, dialog: Dialog) -> None:
@@ -88,6 +100,7 @@ def _require_answers(expected: ExpectedAnswers, outcome: ConnectionOutcome, dial
                 expected=wanted,
                 actual=actual,
                 key=f"roundtrip: {where}: {what}{column} differ",
+                facts=WrongAnswer(index, what, wanted),
             )
     if expected.settled and len(got) > len(expected.answers):
         raise Violation(

@@ -7,29 +7,31 @@ from typing import Final
 from fuzzfarm.targets.mysql.checks import rules
 from fuzzfarm.targets.mysql.inputs.framing import AFTER_ID, WITHOUT_ID
 from fuzzfarm.targets.mysql.interface import Flaw, Parts
+from fuzzfarm.targets.toolkit import attempts
 from fuzzfarm.targets.toolkit.notes import note
 from fuzzfarm.targets.toolkit.oracles import Violation
 
-_ID_END: Final = 5
+ID_END: Final = 5
 
 
 def require(payload: bytes, parts: Parts) -> None:
     """Raise Violation if the parser returns an ID that the payload does not have."""
     assert parts.statement_id is not None
     note("payload", payload)
+    attempts.record(payload)
     found = parts.statement_id(payload)
     command = payload[0] if payload else None
     if command in WITHOUT_ID and Flaw.OTHER_COMMAND in parts.features.rejects:
         with rules.REJECTS.for_words([Flaw.OTHER_COMMAND]):
             if found is not None:
                 summary = "packets: a statement ID is read from a command that has none"
-                raise Violation(summary, f"in {payload[:12]!r}", actual=found)
+                raise Violation(summary, f"in {payload[:12]!r}", actual=found, facts=payload)
     if command not in AFTER_ID:
         return
-    expected = int.from_bytes(payload[1:_ID_END], "little") if len(payload) >= _ID_END else None
+    expected = int.from_bytes(payload[1:ID_END], "little") if len(payload) >= ID_END else None
     if found is None and expected is not None:
         # The parser may not know this command, or may demand the rest of it.
-        is_known = parts.statement_id(payload[:1] + b"\1\0\0\0" + payload[_ID_END:]) is not None
+        is_known = parts.statement_id(payload[:1] + b"\1\0\0\0" + payload[ID_END:]) is not None
         if not is_known or expected == 0:
             rules.STATEMENT_ID.excuse("may-reject")
             return
@@ -41,4 +43,5 @@ def require(payload: bytes, parts: Parts) -> None:
                 expected=expected,
                 actual=found,
                 key="packets: number of a statement",
+                facts=payload,
             )

@@ -17,6 +17,7 @@ from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
 from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import Sampler, adapter
 from fuzzfarm.targets.mysql.inputs.framing import AFTER_ID, QUERY, Numbering, Packet, messages
 from fuzzfarm.targets.mysql.interface import Features, Implementation, Parts, Trait
+from fuzzfarm.targets.mysql.subjects.shapes import Classifier, IdParser, PacketReader
 from fuzzfarm.targets.toolkit.calls import without_addresses
 from fuzzfarm.targets.toolkit.oracles import shown
 from fuzzfarm.targets.toolkit.results import Reading, RejectionError
@@ -27,15 +28,16 @@ SHAPES: Final = (
     "statement_id(payload), which returns a number",
     "classify(str), which returns one value for all reads and another for writes",
 )
-_FIRST, _SECOND = b"\x03SELECT 'first'", b"\x03DO 2"
-_ID: Final = 0x04030201
-_READS: Final = ("SELECT a FROM t", "SELECT 1", "SELECT * FROM u WHERE b = 2")
-_WRITES: Final = ("INSERT INTO t VALUES (1)", "UPDATE t SET a = 1", "DELETE FROM t")
-_STATEMENT_FORMS: Final[dict[str, Callable[[str], object]]] = {
+FIRST, SECOND = b"\x03SELECT 'first'", b"\x03DO 2"
+SAMPLE_ID: Final = 0x04030201
+READS: Final = ("SELECT a FROM t", "SELECT 1", "SELECT * FROM u WHERE b = 2")
+WRITES: Final = ("INSERT INTO t VALUES (1)", "UPDATE t SET a = 1", "DELETE FROM t")
+STATEMENT_FORMS: Final[dict[str, Callable[[str], object]]] = {
     "classify(str)": str,
     "classify(bytes)": str.encode,
     "classify(payload)": lambda text: bytes([QUERY]) + text.encode(),
 }
+ID_SHAPES: Final = ("statement_id(payload)", "statement_id(payload[1:])")
 Fitting = Iterator[tuple[str, Callable[[], Parts]]]
 """The shapes that fit, each with a function that holds it against the contract."""
 
@@ -63,7 +65,7 @@ def _fits(values: Sequence[object]) -> bool:
     """Return whether these are the two packets, each with or without its header or command."""
     if len(values) != 2:
         return False
-    for value, payload in zip(values, (_FIRST, _SECOND), strict=True):
+    for value, payload in zip(values, (FIRST, SECOND), strict=True):
         texts = [item for item in scalars(value) if isinstance(item, bytes)]
         if not any(payload[1:] in (text[1:], text, text[5:]) for text in texts):
             return False
@@ -71,18 +73,19 @@ def _fits(values: Sequence[object]) -> bool:
 
 
 def _packets(numbering: Numbering) -> tuple[Packet, Packet]:
-    first = Packet(numbering.after(None), _FIRST)
-    return first, Packet(numbering.after(first), _SECOND)
+    first = Packet(numbering.after(None), FIRST)
+    return first, Packet(numbering.after(first), SECOND)
 
 
-def _sample(numbering: Numbering) -> readers.Sample:
+def sample_of(numbering: Numbering) -> readers.Sample:
+    """Return the two packets that every reader must accept, in a numbering."""
     first, second = map(bytes, _packets(numbering))
     return readers.Sample(first, second, _fits, messages)
 
 
 def _readers(sampler: Sampler) -> Fitting:
     for numbering in Numbering:
-        for name, reader in readers.fitting(sampler, _sample(numbering)):
+        for name, reader in readers.fitting(sampler, sample_of(numbering)):
             yield name, functools.partial(_reader, sampler, reader, numbering)
 
 
@@ -94,7 +97,7 @@ def _numberings(sampler: Sampler, reader: readers.Reader) -> Iterator[Numbering]
     for numbering in Numbering:
         if is_fixed and numbering not in contract.provides:
             continue
-        sample = _sample(numbering)
+        sample = sample_of(numbering)
         reading = sampler.attempt(functools.partial(reader, [sample.first + sample.second]))
         is_taken = isinstance(reading, Reading) and _fits(reading.values)
         if sampler.owes(numbering, is_observed=is_taken):
@@ -102,7 +105,7 @@ def _numberings(sampler: Sampler, reader: readers.Reader) -> Iterator[Numbering]
 
 
 def _reader(sampler: Sampler, reader: readers.Reader, numbering: Numbering) -> Parts:
-    sample = _sample(numbering)
+    sample = sample_of(numbering)
     reader = readers.under_contract(sampler, reader, sample)
 
     def read(chunks: Iterable[bytes]) -> Reading:
@@ -119,17 +122,19 @@ def _reader(sampler: Sampler, reader: readers.Reader, numbering: Numbering) -> P
         read,
         has_numbers=sampler.owes(Trait.SEQUENCE_NUMBERS, is_observed=has_numbers),
         numberings=tuple(_numberings(sampler, reader)) or (numbering,),
+        shape=PacketReader(reader, sample, _packets(numbering)[1]),
     )
 
 
 def _id_parsers(sampler: Sampler) -> Fitting:
-    for start, name in enumerate(("statement_id(payload)", "statement_id(payload[1:])")):
+    for start, name in enumerate(ID_SHAPES):
         for command, rest in AFTER_ID.items():
-            payload = bytes([command]) + _ID.to_bytes(4, "little") + rest
+            payload = bytes([command]) + SAMPLE_ID.to_bytes(4, "little") + rest
             call = functools.partial(_numbers, sampler.code, payload[start:])
             numbers = sampler.attempt(call, shape=name)
-            if isinstance(numbers, list) and _ID in numbers:
-                yield name, functools.partial(_id_parser, sampler, start, numbers.index(_ID))
+            if isinstance(numbers, list) and SAMPLE_ID in numbers:
+                shape = IdParser(sampler.code, start, payload)
+                yield name, functools.partial(_id_parser, sampler, shape, numbers.index(SAMPLE_ID))
                 break
 
 
@@ -140,7 +145,8 @@ def _numbers(code: Code, payload: bytes) -> list[int]:
         return []
 
 
-def _id_parser(sampler: Sampler, start: int, index: int) -> Parts:
+def _id_parser(sampler: Sampler, shape: IdParser, index: int) -> Parts:
+    start = shape.start
     # An offset that is wrong by one looks like the other shape.
     sampler.require(Trait.ID_AFTER_COMMAND, is_observed=start == 0)
     sampler.require(Trait.ID_AT_START, is_observed=start == 1)
@@ -152,21 +158,22 @@ def _id_parser(sampler: Sampler, start: int, index: int) -> Parts:
         sampler.code.note_rejection(payload)
         return None
 
-    return Parts(statement_id=statement_id)
+    return Parts(statement_id=statement_id, shape=shape)
 
 
 def _classifiers(sampler: Sampler) -> Fitting:
-    for call, form in _STATEMENT_FORMS.items():
+    for call, form in STATEMENT_FORMS.items():
         label = functools.partial(_label, sampler.code, form)
         labels = sampler.attempt(
-            functools.partial(list[object], map(label, _READS + _WRITES)), shape=call
+            functools.partial(list[object], map(label, READS + WRITES)), shape=call
         )
         if isinstance(labels, Exception):
             continue
-        reads, writes = labels[: len(_READS)], labels[len(_READS) :]
+        reads, writes = labels[: len(READS)], labels[len(READS) :]
         read = max(reads, key=reads.count)
         if read is not None and reads.count(read) > 1 and writes.count(read) < 2:
-            parts = Parts(label=label, read_label=read)
+            shape = Classifier(sampler.code, form, READS[reads.index(read)])
+            parts = Parts(label=label, read_label=read, shape=shape)
             swapped = [_shape_of(call, write) for write in writes if repr(write) != repr(read)]
             swapped += (_shape_of(call, empty) for empty in _emptied(read))
             yield _shape_of(call, read), functools.partial(_classifier, sampler, parts, swapped)
@@ -174,7 +181,7 @@ def _classifiers(sampler: Sampler) -> Fitting:
 
 def _emptied(label: object) -> Iterator[object]:
     """Yield the empty collection for a label that lists findings, as callers test only for any."""
-    if isinstance(label, _Label) and type(label.value) in (list, tuple, set, dict) and label.value:
+    if isinstance(label, Label) and type(label.value) in (list, tuple, set, dict) and label.value:
         yield type(label.value)()
 
 
@@ -190,20 +197,20 @@ def _classifier(sampler: Sampler, parts: Parts, swapped: Sequence[str]) -> Parts
 
 def _label(code: Code, form: Callable[[str], object], statement: str) -> object:
     try:
-        return _Label(code(form(statement)))
+        return Label(code(form(statement)))
     except RejectionError as rejection:
         code.note_rejection(statement, rejection)
         return None
 
 
 @dataclasses.dataclass(frozen=True, slots=True, eq=False, repr=False)
-class _Label:
+class Label:
     """A result that is compared by its content, because its class may have no `__eq__`."""
 
     value: object
 
     def __eq__(self, other: object) -> bool:
-        return isinstance(other, _Label) and flattened(self.value) == flattened(other.value)
+        return isinstance(other, Label) and flattened(self.value) == flattened(other.value)
 
     def __hash__(self) -> int:
         return 0

@@ -39,7 +39,7 @@ def pymysql() -> Implementation:
         server = ReplayingServer(dialog, sizes)
         results = Results(options)
         error = None
-        given = known(connections.Connection.__init__, _pymysql_options(options))
+        given = known(connections.Connection.__init__, connection_options(options))
         connection = connections.Connection(**given)
         try:
             connection.connect(MemorySocket(server))
@@ -91,7 +91,8 @@ def _debug_mode(modules: Sequence[Any], *, debug: bool) -> Iterator[None]:
         yield
 
 
-def _pymysql_options(options: Options) -> dict[str, Any]:
+def connection_options(options: Options) -> dict[str, Any]:
+    """Return the arguments of `Connection` for the options of a dialog."""
     who = user(options)
     found: dict[str, Any] = {
         "user": who.name,

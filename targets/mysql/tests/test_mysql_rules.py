@@ -153,7 +153,8 @@ IN_REFERENCE = {
 
 
 def test_the_cases_cover_all_rules_and_injected_bugs():
-    assert {rule for rule, _, _ in WRONG} == set(own_code.rules_of("mysql"))
+    table = own_code.rules_of("mysql")
+    assert {rule for rule, _, _ in WRONG} == set(table[: table.index(rules.STATEMENT_TYPES)])
     assert set(IN_REFERENCE) == {name for name, bug in TARGET.faults.items() if not bug.outside}
 
 

@@ -1,0 +1,1 @@
+"""Assesses the failures of client libraries, and writes those of PyMySQL as calls."""

@@ -1,0 +1,80 @@
+"""Writes packets, and the places of data in the user's results, as Python."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import Final
+
+from fuzzfarm.targets.frontends.pyfunction.as_subject.value_code import part_sources
+from fuzzfarm.targets.mysql.inputs import framing
+from fuzzfarm.targets.mysql.inputs.framing import NUMBERS
+from fuzzfarm.targets.toolkit.literals import MOST_SEARCHED, literal
+from fuzzfarm.targets.toolkit.values import parts
+
+MOST_LINES: Final = 8
+"""The number of packets beyond which a stream is written on one line."""
+MOST_DEPTH: Final = 4
+PACKET: Final = """\
+def packet(number, payload):
+    return len(payload).to_bytes(3, "little") + bytes([number]) + payload"""
+_PERIODS: Final = (1, 25)
+"""The lengths of the patterns with which payloads are padded."""
+
+
+def of_bytes(data: bytes) -> str:
+    """Return an expression for bytes. Unlike `literal`, it also shortens 16 MiB of padding.
+
+    >>> print(of_bytes(b"?" + b"a" * (1 << 24) + b"!"))
+    b"?" + b"a" * 16777216 + b"!"
+    """
+    if len(data) <= MOST_SEARCHED:
+        return literal(data)
+    middle = len(data) // 2
+    for period in _PERIODS:
+        unit = data[middle : middle + period]
+        start = data.find(unit * 64)
+        count = (data.rfind(unit * 64) - start) // period + 64
+        end = start + count * period
+        if start >= 0 and data[start:end] == unit * count:
+            head = [literal(data[:start])] if start else []
+            tail = [literal(data[end:])] if data[end:] else []
+            return " + ".join([*head, f"{literal(unit)} * {count}", *tail])
+    return literal(data)
+
+
+def of_stream(name: str, stream: bytes, special: Mapping[bytes, str] | None = None) -> list[str]:
+    """Return the statements that assign a stream to a name, with `PACKET`.
+
+    `special` has the expressions for payloads that are no constants.
+    """
+    packets, rest = framing.split(stream)
+    first = packets[0].number if packets else 0
+    written = {one.payload: of_bytes(one.payload) for one in packets} | dict(special or {})
+    terms = [f"packet({one.number}, {written[one.payload]})" for one in packets]
+    if len(packets) > MOST_LINES:
+        payload = packets[0].payload
+        if packets == [(n % NUMBERS, payload) for n in range(first, first + len(packets))]:
+            each = f"packet(n % {NUMBERS}, {written[payload]})"
+            terms = [f'b"".join({each} for n in range({first}, {first + len(packets)}))']
+        terms = [" + ".join(terms)]
+    terms += [of_bytes(rest)] if rest or not terms else []
+    return [f"{name} {'+=' if index else '='} {term}" for index, term in enumerate(terms)]
+
+
+def place_of(value: object, source: str, is_wanted: Callable[[object], bool]) -> str | None:
+    """Return the expression for the outermost wanted part of the value that `source` gives.
+
+    >>> place_of((0, {"id": 7}), "result", lambda part: part == 7)
+    'result[1]["id"]'
+    """
+    level = [(value, source)]
+    for _ in range(MOST_DEPTH):
+        for part, place in level:
+            if is_wanted(part):
+                return place
+        level = [
+            pair
+            for part, place in level
+            for pair in zip(parts(part), part_sources(part, place), strict=False)
+        ]
+    return None
