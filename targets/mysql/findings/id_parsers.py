@@ -33,9 +33,9 @@ _IDS: Final = {
 
 
 def assess(failed: FailedCase) -> Assessment:
-    """Classify the payload. One that is empty, or lacks a part of its ID, is malformed."""
+    """Classify the payload. For this parser, one without a whole ID is malformed."""
     payloads = [failed.facts] if isinstance(failed.facts, bytes) else payloads_of(failed.data)
-    is_valid = all(one and (one[0] not in AFTER_ID or len(one) >= ID_END) for one in payloads)
+    is_valid = all(_id_in(one) is not None for one in payloads)
     return Assessment(
         InputClass.VALID if is_valid else InputClass.MALFORMED,
         is_convincing=all(len(one) > 1 for one in payloads),

@@ -7,7 +7,7 @@ import dataclasses
 from collections.abc import Callable, Iterator, Sequence
 from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.reader_code import StreamCode, Trace
+from fuzzfarm.targets.frontends.pyfunction.as_subject.reader_code import FedCode, StreamCode, Trace
 from fuzzfarm.targets.frontends.pyfunction.as_subject.reader_scripts import (
     ReaderScripts,
     is_repeatable,
@@ -27,7 +27,7 @@ from fuzzfarm.targets.toolkit.explanations import Assessment, Explanation, Faile
 from fuzzfarm.targets.toolkit.literals import MOST_SEARCHED, literal
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.results import Reading
-from fuzzfarm.targets.toolkit.scripts import Script
+from fuzzfarm.targets.toolkit.scripts import Script, Step
 
 MOST_QUOTED_BYTES: Final = 40
 
@@ -37,7 +37,7 @@ def assess(failed: FailedCase, parts: Parts) -> Assessment:
     limit = parts.features.max_payload_bytes
     stream = Stream.of(framing.wire(failed.data, parts.numberings[0], limit), parts.numberings)
     input_class = InputClass.VALID
-    if not stream.is_in_order:
+    if not stream.is_in_order or (failed.violation and failed.violation.rule == rules.REJECTS.name):
         input_class = InputClass.MALFORMED
     elif stream.longest_bytes >= MAX_PAYLOAD - 1 or 0 < limit < stream.longest_bytes:
         input_class = InputClass.EXTREME
@@ -194,9 +194,20 @@ class _Finding:
             view = "number_of" if is_about_numbers else "payload_of"
             self._writer.definitions.append(f"def {view}(value):\n    return {place}")
         used = len(self._data) if len(owed) == 1 and not self._failure.stream.rest else None
-        return expected, self._writer.returning(
+        script = self._writer.returning(
             chunks, items, view=view, used=used, may_reject=self._may_reject
         )
+        trace = Trace.of(self._shape.reader, chunks)
+        if (
+            len(chunks) == 1
+            and 0 < len(owed) <= trace.count
+            and not isinstance(self._writer.code, FedCode)
+        ):
+            # After a wrong length, further calls would only read garbage.
+            early = dataclasses.replace(trace, count=len(owed), has_failed=False)
+            steps = self._writer.code.session(chunks, early, len(owed))
+            script = dataclasses.replace(script, session=[*map(Step, steps)])
+        return expected, script
 
     def _sample_values(self) -> Sequence[object]:
         sample = self._shape.sample
@@ -230,8 +241,8 @@ def _arrival(rest: bytes) -> str:
     """Describe a truncated packet by the length that it declares."""
     if len(rest) < HEADER_BYTES:
         return f"only {len(rest)} of the {HEADER_BYTES} bytes of the header have arrived"
-    declared = int.from_bytes(rest[:3], "little")
-    return f"the header declares {declared:,} bytes, of which {len(rest) - HEADER_BYTES:,} arrive"
+    declared, arrived = int.from_bytes(rest[:3], "little"), len(rest) - HEADER_BYTES
+    return f"the header declares {declared:,} bytes, but the stream ends after {arrived:,}"
 
 
 def _described(owed: list[Packet]) -> str:
@@ -241,4 +252,4 @@ def _described(owed: list[Packet]) -> str:
     what = "the payload" if len(owed) == 1 else "the payloads"
     if all(len(packet.payload) <= MOST_QUOTED_BYTES for packet in owed):
         what += " " + " and ".join(literal(packet.payload) for packet in owed)
-    return f"{what}, with the declared length of {sizes} bytes" if owed else "no packet"
+    return f"{what}, with the declared length {sizes}" if owed else "no packet"

@@ -3,10 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
+from typing import Final
 
 from fuzzfarm.targets.mysql.findings.reducing import reduced, shorter
 from fuzzfarm.targets.mysql.inputs import catalog
 from fuzzfarm.targets.mysql.inputs.lookup import Statement, Token, look_up, tokens_of
+
+LONGEST_CLAUSE: Final = 6
+"""The number of tokens that are dropped at once."""
+_VALID: Final = frozenset(plain for texts in catalog.STATEMENTS.values() for plain in texts)
 
 
 def entry_of(text: str) -> Statement | None:
@@ -14,8 +19,7 @@ def entry_of(text: str) -> Statement | None:
     found = look_up(text)
     if found is None:
         return None
-    known = {plain for texts in catalog.STATEMENTS.values() for plain in texts}
-    return found if known.issuperset(found.plain.split("; ")) else None
+    return found if _VALID.issuperset(found.plain.split("; ")) else None
 
 
 def shrunk(text: str, fails: Callable[[str], bool]) -> str:
@@ -29,12 +33,24 @@ def _simpler(text: str) -> Iterator[str]:
         return
     yield found.plain
     yield from (other for other in _closer(text, found.plain) if entry_of(other))
+    yield from _without_clauses(text, found)
     if not found.forms:
         first = found.plain.split()[:1]
         others = (one for one in catalog.STATEMENTS.get(found.kind, ()) if one.split()[:1] == first)
         # Without a table, a query is no convincing example of a lock.
         others = (one for one in others if (" t" in one) == (" t" in text))
         yield from sorted((one for one in others if _size(one) < _size(text)), key=_size)
+
+
+def _without_clauses(text: str, found: Statement) -> Iterator[str]:
+    """Yield the statements of the same kind that lack some words, and have no new form."""
+    tokens = tokens_of(text)
+    for size in range(min(len(tokens), LONGEST_CLAUSE), 0, -1):
+        for start in range(1, len(tokens) - size):
+            shorter_text = _joined([*tokens[:start], *tokens[start + size :]])
+            other = entry_of(shorter_text)
+            if other and other.kind is found.kind and other.forms <= found.forms:
+                yield shorter_text
 
 
 def _size(text: str) -> tuple[int, bool]:

@@ -89,6 +89,8 @@ def shrunk(failure: Failure, parts: Parts) -> Failure:
 
     def fails(stream: Stream) -> bool:
         nonlocal best
+        if _is_unfinished(stream) and not _is_unfinished(best.stream):
+            return False
         for chunks in _splittings(stream, is_split=len(best.chunks) > 1):
             error = error_of(reading.require_chunks, chunks, parts)
             if error is not None and is_alike(error, failure.error):
@@ -100,6 +102,11 @@ def shrunk(failure: Failure, parts: Parts) -> Failure:
         fails(failure.stream)
     reduced(failure.stream, _simpler, fails, _cost)
     return best
+
+
+def _is_unfinished(stream: Stream) -> bool:
+    """Return whether a stream ends before the last packet of a split payload."""
+    return bool(stream.items) and len(stream.items[-1].payload) == MAX_PAYLOAD
 
 
 def _cost(stream: Stream) -> int:

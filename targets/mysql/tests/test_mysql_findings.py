@@ -353,9 +353,36 @@ def test_a_lock_is_shown_in_its_plain_spelling_with_the_label_and_the_reason():
     assert found.expected == "another label than 'read', because the statement locks rows"
 
 
+def test_a_statement_keeps_only_the_form_that_misleads():
+    data = query("/* a note */ select a FROM users WHERE b = 'x'")
+    found = finding(first_word, data, "ignores=block-comments")
+    assert found.session[-1].code == 'first_word("/* c */SELECT a FROM t")'
+
+
+def test_a_session_ends_with_the_call_that_misreads_a_length():
+    assert finding(reads_two_bytes, LONG).session[-1].outcome == "(0, b'')"
+
+
+class Hang(BaseException):
+    """The stand-in for the error of the watchdog."""
+
+
+@pytest.mark.parametrize(
+    ("code", "attempt"), [(reads, [b"\1\0\0\0\x0e"]), (gets_id, PING), (routes, "SELECT 1")]
+)
+def test_a_hang_is_written_without_running_it_again(code, attempt):
+    subject = own_code.jobs("mysql", code)[1]
+    script = EXPLAINER.explain(FailedCase("packets", b"", subject, Hang(), (), attempt)).script
+    assert script.is_recorded
+    assert "signal.alarm(10)" in script.test
+
+
 def test_a_finding_states_the_declared_length():
-    assert "declared length of 65,536 bytes" in finding(reads_two_bytes, LONG).expected
-    assert "declares 5 bytes, of which 3" in finding(reads_unchecked, stream(NOISY)[:-3]).expected
+    assert "declared length 65,536" in finding(reads_two_bytes, LONG).expected
+    assert (
+        "declares 5 bytes, but the stream ends after 3"
+        in finding(reads_unchecked, stream(NOISY)[:-3]).expected
+    )
 
 
 @pytest.mark.parametrize(

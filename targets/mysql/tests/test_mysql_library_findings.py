@@ -81,8 +81,7 @@ def repeats_first_rows(patch):
     original = load("pymysql.cursors:Cursor").fetchall
 
     def fetchall(self):
-        earlier = vars(self.connection).setdefault("earlier", original(self))
-        return earlier
+        return vars(self.connection).setdefault("earlier", original(self))
 
     patch.setattr("pymysql.cursors.Cursor.fetchall", fetchall)
 

@@ -172,8 +172,7 @@ def _written(
     assertion = f"sent != {literal(wrong.statements)}"
     if allowed := _right_statements(case):
         expected = f"one literal with the value, as in {literal(allowed[0])}"
-        listed = "".join(f"    {literal(one)},\n" for one in allowed)
-        assertion = f"sent[0] in [\n{listed}]"
+        assertion = f"sent[0] in {literal(allowed)}"
     calls = [call]
     if may_reject:
         expected += ", or a rejection"

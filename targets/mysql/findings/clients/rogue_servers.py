@@ -48,7 +48,10 @@ def explain(failed: FailedCase) -> Explanation:
     calls = [*_calls(recorder)]
     if isinstance(leaked, str):
         query = f"cursor.execute({literal(f'SELECT {leaked!r}')})"
-        earlier = [suppressing("Exception", call) for call in calls[: calls.index(query)]]
+        earlier = [
+            suppressing("Exception", call, "cursor.fetchall()")
+            for call in calls[: calls.index(query)]
+        ]
         start = [CONNECT, "cursor = connection.cursor()", *earlier]
         markers = tuple(f"marker-{number}" for number in range(rogue.QUESTIONS))
         others = literal([((other,),) for other in markers if other != leaked])
