@@ -270,7 +270,7 @@ def test_a_wrong_value_is_isolated_from_other_bugs(wording: int) -> None:
         rows=(("x", ("'",)),),
         call=escape_input.ClientMethod.ROWS,
     )
-    wrong = escape._wrong(subject, case)
+    wrong = escape.wrong_in(subject, case)
     assert wrong is not None
     alone = escape._alone(subject, case)
     assert alone is not None

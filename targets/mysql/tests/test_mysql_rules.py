@@ -206,7 +206,7 @@ def test_a_correct_part_passes_with_the_features_that_its_trials_find(code, expe
     assert expected <= set(map(features.name_in, features.held(trying.results.values())))
     saved = trying.adapted()
     assert contracts.learned().provides <= set(Trait)
-    for data in own_code._inputs(job, 400):
+    for data in own_code.inputs_of(job, 400):
         parts.require(data, saved.parts)
     for data in TRIALS.valid_inputs(saved, ()):
         TRIALS.send(saved, data)

@@ -81,7 +81,7 @@ def explain(failed: FailedCase) -> Explanation:
     is_login = dialog.options.own_start or dialog.options.numbered or not dialog.packets
     return Explanation(
         function="pymysql.Connection.connect" if is_login else "pymysql.cursors.Cursor.execute",
-        summary=summary_of(error),
+        summary=summary_of(error).rpartition(": ")[2],  # without the command, which `needs` has
         expected=expected,
         needs=tuple(_needs(dialog, error, is_valid=_is_valid(dialog, subject))),
         script=script,

@@ -90,6 +90,7 @@ def explain(failed: FailedCase) -> Explanation:
     expected, script = _written(case, wrong, call, failed.error)
     return Explanation(
         function=f"pymysql.cursors.Cursor.{method}",
+        summary=wrong.summary if wrong else "",
         expected=expected,
         needs=tuple(_needs(case)),
         script=script,
