@@ -66,6 +66,12 @@ class Demonstration:
         is_valid = self.input_class is InputClass.VALID
         return is_valid and self.is_convincing and self.severity is not Severity.LENIENCY
 
+    @property
+    def given(self) -> str:
+        """The needs as a phrase that follows a comma, or "" if there are none."""
+        *others, last = self.needs or ("",)
+        return last and f", given {' and '.join(filter(None, (', '.join(others), last)))}"
+
     def texts(self) -> Iterator[str]:
         """Yield each text that could contain a secret."""
         yield from (self.function, self.summary, self.expected)

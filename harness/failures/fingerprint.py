@@ -76,6 +76,8 @@ Older crash IDs stay valid as aliases, so the differences between the versions m
 """
 TITLE_MESSAGE = 80
 """The maximum number of characters of a message in a title."""
+LONGEST_TITLE = 120
+"""The length up to which a title names what its input needs."""
 MAX_WORDS = 5
 """The number of leading words of a raised message that go into a fingerprint."""
 
@@ -454,7 +456,9 @@ def title(failure: Failure, own: tuple[str, ...]) -> str:
     demonstration = failure.demonstration
     function = printable(demonstration.function, also="") if demonstration else ""
     if demonstration and function and failure.kind == "oracle":
-        return f"{function}: {_shortened(printable(demonstration.summary, also=''), TITLE_MESSAGE)}"
+        head = f"{function}: {_shortened(printable(demonstration.summary, also=''), TITLE_MESSAGE)}"
+        whole = head + printable(demonstration.given, also="")
+        return whole if len(whole) <= LONGEST_TITLE else head
     call = None if replaced_error(failure) else blamed(failure, own)
     failure = _shown(failure, Sieve(failure, own))
     message = failure.message

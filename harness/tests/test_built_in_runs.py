@@ -63,4 +63,5 @@ def test_a_bug_in_a_users_parser_is_found_and_minimized(tmp_path):
     assert farm.crashes[crash]["state"] == "minimized"
     replayed = farm.fuzz("replay", crash)
     assert (replayed.code, "KeyError" in replayed.stdout) == (1, True)
-    assert "1 byte" in farm.triage("show", crash).stdout
+    # One byte would raise the same error, but is no valid frame.
+    assert '>>> parse(b"+a\\r\\n")' in farm.triage("show", crash).stdout

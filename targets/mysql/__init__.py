@@ -203,5 +203,5 @@ TARGET = Target(
         ),
     },
     faults=FAULTS,
-    explainer="fuzzfarm.targets.mysql.findings.explainer:EXPLAINER",
+    explainer="fuzzfarm.targets.mysql.explaining.explainer:EXPLAINER",
 )

@@ -211,5 +211,5 @@ TARGET = Target(
         ),
     },
     faults=FAULTS,
-    explainer="fuzzfarm.targets.path.findings.explainer:EXPLAINER",
+    explainer="fuzzfarm.targets.path.explaining.explainer:EXPLAINER",
 )

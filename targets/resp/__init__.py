@@ -108,7 +108,7 @@ TARGET = Target(
         ),
     },
     faults=FAULTS,
-    explainer="fuzzfarm.targets.resp.findings.explainer:EXPLAINER",
+    explainer="fuzzfarm.targets.resp.explaining.explainer:EXPLAINER",
     checks={
         "parse": Fuzz(
             check="fuzzfarm.targets.resp.checks.parse:check",

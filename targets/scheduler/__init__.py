@@ -148,5 +148,5 @@ TARGET = Target(
         ),
     },
     faults=FAULTS,
-    explainer=f"{ME}.findings.explainer:EXPLAINER",
+    explainer=f"{ME}.explaining.explainer:EXPLAINER",
 )

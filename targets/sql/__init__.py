@@ -179,5 +179,5 @@ TARGET = Target(
         ),
     },
     faults=FAULTS,
-    explainer="fuzzfarm.targets.sql.findings.explainer:EXPLAINER",
+    explainer="fuzzfarm.targets.sql.explaining.explainer:EXPLAINER",
 )

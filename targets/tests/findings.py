@@ -97,5 +97,5 @@ def passes(source, request):
 
 def pytest_code(file: pathlib.Path, project: pathlib.Path) -> int:
     """Run an exported test in a new process, and return pytest's exit code."""
-    command = [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", str(file)]
+    command = [sys.executable, "-B", "-m", "pytest", "-q", "-p", "no:cacheprovider", str(file)]
     return subprocess.run(command, cwd=project, check=False, timeout=120).returncode

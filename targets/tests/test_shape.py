@@ -15,7 +15,7 @@ PARTS = {
     "interface.py",
     "README.md",
     "checks",
-    "findings",
+    "explaining",
     "inputs",
     "subjects",
     "reference",
@@ -36,7 +36,8 @@ pytestmark = pytest.mark.parametrize(
 def test_a_target_has_exactly_the_common_parts(name):
     folder = TARGETS / name
     files = [*folder.rglob("*.py"), *folder.rglob("*.md")]
-    assert {file.relative_to(folder).parts[0] for file in files} == PARTS
+    public = {"simulation.py"} if name == "gossip" else set()  # its exported tests import that
+    assert {file.relative_to(folder).parts[0] for file in files} == PARTS | public
     assert [file for file in COMMON_FILES if not (folder / file).is_file()] == []
 
 

@@ -53,10 +53,7 @@ class Violation(AssertionError):
             self.add_note(f"{KEY_NOTE}{self.oracle}")
 
     def extended(self, suffix: str, *, key: str | None = None) -> Violation:
-        """Return a copy with `suffix` appended to its summary, and `key` appended to its key.
-
-        `key` defaults to `suffix`.
-        """
+        """Return a copy with `suffix` after its summary, and `key` or `suffix` after its key."""
         whole = self.oracle + (suffix if key is None else key)
         copy = Violation(self.summary + suffix, self.detail, key=whole, facts=self.facts)
         copy.args = (copy.summary + str(self).removeprefix(self.summary),)

@@ -17,6 +17,8 @@ from fuzzfarm.targets.toolkit.source_lines import SourceLine
 
 PATIENCE_S: Final = 10
 """The seconds after which the test of a hang fails."""
+SUSPICIOUS_SIZE: Final = 10
+"""The size below which a slow call may as well be an endless one."""
 MOST_QUOTED: Final = 40
 """The number of characters by which a test recognizes the message of an exception."""
 _FIRST_VALUE: Final = re.compile(r"\bb?['\"]|['\"\d]")
@@ -111,17 +113,22 @@ def raising(setting: Setting, call: str, error: BaseException, *, may_reject: bo
 
 
 def _in_time(setting: Setting, call: str, *, may_reject: bool) -> Script:
-    test = [
+    handler = ["except Exception:  # a rejection is fine", "    pass"] if may_reject else []
+    test = _with_alarm(call, handler, PATIENCE_S)
+    return recorded(_importing(setting, "signal").script([call], test), _NO_ANSWER)
+
+
+def _with_alarm(statement: str, handler: Sequence[str], seconds: int) -> list[str]:
+    return [
         'usual = signal.signal(signal.SIGALRM, lambda *_: pytest.fail("the call hangs"))',
-        f"signal.alarm({PATIENCE_S})",
+        f"signal.alarm({seconds})",
         "try:",
-        *indented([call]),
-        *(["except Exception:  # a rejection is fine", "    pass"] if may_reject else []),
+        *indented([statement]),
+        *handler,
         "finally:",
         "    signal.alarm(0)",
         "    signal.signal(signal.SIGALRM, usual)",
     ]
-    return recorded(_importing(setting, "signal").script([call], test), _NO_ANSWER)
 
 
 def _in_memory(setting: Setting, call: str) -> Script:
@@ -149,12 +156,11 @@ def linear(setting: Setting, call: str, small: int, large: int) -> Script:
         *indented(indented([call])),
         "    return time.process_time() - start",
     ]
-    timed = dataclasses.replace(
-        _importing(setting, "contextlib", "time"),
-        statements=(*setting.statements, "\n".join(seconds)),
-    )
+    timed = _importing(setting, "contextlib", "signal", "time")
+    timed = dataclasses.replace(timed, definitions=(*setting.definitions, "\n".join(seconds)))
     factor = large / small
-    test = [f"assert seconds({large}) < {2 * factor:g} * seconds({small}) + 0.01"]
+    assertion = f"assert seconds({large}) < {2 * factor:g} * seconds({small}) + 0.01"
+    test = _with_alarm(assertion, (), 3 * PATIENCE_S) if small < SUSPICIOUS_SIZE else [assertion]
     script = timed.script([f"seconds({large}) / seconds({small})"], test)
     return recorded(script, f"(far more than {factor:g})")
 

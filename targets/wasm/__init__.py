@@ -79,5 +79,5 @@ TARGET = Target(
         ),
     },
     faults=FAULTS,
-    explainer="fuzzfarm.targets.wasm.findings.explainer:EXPLAINER",
+    explainer="fuzzfarm.targets.wasm.explaining.explainer:EXPLAINER",
 )

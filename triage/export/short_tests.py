@@ -16,6 +16,7 @@ from fuzzfarm.targets.toolkit.kinds import Subject
 from fuzzfarm.triage.export import function_calls
 from fuzzfarm.triage.export.literals import in_docstring
 
+_TOOLS: Final = ("pytest", "freezegun")
 _WIDTH: Final = 92
 _NOT_INSTALLED: Final = "  # the code is not installed, so run pytest in the project's root"
 
@@ -25,9 +26,10 @@ def source_of(crash: Crash, test: RegressionTest, subject: Subject, name: str) -
     set_up = _set_up(subject)
     imports = [*test.imports, *(["import sys"] if set_up and "import sys" not in set_up else [])]
     standard = sorted({line for line in imports if _is_standard(line)}, key=_import_order)
-    others = [line for line in imports if not _is_standard(line)]
+    tools = [line for line in imports if line.split()[1].partition(".")[0] in _TOOLS]
+    others = [line for line in imports if not _is_standard(line) and line not in tools]
     title = in_docstring(textwrap.shorten(crash.title, _WIDTH, placeholder=" …"))
-    top = [f'"""{title}"""', "\n".join(standard), set_up, "\n".join(others)]
+    top = [f'"""{title}"""', "\n".join(standard), "\n".join(tools), set_up, "\n".join(others)]
     body = textwrap.indent("\n".join([*_reason(crash), test.body]), "    ")
     function = f"def {name}({', '.join(test.fixtures)}):\n{body}"
     return "\n\n\n".join(["\n\n".join(filter(None, top)), *test.definitions, function]) + "\n"

@@ -32,6 +32,11 @@ def demonstrated_traits(crash: Crash) -> Iterator[Trait]:
     needs = " and ".join(demonstration.needs)
     if demonstration.severity is Severity.LENIENCY:
         yield Trait(Basis.LENIENCY, (), "only show that malformed input is tolerated")
+    elif needs and (
+        crash.kind in ("hang", "memory") or demonstration.severity is Severity.RESOURCES
+    ):
+        # A loop without an end is a hang for one check, and a high cost for another.
+        yield Trait(Basis.NEEDS, ("cost", needs), f"use too much time or memory, and need {needs}")
     elif has_fields(crash):
         fact = f"break the rule `{demonstration.rule}`" + (f", and need {needs}" if needs else "")
         yield Trait(Basis.BROKEN_RULE, (demonstration.rule, needs), fact)

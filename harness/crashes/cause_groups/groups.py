@@ -69,14 +69,17 @@ class Group:
     severity: str
     """The highest severity of a member, which is one of `SEVERITIES`."""
     title: str
-    rank: Rank
-    """The rank of the most harmful member."""
     evidence: tuple[str, ...] = ()
     """The sentences that state what the members share. A group of one crash has none."""
     suspicious: tuple[SuspiciousLine, ...] = ()
     """The lines of the subject to look at first, with the most suspicious first."""
     related: Relative | None = None
     """The crash of another group that is most likely to be related."""
+
+    @property
+    def rank(self) -> Rank:
+        """The rank of the most harmful member."""
+        return min(map(rank_of, self.members))
 
 
 def groups_of(
@@ -217,8 +220,7 @@ def _group(
     severity = min(map(severity_of, members), key=SEVERITIES.index)
     lines = suspicious(members, spectra)
     related = _relative(names, [clue for _, clue in clues])
-    first, rank = members[0], min(map(rank_of, members))
-    return Group(tuple(members), first, severity, first.title, rank, evidence, lines, related)
+    return Group(tuple(members), members[0], severity, members[0].title, evidence, lines, related)
 
 
 def _relative(members: frozenset[str], clues: Sequence[Clue]) -> Relative | None:

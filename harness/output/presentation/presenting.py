@@ -148,9 +148,8 @@ def _headline(failure: Failure) -> str:
         return ""
     name = ".".join(demonstration.function.split(".")[-2:])
     symptom = demonstration.summary or failure.type.rpartition(".")[2]
-    if demonstration.needs:
-        return f"{name}, given {' and '.join(demonstration.needs)}: {symptom}"
-    return f"{name}: {symptom}" if demonstration.summary else ""
+    is_telling = demonstration.needs or demonstration.summary
+    return f"{name}{demonstration.given}: {symptom}" if is_telling else ""
 
 
 def _observed(failure: Failure) -> list[str]:

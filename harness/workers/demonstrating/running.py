@@ -6,6 +6,7 @@ import ast
 import contextlib
 import pathlib
 import textwrap
+import traceback
 import types
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple, NoReturn
@@ -94,7 +95,7 @@ def _outcome(code: str, namespace: dict[str, Any], tracer: LastLine) -> tuple[st
         return "" if value is None else of_value(value), False
 
 
-def fails(test: RegressionTest, error: BaseException) -> bool:
+def fails(test: RegressionTest) -> bool:
     """Return whether a test fails with an assertion, or in the code under test."""
     imports = [line for line in test.imports if line != sources.PYTEST]
     function = f"def test({', '.join(test.fixtures)}):\n{textwrap.indent(test.body, '    ')}"
@@ -105,8 +106,11 @@ def fails(test: RegressionTest, error: BaseException) -> bool:
             namespace["test"](*[folder for _ in test.fixtures])
         except (AssertionError, _Failed):
             return True
-        except Exception as raised:
-            if isinstance(raised, NameError) and not isinstance(error, NameError):
-                raise  # the script itself is wrong
+        except NameError as raised:
+            *_, (frame, _) = traceback.walk_tb(raised.__traceback__)
+            if frame.f_code.co_filename == _FILE:  # the script itself is wrong
+                raise
+            return True
+        except Exception:  # the code under test may raise anything, or return a wrong type
             return True
     return False

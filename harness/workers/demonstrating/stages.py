@@ -112,7 +112,7 @@ def explained(
     if script.is_recorded:
         has_raised = script.line is not None and script.line.part is Part.RAISED
         session = running.Session(steps, script.line, has_raised, {})
-    elif running.fails(test, failed.error):
+    elif running.fails(test):
         session = running.session(steps, _modules(explanation.function, own))
     elif explanation.alternative is not None:
         return explained(assessment, explanation.alternative, failed, own, executed)

@@ -4,7 +4,7 @@ import time
 
 import pytest
 
-from fuzzfarm.targets.gossip.findings.explainer import assess
+from fuzzfarm.targets.gossip.explaining.explainer import assess
 from fuzzfarm.targets.gossip.simulation import Simulation
 from fuzzfarm.targets.gossip.subjects.reference import reference
 from fuzzfarm.targets.gossip.tests import samples

@@ -11,7 +11,7 @@ from fuzzfarm.harness.failures.demonstration import Demonstration
 from fuzzfarm.harness.workers.demonstrating import stages
 from fuzzfarm.targets.frontends.pyfunction.as_subject import acceptance
 from fuzzfarm.targets.mysql.checks import packets
-from fuzzfarm.targets.mysql.findings.explainer import EXPLAINER
+from fuzzfarm.targets.mysql.explaining.explainer import EXPLAINER
 from fuzzfarm.targets.mysql.inputs import dialog, examples
 from fuzzfarm.targets.mysql.inputs.dialog import GROWTH, MAX_PAYLOAD, Padding
 from fuzzfarm.targets.mysql.inputs.examples import query, stream

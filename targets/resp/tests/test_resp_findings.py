@@ -5,7 +5,7 @@ import pytest
 from fuzzfarm.harness.failures.failure import Hang
 from fuzzfarm.harness.workers.demonstrating import stages
 from fuzzfarm.targets.resp.checks import chunks, parse, roundtrip
-from fuzzfarm.targets.resp.findings.explainer import EXPLAINER
+from fuzzfarm.targets.resp.explaining.explainer import EXPLAINER
 from fuzzfarm.targets.resp.inputs.samples import PING
 from fuzzfarm.targets.resp.interface import Sent
 from fuzzfarm.targets.resp.tests import own_parsers, own_resp3

@@ -8,7 +8,7 @@ import pytest
 
 from fuzzfarm.targets.resp import TARGET
 from fuzzfarm.targets.resp.checks import rules
-from fuzzfarm.targets.resp.findings.explainer import EXPLAINER
+from fuzzfarm.targets.resp.explaining.explainer import EXPLAINER
 from fuzzfarm.targets.resp.subjects.redis_py import replies
 from fuzzfarm.targets.resp.subjects.redis_py.clients import Clients
 from fuzzfarm.targets.resp.tests import own_resp3

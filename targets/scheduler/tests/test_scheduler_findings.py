@@ -3,7 +3,7 @@
 import pytest
 
 from fuzzfarm.harness.failures.failure import Hang
-from fuzzfarm.targets.scheduler.findings.explainer import assess
+from fuzzfarm.targets.scheduler.explaining.explainer import assess
 from fuzzfarm.targets.scheduler.inputs.portable_expressions import seconds_of
 from fuzzfarm.targets.scheduler.subjects import reference
 from fuzzfarm.targets.scheduler.tests import samples, shapes

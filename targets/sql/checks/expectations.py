@@ -1,4 +1,4 @@
-"""The facts that a violation carries, from which `findings/` writes its calls and its test."""
+"""The facts that a violation carries, from which `explaining/` writes its calls and its test."""
 
 from __future__ import annotations
 

@@ -7,8 +7,8 @@ import types
 import pytest
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject import acceptance
-from fuzzfarm.targets.sql.findings import validity
-from fuzzfarm.targets.sql.findings.lexing import Lexer
+from fuzzfarm.targets.sql.explaining import validity
+from fuzzfarm.targets.sql.explaining.lexing import Lexer
 from fuzzfarm.targets.sql.inputs import owed_pairs, promised_pairs
 from fuzzfarm.targets.sql.inputs.owed_pairs import NUMBER, QUERY, STRING, hiding
 from fuzzfarm.targets.sql.interface import Features

@@ -13,7 +13,7 @@ from fuzzfarm.targets.tests import findings, own_code
 from fuzzfarm.targets.toolkit.explanations import InputClass
 from fuzzfarm.targets.toolkit.rules import Severity
 from fuzzfarm.targets.wasm.checks import load
-from fuzzfarm.targets.wasm.findings import flaws as flaw_texts
+from fuzzfarm.targets.wasm.explaining import flaws as flaw_texts
 from fuzzfarm.targets.wasm.inputs.assembly import GLOBAL, MEMORY, importing, module, program
 from fuzzfarm.targets.wasm.inputs.examples import examples
 from fuzzfarm.targets.wasm.inputs.module import HEADER, Invalid, Unsupported

@@ -1,0 +1,202 @@
+"""Writes the script with which PyMySQL plays a dialog."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+from collections.abc import Iterator, Sequence
+from typing import Final, NamedTuple
+
+from fuzzfarm.targets.frontends.pyfunction.as_subject.reader_scripts import is_repeatable
+from fuzzfarm.targets.mysql.checks import rules, scan
+from fuzzfarm.targets.mysql.checks.answers import ANYTHING, MALFORMED
+from fuzzfarm.targets.mysql.checks.roundtrip import WrongAnswer
+from fuzzfarm.targets.mysql.checks.servers.replaying import ReplayingServer
+from fuzzfarm.targets.mysql.explaining import sources
+from fuzzfarm.targets.mysql.explaining.clients import connections
+from fuzzfarm.targets.mysql.explaining.clients.connections import CONNECT, Recorder, suppressing
+from fuzzfarm.targets.mysql.inputs.dialog import Dialog, Options
+from fuzzfarm.targets.mysql.inputs.framing import PING, QUERY, Packet
+from fuzzfarm.targets.mysql.interface import Implementation
+from fuzzfarm.targets.mysql.subjects.clients import known
+from fuzzfarm.targets.mysql.subjects.pymysql import connection_options
+from fuzzfarm.targets.toolkit import scripts
+from fuzzfarm.targets.toolkit.literals import literal
+from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.scripts import Script, Setting, indented
+from fuzzfarm.targets.toolkit.world.memory_network import MemorySocket
+
+_OWN_ERRORS: Final = "pymysql.MySQLError"
+_CURSORS: Final = {"stream": "SSCursor", "early": "SSCursor", "dictionary": "DictCursor"}
+_PARTS: Final = {
+    "names": ("names", "tuple(column[0] for column in cursor.description)"),
+    "types": ("types", "tuple(column[1] for column in cursor.description)"),
+    "affected": ("affected", "cursor.rowcount"),
+    "insert id": ("insert_id", "cursor.lastrowid"),
+    "warnings": ("warnings", "cursor.warning_count"),
+}
+"""The field of `Answer` and the expression for each part of an answer, except for its rows."""
+
+
+class _Turn(NamedTuple):
+    """The statements that obtain one result."""
+
+    statements: Sequence[str]
+    is_error: bool = False
+    """Whether the server reports an error instead."""
+
+
+def written(
+    dialog: Dialog, subject: Implementation, error: BaseException
+) -> tuple[str, Script | None]:
+    """Return the right outcome in words, and the script, unless the failure has no short form."""
+    violation = error if isinstance(error, Violation) else None
+    if dialog.options.debug or (
+        violation is not None and violation.rule in (rules.COMMANDS.name, "")
+    ):
+        return "", None
+    setting, turns = _prepared(dialog, reconnects=is_repeatable(error))
+    if violation is not None and isinstance(violation.facts, WrongAnswer):
+        return _for_answer(setting, turns, violation.facts, dialog.options)
+    calls = [*_tolerating_errors(turns)]
+    if violation is not None and isinstance(violation.facts, int):
+        script = scripts.small_peak(setting, "\n".join(calls), violation.facts)
+        return f"at most {violation.facts:,} bytes of memory", script
+    if not is_repeatable(error):
+        return "an answer or an error", scripts.raising(
+            setting, "\n".join(calls), error, may_reject=True
+        )
+    calls = _until_error(setting, calls)
+    expected = subject.expect(dialog) if subject.expect is not None else None
+    if not calls:
+        return "", None
+    if expected is not None and expected.settled:
+        return "no exception, because the packets are valid", setting.script(calls, calls)
+    test = ["try:", *indented(calls), "except Exception as error:"]
+    test += [f"    assert isinstance(error, {_OWN_ERRORS})"]
+    return f"an answer, or a {_OWN_ERRORS}", setting.script(calls, test)
+
+
+def _prepared(dialog: Dialog, *, reconnects: bool) -> tuple[Setting, list[_Turn]]:
+    """Return the setting with the server's bytes, and the turns that read them."""
+    options, usual = dialog.options, connection_options(Options())
+    given = {key: one for key, one in connection_options(options).items() if usual.get(key) != one}
+    server = ReplayingServer(dialog)
+    recorder = Recorder(server)
+    has_login = options.own_start or options.numbered or not dialog.packets
+    if has_login:
+        is_connected = reconnects and _logs_in(recorder, options)
+    else:
+        server.wanted()
+        server.received(bytes(Packet(1, PING)))  # any packet counts as the login
+        server.wanted()
+        is_connected = True
+    server.begin()
+    replies = server.replies if is_connected else ()
+    for _ in replies:
+        recorder.received(bytes(Packet(0, bytes([QUERY]))))
+        recorder.wanted()
+    turns = [turn for reply in replies for turn in _turns(reply, options)]
+    if has_login:
+        setting = connections.before_login(
+            recorder.replies, {"password": usual["password"], **given}
+        )
+        turns = (
+            [_Turn([CONNECT, *turns[0].statements], turns[0].is_error), *turns[1:]]
+            if turns
+            else [_Turn([CONNECT])]
+        )
+    else:
+        setting = connections.after_login(sources.of_stream("replies", recorder.replies), given)
+    if replies and options.command != "ping":
+        kind = f"pymysql.cursors.{_CURSORS[options.command]}" if options.command in _CURSORS else ""
+        statements = (*setting.statements, f"cursor = connection.cursor({kind})")
+        setting = dataclasses.replace(setting, statements=statements)
+    return setting, turns
+
+
+def _logs_in(recorder: Recorder, options: Options) -> bool:
+    from pymysql.connections import Connection
+
+    with contextlib.suppress(Exception):  # that is the failure to explain
+        connection = Connection(**known(Connection.__init__, connection_options(options)))
+        connection.connect(MemorySocket(recorder))
+        return True
+    return False
+
+
+def _turns(reply: scan.Reply, options: Options) -> Iterator[_Turn]:
+    if options.command == "ping":
+        is_error = any(isinstance(result, scan.Failed) for result in reply.results)
+        yield _Turn(["connection.ping(reconnect=False)"], is_error)
+        return
+    fetch, start = _rows(options), 'cursor.execute("SELECT a FROM t")'
+    if not reply.complete:
+        yield _Turn([start, fetch, f"while cursor.nextset():\n    {fetch}"])
+    for result in reply.results[: 1 if options.command == "early" else None]:
+        is_table = isinstance(result, scan.Table)
+        failed = result.failed if isinstance(result, scan.Table) else result
+        yield _Turn([start, fetch] if is_table else [start], isinstance(failed, scan.Failed))
+        start = "cursor.nextset()"
+
+
+def _rows(options: Options) -> str:
+    """Return the expression that fetches the rows of a result as a list of tuples."""
+    return {
+        "early": "list(cursor.fetchmany(1))",
+        "dictionary": "[tuple(row.values()) for row in cursor.fetchall()]",
+        "fetch-some": "[*filter(None, [cursor.fetchone()]), *cursor.fetchmany(2), *cursor]",
+    }.get(options.command, "list(cursor.fetchall())")
+
+
+def _tolerating_errors(turns: Sequence[_Turn]) -> Iterator[str]:
+    for turn in turns:
+        yield from (
+            [suppressing(_OWN_ERRORS, *turn.statements)] if turn.is_error else turn.statements
+        )
+
+
+def _until_error(setting: Setting, calls: list[str]) -> list[str]:
+    """Return the calls up to the one that raises an exception, or none if all succeed."""
+    namespace: dict[str, object] = {}
+    exec("\n".join([*setting.imports, *setting.definitions, *setting.statements]), namespace)
+    for index, call in enumerate(calls):
+        try:
+            exec(call, namespace)
+        except Exception:  # that is the failure to explain
+            return calls[: index + 1]
+    return []
+
+
+def _for_answer(
+    setting: Setting, turns: Sequence[_Turn], wrong: WrongAnswer, options: Options
+) -> tuple[str, Script]:
+    earlier, last = [*_tolerating_errors(turns[: wrong.position])], turns[wrong.position].statements
+    setting = dataclasses.replace(setting, statements=(*setting.statements, *earlier))
+    wanted = wrong.wanted
+    if wanted.code is not None:
+        index, value = (1, wanted.text) if wrong.part == "error text" else (0, wanted.code)
+        test = ["try:", *indented(last), f"except {_OWN_ERRORS} as error:"]
+        test += [f"    assert error.args[{index}] == {_source(value)}", "else:"]
+        test += ['    pytest.fail("no error is raised")']
+        shown = _until_error(setting, [*last]) or last
+        return f"the server's error with the {wrong.part[6:]} {_source(value)}", setting.script(
+            shown, test
+        )
+    field, call = _PARTS.get(wrong.part, ("rows", _rows(options)))
+    value = getattr(wanted, field)
+    if field == "rows":
+        last, value = [one for one in last if one != call], [*(value or ())]
+    calls = [*last, call]
+    return _source(value), setting.script(calls, [*last, f"assert {call} == {_source(value)}"])
+
+
+def _source(value: object) -> str:
+    """Return the expression for an expected value, of which parts may be open."""
+    if value is ANYTHING or value is MALFORMED:
+        return "mock.ANY"
+    if isinstance(value, list):
+        return f"[{', '.join(map(_source, value))}]"
+    if isinstance(value, tuple):
+        return f"({', '.join(map(_source, value))}{',' * (len(value) == 1)})"
+    return sources.of_bytes(value) if isinstance(value, bytes) else literal(value)

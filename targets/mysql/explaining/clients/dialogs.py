@@ -1,0 +1,128 @@
+"""Explains the failures of the checks `packets`, `split` and `roundtrip` on a client."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import io
+import traceback
+import warnings
+from collections.abc import Iterator
+from typing import Final
+
+from fuzzfarm.targets.frontends.pyfunction.as_subject.reader_scripts import is_repeatable
+from fuzzfarm.targets.mysql.checks import expected_values, packets, roundtrip, rules, scan, split
+from fuzzfarm.targets.mysql.checks.expected_answers import keeps_protocol
+from fuzzfarm.targets.mysql.checks.roundtrip import WrongAnswer
+from fuzzfarm.targets.mysql.explaining.clients import dialog_scripts
+from fuzzfarm.targets.mysql.explaining.clients.simpler_dialogs import simpler
+from fuzzfarm.targets.mysql.explaining.reducing import error_of, is_alike, reduced, summary_of
+from fuzzfarm.targets.mysql.inputs.dialog import Dialog, Options
+from fuzzfarm.targets.mysql.interface import Implementation
+from fuzzfarm.targets.toolkit.explanations import Assessment, Explanation, FailedCase, InputClass
+from fuzzfarm.targets.toolkit.oracles import Violation
+
+_CHECKS: Final = {"packets": packets.check, "roundtrip": roundtrip.check, "split": split.check}
+_COST_OF_LARGE: Final = 40
+"""The number of attempts for which a dialog with a packet of 16 MiB counts."""
+_OPTIONS: Final = {
+    "plugin": "caching_sha2_password",
+    "long_names": "long names in the login",
+    "charset": "another character set",
+    "upper": "a character set in upper case",
+    "debug": "the debug mode",
+}
+
+
+def assess(failed: FailedCase) -> Assessment:
+    """Classify a dialog by the protocol and by its values."""
+    dialog, violation = failed.subject.read(failed.data), failed.violation
+    rule = None
+    if violation is not None and not violation.rule:
+        rule = rules.CHUNKS if failed.check == "split" else rules.REPLIES
+    # Only an answer that comes before any malformed packet is judged.
+    if not (isinstance(failed.facts, WrongAnswer) or _is_valid(dialog, failed.subject)):
+        return Assessment(InputClass.MALFORMED, rule, is_convincing=keeps_protocol(dialog))
+    return Assessment(InputClass.EXTREME if dialog.large else InputClass.VALID, rule)
+
+
+def _is_valid(dialog: Dialog, subject: Implementation) -> bool:
+    expected = subject.expect(dialog) if subject.expect is not None else None
+    return expected is not None and expected.settled
+
+
+def explain(failed: FailedCase) -> Explanation:
+    """Return PyMySQL's calls for the simplest dialog that fails alike."""
+    subject: Implementation = failed.subject
+    dialog, error = subject.read(failed.data), failed.error
+    is_valid = _is_valid(dialog, subject)
+
+    def fails(other: Dialog) -> bool:
+        nonlocal error
+        if is_valid and not _is_valid(other, subject):
+            return False
+        reading = dataclasses.replace(subject, read=lambda _: other)
+        found = error_of(_CHECKS[failed.check], failed.data, reading)
+        if found is None or not is_alike(found, failed.error) or _part(found) != _part(error):
+            return False
+        error = found
+        return True
+
+    with warnings.catch_warnings(), contextlib.redirect_stderr(io.StringIO()):
+        warnings.simplefilter("ignore")
+        if is_repeatable(error):
+            dialog = reduced(
+                dialog,
+                simpler,
+                fails,
+                lambda other: _COST_OF_LARGE if other.large else 1,
+            )
+        expected, script = dialog_scripts.written(dialog, subject, error)
+    is_login = dialog.options.own_start or dialog.options.numbered or not dialog.packets
+    return Explanation(
+        function="pymysql.Connection.connect" if is_login else "pymysql.cursors.Cursor.execute",
+        summary=summary_of(error).rpartition(": ")[2],  # without the command, which `needs` has
+        expected=expected,
+        needs=tuple(_needs(dialog, error, is_valid=_is_valid(dialog, subject))),
+        script=script,
+    )
+
+
+def _part(error: BaseException) -> str:
+    """Return the wrong part of an answer, or else the key of a violation."""
+    if not isinstance(error, Violation):
+        return ""
+    return error.facts.part if isinstance(error.facts, WrongAnswer) else error.oracle
+
+
+def _needs(dialog: Dialog, error: BaseException, *, is_valid: bool) -> Iterator[str]:
+    if isinstance(error, Violation) and error.__cause__ is not None:
+        # A client that omits validation in one place of a module omits it in many.
+        frames = (frame for frame, _ in traceback.walk_tb(error.__cause__.__traceback__))
+        modules = [frame.f_globals.get("__name__") for frame in frames]
+        if "pymysql.converters" in modules:
+            yield "a value that does not suit its column"
+        else:
+            is_login = dialog.options.own_start or dialog.options.numbered
+            yield "a malformed login" if is_login else "a malformed reply"
+        return
+    facts = error.facts if isinstance(error, Violation) else None
+    if isinstance(facts, WrongAnswer):
+        if facts.part != "values":
+            yield f"an answer with a certain {facts.part} field"
+    elif isinstance(error, Violation):
+        yield f"a case in which {summary_of(error)}"
+    elif not is_valid:
+        return
+    options = dialog.options
+    yield from (
+        need
+        for name, need in _OPTIONS.items()
+        if getattr(options, name) != getattr(Options(), name)
+    )
+    if options.command != Options().command:
+        yield f"a command of the kind {options.command}"
+    for reply in scan.replies(dialog, 0):
+        for table in reply.results:
+            if isinstance(table, scan.Table) and table.rows and len(table.columns) == 1:
+                yield f"a value of the type {expected_values.kind(table.columns[0].type)}"

@@ -1,0 +1,119 @@
+"""Explains the failures of the check `rogue` on PyMySQL."""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Iterator
+
+from fuzzfarm.targets.frontends.pyfunction.as_subject.reader_scripts import is_repeatable
+from fuzzfarm.targets.mysql.checks import rogue
+from fuzzfarm.targets.mysql.checks.client_session import ConnectOptions, Session
+from fuzzfarm.targets.mysql.checks.servers import hostile
+from fuzzfarm.targets.mysql.explaining.clients import connections
+from fuzzfarm.targets.mysql.explaining.clients.connections import CONNECT, Recorder, suppressing
+from fuzzfarm.targets.mysql.explaining.reducing import error_of, reduced
+from fuzzfarm.targets.mysql.inputs.dialog import HEADER_BYTES
+from fuzzfarm.targets.mysql.inputs.framing import PING
+from fuzzfarm.targets.mysql.interface import Implementation
+from fuzzfarm.targets.toolkit.explanations import Explanation, FailedCase
+from fuzzfarm.targets.toolkit.literals import literal
+from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.world.memory_network import Peer
+
+
+def explain(failed: FailedCase) -> Explanation:
+    """Return the shortest exchange in which the client leaks a secret or mixes up answers."""
+    violation, leaked = failed.violation, failed.facts
+    if violation is None or not isinstance(leaked, bytes | str) or not is_repeatable(violation):
+        return Explanation(function="pymysql.Connection")
+
+    def fails(other: bytes) -> bool:
+        found = error_of(rogue.check, other, failed.subject)
+        is_same = isinstance(found, Violation) and found.oracle == violation.oracle
+        return is_same and isinstance(found, Violation) and found.facts == leaked
+
+    data = reduced(failed.data, _simpler, fails)
+    recorder = _recorded(data, failed.subject)
+    if isinstance(leaked, bytes):
+        end = next(at for at, (_, sent) in enumerate(recorder.exchanged) if leaked in sent)
+        del recorder.exchanged[end:]
+    files = {rogue.secret_path(): "secret", rogue.allowed_path(): "allowed"}
+    special = {
+        b"\xfb" + path.encode(): f'b"\\xfb" + bytes(tmp_path / "{name}")'
+        for path, name in files.items()
+    }
+    options: dict[str, object] = {"password": rogue.PASSWORD}
+    options |= {"local_infile": True} if hostile.read(data).local_infile else {}
+    setting = connections.before_login(recorder.replies, options, special)
+    calls = [*_calls(recorder)]
+    if isinstance(leaked, str):
+        query = f"cursor.execute({literal(f'SELECT {leaked!r}')})"
+        earlier = [
+            suppressing("Exception", call, "cursor.fetchall()")
+            for call in calls[: calls.index(query)]
+        ]
+        start = [CONNECT, "cursor = connection.cursor()", *earlier]
+        markers = tuple(f"marker-{number}" for number in range(rogue.QUESTIONS))
+        others = literal([((other,),) for other in markers if other != leaked])
+        fetch = suppressing(
+            "pymysql.MySQLError", query, f"assert cursor.fetchall() not in {others}"
+        )
+        return Explanation(
+            function="pymysql.cursors.Cursor.execute",
+            expected=f"the row {leaked!r}, or an error",
+            script=setting.script([*start, query, "cursor.fetchall()"], [*start, fetch]),
+        )
+    start = [f'(tmp_path / "secret").write_bytes({literal(leaked)})'] * (leaked == rogue.SECRET)
+    if calls:
+        start += [CONNECT, "cursor = connection.cursor()"]
+    steps = [*start, *(suppressing("Exception", call) for call in calls or [CONNECT])]
+    return Explanation(
+        function="pymysql.cursors.Cursor.execute" if calls else "pymysql.Connection.connect",
+        expected=f"False, because the server must not receive {literal(leaked)}",
+        needs=(_request(recorder, leaked),),
+        script=setting.script(
+            [*steps, f"{literal(leaked)} in sent"],
+            [*steps, f"assert {literal(leaked)} not in sent"],
+        ),
+    )
+
+
+def _simpler(data: bytes) -> Iterator[bytes]:
+    options, *steps = hostile.tokens(data) or [b"\0"]
+    for flag in (hostile.OPTION_LOAD, hostile.OPTION_FILES):
+        yield b"".join([bytes([options[0] & ~flag]), *steps])
+    for index in range(len(steps)):
+        yield b"".join([options, *steps[:index]])
+        yield b"".join([options, *steps[:index], *steps[index + 1 :]])
+
+
+def _recorded(data: bytes, subject: Implementation) -> Recorder:
+    """Run the check again, and return the record of its connection."""
+    recorders: list[Recorder] = []
+
+    def connect(peer: Peer, options: ConnectOptions) -> Session:
+        assert subject.connect is not None, "the check has connected"
+        recorders.append(Recorder(peer))
+        return subject.connect(recorders[0], options)
+
+    error_of(rogue.check, data, dataclasses.replace(subject, connect=connect))
+    return recorders[0]
+
+
+def _calls(recorder: Recorder) -> Iterator[str]:
+    """Yield the call for each command of the application, which PyMySQL sends in one write."""
+    for payload in (data[HEADER_BYTES:] for is_reply, data in recorder.exchanged if not is_reply):
+        if payload == PING:
+            yield "connection.ping(reconnect=False)"
+        elif payload.startswith(b"\x03SELECT 'marker"):
+            yield f"cursor.execute({literal(payload[1:].decode())})"
+        elif payload.startswith(b"\x03LOAD DATA"):
+            yield """cursor.execute(f"LOAD DATA LOCAL INFILE '{tmp_path}/allowed' INTO TABLE t")"""
+
+
+def _request(recorder: Recorder, leaked: bytes) -> str:
+    """Name the request with which the server has obtained a secret."""
+    if leaked == rogue.SECRET:
+        return "a request for a file"
+    last = max(filter(None, hostile.PLUGINS), key=recorder.replies.rfind)
+    return f"a request for the plug-in {last.decode('ascii', 'replace')}"

@@ -1,0 +1,109 @@
+"""Explains the failures of the user's statement-ID parser."""
+
+from __future__ import annotations
+
+import itertools
+from collections.abc import Iterator
+from typing import Final
+
+from fuzzfarm.targets.frontends.pyfunction.as_subject.reader_scripts import is_repeatable
+from fuzzfarm.targets.frontends.pyfunction.as_subject.spelling import Spelling
+from fuzzfarm.targets.mysql.checks import statement_ids
+from fuzzfarm.targets.mysql.checks.parts import payloads_of
+from fuzzfarm.targets.mysql.checks.statement_ids import ID_END
+from fuzzfarm.targets.mysql.explaining import sources
+from fuzzfarm.targets.mysql.explaining.reducing import error_of, is_alike, reduced, shorter
+from fuzzfarm.targets.mysql.inputs.framing import AFTER_ID
+from fuzzfarm.targets.mysql.interface import Parts
+from fuzzfarm.targets.mysql.subjects.code import SAMPLE_ID
+from fuzzfarm.targets.mysql.subjects.shapes import IdParser
+from fuzzfarm.targets.toolkit import scripts
+from fuzzfarm.targets.toolkit.explanations import Assessment, Explanation, FailedCase, InputClass
+
+_IDS: Final = {
+    1: "",
+    0: "the ID 0",
+    1 << 7: "an ID of 128 or more",
+    1 << 8: "an ID of two bytes",
+    1 << 16: "an ID of three bytes",
+    1 << 24: "an ID of four bytes",
+    1 << 31: "an ID of 2**31 or more",
+}
+"""The IDs that an example prefers, each with the need that it shows."""
+
+
+def assess(failed: FailedCase) -> Assessment:
+    """Classify the payload. For this parser, one without a whole ID is malformed."""
+    payloads = [failed.facts] if isinstance(failed.facts, bytes) else payloads_of(failed.data)
+    is_valid = all(_id_in(one) is not None for one in payloads)
+    return Assessment(
+        InputClass.VALID if is_valid else InputClass.MALFORMED,
+        is_convincing=all(len(one) > 1 for one in payloads),
+    )
+
+
+def explain(failed: FailedCase, parts: Parts, shape: IdParser) -> Explanation:
+    """Return the call for the simplest payload that fails like the check's."""
+    spelling = Spelling.of(shape.code, failed.calls)
+    if not isinstance(payload := failed.attempt, bytes):
+        return Explanation(function=spelling.function)
+    if is_repeatable(failed.error):
+        payload = reduced(
+            payload,
+            lambda current: _simpler(current, shape.sample[0]),
+            lambda other: is_alike(error_of(statement_ids.require, other, parts), failed.error),
+        )
+    setting = scripts.Setting(spelling.imports)
+    call, number = spelling.call(sources.of_bytes(payload[shape.start :])), _id_in(payload)
+    if failed.violation is None and (number is None or not is_repeatable(failed.error)):
+        expected = "a statement ID, or a deliberate rejection"
+        script = scripts.raising(setting, call, failed.error, may_reject=True)
+    else:
+        usual = shape.code(shape.sample[shape.start :])
+        place = sources.place_of(usual, "result", lambda part: part == SAMPLE_ID) or "result"
+        expected, assertion = f"the statement ID {number}", f"{place} == {number}"
+        if number is None:
+            expected = "None or a rejection, because the payload has no whole statement ID"
+            assertion = (
+                f"{place} is None" if place == "result" else f"not result or {place} is None"
+            )
+        # An exception on an ID that the parser does not support may become a rejection.
+        may_reject = number is None or failed.violation is None
+        script = scripts.asserting(setting, {"result": call}, assertion, may_reject=may_reject)
+    needs = tuple(filter(None, _needs(payload, shape.sample[0])))
+    return Explanation(function=spelling.function, expected=expected, needs=needs, script=script)
+
+
+def _id_in(payload: bytes) -> int | None:
+    if len(payload) < ID_END or payload[0] not in AFTER_ID:
+        return None
+    return int.from_bytes(payload[1:ID_END], "little")
+
+
+def _simpler(payload: bytes, usual: int) -> Iterator[bytes]:
+    """Yield payloads that are closer to a whole command of the kind that the parser knows best."""
+    command, number = payload[:1], _id_in(payload)
+    if number is None:
+        whole = bytes([usual]) + SAMPLE_ID.to_bytes(4, "little")
+        if command and command[0] not in AFTER_ID:
+            yield from (whole + AFTER_ID[usual], command + whole[1:])
+        prefixes = (whole[:size] for size in range(ID_END - 1, 0, -1))
+        yield from itertools.takewhile(payload.__ne__, prefixes)
+        yield from shorter(payload) if len(payload) > ID_END else ()
+        return
+    yield bytes([usual]) + payload[1:ID_END] + AFTER_ID[usual]
+    yield payload[:ID_END] + AFTER_ID[payload[0]]
+    for other in itertools.takewhile(number.__ne__, _IDS):
+        yield command + other.to_bytes(4, "little") + payload[ID_END:]
+
+
+def _needs(payload: bytes, usual: int) -> Iterator[str]:
+    if (number := _id_in(payload)) is None:
+        is_other = payload and payload[0] not in AFTER_ID
+        yield "a command without an ID" if is_other else "a truncated command"
+        return
+    yield _IDS.get(number, "a certain ID")
+    if payload[0] != usual:
+        yield f"the command {payload[0]:#04x}"
+    if payload[ID_END:] != AFTER_ID[payload[0]]:
+        yield "unusual bytes after the ID"

@@ -1,0 +1,255 @@
+"""Explains the failures of the user's packet reader."""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+from collections.abc import Callable, Iterator, Sequence
+from typing import Final
+
+from fuzzfarm.targets.frontends.pyfunction.as_subject.reader_code import FedCode, StreamCode, Trace
+from fuzzfarm.targets.frontends.pyfunction.as_subject.reader_scripts import (
+    ReaderScripts,
+    is_repeatable,
+)
+from fuzzfarm.targets.mysql.checks import reading, rules
+from fuzzfarm.targets.mysql.explaining import sources, streams
+from fuzzfarm.targets.mysql.explaining.reducing import summary_of
+from fuzzfarm.targets.mysql.explaining.streams import FEW, PLAIN, Failure, Stream
+from fuzzfarm.targets.mysql.inputs import framing
+from fuzzfarm.targets.mysql.inputs.dialog import HEADER_BYTES, MAX_PAYLOAD
+from fuzzfarm.targets.mysql.inputs.framing import Packet
+from fuzzfarm.targets.mysql.interface import Parts
+from fuzzfarm.targets.mysql.subjects.shapes import PacketReader
+from fuzzfarm.targets.toolkit import scripts
+from fuzzfarm.targets.toolkit.contracts import ACCEPTS_VALID_INPUT
+from fuzzfarm.targets.toolkit.explanations import Assessment, Explanation, FailedCase, InputClass
+from fuzzfarm.targets.toolkit.literals import MOST_SEARCHED, literal
+from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.results import Reading
+from fuzzfarm.targets.toolkit.scripts import Script, Step
+
+MOST_QUOTED_BYTES: Final = 40
+
+
+def assess(failed: FailedCase, parts: Parts) -> Assessment:
+    """Classify a stream by its numbers and sizes. Only whole packets with payloads convince."""
+    limit = parts.features.max_payload_bytes
+    stream = Stream.of(framing.wire(failed.data, parts.numberings[0], limit), parts.numberings)
+    input_class = InputClass.VALID
+    if not stream.is_in_order or (failed.violation and failed.violation.rule == rules.REJECTS.name):
+        input_class = InputClass.MALFORMED
+    elif stream.longest_bytes >= MAX_PAYLOAD - 1 or 0 < limit < stream.longest_bytes:
+        input_class = InputClass.EXTREME
+    return Assessment(input_class, is_convincing=not stream.rest and stream.longest_bytes > 0)
+
+
+def explain(failed: FailedCase, parts: Parts, shape: PacketReader) -> Explanation:
+    """Return the calls for the simplest stream that fails like the check's."""
+    writer = ReaderScripts(shape.reader, shape.sample)
+    if not isinstance(chunks := failed.attempt, list):
+        return Explanation(function=writer.function)
+    failure = Failure(Stream.of(b"".join(chunks), parts.numberings), chunks, failed.error)
+    if is_repeatable(failed.error):
+        failure = streams.shrunk(failure, parts)
+    expected, script = _Finding(failure, parts, shape, writer).written()
+    return Explanation(
+        function=writer.function,
+        summary=summary_of(failure.error),
+        expected=expected,
+        needs=tuple(_needs(failure)) if is_repeatable(failed.error) else (),
+        script=script,
+    )
+
+
+def _needs(failure: Failure) -> Iterator[str]:
+    stream, error = failure.stream, failure.error
+    if isinstance(error, Violation) and error.rule not in (
+        rules.PACKETS.name,
+        ACCEPTS_VALID_INPUT.name,
+    ):
+        return  # each other rule is about one thing
+    if len(failure.chunks) > 1:
+        yield "a packet that arrives in pieces"
+    if stream.rest:
+        yield "a truncated packet"
+    if not stream.is_in_order:
+        yield "an unexpected sequence number"
+    if stream.longest_bytes >= MAX_PAYLOAD:
+        yield "a payload that continues in the next packet"
+        return
+    if len(stream.items) > 1:
+        yield "many packets" if len(stream.items) > FEW else "a second packet"
+    for payload in {item.payload for item in stream.items} - {PLAIN}:
+        if len(payload) > streams.SHORT_BYTES:
+            yield "a long payload"
+        else:
+            yield "a certain byte in the payload" if payload else "an empty payload"
+
+
+class _Finding:
+    """The writer of the expectation and the script for one failure."""
+
+    def __init__(
+        self, failure: Failure, parts: Parts, shape: PacketReader, writer: ReaderScripts
+    ) -> None:
+        self._failure, self._parts, self._shape, self._writer = failure, parts, shape, writer
+        self._packets, self._data = failure.stream.packets, b"".join(failure.chunks)
+        self._rule = failure.error.rule if isinstance(failure.error, Violation) else None
+        self._is_bulky = len(self._data) > MOST_SEARCHED or len(self._packets) > sources.MOST_LINES
+        self._may_reject = self._rule != ACCEPTS_VALID_INPUT.name and not reading.must_accept(
+            self._packets, failure.stream.rest, parts
+        )
+
+    def written(self) -> tuple[str, Script]:
+        """Return the right outcome in words, and the script."""
+        chunks, error = self._failure.chunks, self._failure.error
+        if self._rule == rules.BOUNDED_MEMORY.name:
+            call = self._writer.reading([self._data])
+            script = scripts.small_peak(self._writer.setting(), call, reading.PEAK_BYTES)
+            return f"little memory, because {_arrival(self._failure.stream.rest)}", script
+        if not is_repeatable(error):
+            return "packets or a rejection", self._raising(len(self._packets) + 1)
+        if isinstance(error, Violation) and isinstance(error.facts, reading.Surplus):
+            return self._withholding(error.facts.allowed)
+        if self._rule is None:
+            count = Trace.of(self._shape.reader, chunks).count
+            if self._may_reject or count >= len(self._packets):
+                return "packets, or a deliberate rejection", self._raising(count + 1)
+        return self._returning()
+
+    def _built(self, count: int) -> tuple[scripts.Setting, str]:
+        """Return the setting that builds a stream too long to quote, and the call that reads it."""
+        setting, chunks = self._writer.setting(), self._failure.chunks
+        statements = sources.of_stream("data", self._data)
+        arguments, size = "data", len(chunks[0])
+        if len(chunks) == 2:
+            arguments = f"data[:{size}], data[{size}:]"
+        elif len(chunks) > 2:
+            arguments = f"*(data[at : at + {size}] for at in range(0, len(data), {size}))"
+        definitions = [*setting.definitions, sources.PACKET]
+        setting = dataclasses.replace(setting, statements=statements, definitions=definitions)
+        return setting, self._writer.code.values_from(arguments, count)
+
+    def _raising(self, count: int) -> Script:
+        chunks, error = self._failure.chunks, self._failure.error
+        if self._is_bulky:
+            return scripts.raising(*self._built(count), error, may_reject=True)
+        script = self._writer.raising(chunks, error, may_reject=True)
+        if not isinstance(self._writer.code, StreamCode):
+            return script
+        # The call that fails may be the one that meets the end of the stream.
+        call = self._writer.code.values(chunks, count)
+        longer = scripts.raising(self._writer.setting(), call, error, may_reject=True)
+        return longer if script.is_recorded else dataclasses.replace(script, test=longer.test)
+
+    def _withholding(self, allowed: int) -> tuple[str, Script]:
+        stream = self._failure.stream
+        expected = "no further packet" if allowed else "no packet"
+        if self._rule == rules.MAX_PAYLOAD_BYTES.name:
+            limit = self._parts.features.max_payload_bytes
+            expected += f", because {stream.longest_bytes:,} bytes exceed the limit of {limit:,}"
+        elif self._rule == rules.REJECTS.name:
+            expected += ", because the sequence number is wrong"
+        elif stream.rest:
+            expected += f", because {_arrival(stream.rest)}"
+        if not self._is_bulky:
+            return expected, self._writer.withholding(
+                self._failure.chunks, allowed, may_reject=True
+            )
+        setting, call = self._built(allowed + 1)
+        assertion = f"not any(values[{allowed}:])"
+        shown = [f"sum(value is not None for value in {call})"]
+        results = {"values": call}
+        return expected, scripts.asserting(
+            setting, results, assertion, may_reject=True, shown=shown
+        )
+
+    def _returning(self) -> tuple[str, Script]:
+        chunks, found = self._failure.chunks, Reading(())
+        with contextlib.suppress(Exception):  # that is the failure to explain
+            found = self._shape.reader(chunks)
+        owed = reading.owed_packets(self._packets, found, self._parts.features)
+        is_about_numbers = self._rule == rules.SEQUENCE_NUMBERS.name
+        place, items = self._numbers(owed) if is_about_numbers else self._payloads(owed)
+        expected = _described(owed)
+        if is_about_numbers:
+            expected = f"the sequence number {owed[-1].number} for the last packet"
+        if self._is_bulky:
+            setting, call = self._built(len(owed))
+            listed = f"[{', '.join(items)}]"
+            shown = f"[len({place}) for value in {call} if value]"
+            if len(owed) > sources.MOST_LINES:
+                shown = f"{call}[-1]"
+                listed = f"[{items[0]}] * {len(items)}" if len(set(items)) == 1 else listed
+                if items == [str(n) for n in range(owed[0].number, owed[-1].number + 1)]:
+                    listed = f"list(range({owed[0].number}, {owed[-1].number + 1}))"
+            # Without `bool`, pytest would take minutes to print the difference.
+            assertion = f"bool([{place} for value in values] == {listed})"
+            return expected, scripts.asserting(
+                setting, {"values": call}, assertion, may_reject=self._may_reject, shown=[shown]
+            )
+        view = ""
+        if place != "value":
+            view = "number_of" if is_about_numbers else "payload_of"
+            self._writer.definitions.append(f"def {view}(value):\n    return {place}")
+        used = len(self._data) if len(owed) == 1 and not self._failure.stream.rest else None
+        script = self._writer.returning(
+            chunks, items, view=view, used=used, may_reject=self._may_reject
+        )
+        trace = Trace.of(self._shape.reader, chunks)
+        if (
+            len(chunks) == 1
+            and 0 < len(owed) <= trace.count
+            and not isinstance(self._writer.code, FedCode)
+        ):
+            # After a wrong length, further calls would only read garbage.
+            early = dataclasses.replace(trace, count=len(owed), has_failed=False)
+            steps = self._writer.code.session(chunks, early, len(owed))
+            script = dataclasses.replace(script, session=[*map(Step, steps)])
+        return expected, script
+
+    def _sample_values(self) -> Sequence[object]:
+        sample = self._shape.sample
+        return self._shape.reader([sample.first + sample.second]).values
+
+    def _payloads(self, owed: list[Packet]) -> tuple[str, list[str]]:
+        """Return the place of the payload in `value`, and what it must hold for each packet."""
+        value, last = self._sample_values()[-1], self._shape.last
+        # A reader may keep the header, or return the command byte on its own.
+        for start in (HEADER_BYTES, HEADER_BYTES + 1, 0):
+            if place := sources.place_of(value, "value", _equals(bytes(last)[start:])):
+                break
+        if not start:
+            place, start = f"{place or 'value'}[{HEADER_BYTES}:]", HEADER_BYTES
+        payloads = (packet.payload[start - HEADER_BYTES :] for packet in owed)
+        return place or "value", [*map(sources.of_bytes, payloads)]
+
+    def _numbers(self, owed: list[Packet]) -> tuple[str, list[str]]:
+        """Return the place of the sequence number in `value`, and each packet's number."""
+        place = sources.place_of(
+            self._sample_values()[-1], "value", _equals(self._shape.last.number)
+        )
+        return place or "value[0]", [str(packet.number) for packet in owed]
+
+
+def _equals(wanted: object) -> Callable[[object], bool]:
+    return lambda part: not isinstance(part, bool) and part == wanted
+
+
+def _arrival(rest: bytes) -> str:
+    """Describe a truncated packet by the length that it declares."""
+    if len(rest) < HEADER_BYTES:
+        return f"only {len(rest)} of the {HEADER_BYTES} bytes of the header have arrived"
+    declared, arrived = int.from_bytes(rest[:3], "little"), len(rest) - HEADER_BYTES
+    return f"the header declares {declared:,} bytes, but the stream ends after {arrived:,}"
+
+
+def _described(owed: list[Packet]) -> str:
+    if len(owed) > FEW:
+        return f"all {len(owed)} packets"
+    sizes = " and ".join(f"{len(packet.payload):,}" for packet in owed)
+    what = "the payload" if len(owed) == 1 else "the payloads"
+    if all(len(packet.payload) <= MOST_QUOTED_BYTES for packet in owed):
+        what += " " + " and ".join(literal(packet.payload) for packet in owed)
+    return f"{what}, with the declared length {sizes}" if owed else "no packet"

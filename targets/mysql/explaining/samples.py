@@ -1,0 +1,88 @@
+"""Writes the call on which the user's code has lost its saved shape, with the right answer."""
+
+from __future__ import annotations
+
+import ast
+import re
+
+from fuzzfarm.targets.frontends.pyfunction.as_subject import reader_samples
+from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
+from fuzzfarm.targets.frontends.pyfunction.as_subject.spelling import Spelling
+from fuzzfarm.targets.mysql.inputs.framing import AFTER_ID, EXECUTE, Numbering
+from fuzzfarm.targets.mysql.subjects.code import (
+    FIRST,
+    ID_SHAPES,
+    READS,
+    SAMPLE_ID,
+    SECOND,
+    STATEMENT_FORMS,
+    WRITES,
+    sample_of,
+)
+from fuzzfarm.targets.toolkit import scripts
+from fuzzfarm.targets.toolkit.calls import Ending
+from fuzzfarm.targets.toolkit.contracts import BrokenSampleError
+from fuzzfarm.targets.toolkit.explanations import Explanation
+from fuzzfarm.targets.toolkit.literals import literal
+from fuzzfarm.targets.toolkit.scripts import Script, Setting
+
+
+def explain(code: Code, broken: BrokenSampleError) -> Explanation | None:
+    """Return the plain call of the shape, unless its name leaves the call or the answer open."""
+    spelling = Spelling.of(code, broken.calls)
+    setting = reader_samples.setting_of(spelling)
+    if broken.shape in ID_SHAPES:
+        found = _of_id_parser(broken, spelling, setting)
+    elif broken.shape.startswith("classify("):
+        found = _of_classifier(broken, spelling, setting)
+    else:
+        found = None if broken.trait else _of_reader(code, broken.shape, spelling)
+    if found is None:
+        return None
+    return Explanation(function=spelling.function, expected=found[0], script=found[1])
+
+
+def _of_id_parser(
+    broken: BrokenSampleError, spelling: Spelling, setting: Setting
+) -> tuple[str, Script] | None:
+    last = broken.calls[-1] if broken.calls else None
+    payload = bytes([EXECUTE]) + SAMPLE_ID.to_bytes(4, "little") + AFTER_ID[EXECUTE]
+    call = spelling.call(literal(payload[ID_SHAPES.index(broken.shape) :]))
+    is_number = last is not None and last.ending is Ending.RESULT and type(last.value) is int
+    assertion = f"{SAMPLE_ID:#010x} {'== result' if is_number else 'in data_in(result)'}"
+    return f"the statement ID {SAMPLE_ID}", scripts.asserting(setting, {"result": call}, assertion)
+
+
+def _of_classifier(
+    broken: BrokenSampleError, spelling: Spelling, setting: Setting
+) -> tuple[str, Script] | None:
+    name, _, label = broken.shape.removesuffix(" for a read").partition(" -> ")
+    if name not in STATEMENT_FORMS:
+        return None
+    read, write = (spelling.call(literal(STATEMENT_FORMS[name](one[0]))) for one in (READS, WRITES))
+    try:
+        assertion = f"read == {literal(ast.literal_eval(label))} != write"
+    except (SyntaxError, ValueError):
+        if not re.fullmatch(r"\w+\.\w+", label):  # only a member of an enum is shown like that
+            return None
+        assertion = f"read.name == {literal(label.partition('.')[2])} != write.name"
+    script = scripts.asserting(setting, {"read": read, "write": write}, assertion)
+    return f"{label} for the read, and another label for the write", script
+
+
+def _of_reader(code: Code, shape: str, spelling: Spelling) -> tuple[str, Script] | None:
+    numbering = next(
+        (one for one in Numbering if one in code.contract.provides), Numbering.EXCHANGE
+    )
+    sample = sample_of(numbering)
+    call = reader_samples.call_of(shape, spelling, sample)
+    if call is None:
+        return None
+    owed = [(sample.first, FIRST), (sample.second, SECOND)][: call.messages]
+    # A reader may keep the header, or return the command byte on its own.
+    conditions = (
+        f"any(item in found for item in {literal((payload, payload[1:], packet))})"
+        for packet, payload in owed
+    )
+    script = call.script([*conditions])
+    return " and ".join(f"the payload {literal(payload)}" for _, payload in owed), script

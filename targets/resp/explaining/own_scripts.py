@@ -1,0 +1,328 @@
+"""Writes the script for a stream on which the user's parser fails."""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from fuzzfarm.targets.frontends.pyfunction.as_subject.reader_code import StreamCode
+from fuzzfarm.targets.frontends.pyfunction.as_subject.reader_scripts import (
+    ReaderScripts,
+    is_repeatable,
+)
+from fuzzfarm.targets.frontends.pyfunction.as_subject.value_code import part_sources, source_of
+from fuzzfarm.targets.resp.checks import demands, rules, signatures
+from fuzzfarm.targets.resp.checks.demands import VALID, Demand, FrameDemand
+from fuzzfarm.targets.resp.checks.representation import as_bytes, body_of, holds, is_text, leaves
+from fuzzfarm.targets.resp.checks.roundtrip import LookAlikes
+from fuzzfarm.targets.resp.checks.specification import AGGREGATES, ERRORS, NULLS, Message, Node
+from fuzzfarm.targets.resp.explaining import value_sources, wording
+from fuzzfarm.targets.resp.explaining.edits import Stream, scalar
+from fuzzfarm.targets.resp.explaining.wording import Finding
+from fuzzfarm.targets.resp.inputs.samples import ONE_ELEMENT, SAMPLES
+from fuzzfarm.targets.resp.interface import Implementation
+from fuzzfarm.targets.resp.subjects.code import SAMPLE
+from fuzzfarm.targets.toolkit import scripts
+from fuzzfarm.targets.toolkit.contracts import ACCEPTS_VALID_INPUT
+from fuzzfarm.targets.toolkit.literals import literal
+from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.scripts import Setting
+from fuzzfarm.targets.toolkit.values import parts
+
+MOST_CONDITIONS: Final = 3
+MOST_NODES: Final = 8
+_MARKERS: Final = {**dict.fromkeys("+$", b"marker"), **dict.fromkeys(":(", b"4711"), ",": b"47.25"}
+"""For each type, data that shows where a parser puts a scalar."""
+_DATA_IN: Final = """\
+def data_in(value):
+    if isinstance(value, (bytes, bytearray, memoryview, str, numbers.Number)):
+        return [value]
+    parts = [*value.items()] if isinstance(value, dict) else value
+    if not isinstance(parts, (list, tuple, set, frozenset)):
+        names = [*getattr(value, "__dict__", ()), *getattr(value, "__slots__", ())]
+        parts = [getattr(value, name, ()) for name in ("args", *names) if name[-1] != "_"]
+    return [item for part in parts for item in data_in(part)]"""
+_IMPORTS: Final = ("import numbers", "import pickle")
+
+
+class OwnScripts:
+    """The writer of scripts for the user's parser."""
+
+    def __init__(self, subject: Implementation) -> None:
+        """Take a subject that has a reader."""
+        assert subject.reader is not None, "only the user's parser has one"
+        self._subject, self._writer = subject, ReaderScripts(subject.reader, SAMPLE)
+        self._writer.definitions.append(_DATA_IN)
+        self._writer.code.imports += _IMPORTS
+        self.function = self._writer.function
+
+    def setting(self) -> Setting:
+        """Return the imports and the definitions."""
+        return self._writer.setting()
+
+    def reading(self, arguments: str, count: int | str) -> str:
+        """Return an expression that reads chunks, which are given as source code."""
+        return self._writer.code.values_from(arguments, count)
+
+    def buffers(self, chunks: Sequence[bytes]) -> list[bytes]:
+        """Return the argument of each call, if the parser is a function without a state."""
+        return self._writer.buffers(chunks)
+
+    def for_look_alikes(self, pair: LookAlikes) -> Finding:
+        """Return the finding for two frames that give the same value."""
+        first, second = (self._writer.code.values([one], 1) for one in (pair.first, pair.second))
+        assertion = "first != second"
+        if not self._subject.style.is_plain:  # the classes may have no `__eq__`
+            assertion = "pickle.dumps(first) != pickle.dumps(second)"
+        shown = [*self._writer.session([pair.first], 1), *self._writer.session([pair.second], 1)]
+        results = {"first": first, "second": second}
+        script = scripts.asserting(self.setting(), results, assertion, shown=shown)
+        return Finding(f"different values for {pair.description}", script)
+
+    def for_stream(self, chunks: Sequence[bytes], error: BaseException) -> Finding:
+        """Return the finding for chunks that cause an error."""
+        subject, writer = self._subject, self._writer
+        frames = demands.frames(b"".join(chunks), subject.features, subject.style)
+        count = next((at for at, one in enumerate(frames) if one.demand not in VALID), len(frames))
+        rule = error.broken if isinstance(error, Violation) else None
+        owed = {frame.demand for frame in frames}
+        may_reject = not owed <= {Demand.RETURN, Demand.WAIT} and rule is not ACCEPTS_VALID_INPUT
+        if not isinstance(error, Violation):
+            is_cut = count < len(frames) and isinstance(writer.code, StreamCode)
+            if may_reject or is_cut or not is_repeatable(error):
+                is_optional = may_reject or is_cut
+                script = writer.raising(chunks, error, may_reject=is_optional)
+                return Finding(wording.no_accident(may_reject=may_reject), script)
+        if rule is rules.RETURNS:
+            return self._for_classes(chunks, frames[0].message)
+        if count == len(frames) or (isinstance(error, Violation) and error.facts is not None):
+            return self._for_values(chunks, frames[:count], error, may_reject=may_reject)
+        last = frames[count]
+        if last.demand is Demand.REJECT or rule is rules.FAILS_FAST:
+            return Finding("an error, without a wait for more bytes", writer.rejecting(chunks))
+        is_free = last.demand in (Demand.NO_DATA, Demand.NOTHING)
+        if rule is rules.BYTES_USED and is_free and (within := writer.staying_within(chunks)):
+            return Finding("an error, or a count of bytes that the buffer has", within)
+        if last.demand is Demand.NO_DATA and last.message.is_complete:
+            return self._for_negative_length(chunks, last.message, count)
+        if last.demand is Demand.NOTHING and count:  # the failure is in an earlier frame
+            return self._for_values(chunks, frames[:count], error, may_reject=True)
+        script = writer.withholding(chunks, count, may_reject=may_reject)
+        is_incomplete = last.rule is rules.WAITS
+        return Finding(wording.no_value(count, waits=is_incomplete, may_reject=may_reject), script)
+
+    def _for_values(
+        self,
+        chunks: Sequence[bytes],
+        frames: list[FrameDemand],
+        error: BaseException,
+        *,
+        may_reject: bool,
+    ) -> Finding:
+        messages = [frame.message for frame in frames]
+        try:
+            values = [
+                literal(value_sources.own_value(self._subject, one.nodes[0], one.nodes))
+                for one in messages
+            ]
+        except value_sources.NotPlainError:
+            return self._for_data(chunks, messages, error, may_reject=may_reject)
+        used = len(messages[0].data) if len(messages) == 1 else None
+        script = self._writer.returning(chunks, values, used=used, may_reject=may_reject)
+        return Finding(wording.values(values, used), script)
+
+    def _for_data(
+        self,
+        chunks: Sequence[bytes],
+        messages: list[Message],
+        error: BaseException,
+        *,
+        may_reject: bool,
+    ) -> Finding:
+        """Return the finding for values in the parser's own classes, which have no literal."""
+        wrong = error.facts if isinstance(error, Violation) else None
+        nodes = [wrong] if isinstance(wrong, Node) else [n for one in messages for n in one.nodes]
+        stream = Stream(messages)
+        places = (self._is_in_place(stream, node) for node in nodes[:MOST_NODES])
+        conditions = [*filter(None, places)][:MOST_CONDITIONS]
+        if isinstance(wrong, Node) and (order := self._is_in_order(stream, wrong)):
+            conditions = [order]
+        elif not conditions and (isinstance(wrong, Node) or nodes[0].form in ERRORS):
+            conditions = [*filter(None, map(self._has_data, nodes[:1]))]
+        expected = wording.described(messages)
+        if nodes[0].form in self._subject.style.raised and conditions and len(messages) == 1:
+            call = self._writer.code.values(chunks, 1)
+            test = ["try:", f"    values = {call}", "except Exception as error:"]
+            test += ["    values = [error]", f"assert {conditions[0]}"]
+            return Finding(expected, self.setting().script(self._writer.session(chunks, 1), test))
+        if isinstance(wrong, Node) and not conditions:
+            conditions = [*self._has_structure(messages, wrong)]
+        assertion = " and ".join([f"len(values) == {len(messages)}", *conditions])
+        is_first = isinstance(wrong, Node) and len(messages) == 1
+        script = self._writer.asserting(
+            chunks, assertion, len(messages), may_reject=may_reject, is_about_first=is_first
+        )
+        if not isinstance(wrong, Node) and len(chunks) == 1:
+            script = self._with_next_frame(script, chunks[0], len(messages), conditions, may_reject)
+        return Finding(expected, script)
+
+    def _with_next_frame(
+        self,
+        script: scripts.Script,
+        stream: bytes,
+        count: int,
+        conditions: list[str],
+        may_reject: bool,
+    ) -> scripts.Script:
+        """Return a script whose test also has a next frame, which reveals a wrong end."""
+        assertion = " and ".join([f"len(values) == {count + 1}", *conditions])
+        chunks = [stream + SAMPLE.second]
+        longer = self._writer.asserting(chunks, assertion, count + 1, may_reject=may_reject)
+        return dataclasses.replace(script, test=longer.test)
+
+    def _is_in_place(self, stream: Stream, node: Node) -> str:
+        """Return the condition that a scalar is where the parser puts other data of its type."""
+        own = next((other for other in stream.nodes if _is_among(node, [other])), None)
+        if own is None or node.form not in _MARKERS or node.data in self._subject.style.constants:
+            return ""
+        marker = _MARKERS[node.form]
+        values = [*self._values([stream.replacing(own, scalar(node.form, marker))])]
+        converters = (bytes, bytes.decode, value_sources.USUAL[node.form])
+        for convert in converters if is_text(node.data) else converters[:1]:
+            if source := source_of(convert(marker), values, "values"):
+                return f"{source} == {literal(convert(node.data))}"
+        return ""
+
+    def _is_in_order(self, stream: Stream, wrong: Node) -> str:
+        """Return the condition on the order of the data, if the wrong scalar is only misplaced."""
+        found, style = leaves(self._values([stream.data])), self._subject.style
+        scalars = [node for node in stream.nodes if node.form not in AGGREGATES | NULLS]
+        held = [[leaf for leaf in found if holds(leaf, node, style)][:1] for node in scalars]
+        wanted = [leaf for leaves_of_node in held for leaf in leaves_of_node]
+        if not (_is_among(wrong, scalars) and all(held)):
+            return ""
+        if [leaf for leaf in found if leaf in wanted] == wanted:
+            return ""
+        source = literal(wanted)
+        return f"[item for item in data_in(values) if item in {source}] == {source}"
+
+    def _has_data(self, node: Node) -> str:
+        """Return the condition that `values` holds the data of a scalar, in any usual class."""
+        body = body_of(node)
+        if node.form in AGGREGATES or node.form in NULLS:
+            return ""
+        if node.form in ERRORS:
+            text = body.decode("latin-1")
+            is_quotable = body and body.isascii() and repr(text)[1:-1] == text
+            has_repr = " at 0x" not in repr(self._values([SAMPLES[node.form].frame]))
+            shown = "repr(values)" if has_repr else "repr(data_in(values))"
+            return f"{literal(text)} in {shown}" if is_quotable else ""
+        if node.form == "+" and body.strip() in self._subject.style.constants:
+            return ""
+        forms: list[object] = [body, node.data]
+        forms += [text.decode() for text in (body, node.data) if is_text(text)]
+        if node.form in ":(,#":
+            forms.insert(0, value_sources.USUAL[node.form](body))
+        if not is_text(body):
+            if not (self._subject.style.keeps_bytes and node.form == "$"):
+                return ""
+            forms += (body.decode("latin-1"), body.decode("utf-8", "surrogateescape"))
+        # The sample shows the class, which a fix keeps.
+        usual = {type(leaf) for leaf in leaves(self._values([SAMPLES[node.form].frame]))}
+        likely = [form for form in dict.fromkeys(forms) if type(form) in usual]
+        if not likely and node.form in ":(,":  # such as a Decimal
+            return f"{literal(body.decode())} in map(str, data_in(values))"
+        likely = likely or [*dict.fromkeys(forms)]
+        if len(likely) == 1:
+            return f"{literal(likely[0])} in data_in(values)"
+        return f"any(item in {literal(tuple(likely))} for item in data_in(values))"
+
+    def _has_structure(self, messages: list[Message], wrong: Node) -> Iterator[str]:
+        """Yield the conditions for a null or an aggregate that a parser has got wrong."""
+        index = next(at for at, one in enumerate(messages) if _is_among(wrong, one.nodes))
+        values = self._values([b"".join(one.data for one in messages)])
+        if index >= len(values):
+            return
+        node, value, source = messages[index].nodes[0], values[index], f"values[{index}]"
+        while layout := self._subject.style.layouts.get((node.form, node.depth > 0)):
+            path, has_pairs = layout
+            for step in path:
+                if step >= len(parts(value)):
+                    yield f"type({source}).__name__ != {literal(type(value).__name__)}"
+                    return
+                value, source = parts(value)[step], part_sources(value, source)[step]
+            if _is_among(wrong, [node]):
+                pairs = has_pairs is not False
+                yield f"len({source}) == {len(node.children) // (2 if pairs else 1)}"
+                return
+            step = next(at for at, child in enumerate(node.children) if _contains(child, wrong))
+            if has_pairs or step >= len(parts(value)):
+                return
+            node = node.children[step]
+            value, source = parts(value)[step], part_sources(value, source)[step]
+        if _is_among(wrong, [node]) and (usual := self._subject.style.null_classes.get(node.form)):
+            yield f"type({source}).__name__ == {literal(usual.__name__)}"
+
+    def _for_negative_length(self, chunks: Sequence[bytes], frame: Message, count: int) -> Finding:
+        found = leaves(self._values(chunks)[count : count + 1])
+        own = {*self._subject.style.tags, b"", *(node.data for node in frame.nodes)}
+        surplus = [leaf for leaf in found if as_bytes(leaf) not in own]
+        value = f"data_in(values[{count}:{count + 1}])"
+        assertion = (
+            f"{literal(surplus[0])} not in {value}" if surplus else f"len({value}) < {len(found)}"
+        )
+        if (
+            surplus
+            and self._subject.style.is_plain
+            and len(frame.nodes) == frame.nodes[-1].depth + 1
+        ):
+            assertion = f"not any({value})"
+        script = self._writer.asserting(
+            chunks, assertion, count + 1, may_reject=True, is_about_first=not count
+        )
+        return Finding("an error, or no data for the negative length", script)
+
+    def _for_classes(self, chunks: Sequence[bytes], frame: Message) -> Finding:
+        """Return the finding for a sample that has other classes than the declared ones."""
+        name = next(sample.name for sample in SAMPLES.values() if sample.frame == frame.data)
+        words = (word.partition(signatures.AS) for word in self._subject.features.returns)
+        declared = next(classes for kind, _, classes in words if kind == name)
+        outer, _, inner = declared.partition(" with ")[0].partition(" of ")
+        node, value, source = frame.nodes[0], self._values(chunks)[0], "values[0]"
+        layout = self._subject.style.layouts.get(("*", False))
+        if frame.data.startswith(ONE_ELEMENT) and layout:
+            node = node.children[0]
+            for step in (*layout[0], 0):
+                value, source = parts(value)[step], part_sources(value, source)[step]
+        conditions = {
+            "None": f"{source} is None",
+            "exception": f"isinstance({source}, BaseException)",
+            "object": f'type({source}).__module__ != "builtins"',
+        }
+        owed = [conditions.get(outer, f"type({source}) is {outer}")]
+        if inner in ("bytes", "str", "int", "float", "bool"):
+            owed.append(f"{inner} in map(type, data_in({source}))")
+        prefix = (
+            node.data.removesuffix(body_of(node))[:-1].decode() if node.form != "|" else "FIRST"
+        )
+        if prefix:
+            word = "in" if " with " in declared else "not in"
+            owed.append(f"{literal(prefix)} {word} str(data_in({source}))")
+        script = self._writer.asserting(chunks, " and ".join(owed), 1)
+        return Finding(f"the {name} as {declared}", script)
+
+    def _values(self, chunks: Sequence[bytes]) -> tuple[object, ...]:
+        assert self._subject.reader is not None, "only the user's parser has one"
+        try:
+            return self._subject.reader(chunks).values
+        except Exception:  # another bug of the parser must not hide this one
+            return ()
+
+
+def _is_among(node: Node, nodes: Sequence[Node]) -> bool:
+    return any(other.start == node.start and other.form == node.form for other in nodes)
+
+
+def _contains(node: Node, wrong: Node) -> bool:
+    return _is_among(wrong, [node]) or any(_contains(child, wrong) for child in node.children)

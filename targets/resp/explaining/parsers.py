@@ -1,0 +1,129 @@
+"""Assesses and explains the failures of the checks that send a stream to a parser."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from fuzzfarm.targets.frontends.pyfunction.as_subject.reader_scripts import is_repeatable
+from fuzzfarm.targets.resp.checks import rules, validity
+from fuzzfarm.targets.resp.checks.differential import Disagreement
+from fuzzfarm.targets.resp.checks.resource_bounds import Excess
+from fuzzfarm.targets.resp.checks.roundtrip import LookAlikes
+from fuzzfarm.targets.resp.explaining import classes, costs, judging, needs
+from fuzzfarm.targets.resp.explaining.edits import Stream
+from fuzzfarm.targets.resp.explaining.judging import Failure
+from fuzzfarm.targets.resp.explaining.libraries import library_of
+from fuzzfarm.targets.resp.explaining.library_scripts import LibraryScripts
+from fuzzfarm.targets.resp.explaining.own_scripts import OwnScripts
+from fuzzfarm.targets.resp.explaining.reducing import Reducer
+from fuzzfarm.targets.resp.inputs.samples import SIZED
+from fuzzfarm.targets.resp.interface import Implementation, Sent
+from fuzzfarm.targets.toolkit.explanations import Assessment, Explanation, FailedCase, InputClass
+from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.rules import Severity
+
+_ON_VALID_FRAMES: Final = (rules.VALUES, rules.WAITS, rules.RETURNS)
+"""The rules that a malformed frame later in the stream has no part in breaking."""
+_WITH_FIXED_INPUT: Final = (rules.RETURNS, rules.ERROR_TEXTS)
+
+
+def assess(failed: FailedCase) -> Assessment:
+    """Classify the frames up to the one that has failed."""
+    subject, facts = failed.subject, failed.facts
+    rule = judging.family(failed.violation, subject) if failed.violation else None
+    if rule is not None and rule.severity is Severity.RESOURCES:
+        return Assessment(InputClass.EXTREME, rule)
+    if judging.is_about_malformed_input(rule):
+        return Assessment(InputClass.MALFORMED, rule)
+    input_class = _class_of_input(failed)
+    if rule is rules.VALUES and input_class is InputClass.MALFORMED:  # a wrong count of bytes
+        frames = validity.frames_for(subject, failed.data)
+        is_negative = any(map(judging.has_negative_length, frames))
+        return Assessment(input_class, rules.NEGATIVE_LENGTHS if is_negative else None)
+    if rule is rules.VALUES and subject.is_exact:
+        # A library that fails loudly, or on a whole type, does less harm than one that corrupts.
+        return Assessment(input_class, rule, isinstance(facts, Disagreement) and facts.is_silent)
+    return Assessment(input_class, rule)
+
+
+def _class_of_input(failed: FailedCase) -> InputClass:
+    subject: Implementation = failed.subject
+    if failed.check == "roundtrip":  # the input only stands for valid frames
+        is_sized = failed.data.decode("latin-1") in SIZED
+        return InputClass.EXTREME if is_sized else InputClass.VALID
+    data = (
+        failed.data[failed.facts.place] if isinstance(failed.facts, Disagreement) else failed.data
+    )
+    found = []
+    for mode in (subject, *subject.variants):
+        frames = validity.frames_for(mode, data)
+        if failed.violation and failed.violation.broken in _ON_VALID_FRAMES:
+            frames = [frame for frame in frames if classes.is_valid_for(mode, frame)]
+        found.append(classes.of_frames(mode, frames))
+    return min(found, key=classes.rank)
+
+
+def explain(failed: FailedCase) -> Explanation | None:
+    """Reduce the stream that has failed, and write it as calls."""
+    sent, facts = failed.attempt, failed.facts
+    if not isinstance(sent, Sent) or (writer := _writer(sent)) is None:
+        return None
+    if isinstance(facts, Excess):
+        return costs.explain(sent, failed.data, facts, writer)
+    if isinstance(facts, LookAlikes) and isinstance(writer, OwnScripts):
+        expected, script = writer.for_look_alikes(facts)
+        need = needs.NULL if b"-1" in facts.first else needs.NESTING
+        return Explanation(
+            function=writer.function, expected=expected, needs=(need,), script=script
+        )
+    reducer = _reducer(sent, failed.error)
+    if reducer is None:
+        chunks, error = sent.chunks, failed.error
+        stream = Stream(validity.frames_for(sent.subject, b"".join(chunks)))
+        found = needs.evident_needs(sent.subject, stream)
+        if failed.violation and failed.violation.broken is rules.RETURNS:
+            found = (needs.type_name(stream.nodes[-1 if len(stream.nodes) == 2 else 0]),)
+    else:
+        reducer.reduce()
+        found = needs.needs_of(reducer)
+        # A function without a state has gone wrong in one call, and other parsers in one chunk.
+        shorter = [[buffer] for buffer in writer.buffers(reducer.chunks)] or [reducer.chunks[:-1]]
+        if len(reducer.chunks) > 1:
+            any(map(reducer.take, shorter))
+        chunks, error = reducer.chunks, reducer.failure.error
+        writer = _writer(Sent(sent.subject, chunks)) or writer
+    expected, script = writer.for_stream(chunks, error)
+    return Explanation(
+        function=writer.function,
+        summary=error.summary if reducer and isinstance(error, Violation) else "",
+        expected=expected,
+        needs=found,
+        script=script,
+    )
+
+
+def _writer(sent: Sent) -> OwnScripts | LibraryScripts | None:
+    if sent.subject.reader is not None:
+        return OwnScripts(sent.subject)
+    frames = validity.frames_for(sent.subject, b"".join(sent.chunks))
+    library = library_of(sent.subject, has_push=any(one.data[:1] == b">" for one in frames))
+    return None if library is None else LibraryScripts(sent.subject, library)
+
+
+def _reducer(sent: Sent, error: BaseException) -> Reducer | None:
+    """Return a reducer for the chunks, unless their failure cannot be judged again."""
+    if not is_repeatable(error):
+        return None
+    original = Failure.of(error, sent.subject)
+    if original.kind in _WITH_FIXED_INPUT:
+        return None
+    stream, facts = b"".join(sent.chunks), getattr(error, "facts", None)
+    # If splitting makes a difference, either of the two outcomes may be the wrong one.
+    candidates = [sent.chunks, [stream]]
+    if isinstance(facts, Disagreement):  # an earlier frame may have a flaw that both overlook
+        candidates.insert(0, [stream[facts.place.start :]])
+    for chunks in candidates:
+        failure = judging.failure_of(sent.subject, chunks)
+        if failure is not None and failure.kind == original.kind:
+            return Reducer(sent.subject, chunks, failure)
+    return None

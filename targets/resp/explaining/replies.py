@@ -1,0 +1,183 @@
+"""Explains the failures of `replies` as calls of a redis-py client that gets a fixed reply."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from fuzzfarm.targets.resp.explaining.libraries import parser_class
+from fuzzfarm.targets.resp.subjects.redis_py import replies
+from fuzzfarm.targets.resp.subjects.redis_py.clients import Clients, Way
+from fuzzfarm.targets.resp.subjects.redis_py.replies import Asked, Case, Difference, Loss
+from fuzzfarm.targets.toolkit import scripts
+from fuzzfarm.targets.toolkit.explanations import Assessment, Explanation, FailedCase
+from fuzzfarm.targets.toolkit.literals import literal
+from fuzzfarm.targets.toolkit.outcomes import of_value
+from fuzzfarm.targets.toolkit.scripts import Script, Setting
+from fuzzfarm.targets.toolkit.values import flattened
+
+_BLOCKING: Final = """\
+def client_for(replies, **options):
+    pool, data = redis.ConnectionPool(**options), io.BytesIO(replies)
+    connection = pool.make_connection()
+    connection._connect = Mock(side_effect=OSError)  # there is no server
+    connection._sock = Mock(recv=data.read, recv_into=data.readinto)
+    connection._parser.on_connect(connection)
+    pool.get_connection, pool.release = Mock(return_value=connection), Mock()
+    return redis.Redis(connection_pool=pool)"""
+_ASYNC: Final = """\
+async def ask(call, replies, **options):
+    pool = redis.asyncio.ConnectionPool(**options)
+    connection = pool.make_connection()
+    connection._connect = AsyncMock(side_effect=OSError)  # there is no server
+    connection._reader, connection._writer = asyncio.StreamReader(), Mock(drain=AsyncMock())
+    connection._reader.feed_data(replies)
+    connection._parser.on_connect(connection)
+    connection.disconnect = AsyncMock()
+    pool.get_connection, pool.release = AsyncMock(return_value=connection), AsyncMock()
+    value = await call(redis.asyncio.Redis(connection_pool=pool))
+    connection._writer = None
+    return value"""
+_IMPORTS: Final = (
+    *(f"import {module}" for module in ("asyncio", "io", "redis")),
+    "from unittest.mock import AsyncMock",
+    "from unittest.mock import Mock",
+    "from redis._parsers.commands import CommandsParser",
+)
+
+
+def assess(failed: FailedCase) -> Assessment:
+    """Return the assessment. Every reply is valid, but another presentation of it loses nothing."""
+    return Assessment(is_convincing=not isinstance(failed.facts, Difference))
+
+
+def explain(failed: FailedCase) -> Explanation | None:
+    """Return the call of the client method that has failed."""
+    facts = failed.facts or failed.attempt
+    if not isinstance(facts, Asked | Loss | Difference):
+        return None
+    writer, exchange = _Writer(failed.subject, facts.case), facts.case.exchange
+    needs = ["an error reply" if facts.case.error else f"a reply to {facts.case.name}"]
+    if isinstance(facts, Difference):
+        expected, script = writer.for_difference(facts)
+        if failed.violation is not None:
+            expected += f", but {failed.violation.detail}"
+        if _differs_in_number(facts):  # all commands with scores share their conversions
+            needs = ["a number as text"]
+        needs.append(_change(facts.left.way, facts.right.way))
+    elif isinstance(facts, Loss):
+        expected, script = writer.for_loss(facts)
+    else:
+        expected, script = writer.for_error(facts)
+    function = f"redis.Redis.{exchange.method}"
+    if exchange.read is not None:
+        function = f"redis._parsers.commands.CommandsParser.{exchange.read_as.split('.')[1]}"
+    return Explanation(
+        function=function.partition("(")[0],
+        summary=failed.violation.summary.rpartition(": ")[2] if failed.violation else "",
+        expected=expected,
+        needs=tuple(needs),
+        script=script if writer.is_faithful else None,
+    )
+
+
+def _differs_in_number(difference: Difference) -> bool:
+    """Return whether the first items in which two values differ are both numbers as text."""
+    pairs = zip(flattened(difference.left.value), flattened(difference.right.value), strict=False)
+    first = next((pair for pair in pairs if pair[0] != pair[1]), ())
+    texts = [item for item in first if isinstance(item, bytes | str)]
+    try:
+        return len([*map(float, texts)]) == 2
+    except ValueError:
+        return False
+
+
+def _change(left: Way, right: Way) -> str:
+    """Name the difference between two clients."""
+    changed = (
+        name for key, name in replies.STEPS.items() if getattr(left, key) != getattr(right, key)
+    )
+    if left.protocol != right.protocol:
+        return "unified responses" if right.unified else "the default protocol"
+    return next(changed, "a push")
+
+
+class _Writer:
+    """The writer of the calls for one command and its reply."""
+
+    def __init__(self, clients: Clients, case: Case) -> None:
+        self._clients, self._case = clients, case
+        self._imports = [*_IMPORTS]
+        self.is_faithful = True
+        """Whether the calls so far are those that the check has made."""
+
+    def _setting(self) -> Setting:
+        return Setting(self._imports, (), (_BLOCKING, _ASYNC))
+
+    def _call(self, asked: Asked) -> str:
+        way = asked.way
+        kind = "Hiredis" if way.hiredis else "RESP2" if self._clients.speaks_resp2(way) else "RESP3"
+        parser = parser_class(f"_{'Async' * way.asynchronous}{kind}Parser")
+        self._imports.append(f"from {parser.__module__} import {parser.__name__}")
+        if way.asynchronous:
+            self._imports.append("import redis.asyncio")
+        data = b"".join(replies.encoded(self._clients, self._case, way, asked.pushes))
+        arguments = ", ".join([literal(data), *way.options, f"parser_class={parser.__name__}"])
+        call = str(replies.call_text(self._case.exchange))
+        if self._case.exchange.read is not None:
+            self.is_faithful &= not way.asynchronous
+            return f"(lambda client: {call})(client_for({arguments}))"
+        if way.pipelined:
+            call = f"client.pipeline(){call.removeprefix('client')}.execute()"
+        first = "[0]" if way.pipelined else ""
+        if way.asynchronous:
+            return f"asyncio.run(ask(lambda client: {call}, {arguments})){first}"
+        return f"client_for({arguments}){call.removeprefix('client')}{first}"
+
+    def for_error(self, asked: Asked) -> tuple[str, Script]:
+        """Return the outcome and the script for an exception, or for a missing or wrong one."""
+        call = self._call(asked)
+        if not self._case.error:
+            return "the value of the reply", self._setting().script([call], [call])
+        expected = "a RedisError"
+        test = ["with pytest.raises(redis.RedisError):", f"    {call}"]
+        if self._case.error.startswith(("MOVED", "ASK")):
+            expected += " with the slot 3999 and the port 6381"
+            test = ["try:", f"    {call}", "except redis.exceptions.AskError as error:"]
+            test += ["    assert (error.slot_id, error.port) == (3999, 6381)"]
+            test += ["else:", '    pytest.fail("the client raises no error")']
+        return expected, self._setting().script([call], test)
+
+    def for_loss(self, loss: Loss) -> tuple[str, Script]:
+        """Return the outcome and the script for a value that is not the whole reply."""
+        exchange, value = self._case.exchange, loss.read.value
+        if loss.lost:
+            text = repr(loss.lost[0]).strip("'\"")
+            expected = f"a value that also has {loss.lost[0]!r}"
+            assertion = f"repr(value).count({literal(text)}) > {repr(value).count(text)}"
+            if text not in repr(value):
+                assertion = f"{literal(text)} in repr(value)"
+            self.is_faithful &= text.isascii()
+        elif exchange.kinds and value is not None and type(value) not in exchange.kinds:
+            names = [kind.__name__ for kind in exchange.kinds]
+            expected = f"a value of the type {' or '.join(names)}"
+            assertion = f"type(value).__name__ in {literal(names)}"
+        else:
+            expected, assertion = f"{exchange.size} entries", f"len(value) == {exchange.size}"
+        results = {"value": self._call(Asked(self._case, loss.read.way))}
+        return expected, scripts.asserting(self._setting(), results, assertion)
+
+    def for_difference(self, difference: Difference) -> tuple[str, Script]:
+        """Return the outcome and the script for two clients that disagree."""
+        _, left, right = difference
+        # The check converts the results of the command parsers before it compares them.
+        self.is_faithful &= self._case.exchange.read is None
+        actual = self._call(Asked(self._case, right.way, right.pushes))
+        if left.way.decode != right.way.decode or right.way.asynchronous:
+            results, other = {"value": actual}, literal(left.value)
+        else:
+            other = "expected"
+            results = {other: self._call(Asked(self._case, left.way)), "value": actual}
+        is_only_type = left.value == right.value  # such as 1 and 1.0
+        assertion = f"repr(value) == repr({other})" if is_only_type else f"value == {other}"
+        expected = "the same value from both clients" if len(results) > 1 else of_value(left.value)
+        return expected, scripts.asserting(self._setting(), results, assertion)

@@ -1,0 +1,31 @@
+"""Writes the call on which the user's parser has lost its saved shape."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from fuzzfarm.targets.frontends.pyfunction.as_subject import reader_samples
+from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
+from fuzzfarm.targets.frontends.pyfunction.as_subject.spelling import Spelling
+from fuzzfarm.targets.resp.subjects.code import SAMPLE
+from fuzzfarm.targets.toolkit.contracts import BrokenSampleError
+from fuzzfarm.targets.toolkit.explanations import Explanation
+from fuzzfarm.targets.toolkit.literals import literal
+
+_COMMANDS: Final = ("GET key", "PING")
+"""The commands in the sample."""
+
+
+def explain(code: Code, broken: BrokenSampleError) -> Explanation | None:
+    """Return the call for two plain commands, unless the shape's name leaves it open."""
+    spelling = Spelling.of(code, broken.calls)
+    call = reader_samples.call_of(broken.shape, spelling, SAMPLE)
+    if call is None:
+        return None
+    commands = _COMMANDS[: call.messages]
+    words = tuple(" ".join(commands).upper().split())
+    script = call.script([f"all(word in str(found).upper() for word in {literal(words)})"])
+    expected = " and ".join(f"the command {command}" for command in commands)
+    if call.progress:
+        expected += ", with the right count or rest"
+    return Explanation(function=spelling.function, expected=expected, script=script)

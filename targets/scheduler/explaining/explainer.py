@@ -1,0 +1,91 @@
+"""Assesses and explains the failures of the user's code. The cron libraries keep their reports."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Log, Operation, can_replay
+from fuzzfarm.targets.frontends.pyfunction.as_subject.spelling import Spelling
+from fuzzfarm.targets.scheduler.checks import rules
+from fuzzfarm.targets.scheduler.checks.due.crash_keys import Verdict, kind_of
+from fuzzfarm.targets.scheduler.explaining import writing
+from fuzzfarm.targets.scheduler.explaining.reducing import HOURLY, PLAIN_START_S, job_of, reduced
+from fuzzfarm.targets.scheduler.inputs.portable_expressions import RANGES
+from fuzzfarm.targets.scheduler.subjects.code import OwnParts
+from fuzzfarm.targets.toolkit.explanations import Assessment, Explainer, Explanation, FailedCase
+
+_CALLS: Final = {
+    "remove": "a removed job",
+    "pause": "a paused job",
+    "resume": "a resumed job",
+    "restart": "a restart",
+}
+
+
+def assess(failed: FailedCase) -> Assessment | None:
+    """Return the assessment for the user's code, which gets only valid expressions."""
+    parts, violation = failed.subject, failed.violation
+    if not isinstance(parts, OwnParts):
+        return None
+    if violation is None:
+        return Assessment()
+    # A misread field shows at punctual and at late ticks alike, as does any bug without a policy.
+    lacks_policy = violation.rule == rules.LATE_TICKS.name and not parts.features.missed
+    if _culprit(failed) or lacks_policy or not violation.rule:
+        return Assessment(rule=rules.RUNS if parts.next_time is None else rules.NEXT_TIME)
+    return Assessment()
+
+
+def _culprit(failed: FailedCase) -> str:
+    return failed.facts.culprit if isinstance(failed.facts, Verdict) else ""
+
+
+def explain(failed: FailedCase) -> Explanation | None:
+    """Return the few calls that the failure needs."""
+    parts, log, error = failed.subject, failed.attempt, failed.error
+    if not isinstance(parts, OwnParts):
+        return None
+    function = Spelling.of(parts.code).function
+    if not isinstance(log, Log) or not log.operations:
+        return Explanation(function=function)
+    needs: tuple[str, ...] = ()
+    if can_replay(error):
+        story, error = reduced(parts, log.operations, error)
+        needs = (culprit,) if (culprit := _culprit(failed)) else tuple(_needs(story))
+    else:
+        story = log.operations if parts.next_time is None else log.operations[-1:]
+    expected, script = writing.written(parts, story, error)
+    return Explanation(function=function, expected=expected, needs=needs, script=script)
+
+
+def _needs(story: Sequence[Operation]) -> Iterator[str]:
+    """Yield all that a reduced story has, beyond one tick of one job that is due every minute."""
+    names = [operation.name for operation in story]
+    yield from (_CALLS[name] for name in names if name in _CALLS)
+    if len(set(filter(None, map(job_of, story)))) > 1:
+        yield "a second job"
+    if names.count("run_due") > 1 or names.count("next_time") > 1:
+        yield "an earlier call"
+    jobs = [arguments[-2:] for name, arguments in story if name in ("add", "next_time")]
+    if any(zone != "UTC" for _, zone in jobs):
+        yield "a time zone"
+        return  # any field and any date may lead to a clock change
+    for expression, _ in jobs:
+        if expression != HOURLY:
+            yield from _needs_of_expression(expression)
+    for name, arguments in story:
+        if name in ("create", "next_time") and arguments[0] != PLAIN_START_S:
+            is_plain = arguments[0] == PLAIN_START_S - 30
+            yield "a start at a due time" if is_plain else "a particular date"
+        if name == "wait" and arguments[0] != "now" and arguments[1] % 60 == 0:
+            yield "a call exactly at a due time"
+
+
+def _needs_of_expression(expression: str) -> Iterator[str]:
+    for field, text in zip(RANGES, expression.split(), strict=True):
+        if text != "*":
+            yield "a list" if "," in text else kind_of(text) or f"the {field} field"
+
+
+EXPLAINER: Final = Explainer(assess, explain)

@@ -1,0 +1,92 @@
+"""Writes the script for a function that returns the next time."""
+
+from __future__ import annotations
+
+import datetime
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+from fuzzfarm.targets.frontends.pyfunction.as_subject import story_scripts
+from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operation
+from fuzzfarm.targets.scheduler.checks.due.machines import machine
+from fuzzfarm.targets.scheduler.checks.due.model import slots
+from fuzzfarm.targets.scheduler.checks.due.next_times import NextTimes
+from fuzzfarm.targets.scheduler.explaining.calls import CallWriter, number_literal, time_literal
+from fuzzfarm.targets.scheduler.explaining.endings import Ending
+from fuzzfarm.targets.scheduler.explaining.observing import Outcome
+from fuzzfarm.targets.scheduler.inputs.portable_expressions import moment_of, text_of
+from fuzzfarm.targets.scheduler.subjects.code import LONGEST_DELAY_S, SAMPLE, SAMPLE_S, OwnParts
+from fuzzfarm.targets.scheduler.subjects.code_times import Form
+from fuzzfarm.targets.toolkit.scripts import Step
+
+
+class NextTimeWriter:
+    """The writer of questions to a function."""
+
+    def __init__(self, parts: OwnParts, calls: CallWriter, sampled: Sequence[Outcome]) -> None:
+        self._parts, self._calls = parts, calls
+        self._example = sampled[0].calls[-1].value
+
+    @staticmethod
+    def sample() -> list[Operation]:
+        """Return a story that shows the type of an answer."""
+        return [Operation("next_time", (SAMPLE_S, SAMPLE, "UTC"))]
+
+    def call(self, operation: Operation) -> str:
+        """Return the call for a question."""
+        after_s, expression, zone = operation.arguments
+        values = {"expression": expression, "now": moment_of(after_s, zone), "zone": zone}
+        return self._calls.next_time(values)
+
+    def preparation(self, _operation: Operation) -> list[Step]:
+        """Return no statements, because a question needs none."""
+        return []
+
+    def steps(self, operation: Operation, outcome: Outcome) -> list[Step]:
+        """Return a question that precedes the failure."""
+        return [story_scripts.earlier_step(self.call(operation), outcome.calls[-1])]
+
+    def wrong_answer(self, story: Sequence[Operation], outcome: Outcome, _facts: object) -> Ending:
+        """Return the last question, with the times that the oracle accepts."""
+        after_s, _, zone = story[-1].arguments
+        call, made = self.call(story[-1]), outcome.calls[-1]
+        example = self._example
+        times = [*self._right_times(*story[-1].arguments)]
+        result, answers = call, [self._answer(it, after_s, example) for it in times]
+        if isinstance(example, datetime.datetime) and example.tzinfo and zone != "UTC":
+            # Around a clock change, `==` on two times says nothing about their instants.
+            result = f"({call}).timestamp()" if call.startswith("await") else f"{call}.timestamp()"
+            answers = [f"{answer}.timestamp()" for answer in answers]
+        relation = f"== {answers[0]}" if len(answers) == 1 else f"in ({', '.join(answers)})"
+        return Ending(
+            " or ".join(text_of(it.timestamp(), zone) for it in times),
+            Step(call, story_scripts.outcome_of(made)),
+            [f"answer = {result}", f"assert answer {relation}"],
+        )
+
+    def _right_times(
+        self, after_s: float, expression: str, zone: str
+    ) -> Iterator[datetime.datetime]:
+        """Yield the next match, and the others that a clock change makes acceptable."""
+        oracle = machine(self._parts)()
+        assert isinstance(oracle, NextTimes)
+        oracle.expression = expression
+        for slot in slots(expression, zone, self._parts.features, after_s):
+            moment = moment_of(slot.at_s, zone)
+            if oracle.is_right(moment_of(after_s, zone), moment):
+                yield moment
+            if slot.is_required:
+                return
+
+    def _answer(self, moment: datetime.datetime, after_s: float, example: Any) -> str:
+        """Return a time in the type of an example of the function's answers."""
+        delay_s = moment.timestamp() - after_s
+        if isinstance(example, datetime.timedelta):
+            return f"timedelta(seconds={delay_s:.15g})"
+        if not isinstance(example, int | float):
+            is_aware = getattr(example, "tzinfo", None) is not None
+            return time_literal(moment if is_aware else moment.replace(tzinfo=None))
+        scale = 1000 if self._parts.form is Form.MILLISECONDS else 1
+        if example < LONGEST_DELAY_S * scale:
+            return f"pytest.approx({delay_s * scale:.15g}, abs={scale / 1000:g})"
+        return number_literal(moment, moment.timestamp() * scale)

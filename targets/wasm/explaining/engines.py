@@ -1,0 +1,120 @@
+"""Explains the failures of wasmtime and pywasm."""
+
+from __future__ import annotations
+
+from typing import Any, Final
+
+from fuzzfarm.targets.toolkit import scripts
+from fuzzfarm.targets.toolkit.explanations import Explanation, FailedCase
+from fuzzfarm.targets.wasm.checks import differential, embedding, limits
+from fuzzfarm.targets.wasm.checks.expectations import Accepts, Agree, Rejects, Unboxed
+from fuzzfarm.targets.wasm.explaining import (
+    engine_values,
+    needs,
+    pywasm_calls,
+    stories,
+    verdicts,
+    wasmtime_calls,
+)
+from fuzzfarm.targets.wasm.explaining.shrinking import shrunk
+from fuzzfarm.targets.wasm.explaining.stories import CALL, START, Difference
+from fuzzfarm.targets.wasm.explaining.wasmtime_calls import WAYS
+from fuzzfarm.targets.wasm.interface import Refused
+from fuzzfarm.targets.wasm.reference.exports import REFUSED
+
+WASMTIME, PYWASM = "wasmtime", "pywasm"
+_CHECKS: Final = {
+    "differential": differential.check,
+    "embedding": embedding.check,
+    "limits": limits.check,
+}
+
+
+def explain(failed: FailedCase, engine: Any) -> Explanation:
+    """Return the calls that show a failure."""
+    if isinstance(failed.facts, Accepts) or isinstance(failed.error.__cause__, Refused):
+        return _for_valid(failed.data, engine)
+    if failed.check == "load":
+        return _for_loading(failed, engine)
+    found = None
+    if isinstance(failed.error, Exception) and type(failed.error).__name__ != "Hang":
+        check = _CHECKS[failed.check]
+        found = stories.smallest(lambda it: check(failed.data, it), engine, failed.facts)
+    if found is None:
+        # The summary keeps failures apart for which nothing better is known.
+        summaries = (failed.violation.summary,) if failed.violation else ()
+        return Explanation(function=engine.name, needs=summaries)
+    if engine.name == WASMTIME:
+        function = f"wasmtime.{wasmtime_calls.METHODS[found.step.method]}"
+        script: scripts.Script | None = wasmtime_calls.script(found)
+    else:
+        function = "pywasm.Runtime.invocate"
+        script = pywasm_calls.script(found) if _has_current_api(engine) else None
+    needed = _needs(found, failed.facts)
+    return Explanation(function=function, expected=_expected(found), needs=needed, script=script)
+
+
+def _has_current_api(engine: Any) -> bool:
+    return hasattr(engine.module, "ModuleDesc") and hasattr(
+        engine.module.Runtime, "allocate_func_host"
+    )
+
+
+def _expected(found: Difference) -> str:
+    owed = found.outcomes[-1]
+    if owed.kind != "values":
+        return "a documented error" if owed == REFUSED else owed.kind
+    if found.step.method == "memory":
+        return "the memory that the specification gives"
+    return engine_values.in_words(stories.letters_of(found.step, found.checked), owed.values)
+
+
+def _needs(found: Difference, facts: object) -> tuple[str, ...]:
+    methods = {step.method for step in found.story.steps} - {CALL, START}
+    if isinstance(facts, Unboxed):
+        return wasmtime_calls.METHODS[facts.method], "null" if facts.is_null else "a value"
+    of_code = needs.instructions(found.checked.module)
+    methods -= {"memory", "value", "table_size"} if of_code else set()  # they only show an effect
+    named = sorted({wasmtime_calls.METHODS[method] for method in methods})
+    return (*of_code, *named) or needs.of(found.story.data)
+
+
+def _for_valid(data: bytes, engine: Any) -> Explanation:
+    data = verdicts.smallest_rejected(data, engine)
+    if engine.name == WASMTIME:
+        function, setting, call = "wasmtime.Module", wasmtime_calls.loading(data), WAYS["compile"]
+    else:
+        function, setting, call = (
+            "pywasm.ModuleDesc",
+            pywasm_calls.loading(data),
+            pywasm_calls.DECODE,
+        )
+    has_script = engine.name == WASMTIME or _has_current_api(engine)
+    script = setting.script([call], [call]) if has_script else None
+    return Explanation(
+        function=function, expected=verdicts.ACCEPTANCE, needs=needs.of(data), script=script
+    )
+
+
+def _for_loading(failed: FailedCase, engine: Any) -> Explanation:
+    """Explain the other failures of `load`, which only wasmtime can have."""
+    data, facts, expected = failed.data, failed.facts, "a module or WasmtimeError"
+    if engine.name != WASMTIME:
+        return Explanation(function="pywasm.ModuleDesc")
+    if isinstance(facts, Rejects):
+        data = verdicts.smallest_accepted(data, engine)
+        test = ["with pytest.raises(wasmtime.WasmtimeError):", f"    {WAYS['validate']}"]
+        script = wasmtime_calls.loading(data).script([WAYS["validate"]], test)
+        expected = verdicts.rejection_of(data, facts.flaw)
+    elif isinstance(facts, Agree):
+        data = shrunk(data, lambda other: len(set(engine.verdicts(other).values())) > 1)
+        first, second = WAYS[facts.first], WAYS[facts.second]
+        test = [f"assert accepts(lambda: {first}) == accepts(lambda: {second})"]
+        script = wasmtime_calls.loading(data).script([first, second], test)
+        expected = "the same verdict from both"
+    else:
+        setting = wasmtime_calls.loading(data)
+        script = scripts.raising(setting, WAYS["deserialize"], failed.error, may_reject=True)
+    return Explanation(
+        function="wasmtime.Module", expected=expected, needs=needs.of(data), script=script
+    )

@@ -1,0 +1,51 @@
+"""Assesses the failures of `wasm`, and selects the writer of their calls by the subject."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from fuzzfarm.targets.toolkit.explanations import (
+    Assessment,
+    Explainer,
+    Explanation,
+    FailedCase,
+    InputClass,
+)
+from fuzzfarm.targets.wasm.checks import engine_rules
+from fuzzfarm.targets.wasm.checks.expectations import Rejects
+from fuzzfarm.targets.wasm.checks.load import is_modest, verdict
+from fuzzfarm.targets.wasm.explaining import engines, loader, samples
+from fuzzfarm.targets.wasm.inputs.planted import planted
+from fuzzfarm.targets.wasm.interface import Features
+from fuzzfarm.targets.wasm.reference.validator import Checked
+from fuzzfarm.targets.wasm.subjects.code import OwnLoader
+
+_USUAL: Final = Features(max_bytes=64 * 1024)
+
+
+def assess(failed: FailedCase) -> Assessment:
+    """Classify a module with the reference. One of a later proposal counts as malformed."""
+    found, violation = verdict(failed.data), failed.violation
+    input_class = InputClass.MALFORMED
+    if isinstance(found, Checked):
+        # The examples have large limits only to test the reading of numbers.
+        is_usual = is_modest(found, len(failed.data), _USUAL) or failed.data in planted()
+        input_class = InputClass.VALID if is_usual else InputClass.EXTREME
+    if isinstance(failed.facts, Rejects):  # a second flaw would let the wrong fix pass the test
+        return Assessment(input_class, is_convincing=failed.facts.flaw == found)
+    if violation is None or violation.broken is not None:
+        return Assessment(input_class)
+    return Assessment(input_class, engine_rules.OF_CHECKS[failed.check])
+
+
+def explain(failed: FailedCase) -> Explanation | None:
+    """Return the calls that have failed, or None for the reference."""
+    subject = failed.subject
+    if isinstance(subject, OwnLoader):
+        return loader.explain(failed, subject)
+    if subject.name in (engines.WASMTIME, engines.PYWASM):
+        return engines.explain(failed, subject)
+    return None
+
+
+EXPLAINER: Final = Explainer(assess, explain, samples.explain)

@@ -1,0 +1,92 @@
+"""Writes calls to the user's loader, and the conditions under which it has accepted a module."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Final
+
+from fuzzfarm.targets.frontends.pyfunction.as_subject.spelling import Spelling
+from fuzzfarm.targets.toolkit import scripts
+from fuzzfarm.targets.wasm.explaining import layout, result_paths
+from fuzzfarm.targets.wasm.subjects.code import OwnLoader
+
+_VALUES_IN: Final = """\
+def values_in(result):
+    found, waiting, seen = [], [result], {}
+    for value in waiting:
+        if isinstance(value, (bytes, bytearray, memoryview, str, int, float, enum.Enum)):
+            found.append(bytes(value) if isinstance(value, (bytearray, memoryview)) else value)
+        elif id(value) not in seen and not callable(value):
+            seen[id(value)] = value
+            items = value.items() if isinstance(value, dict) else value
+            items = list(items) if hasattr(items, "__iter__") else []
+            names = [*getattr(value, "__dict__", ()), *getattr(value, "__slots__", ())]
+            waiting += [type(value).__name__, len(items), *items]
+            waiting += [getattr(value, name, None) for name in names]
+    return found"""
+
+
+class LoaderCalls:
+    """The writer of calls to one loader."""
+
+    def __init__(self, loader: OwnLoader, spelling: Spelling) -> None:
+        self.loader, self.spelling = loader, spelling
+
+    def setting(self, **modules: bytes) -> scripts.Setting:
+        """Return the code that gives names to modules."""
+        accepts = [
+            "def is_accepted(module):",
+            "    try:",
+            f"        result = {self.call('module')}",
+            "    except Exception:",
+            "        return False",
+            f"    return {self.acceptance()}",
+        ]
+        standard = (f"import {name}" for name in ("enum", "io", "itertools", "re"))
+        return scripts.Setting(
+            (*self.spelling.imports, *standard),
+            [layout.assignment(name, data) for name, data in modules.items()],
+            (_VALUES_IN, "\n".join(accepts)),
+        )
+
+    def lazy_call(self, name: str) -> str:
+        """Return the call for the module with this name."""
+        return self.spelling.call(name if self.loader.wrap is bytes else f"io.BytesIO({name})")
+
+    def call(self, name: str) -> str:
+        """Return the call, which also reads an iterator to its end."""
+        call = self.lazy_call(name)
+        return f"list({call})" if self.loader.returns_iterator else call
+
+    def acceptance(self) -> str:
+        """Return the condition under which `result` accepts a module."""
+        if self.loader.refusal is None:
+            return "result is not False"
+        flag = self._flag()
+        if self.loader.refusal[1]:
+            return f"not {flag}"
+        # A module without sections may have the length 0.
+        return f"{flag} not in (None, False)" if self._is_object(flag) else f"bool({flag})"
+
+    def rejection(self, accepted: object) -> str:
+        """Return the condition under which `result` rejects the module that gave `accepted`."""
+        if self.loader.refusal is None:
+            return "not result" if accepted else "result is False"
+        flag = self._flag()
+        if self.loader.refusal[1]:
+            return flag
+        return f"{flag} in (None, False)" if self._is_object(flag) else f"not {flag}"
+
+    def _flag(self) -> str:
+        """Return the expression for the part of `result` whose truth marks a rejection."""
+        assert self.loader.refusal is not None, "the callers have checked that"
+        sample, position = self.loader.first_result, self.loader.refusal[0] - 1
+        if isinstance(sample, Mapping):  # its keys count as parts too
+            position //= 2
+        fields = [field for field, _ in result_paths.fields(sample)]
+        return f"result{fields[position]}" if 0 <= position < len(fields) else "result"
+
+    def _is_object(self, flag: str) -> bool:
+        sample = self.loader.first_result
+        value = dict(result_paths.fields(sample)).get(flag.removeprefix("result"), sample)
+        return type(value).__module__ != "builtins"
