@@ -40,9 +40,23 @@ class Store(dict):
     def delete(self, key):
         self.pop(key, None)
 """
+SCHEDULER = """
+class Scheduler:
+    def __init__(self):
+        self.names = set()
+
+    def add(self, name, expression, now):
+        self.names.add(name)
+
+    def remove(self, name):
+        self.names.discard(name)
+
+    def run_due(self, now):
+        return list(self.names)
+"""
 COUNTING = 'shape = "parse(bytes) -> value, count"'
 CASES = {
-    "count": ("resp", "parse", COUNTING, PARSE, "- len(rest)", "- len(rest) - 1"),
+    "count": ("resp", "parse", COUNTING, PARSE, "return words,", "return [],"),
     "import": ("resp", "parse", COUNTING, f"{PARSE}\nLIMIT = 1\n", "LIMIT = 1", "LIMIT = UNKNOWN"),
     "getter": (
         *("resp", "Reader", 'shape = "feed(bytes); gets() -> value"', READER),
@@ -52,6 +66,10 @@ CASES = {
     "module": (
         *("wasm", "load", 'shape = "load(bytes)"\nprovides = ["small-modules"]', LOAD),
         *("!=", "=="),
+    ),
+    "scheduler": (
+        *("scheduler", "Scheduler", 'shape = "add, run_due with naive datetimes"', SCHEDULER),
+        *("list(self.names)", "[]"),
     ),
     "store": (
         *("kv", "Store", 'shape = "set(str, bytes), get, delete"', STORE),

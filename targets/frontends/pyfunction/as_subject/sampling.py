@@ -46,12 +46,6 @@ class _Attempt(NamedTuple):
         verb = "returns" if self.has_returned else "raises"
         return f"{self.description or 'a sample'} {verb} {shown(outcome)[:120]}"
 
-    def as_crash(self, error: Exception) -> BrokenSampleError:
-        """Return the crash for the exception that has ended this attempt."""
-        broken = BrokenSampleError(error, str(self))
-        broken.calls, broken.shape = self.calls, self.shape
-        return broken
-
 
 class MisfitError(Exception):
     """The code has none of a target's shapes. The message is the reason, if there is a sure one."""
@@ -174,7 +168,19 @@ class Sampler:
 
     def _with_closest_calls(self, broken: BrokenSampleError) -> BrokenSampleError:
         attempt = self._closest_attempt()
-        broken.calls = attempt.calls if attempt else ()
+        broken.calls = self._with_creation(attempt.calls) if attempt else ()
+        return broken
+
+    def _with_creation(self, made: Sequence[Call]) -> list[Call]:
+        """Return calls after the one that has made their instance, if an earlier attempt has."""
+        receivers = {id(getattr(call.function, "__self__", call)) for call in made}
+        receivers -= {id(call.value) for call in made}
+        earlier = (call for attempt in self._attempts for call in attempt.calls)
+        return [*(call for call in earlier if id(call.value) in receivers), *made]
+
+    def _as_crash(self, attempt: _Attempt, error: Exception) -> BrokenSampleError:
+        broken = BrokenSampleError(error, str(attempt))
+        broken.calls, broken.shape = self._with_creation(attempt.calls), attempt.shape
         return broken
 
     def _accident(self) -> BrokenSampleError | None:
@@ -189,12 +195,12 @@ class Sampler:
             if not isinstance(error, Exception) or isinstance(error, RejectionError):
                 continue
             if (owed or isinstance(error, NameError)) and accidents.is_inside(self.code, error):
-                return attempt.as_crash(error)
+                return self._as_crash(attempt, error)
             # An operation that has answered another kind of argument was not meant for this one.
             failed = (call for call in attempt.calls if call.ending is Ending.EXCEPTION)
             for call in failed:
                 if call.operation not in answering and accidents.is_accident(self.code, call):
-                    return attempt.as_crash(error)
+                    return self._as_crash(attempt, error)
         return None
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import datetime
 import inspect
 import io
 import os
@@ -22,6 +23,7 @@ MOST_LENGTH: Final = 4096
 """The length of the longest argument that is written."""
 _ROOT: Final = "<root>"
 _ITERATION: Final = (iter, next, anext)
+_PLAIN_ZONES: Final = (type(None), datetime.timezone)
 _LOOP: Final = ("import asyncio", "loop = asyncio.new_event_loop()")
 
 
@@ -153,7 +155,12 @@ class _Writer:
     def _value(self, value: Any) -> str:
         if id(value) in self.variables:
             return self.variables[id(value)][0]
-        if value is None or isinstance(value, int):
+        if value is None or isinstance(value, int | float):
+            return repr(value)
+        if type(value) is list:
+            return f"[{', '.join(map(self._value, value))}]"
+        if type(value) is datetime.datetime and type(value.tzinfo) in _PLAIN_ZONES:
+            self.script.add_once("import datetime")
             return repr(value)
         if type(value) is object:  # the mark for the end of an iterator
             return "object()"
