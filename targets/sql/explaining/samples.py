@@ -17,7 +17,8 @@ def explain(code: Code, broken: BrokenSampleError) -> Explanation | None:
     if code.contract.shape not in ("", STRING_SHAPE):
         return None
     given = [call.arguments[0] for call in broken.calls if call.arguments]
-    text = dict(zip(Trait, SAMPLES, strict=True)).get(broken.trait) or next(reversed(given), None)
+    samples: dict[str, str] = dict(zip(Trait, SAMPLES, strict=True))
+    text = samples.get(broken.trait) or next(reversed(given), None)
     spelling = Spelling.of(code, broken.calls)
     results = {"digest": spelling.call(literal(text or SAMPLES[0]))}
     assertion = "isinstance(digest, str) and digest" if code.contract.shape else "digest"
