@@ -68,8 +68,8 @@ class Demonstration:
 
     @property
     def given(self) -> str:
-        """The needs as a phrase that follows a comma, or "" if there are none."""
-        *others, last = self.needs or ("",)
+        """The needs that the summary does not name, as a phrase that follows a comma, or ""."""
+        *others, last = [need for need in self.needs if need not in self.summary] or [""]
         return last and f", given {' and '.join(filter(None, (', '.join(others), last)))}"
 
     def texts(self) -> Iterator[str]:

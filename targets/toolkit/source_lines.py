@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import dis
 import enum
 import functools
 import linecache
@@ -55,6 +56,7 @@ class LastLine:
     """The module of each file and line that has run, with the latest last."""
     _depth: int = 0
     _raised: dict[FrameType, TracebackType] = dataclasses.field(default_factory=dict)
+    _handled: dict[FrameType, TracebackType] = dataclasses.field(default_factory=dict)
     _result: object = None
 
     def is_own(self, frame: FrameType) -> bool:
@@ -86,14 +88,19 @@ class LastLine:
             kind, _, entry = argument
             if not issubclass(kind, StopIteration):  # that is how an awaited call returns
                 self._raised[frame] = entry
-        elif event == "line":  # the function has handled the exception, unless it raises again
-            self._raised.pop(frame, None)
+        elif event == "line":
+            if frame in self._raised:
+                self._handled[frame] = self._raised.pop(frame)
             place = (frame.f_code.co_filename, frame.f_lineno)
             self.executed.pop(place, None)
             self.executed[place] = str(frame.f_globals["__name__"])
         elif event == "return":
             self._depth -= 1
-            self._on_end(frame, argument, self._raised.pop(frame, None))
+            raised, handled = self._raised.pop(frame, None), self._handled.pop(frame, None)
+            # No event tells that `finally`, `with` or another `except` has passed an exception on.
+            if raised is None and handled is not None and not _is_returning(frame):
+                raised = handled
+            self._on_end(frame, argument, raised)
         return self._on_event
 
     def _on_end(self, frame: FrameType, result: object, raised: TracebackType | None) -> None:
@@ -105,6 +112,11 @@ class LastLine:
         elif result is None or result is not self._result:
             # A wrapper that only passes a result on says less than the function that made it.
             self.found, self._result = SourceLine.of(frame, frame.f_lineno, Part.RETURNED), result
+
+
+def _is_returning(frame: FrameType) -> bool:
+    operation = dis.opname[frame.f_code.co_code[frame.f_lasti]]
+    return operation.startswith(("RETURN_", "YIELD_", "RESUME"))
 
 
 def function_at(file: str, line: int) -> str:

@@ -52,6 +52,13 @@ def partition(home, crashes):
     return sorted(sorted(crashes.index(member) for member in group.members) for group in groups)
 
 
+def test_a_need_that_the_summary_names_is_not_repeated():
+    needs = ("a null", "a set", "a map")
+    shown = Demonstration(input_class=VALID, summary="it accepts a null", needs=needs)
+    assert shown.given == ", given a set and a map"
+    assert dataclasses.replace(shown, needs=("a null",)).given == ""
+
+
 def test_groups_are_ordered_by_harm(home):
     ordered = [
         wrong("reveals", severity=Severity.SECURITY, rule="hides", input_class=MALFORMED),

@@ -1,0 +1,74 @@
+"""The line that has ended the last call into the code under test."""
+
+import contextlib
+
+import pytest
+
+from fuzzfarm.targets.toolkit import source_lines
+from fuzzfarm.targets.toolkit.source_lines import Part
+
+
+def reject():
+    raise ValueError("rejected")
+
+
+def with_another_handler():
+    try:
+        return reject()
+    except KeyError:
+        return None
+
+
+def with_a_final_clause():
+    try:
+        return reject()
+    finally:
+        len("")
+
+
+def within_a_context():
+    with contextlib.nullcontext():
+        return reject()
+
+
+def raising_again():
+    try:
+        return reject()
+    except ValueError:
+        len("")
+        raise
+
+
+def handling():
+    try:
+        return reject()
+    except ValueError:
+        return None
+
+
+def yielding_after_a_handler():
+    with contextlib.suppress(ValueError):
+        reject()
+    yield 1
+
+
+@pytest.mark.parametrize(
+    "function", [reject, with_another_handler, with_a_final_clause, within_a_context, raising_again]
+)
+def test_an_exception_that_is_passed_on_keeps_the_line_that_raised_it(function):
+    with source_lines.watching([__name__]) as tracer, pytest.raises(ValueError, match="rejected"):
+        function()
+    assert (tracer.found.part, tracer.found.code) == (Part.RAISED, 'raise ValueError("rejected")')
+
+
+def test_a_function_that_handles_an_exception_has_returned():
+    with source_lines.watching([__name__]) as tracer:
+        handling()
+    assert (tracer.found.part, tracer.found.code) == (Part.RETURNED, "return None")
+
+
+def test_a_generator_that_handles_an_exception_has_returned():
+    values = yielding_after_a_handler()
+    with source_lines.watching([__name__]) as tracer:
+        next(values)
+    assert (tracer.found.part, tracer.found.code) == (Part.RETURNED, "yield 1")
