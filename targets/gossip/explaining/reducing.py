@@ -60,14 +60,15 @@ def _with_one_failure(features: Features, story: Sequence[Operation]) -> Iterato
         Operation("restart", ("a", False)),
         Operation("partition", ("a",)),
     ]
-    for names, failure in itertools.product(("ab", "abc"), failures):
+    settle = Operation("settle", (False,))
+    wait = Operation("run", (features.detects_within, 1.0))
+    waits = [step for step in story if step.name == "run"]
+    # Some bugs need an old cluster, in which the counters have grown.
+    ageing = sorted(waits, key=lambda step: step.arguments[0])[-1:]
+    for before, names, failure in itertools.product(([], ageing), ("ab", "abc"), failures):
         if failure.name in kinds and len(names) <= len(story[1].arguments):
             start = [Operation("create", (0, False)), Operation("start", tuple(names))]
-            settle, wait = (
-                Operation("settle", (False,)),
-                Operation("run", (features.detects_within, 1.0)),
-            )
-            yield [*start, settle, failure, wait, settle]
+            yield [*start, settle, *before, failure, wait, settle]
 
 
 def _cheaper(story: list[Operation]) -> Iterator[list[Operation]]:

@@ -1,5 +1,6 @@
 """A finding of a node is a few steps of a simulation, and a short test."""
 
+import re
 import time
 
 import pytest
@@ -66,6 +67,14 @@ def test_a_story_has_only_the_steps_that_it_needs(monkeypatch):
     assert found.expected == "the view ['a', 'b'] on every node"
     assert found.line.code.startswith("return {name: time.monotonic() - seen < 10")
     assert found.line.part is Part.RETURNED
+
+
+def test_a_long_story_keeps_only_the_failure_that_it_needs(monkeypatch):
+    steps = [("wait", 300.0), ("wait", 300.0), *CUTS, *NOISE, ("restart", 0, False), *CUTS]
+    found = found_with("restart", samples.Heartbeats, HEALS, steps, monkeypatch)
+
+    calls = re.findall(r">>> cluster\.(\w+)", transcript(found))
+    assert calls == ["start", "run", "restart", "run", "settle", "views"]
 
 
 @pytest.mark.parametrize(
