@@ -57,6 +57,10 @@ class Scheduler:
 COUNTING = 'shape = "parse(bytes) -> value, count"'
 CASES = {
     "count": ("resp", "parse", COUNTING, PARSE, "return words,", "return [],"),
+    "last command": (
+        *("resp", "parse", COUNTING, PARSE),
+        *("    return words,", "    if not rest:\n        return None\n    return words,"),
+    ),
     "import": ("resp", "parse", COUNTING, f"{PARSE}\nLIMIT = 1\n", "LIMIT = 1", "LIMIT = UNKNOWN"),
     "getter": (
         *("resp", "Reader", 'shape = "feed(bytes); gets() -> value"', READER),

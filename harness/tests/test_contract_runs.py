@@ -85,7 +85,7 @@ def test_a_broken_sample_is_a_crash_from_the_gate_to_its_fix(tmp_path, name):
     test.write_text(exported.stdout)
     command = [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", test.name]
     before = subprocess.run(command, cwd=test.parent, capture_output=True, text=True, check=False)
-    assert "no longer answers its sample" in before.stdout
+    assert "1 failed" in before.stdout
     assert not project.fixed()
     project.edit()
     assert project.fixed()
@@ -167,8 +167,10 @@ def test_a_new_rejection_fails_the_gate_unless_declared(tmp_path, name, line, co
     project = Project(tmp_path, name)
     indent = line.removesuffix(line.lstrip())
     project.edit(line, f"{indent}if {condition}:\n{indent}    raise ValueError('no')\n{line}")
-    assert "rejects valid input that it used to accept" in project.gate(1)
+    project.gate(1)
     of_gate = Farm(project.farm.home / "gate", project.farm.project)
+    titles = [crash["title"] for crash in of_gate.crashes.values()]
+    assert any("rejects valid input that it used to accept" in title for title in titles)
     assert {of_gate.fuzz("replay", crash).code for crash in of_gate.crashes} == {1}
     if limit:
         project.declare(limit)

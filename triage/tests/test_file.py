@@ -13,8 +13,10 @@ import pytest
 from fuzzfarm.harness.crashes import store
 from fuzzfarm.harness.crashes.facts import Widening
 from fuzzfarm.harness.crashes.store import load
+from fuzzfarm.harness.failures.demonstration import Demonstration, RegressionTest
 from fuzzfarm.harness.failures.failure import Failure, Frame
 from fuzzfarm.harness.support.home import open_home
+from fuzzfarm.targets.toolkit.explanations import InputClass
 from fuzzfarm.triage.github import markers, retries
 from fuzzfarm.triage.tests.filing import Desk, no_token_in, noted_trial, occurrence
 from fuzzfarm.triage.tests.github_server import TOKEN, GitHub, serving
@@ -43,7 +45,9 @@ def test_a_crash_becomes_a_complete_issue(desk: Desk) -> None:
 
     It also has the stack, versions, figures and a test.
     """
-    crash = desk.seen()
+    test = RegressionTest(("import redis",), (), (), "assert redis.Redis()")
+    shown = Demonstration(input_class=InputClass.MALFORMED, test=test)
+    crash = desk.seen(failure=dataclasses.replace(occurrence().failure, demonstration=shown))
     code, out, err = desk.file()
     assert (code, desk.ours, err) == (0, [(1, "open")], "1 create\n")
     issue = desk.hub.issues[1]

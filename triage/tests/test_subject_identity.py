@@ -240,7 +240,8 @@ def test_all_commands_follow_a_subject(tmp_path):
     assert farm.crashes.keys() == before.keys()
     (history,) = farm.home.glob("corpus/path/.claims/*/.*static*.history")
     assert len(json.loads(history.read_text())["runs"]) == 2
-    write(root, {"depot/static.py": source.replace("{}[url_path]", "None")})
+    fixed = source.replace("{}[url_path]", "None").replace('"%" in', '".." in url_path or "%" in')
+    write(root, {"depot/static.py": fixed})
     farm.triage("verify", raised, "--times", "1", "--executions", "0")
     assert farm.crashes[raised]["state"] == "fixed"
     write(root, {"depot/static.py": source.replace("{}[url_path]", "1 / 0")})

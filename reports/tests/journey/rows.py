@@ -35,6 +35,8 @@ class Row:
     """The size that a minimized input may have."""
     has_line: bool = True
     """Whether the crash has a stack that leads to the line of the bug."""
+    assertion: str = ""
+    """The text with which a short test fails. Other tests fail with the title's first word."""
     programs: tuple[str, ...] = ()
     packages: tuple[str, ...] = ()
     exceptions: dict[str, str] = dataclasses.field(default_factory=dict)
@@ -346,7 +348,8 @@ ROWS = {
         "pairs.py",
         "sql:literals",
         "sql",
-        "literals",
+        "the digest depends on a string",
+        assertion="assert first == second",
         bug="fields[0]",
         executions=300,
         minimal_bytes=8,
@@ -358,6 +361,7 @@ ROWS = {
         "kv:machine",
         "kv",
         "loses a key",
+        assertion="assert store.get(",
         bug="fields[0]",
         executions=400,
         minimal_bytes=120,

@@ -166,7 +166,8 @@ def test_export_pytest(project):
     assert "warning: the test" not in project.type(command).stderr
     test = "python -m pytest -p no:cacheprovider ../test_exported.py"
     failed = project.type(test, 1).stdout
-    assert ("1 failed" in failed, project.row.title.split()[0] in failed) == (True, True)
+    assert "1 failed" in failed
+    assert (project.row.assertion or project.row.title.split()[0]) in failed
     with fixed(project):
         assert "1 passed" in project.type(test).stdout
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.targets.resp.checks import rules
@@ -110,11 +110,17 @@ def _missing(root: Node, value: object, style: Style) -> Node | None:
     return None
 
 
-def _require_nothing_else(message: Message, value: object, style: Style) -> None:
-    forms = [node.form for node in message.nodes]
+def most_scalars(nodes: Sequence[Node], style: Style) -> int | None:
+    """Return the number of scalars that a value may have, or None if the parser may add some."""
+    forms = [node.form for node in nodes]
     if not (style.is_plain and _PLAIN_FORMS.issuperset(forms)):
-        return
-    if len(scalars(value)) > sum(form not in AGGREGATES and form not in NULLS for form in forms):
+        return None
+    return sum(form not in AGGREGATES and form not in NULLS for form in forms)
+
+
+def _require_nothing_else(message: Message, value: object, style: Style) -> None:
+    most = most_scalars(message.nodes, style)
+    if most is not None and len(scalars(value)) > most:
         raise Violation(
             "the parser returns data that the frame does not have",
             f"{shown(message.data)} gives {shown(value)}",

@@ -17,6 +17,7 @@ from fuzzfarm.targets.resp.checks.demands import VALID, Demand, FrameDemand
 from fuzzfarm.targets.resp.checks.representation import as_bytes, body_of, holds, is_text, leaves
 from fuzzfarm.targets.resp.checks.roundtrip import LookAlikes
 from fuzzfarm.targets.resp.checks.specification import AGGREGATES, ERRORS, NULLS, Message, Node
+from fuzzfarm.targets.resp.checks.values import most_scalars
 from fuzzfarm.targets.resp.explaining import value_sources, wording
 from fuzzfarm.targets.resp.explaining.edits import Stream, scalar
 from fuzzfarm.targets.resp.explaining.wording import Finding
@@ -28,7 +29,7 @@ from fuzzfarm.targets.toolkit.contracts import ACCEPTS_VALID_INPUT
 from fuzzfarm.targets.toolkit.literals import literal
 from fuzzfarm.targets.toolkit.oracles import Violation
 from fuzzfarm.targets.toolkit.scripts import Setting
-from fuzzfarm.targets.toolkit.values import parts
+from fuzzfarm.targets.toolkit.values import parts, scalars
 
 MOST_CONDITIONS: Final = 3
 MOST_NODES: Final = 8
@@ -158,6 +159,10 @@ class OwnScripts:
             return Finding(expected, self.setting().script(self._writer.session(chunks, 1), test))
         if isinstance(wrong, Node) and not conditions:
             conditions = [*self._has_structure(messages, wrong)]
+        most = most_scalars(stream.nodes, self._subject.style)
+        has_surplus = most is not None and len(scalars(self._values([stream.data]))) > most
+        if has_surplus and not isinstance(wrong, Node):
+            conditions = [f"len(data_in(values[:{len(messages)}])) <= {most}"]
         assertion = " and ".join([f"len(values) == {len(messages)}", *conditions])
         is_first = isinstance(wrong, Node) and len(messages) == 1
         script = self._writer.asserting(
@@ -197,10 +202,10 @@ class OwnScripts:
     def _is_in_order(self, stream: Stream, wrong: Node) -> str:
         """Return the condition on the order of the data, if the wrong scalar is only misplaced."""
         found, style = leaves(self._values([stream.data])), self._subject.style
-        scalars = [node for node in stream.nodes if node.form not in AGGREGATES | NULLS]
-        held = [[leaf for leaf in found if holds(leaf, node, style)][:1] for node in scalars]
+        simple = [node for node in stream.nodes if node.form not in AGGREGATES | NULLS]
+        held = [[leaf for leaf in found if holds(leaf, node, style)][:1] for node in simple]
         wanted = [leaf for leaves_of_node in held for leaf in leaves_of_node]
-        if not (_is_among(wrong, scalars) and all(held)):
+        if not (_is_among(wrong, simple) and all(held)):
             return ""
         if [leaf for leaf in found if leaf in wanted] == wanted:
             return ""

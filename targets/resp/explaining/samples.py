@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 from typing import Final
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject import reader_samples
@@ -22,6 +23,15 @@ def explain(code: Code, broken: BrokenSampleError) -> Explanation | None:
     call = reader_samples.call_of(broken.shape, spelling, SAMPLE)
     if call is None:
         return None
+    explanation = _of_call(spelling, call)
+    if call.messages > 1:
+        return explanation
+    # A wrong bound may show only if nothing follows the command.
+    alone = reader_samples.call_of(broken.shape, spelling, dataclasses.replace(SAMPLE, second=b""))
+    return dataclasses.replace(explanation, alternative=alone and _of_call(spelling, alone))
+
+
+def _of_call(spelling: Spelling, call: reader_samples.SampleCall) -> Explanation:
     commands = _COMMANDS[: call.messages]
     words = tuple(" ".join(commands).upper().split())
     script = call.script([f"all(word in str(found).upper() for word in {literal(words)})"])

@@ -167,6 +167,14 @@ def test_each_type_is_a_need_in_any_representation(code, kind, change, data, nee
     require_good_test(found, request)
 
 
+def test_surplus_data_in_a_value_without_a_literal_is_counted(request):
+    own_resp3.CHANGES["%"] = lambda items: [b"" if item == {} else item for item in items]
+    found = finding(own_resp3.native, b"%1\r\n%0\r\n:9\r\n", "resp3")
+
+    assert "len(data_in(values[:1])) <= 1" in found.test.body
+    assert not findings.passes(findings.source_of(found), request)
+
+
 @pytest.mark.parametrize(
     ("declarations", "data", "body"),
     [

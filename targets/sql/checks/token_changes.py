@@ -162,7 +162,10 @@ def _values(tokens: list[Token]) -> Iterator[int]:
 def _require_hidden(statement: _Statement, kind: TokenKind, indexes: list[int]) -> None:
     """Raise Violation if a value shows in the digest, or if the input's own value changes it."""
     for index in indexes:
-        if statement.plain[index].strip("'") in str(statement.expected).lower():
+        value = statement.plain[index].strip("'")
+        # The search can learn a marker from comparisons, and use it as a name.
+        is_unique = statement.text.lower().count(value) == 1
+        if is_unique and value in str(statement.expected).lower():
             # A clause that the normalizer skips reveals both kinds, and is one bug.
             other = _plain(
                 Token(TokenKind.NUMBER if kind is TokenKind.STRING else TokenKind.STRING, ""), index

@@ -175,6 +175,14 @@ def test_a_leak_is_reported_as_one(code, key):
     assert {violation.oracle for violation in violations(code)} == {key}
 
 
+def test_a_name_that_equals_a_marker_is_no_leak():
+    subject = own_code.jobs("sql", correct)[1]
+    literals.check(b"select 'a' zqvacjx", subject)
+    literals.check(b"select 1 AS a7316502", subject)
+    with pytest.raises(Violation, match="reveals"):
+        literals.check(b"select 'a' b", own_code.jobs("sql", unchanged)[1])
+
+
 def test_a_list_of_one_value_and_the_tokens_count_only_if_declared():
     assert violations(folds_two_or_more, "ignores=list-length")
     assert violations(doubles, "keeps=tokens")

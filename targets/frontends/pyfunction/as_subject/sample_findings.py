@@ -31,9 +31,15 @@ def explain(failed: FailedCase) -> Explanation | None:
     recorded = _of_calls(code, broken)
     explainer: Explainer | None = load(subject.explainer) if subject.explainer else None
     explain_sample = explainer.explain_sample if explainer else None
-    if explain_sample is not None and (explanation := explain_sample(code, broken)):
-        return dataclasses.replace(explanation, alternative=recorded)
-    return recorded
+    if explain_sample is None:
+        return recorded
+    if broken.calls and broken.calls[-1].ending is Ending.RESULT:
+        # These targets try several samples, so the recorded answer may be a right one.
+        recorded = dataclasses.replace(recorded, script=None)
+    explanation = explain_sample(code, broken)
+    if explanation is None:
+        return recorded
+    return dataclasses.replace(explanation, alternative=explanation.alternative or recorded)
 
 
 def _of_calls(code: Code, broken: BrokenSampleError) -> Explanation:
