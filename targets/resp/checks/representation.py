@@ -108,8 +108,8 @@ def _is_same_number(leaf: Any, node: Node) -> bool:
     if node.form == "(" and isinstance(leaf, bytes | str):  # `int` limits the number of digits
         text = as_bytes(leaf)
         digits = node.data.lstrip(b"+-0")
-        if digits and text.lstrip(b"+-0") == digits:
-            return text.startswith(b"-") == node.data.startswith(b"-")
+        if text[-1:].isdigit() and text.lstrip(b"+-0") == digits:
+            return not digits or text.startswith(b"-") == node.data.startswith(b"-")
     with contextlib.suppress(ValueError, TypeError, ArithmeticError):
         if node.form in ":(" or (isinstance(leaf, int) and node.data.lstrip(b"+-").isdigit()):
             return bool(int(node.data) == (int(leaf) if isinstance(leaf, bytes | str) else leaf))

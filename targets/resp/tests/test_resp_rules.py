@@ -151,6 +151,11 @@ def test_another_parser_may_reject_what_the_reference_reads_as_null():
         differential.check(b"$-5\r\n", subject)
 
 
+@pytest.mark.parametrize("number", [b"0" * 5000, b"-" + b"0" * 5000, b"0" * 5000 + b"7"], ids=len)
+def test_a_big_number_may_lose_any_number_of_leading_zeros(number):
+    chunks.check(b"(%b\r\n" % number, reference())
+
+
 def test_the_trial_of_each_word_has_enough_inputs():
     for code in (own_resp3.native, own_parsers.commands_only):
         for trial in TRIALS.features(adapted(code)):
