@@ -45,10 +45,7 @@ class Violation(AssertionError):
                 lines.append(f"  {label} {shown(value)}")
         super().__init__("\n".join(lines))
         self.oracle = oracle if key is None else key
-        """The key from which the crash ID is made."""
-        self.summary = oracle
-        self.detail = detail
-        self.facts = facts
+        self.summary, self.detail, self.facts = oracle, detail, facts
         if self.oracle != oracle:
             self.add_note(f"{KEY_NOTE}{self.oracle}")
 

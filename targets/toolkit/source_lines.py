@@ -132,7 +132,9 @@ def function_at(file: str, line: int) -> str:
 
 def clear_caches(modules: Sequence[str]) -> None:
     """Empty the `functools` caches of some modules, which would keep a call from running again."""
-    prefixes, cached = tuple(f"{name}." for name in modules), type(functools.cache(len))
+    # Our own caches hold state, such as a test site, even if a subject is in our package.
+    prefixes = tuple(f"{name}." for name in modules if name != __name__.partition(".")[0])
+    cached = type(functools.cache(len))
     for name, module in [*sys.modules.items()]:
         if not f"{name}.".startswith(prefixes):
             continue
@@ -140,7 +142,7 @@ def clear_caches(modules: Sequence[str]) -> None:
         members = [*getattr(module, "__dict__", {}).values()]
         classes = [member for member in members if issubclass(type(member), type)]
         for member in (*members, *(inner for kind in classes for inner in vars(kind).values())):
-            if type(member) is cached:
+            if type(member) is cached and f"{member.__module__}.".startswith(prefixes):
                 member.cache_clear()
 
 

@@ -1,9 +1,11 @@
 """The line that has ended the last call into the code under test."""
 
 import contextlib
+import functools
 
 import pytest
 
+from fuzzfarm.targets.path.inputs.site import system_markers
 from fuzzfarm.targets.toolkit import source_lines
 from fuzzfarm.targets.toolkit.source_lines import Part
 
@@ -72,3 +74,15 @@ def test_a_generator_that_handles_an_exception_has_returned():
     with source_lines.watching([__name__]) as tracer:
         next(values)
     assert (tracer.found.part, tracer.found.code) == (Part.RETURNED, "yield 1")
+
+
+@functools.cache
+def remembering():
+    return 1
+
+
+def test_only_the_caches_that_the_code_under_test_defines_are_emptied():
+    remembering()
+    system_markers()
+    source_lines.clear_caches([__name__, "fuzzfarm"])
+    assert (remembering.cache_info().currsize, system_markers.cache_info().currsize) == (0, 1)
