@@ -19,6 +19,8 @@ from fuzzfarm.harness.output.wording import counted
 OLD: Final = "old (the base has it too)"
 WHOLE: Final = 5
 """The number of groups that are shown with location and input. Further ones are shown briefly."""
+FEW: Final = 3
+"""The number of groups of built-in targets up to which each keeps its calls, however long."""
 LISTED: Final = 15
 """The number of groups that are shown at all, unless the user asks for every crash."""
 LISTED_TESTS: Final = 60
@@ -103,6 +105,8 @@ def crashes(
     is_ranked = any(group.harm for group in groups) and not (layout.is_verbose or has_tests)
     if is_ranked:
         shown = _fitting(record, groups, run.old_crashes, layout)
+    if is_ranked and len(groups) <= FEW:
+        most_lines = sys.maxsize
     ending = [""] if groups else []
     ending += packages.possible_bugs(
         [[record.found[crash] for crash in group.crashes] for group in possible],

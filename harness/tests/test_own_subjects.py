@@ -249,5 +249,5 @@ def test_the_guide_works_as_it_is_written(farm):
             assert done.code == 1
             printed = done.stdout
     # The second function is the Go program, which must have answered instead of dying.
-    assert "literals: the digest depends on" in printed
+    assert "adapter.normalize: the digest " in printed
     assert "AssertionError" not in printed
