@@ -181,3 +181,13 @@ def test_verify_shows_its_progress(found, tmp_path):
     _, errors = process.communicate(timeout=120)
 
     assert "verifying: 0 of 1 crashes" in errors
+
+
+@pytest.mark.integration
+def test_each_of_a_few_groups_keeps_its_calls(tmp_path):
+    farm = project_in(tmp_path, RESOLVER)
+    (farm.project / "box/other.py").write_text(RESOLVER)
+    done = farm.fuzz("run", SELECTION, "path:contain@box.other:locate", *SEARCH)
+
+    assert ">>> from box.files import locate" in done.stdout
+    assert ">>> from box.other import locate" in done.stdout
