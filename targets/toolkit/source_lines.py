@@ -97,7 +97,7 @@ class LastLine:
         elif event == "return":
             self._depth -= 1
             raised, handled = self._raised.pop(frame, None), self._handled.pop(frame, None)
-            # No event tells that `finally`, `with` or another `except` has passed an exception on.
+            # Python sends no trace event when `finally`, `with` or `except` re-raises.
             if raised is None and handled is not None and not _is_returning(frame):
                 raised = handled
             self._on_end(frame, argument, raised)

@@ -20,7 +20,7 @@ class Shown(NamedTuple):
     in_gate: bool = False
     """Whether the first line that the gate shows is in the faulty function."""
     in_replay: bool = False
-    """The same for a replay of that crash, which does not know the changed lines."""
+    """Whether that also holds for a replay of the crash, which has no list of changed lines."""
 
 
 def new_groups(output: str) -> list[str]:

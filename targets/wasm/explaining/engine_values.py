@@ -22,7 +22,7 @@ def condition(actual: str, letter: str, value: Any) -> str:
         return f"{actual} is None"
     if letter == "r":
         return f"callable({actual})"
-    if letter in ("f", "F"):  # unlike `==`, this tells the zeros apart and matches a NaN
+    if letter in ("f", "F"):  # unlike `==`, this distinguishes -0.0 from 0.0 and matches a NaN
         return f'str({actual}) == "{from_farm(letter, value)}"'
     return f"{actual} == {written(letter, value) if letter else literal(value)}"
 

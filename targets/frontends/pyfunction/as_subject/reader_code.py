@@ -179,7 +179,7 @@ class FedCode(ReaderCode):
         feeding = _block("for chunk in chunks:", *steps)
         return _block("def values_of(*chunks):", *start, feeding, "return values")
 
-    def session(self, chunks: Sequence[bytes], trace: Trace, wanted: int) -> list[str]:  # noqa: ARG002
+    def session(self, chunks: Sequence[bytes], trace: Trace, wanted: int) -> list[str]:  # noqa: ARG002 - other readers need them
         """Return the calls of a trace."""
         steps: list[str] = []
         for call in trace.made:
@@ -257,7 +257,7 @@ class FunctionCode(ReaderCode):
         made = trace.with_bytes
         if len(chunks) == 1 and trace.is_satisfied(wanted):
             made = made[: trace.count]
-        return [self.call(bytes(call.arguments[0])) for call in made]  # type: ignore[call-overload]
+        return [self.call(bytes(call.arguments[0])) for call in made]  # type: ignore[call-overload]  # these calls got bytes
 
 
 class StreamCode(ReaderCode):

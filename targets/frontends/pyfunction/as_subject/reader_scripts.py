@@ -165,7 +165,7 @@ class ReaderScripts:
             call = code.call(chunks[0])
         test = ["with pytest.raises(Exception):", f"    {call}"]
         if isinstance(code, StreamCode):
-            # An error about the end of the stream shows that the reader has waited.
+            # EOFError shows that the reader has waited, and any other error is a rejection.
             test = ["try:", f"    {call}", "except EOFError:", "    pass", "except Exception:"]
             test += ["    return", 'pytest.fail("the reader waits for more bytes")']
         return self.setting().script(self.session(chunks, 1), test)
