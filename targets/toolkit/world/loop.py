@@ -12,9 +12,11 @@ import asyncio
 import contextvars
 import heapq
 import socket
+import threading
 from collections.abc import Callable
 from typing import Any, Final, Protocol
 
+from fuzzfarm.targets.toolkit.world import other_threads
 from fuzzfarm.targets.toolkit.world.links import Address, Link
 
 
@@ -159,6 +161,8 @@ class VirtualLoop(Lives):
         self._now_s = 0.0
         self._posts: list[tuple[float, int, Callable[..., object], tuple[Any, ...]]] = []
         self._count = 0
+        self._threads_before = threading.active_count()
+        self._woken = threading.Event()
 
     def time(self) -> float:
         """Return the virtual seconds since the world began."""
@@ -174,6 +178,8 @@ class VirtualLoop(Lives):
         timers, posts = self._scheduled, self._posts
         while timers and timers[0]._cancelled:
             heapq.heappop(timers)._scheduled = False
+        if not self._ready and threading.active_count() > self._threads_before:
+            self._wait_for_threads(has_event=bool(timers or posts))
         if not self._ready:
             if posts and not (timers and timers[0]._when < posts[0][0]):
                 next_s = posts[0][0]
@@ -191,10 +197,18 @@ class VirtualLoop(Lives):
         if self._ready:
             self._run_ready()
 
+    def _wait_for_threads(self, *, has_event: bool) -> None:
+        """Let the program's own threads, such as that of aiosqlite, deliver their results."""
+        self._woken.clear()
+        if not has_event and not self._ready:
+            self._woken.wait(other_threads.PATIENCE_S)
+        other_threads.wait_until_idle(lambda: self._ready)
+
     # asyncio's loop methods, implemented without the operating system
 
     def _write_to_self(self) -> None:
-        """Do nothing, because no other thread has to wake this loop."""
+        """Wake the loop, because another thread has scheduled a callback."""
+        self._woken.set()
 
     def run_in_executor(  # type: ignore[override]  # callers never pass an executor
         self, _executor: None, func: Callable[..., Any], *args: Any

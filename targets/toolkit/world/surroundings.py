@@ -155,21 +155,33 @@ def install(packages: Iterable[str] = ()) -> None:
     prefixes = tuple(f"{package}." for package in packages)
     for name, module in list(sys.modules.items()):
         if f"{name}.".startswith(prefixes) and name not in sys.stdlib_module_names:
-            _rebind(module, replacements)
+            _rebind(name, module, replacements)
 
 
-def _rebind(module: types.ModuleType, replacements: dict[int, _Replacement]) -> None:
+def namespace_of(holder: object) -> Any:
+    """Return the attributes of a module or a class, without running a lazy one's code."""
+    if issubclass(type(holder), type):
+        return type.__getattribute__(holder, "__dict__")
+    try:
+        return object.__getattribute__(holder, "__dict__")
+    except AttributeError:  # `sys.modules` may hold any object
+        return {}
+
+
+def _rebind(module_name: str, module: object, replacements: dict[int, _Replacement]) -> None:
     def replaced(value: object) -> object:
         return replacements.get(id(value), value)
 
-    members = list(getattr(module, "__dict__", {}).items())
+    namespace = namespace_of(module)
+    members = list(namespace.items())
     for name, value in members:
         if id(value) in replacements:
-            setattr(module, name, replaced(value))
-    classes = [value for _, value in members if isinstance(value, type)]
-    methods = [member for kind in classes for member in vars(kind).items()]
+            namespace[name] = replaced(value)
+    # `isinstance` would read `__class__`, for which a lazy proxy loads its object.
+    classes = [value for _, value in members if issubclass(type(value), type)]
+    methods = [member for kind in classes for member in namespace_of(kind).items()]
     for _, function in (*members, *methods):
-        if isinstance(function, types.FunctionType) and function.__module__ == module.__name__:
+        if type(function) is types.FunctionType and function.__module__ == module_name:
             if function.__defaults__:
                 function.__defaults__ = tuple(map(replaced, function.__defaults__))
             keywords = function.__kwdefaults__ or {}

@@ -65,10 +65,11 @@ def places_of(code: Code) -> list[Place]:
     for module_name, module in [*sys.modules.items()]:
         if not code.is_own(module_name):
             continue
-        members = dict(getattr(module, "__dict__", {}))
+        members = dict(surroundings.namespace_of(module))
         for name, kind in [*members.items()]:
-            if isinstance(kind, type) and kind.__module__ == module_name:
-                members |= {f"{name}.{key}": value for key, value in vars(kind).items()}
+            attributes = surroundings.namespace_of(kind) if issubclass(type(kind), type) else {}
+            if attributes.get("__module__") == module_name:
+                members |= {f"{name}.{key}": value for key, value in attributes.items()}
         for name, value in members.items():
             if function := _function_in(value.__func__ if type(value) is staticmethod else value):
                 found.append(Place(module_name, name, function))

@@ -45,6 +45,8 @@ class Code:
         self.name = Name(settings.module, settings.qualname)
         self.modules = tuple(settings.own)
         self.contract = Contract.of(record)
+        self.methods: Mapping[str, str] = record.get("methods", {})
+        """The method that the settings name for an operation. An empty name leaves it out."""
         # An exported test has a copy of this code, which `Callee` would make much longer.
         holder, _, self._attribute = str(self.name).rpartition(".")
         self.function: Any = pkgutil.resolve_name(str(self.name))

@@ -15,6 +15,7 @@ from fuzzfarm.targets.discovery import default_subjects
 from fuzzfarm.targets.frontends.pyfunction import describing, names, naming
 from fuzzfarm.targets.frontends.pyfunction.names import Name
 from fuzzfarm.targets.support import user_code
+from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.support.inventory.project_files import Inventory
 from fuzzfarm.targets.support.inventory.roles import suggests_tests
 from fuzzfarm.targets.support.settings_tables import read
@@ -31,6 +32,8 @@ _BRIDGES: Final = frozenset(("subprocess", "ctypes", "cffi"))
 _ERRORS: Final = ("allow", "only_allow")
 _TRAITS: Final = ("provides", "lacks")
 """The lists that every entry may have, in addition to the features of its target."""
+_METHODS: Final = "methods"
+"""The table that an entry may have if the interface of its target lists `OPERATIONS`."""
 
 
 def describe(subject: Subject, argument: str) -> Subject:
@@ -82,6 +85,9 @@ def _declarations(
     common: list[tuple[str, Any, Any]] = [("shape", str, features.feature(""))]
     common += ((key, tuple[str, ...], features.feature(())) for key in _ERRORS)
     common += ((key, tuple[str, ...], features.feature((), traits)) for key in _TRAITS)
+    operations = getattr(sys.modules[kind.__module__], "OPERATIONS", ())
+    if operations:
+        common.append((_METHODS, dict[str, Any], dataclasses.field(default_factory=dict)))
     entry_class = dataclasses.make_dataclass("Entry", common, bases=(kind,), frozen=True)
     table: dict[str, Any] = {}
     where = f"{target}@{name}"
@@ -95,6 +101,8 @@ def _declarations(
     for key, value in table.items():
         if isinstance(value, str) and hints.get(key.replace("-", "_")) == tuple[str, ...]:
             table[key] = value.split(",")
+        elif isinstance(value, str) and key == _METHODS:
+            table[key] = dict(pair.partition(":")[::2] for pair in value.split(","))
     parsed: Any = read(entry_class, table, where, dashes=True)
     features.require_valid(parsed, where)
     values = {key.replace("_", "-"): value for key, value in dataclasses.asdict(parsed).items()}
@@ -102,11 +110,30 @@ def _declarations(
     for key in _ERRORS:
         spelled = key.replace("_", "-")
         settings[spelled] = naming.exception_names(key, values.pop(spelled))
+    if methods := values.pop(_METHODS, None):
+        settings[_METHODS] = _methods(methods, operations, where)
     provides, lacks = (frozenset(values.pop(key)) for key in _TRAITS)
     shape = values.pop("shape")
     written = {key: table[key] for key in values if key in table}
     settings[contracts.SETTING] = Contract(shape, provides - lacks, lacks, written).to_record()
     return features.declared(kind, written), settings
+
+
+def _methods(table: Mapping[str, object], operations: Sequence[str], where: str) -> dict[str, str]:
+    """Return the setting `methods`. Raise FarmError for an unknown operation or a wrong value."""
+    found = {}
+    for key, name in table.items():
+        operation = key.replace("-", "_")
+        if operation not in operations:
+            raise FarmError(
+                f"{where}: methods has the unknown operation {key!r}: use {', '.join(operations)}"
+            )
+        if not isinstance(name, str) or not (name.isidentifier() or not name):
+            raise FarmError(
+                f'{where}: methods.{key} = {name!r} is no method name: give one, or "" for none'
+            )
+        found[operation] = name
+    return found
 
 
 def _value(texts: Sequence[str]) -> object:

@@ -3,11 +3,18 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import inspect
+import os
+import pathlib
+import shutil
+import sys
+import tempfile
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any, Final, Self
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
+from fuzzfarm.targets.support.temporary_folders import own_folder
 from fuzzfarm.targets.toolkit.world import surroundings
 
 if TYPE_CHECKING:
@@ -31,6 +38,7 @@ class Timeline:
         self._waited_s = 0.0
         self._world: World | None = None
         self._cleanup = contextlib.ExitStack()
+        self._closings: list[Callable[[], object]] = []
 
     def __enter__(self) -> Self:
         self._cleanup.enter_context(surroundings.simulated(self, self._seed))
@@ -40,8 +48,27 @@ class Timeline:
             self._world = self._cleanup.enter_context(World(self._seed))
         return self
 
-    def __exit__(self, *_: object) -> None:
-        self._cleanup.close()
+    def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
+        earlier = kind or sys.exception()  # a machine's teardown leaves this context by itself
+        first: Exception | None = None
+        with self._cleanup:
+            while self._closings:
+                try:
+                    self._closings.pop()()
+                except Exception as error:  # the other subjects must be closed too
+                    first = first or error
+        if first is not None and earlier is None:
+            raise first
+
+    def before_exit(self, close: Callable[[], object]) -> None:
+        """Call a function at the end, still in virtual time. Its error hides no earlier one."""
+        self._closings.append(close)
+
+    def new_folder(self) -> pathlib.Path:
+        """Return an empty folder that is removed at the end."""
+        folder = tempfile.mkdtemp(dir=_scratch(os.getpid()))
+        self._cleanup.callback(shutil.rmtree, folder, ignore_errors=True)
+        return pathlib.Path(folder)
 
     @property
     def elapsed_s(self) -> float:
@@ -73,6 +100,12 @@ class Timeline:
             return await result if inspect.isawaitable(result) else result
 
         return self._world.loop.run_until_complete(awaited())
+
+
+@functools.cache
+def _scratch(_process: int) -> pathlib.Path:
+    """Return the folder for this process's subjects. It is removed even after a kill."""
+    return own_folder("fuzzfarm-subject-")
 
 
 def imported(record: Mapping[str, Any]) -> Code:
