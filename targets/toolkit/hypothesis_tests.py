@@ -12,13 +12,19 @@ from fuzzfarm.targets.toolkit.kinds import Machine, Property
 from fuzzfarm.targets.toolkit.references import load
 
 
-def test_of(check: Property | Machine, subject: object, where: str, max_examples: int) -> Any:
+def test_of(
+    check: Property | Machine,
+    subject: object,
+    where: str,
+    max_examples: int,
+    machine: Any = None,  # noqa: PT028 - this function makes a test, and is none
+) -> Any:
     """Return a Hypothesis test without parameters that runs the check against `subject`.
 
     `subject` is the object that an adapter returned. The test generates up to `max_examples`
     examples, does not shrink, and does not use Hypothesis's example database. Raise FarmError, with
     a message that begins with `where`, if the check's references cannot be loaded or its strategy
-    or machine cannot be created.
+    or machine cannot be created. `machine` takes the place of the check's own class.
     """
     from hypothesis import HealthCheck, Phase, given, settings
 
@@ -33,7 +39,7 @@ def test_of(check: Property | Machine, subject: object, where: str, max_examples
         from fuzzfarm.targets.support.libraries.hypothesis_internals import inspection
 
         chosen = settings(stateful_step_count=check.steps, **options)
-        return inspection.machine_test(_machine(check, subject, where), chosen)
+        return inspection.machine_test(machine or _machine(check, subject, where), chosen)
     strategy = cast("Callable[[], Any]", load(check.strategy, where))
     function = cast("Callable[[Any, Any], object]", load(check.check, where))
     run = awaiting.checking(function, f"{where}: {check.check}")
@@ -47,16 +53,27 @@ def test_of(check: Property | Machine, subject: object, where: str, max_examples
     return test
 
 
-def public_test_of(check: Property | Machine, subject: object, where: str) -> Callable[[], None]:
+def public_test_of(
+    check: Property | Machine, subject: object, where: str, machine: Any = None
+) -> Callable[[], None]:
     """Return a function that runs the check like `test_of`, with only Hypothesis's public API."""
     if isinstance(check, Property):
         return cast("Callable[[], None]", test_of(check, subject, where, max_examples=1))
     from hypothesis import settings
     from hypothesis.stateful import run_state_machine_as_test
 
-    machine = _machine(check, subject, where)
+    machine = machine or _machine(check, subject, where)
     chosen = settings(stateful_step_count=check.steps, database=None)
     return lambda: run_state_machine_as_test(machine, settings=chosen)
+
+
+def machines_of(check: Property | Machine, subject: object, where: str) -> tuple[Any, Any]:
+    """Return a check's machine class and its former one (see `revisions`). Either may be None."""
+    if not isinstance(check, Machine):
+        return None, None
+    machine = _machine(check, subject, where)
+    is_revised = check.machine.startswith("fuzzfarm.")  # a user's machine may have any attribute
+    return machine, getattr(machine, "former", None) if is_revised else None
 
 
 def _machine(check: Machine, subject: object, where: str) -> Any:

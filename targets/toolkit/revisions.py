@@ -9,13 +9,12 @@ A revised machine therefore marks its test cases, and names the machine that rep
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from typing import Final
 
 from hypothesis import strategies as st
 
-FORMER: Final = "former"
-"""The name of that class attribute."""
+from fuzzfarm.targets.support.stored_choices import choices_from_bytes
+
 _MARK: Final = st.binary(max_size=0)
 _POSITION: Final = 1
 """The position of the mark among the choices. The first one begins a step."""
@@ -26,10 +25,7 @@ def mark(data: st.DataObject) -> None:
     data.draw(_MARK)
 
 
-def is_former(choices: Sequence[object]) -> bool:
-    """Return whether a former machine has stored these choices.
-
-    >>> is_former([False, 0, 3]), is_former([False, b"", 3]), is_former([])
-    (True, False, False)
-    """
+def is_former(stored: bytes) -> bool:
+    """Return whether a test case of a revised machine was stored by its former machine."""
+    choices = choices_from_bytes(stored) or ()
     return len(choices) > _POSITION and not isinstance(choices[_POSITION], bytes)

@@ -32,7 +32,7 @@ from fuzzfarm.targets.support.libraries.hypothesis_internals.guided import (
     state_of,
     with_reporter,
 )
-from fuzzfarm.targets.toolkit import caveats, hypothesis_tests, notes
+from fuzzfarm.targets.toolkit import caveats, hypothesis_tests, notes, revisions
 from fuzzfarm.targets.toolkit.kinds import Machine, Property
 
 if TYPE_CHECKING:
@@ -59,6 +59,12 @@ class Case:
         self.skipped = ""
         """The reason for the test's most recent skip."""
         self._printing = printing_options(state)
+        self.former: Case | None = None
+        """The test for the stored cases that predate a revision of the state machine."""
+
+    def for_stored(self, stored: bytes) -> Case:
+        """Return the test that has made a stored test case."""
+        return self.former if self.former and revisions.is_former(stored) else self
 
     @property
     def rules(self) -> frozenset[str]:
@@ -116,10 +122,13 @@ class Case:
         guidance.require_choices(stored)
         choices = choices_from_bytes(stored)
         if choices is not None:
-            self.replay(choices)
+            self.for_stored(stored).replay(choices)
 
     def describe(self, stored: bytes, emit: Callable[[object], None]) -> None:
         """Run the test case that is serialized in `stored`, and describe it as `narrate` does."""
+        if (maker := self.for_stored(stored)) is not self:
+            maker.describe(stored, emit)
+            return
         choices = choices_from_bytes(stored)
         with MeaningRecorder() as recorder:
             if recorder.is_rebuilding:
@@ -207,4 +216,8 @@ def case_of(
 
     Raise FarmError if a function or class that the check refers to cannot be loaded.
     """
-    return of_test(hypothesis_tests.test_of(check, subject, where, max_examples=1), detectors)
+    machine, former = hypothesis_tests.machines_of(check, subject, where)
+    case = of_test(hypothesis_tests.test_of(check, subject, where, 1, machine), detectors)
+    if former is not None:
+        case.former = of_test(hypothesis_tests.test_of(check, subject, where, 1, former), detectors)
+    return case

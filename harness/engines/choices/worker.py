@@ -41,7 +41,7 @@ from fuzzfarm.targets.support.libraries.hypothesis_internals.guided import (
     ConjectureData,
     choices_from_bytes,
 )
-from fuzzfarm.targets.toolkit import deviations, remarks, rules, vocabulary
+from fuzzfarm.targets.toolkit import deviations, remarks, revisions, rules, vocabulary
 
 REPORT_S: Final = 0.5
 """The wall-clock seconds between two progress messages."""
@@ -82,9 +82,13 @@ class ChoicesWorker:
         rng = random.Random(spec.seed)
         self._drawn: BytesCase | None = None
         self._planned: Planned | None = None
+        self._former: CaseSearch | None = None
+        """The search that only replays the test cases of a state machine's former rules."""
         if isinstance(loaded.case, Case):
             around.finds_causes = not spec.package.startswith("fuzzfarm.")
             self._search = CaseSearch(loaded.case, around, rng)
+            if loaded.case.former is not None:
+                self._former = CaseSearch(loaded.case.former, around, random.Random(spec.seed))
         elif loaded.inputs.strategy is not None:
             around.memory = None
             drawn = self._drawn = BytesCase(loaded, memory, recent.append)
@@ -98,7 +102,7 @@ class ChoicesWorker:
         self._search.explorer.case.own_process()
         self._watch = Watchdog(
             loaded.check.timeout_s,
-            lambda: self._search.explorer.executions,
+            lambda: sum(each.explorer.executions for each in (self._search, self._former) if each),
             Case.execute.__code__,
             self._on_tick,
             spec.known_hangs,
@@ -192,7 +196,7 @@ class ChoicesWorker:
     def _take(self, item: SharedInput) -> bool:
         added = self._replay(item.data)
         if added is not None:
-            self._shelf.judge(item, self._search, added=added)
+            self._shelf.judge(item, self._search_for(item.data), added=added)
         return bool(added)
 
     def _replay(self, data: bytes) -> bool | None:
@@ -207,7 +211,10 @@ class ChoicesWorker:
             return self._planned.run(data)
         drawn = self._drawn
         choices = choices_from_bytes(data) if drawn is None else drawn.choices(data)
-        return None if choices is None else self._search.replay(choices)
+        return None if choices is None else self._search_for(data).replay(choices)
+
+    def _search_for(self, stored: bytes) -> CaseSearch:
+        return self._former if self._former and revisions.is_former(stored) else self._search
 
     def _report_coverage(self, origin: str) -> None:
         pool, executions = self._search.explorer.pool, self._search.explorer.executions

@@ -17,7 +17,7 @@ from fuzzfarm.harness.workers.context import WorkerContext
 from fuzzfarm.harness.workers.loading import Loaded
 from fuzzfarm.harness.workers.protocol.spec import Spec
 from fuzzfarm.targets.support.errors import FarmError
-from fuzzfarm.targets.toolkit import hypothesis_tests
+from fuzzfarm.targets.toolkit import hypothesis_tests, revisions
 from fuzzfarm.targets.toolkit.kinds import Fuzz, Machine, Property
 
 if TYPE_CHECKING:
@@ -32,20 +32,29 @@ class OfCheck:
     ) -> None:
         self._detectors = detectors
         calls.wrap_given()
-        self.call = calls.call_of(hypothesis_tests.public_test_of(check, subject, where))
+        machine, former = hypothesis_tests.machines_of(check, subject, where)
+        self.call = calls.call_of(hypothesis_tests.public_test_of(check, subject, where, machine))
+        self._former = self.call
+        if former is not None:
+            test = hypothesis_tests.public_test_of(check, subject, where, former)
+            self._former = calls.call_of(test)
+
+    def _call_for(self, stored: bytes) -> calls.GivenCall:
+        return self._former if revisions.is_former(stored) else self.call
 
     def run(self, stored: bytes, _subject: object) -> None:
         """Run the test case in `stored`. The test's exceptions propagate."""
-        cases.replay_stored(self.call, cases.Body(self._detectors), stored, None)
+        cases.replay_stored(self._call_for(stored), cases.Body(self._detectors), stored, None)
 
     def describe(self, stored: bytes, emit: Callable[[object], None]) -> None:
         """Run the test case in `stored`, and pass the callback its arguments or steps."""
+        call = self._call_for(stored)
         with MeaningRecorder() as recorder:
-            recorder.watch(self.call)
+            recorder.watch(call)
             if recorder.is_rebuilding:
-                cases.rebuild(self.call, cases.Body(self._detectors), emit)
+                cases.rebuild(call, cases.Body(self._detectors), emit)
             else:
-                cases.replay_stored(self.call, cases.Body(self._detectors), stored, emit)
+                cases.replay_stored(call, cases.Body(self._detectors), stored, emit)
 
 
 def _call_of(spec: Spec, loaded: Loaded) -> calls.GivenCall:
