@@ -161,7 +161,8 @@ class VirtualLoop(Lives):
         self._now_s = 0.0
         self._posts: list[tuple[float, int, Callable[..., object], tuple[Any, ...]]] = []
         self._count = 0
-        self._threads_before = threading.active_count()
+        self._threads_before = frozenset(threading.enumerate())
+        """Their number would not do, because the thread of an earlier world may still be ending."""
         self._woken = threading.Event()
 
     def time(self) -> float:
@@ -178,7 +179,7 @@ class VirtualLoop(Lives):
         timers, posts = self._scheduled, self._posts
         while timers and timers[0]._cancelled:
             heapq.heappop(timers)._scheduled = False
-        if not self._ready and threading.active_count() > self._threads_before:
+        if not self._ready and not self._threads_before.issuperset(threading.enumerate()):
             self._wait_for_threads(has_event=bool(timers or posts))
         if not self._ready:
             if posts and not (timers and timers[0]._when < posts[0][0]):

@@ -54,7 +54,9 @@ class LifeCycle:
     is_asynchronous: bool = False
     """Whether one of those methods is a coroutine function."""
 
-    def open(self, make: Callable[..., object], timeline: Timeline) -> Instance:
+    def open(
+        self, make: Callable[..., object], timeline: Timeline, *, may_reject: bool = False
+    ) -> Instance:
         """Return a new instance, which is closed with the timeline at the latest.
 
         `make` is the code with all arguments but the path.
@@ -62,7 +64,7 @@ class LifeCycle:
         folder = None if self.location is Location.NONE else timeline.new_folder()
         instance = Instance(self, make, timeline, folder)
         timeline.before_exit(instance.close)
-        instance.start()
+        instance.start(may_reject=may_reject)
         return instance
 
     def with_path(self, make: Callable[..., object], folder: pathlib.Path) -> Callable[..., object]:
@@ -109,9 +111,9 @@ class Instance:
         self._make = make if folder is None else life.with_path(make, folder)
         self._timeline = timeline
 
-    def start(self) -> None:
+    def start(self, *, may_reject: bool = False) -> None:
         """Make and open the user's object."""
-        self.value = self._call(self._make)
+        self.value = self.life.code.call(self._make, time=self._timeline, may_reject=may_reject)
         if self.life.opening:
             self._call(bound(self.value, self.life.opening))
         self.is_open = True
@@ -180,11 +182,14 @@ def learn(
 
 
 def _first_instance(life: LifeCycle, make: Callable[..., object], timeline: Timeline) -> Instance:
-    instance = life.open(make, timeline)
+    # A deliberate error shows that the arguments do not fit, and is no crash.
+    instance = life.open(make, timeline, may_reject=True)
     value = instance.value
     # An object that only has `open(key)` or `start(job)` needs no opening.
     opening = _method(life.code, value, "open", _OPENING)
-    names = ("__aexit__",) if opening == "__aenter__" else ()
+    names: tuple[str, ...] = ("__aexit__",) if opening == "__aenter__" else ()
+    if not opening and _is_plain(value, "close"):
+        names = ("close",)  # synchronous code, such as Django's caches, may also offer `aclose`
     closing = _method(life.code, value, "close", (*names, *_CLOSING))
     if opening and "open" not in life.code.methods and not _may_open(value, opening, closing):
         opening = ""
@@ -200,6 +205,10 @@ def _first_instance(life: LifeCycle, make: Callable[..., object], timeline: Time
         life.code.call(bound(value, opening), time=timeline, may_reject=False)
         instance.is_open = True
     return instance
+
+
+def _is_plain(value: object, name: str) -> bool:
+    return _needs_nothing(value, name) and not inspect.iscoroutinefunction(getattr(value, name))
 
 
 def _may_open(value: object, opening: str, closing: str) -> bool:
@@ -230,6 +239,11 @@ def _needs_nothing(value: object, name: str) -> bool:
         return False
     method = getattr(value, name)
     return callable(method) and (name in _EXITS or not binding.match(method, ()).unknown)
+
+
+def takes_path(make: Callable[..., object]) -> bool:
+    """Return whether a subject has the parameter that it needs to be persistent."""
+    return bool(binding.match(make, [_FOLDER, _PATH]).assigned)
 
 
 def _locations(
