@@ -8,11 +8,24 @@ from __future__ import annotations
 
 import dataclasses
 import enum
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import Final
 
+from fuzzfarm.targets.frontends.pyfunction.as_subject import life_cycle
 from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
 from fuzzfarm.targets.toolkit.features import feature
+
+OPERATIONS: Final = (
+    *("get", "set", "delete", "expire", "touch", "ttl", "incr", "add", "contains", "pop"),
+    *("length", "keys", "values", "items", "clear", "sweep"),
+    *("get_many", "set_many", "delete_many", "commit"),
+    *life_cycle.OPERATIONS,
+)
+"""The keys of the setting `methods`. `touch` is another name for `expire`."""
+LISTINGS: Final = ("keys", "values", "items")
+OF_WHOLE_STORE: Final = ("length", *LISTINGS, "clear", "sweep")
+"""The operations that reach keys which the caller does not name."""
+Pairs = Sequence[tuple[str, str]]
 
 REJECTED: Final = object()
 """The result of a write that the store has rejected on purpose, for example when it is full."""
@@ -31,19 +44,40 @@ class Trait(enum.StrEnum):
     """It has the operation `ttl`."""
     INCR = "incr"
     """It has the operation `incr`."""
+    ADD = "add"
+    CONTAINS = "contains"
+    POP = "pop"
+    LENGTH = "length"
+    KEYS = "keys"
+    VALUES = "values"
+    ITEMS = "items"
+    CLEAR = "clear"
+    SWEEP = "sweep"
+    GET_MANY = "get-many"
+    SET_MANY = "set-many"
+    DELETE_MANY = "delete-many"
+    """It has the operation of that name."""
     SET_RESULT = "set-result"
     """`set` returns True for a write that it has made."""
     DELETE_RESULT = "delete-result"
     """`delete` returns whether the key existed."""
     EXPIRE_RESULT = "expire-result"
     """`expire` returns whether the key existed."""
+    ADD_RESULT = "add-result"
+    """`add` reports whether it has written the key."""
+    LONG_VALUES = "long-values"
+    """It holds a few of the longest values without evicting one."""
     NEW_COUNTERS = "new-counters"
     """`incr` counts from 0 for a missing key."""
     LASTING_KEYS = "lasting-keys"
     """A key without a time to live does not expire."""
 
 
-RESULT_TRAITS: Final = {"delete": Trait.DELETE_RESULT, "expire": Trait.EXPIRE_RESULT}
+RESULT_TRAITS: Final = {
+    "delete": Trait.DELETE_RESULT,
+    "expire": Trait.EXPIRE_RESULT,
+    "add": Trait.ADD_RESULT,
+}
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -58,6 +92,14 @@ class Features:
     """The seconds after which a key expires if it was set without a time to live."""
     precision: float = feature(1.0)
     """The seconds before and after its deadline in which a key may be there or not."""
+    exact_length: bool = feature(False)
+    """Whether the length and the iteration leave out every key that has expired."""
+    simple_keys: bool = feature(False)
+    """Whether the store gets only keys of a few small letters, because it normalizes others."""
+    persistent: bool = feature(False)
+    """Whether a new store on the same files has every acknowledged write, even without `close`."""
+    buffered: bool = feature(False)
+    """Whether a persistent store promises that only after `commit` or `close`."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True, kw_only=True)
@@ -76,6 +118,30 @@ class Operations:
     """Returns the time that a key has left, or None if it is missing or does not expire."""
     incr: Callable[[str, int], object] | None = None
     """Adds to a counter, which keeps its expiry. Returns the new number, or REJECTED."""
+    add: Callable[[str, str, float | None], object] | None = None
+    """Writes a key that is missing. Returns whether it has done so, or UNKNOWN or REJECTED."""
+    contains: Callable[[str], object] | None = None
+    pop: Callable[[str], object] | None = None
+    """Removes a key, and returns its value like `get`."""
+    length: Callable[[], object] | None = None
+    keys: Callable[[], object] | None = None
+    values: Callable[[], object] | None = None
+    items: Callable[[], object] | None = None
+    """These three return a list of texts, or of pairs of texts."""
+    clear: Callable[[], object] | None = None
+    sweep: Callable[[], object] | None = None
+    """Removes expired keys, and no others."""
+    get_many: Callable[[Sequence[str]], object] | None = None
+    """Returns a list with a result like that of `get` for each key, or REJECTED."""
+    set_many: Callable[[Pairs, float | None], object] | None = None
+    delete_many: Callable[[Sequence[str]], object] | None = None
+    """These two give REJECTED if they may have left out some of the keys."""
+    commit: Callable[[], object] | None = None
+    """Makes the writes of a buffered store durable."""
+    close: Callable[[], object]
+    reopen: Callable[[], object]
+    reopen_unclosed: Callable[[], object]
+    """These three are those of `life_cycle.Instance`."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True, kw_only=True)
@@ -86,10 +152,22 @@ class Implementation:
     """Returns a store that follows this virtual clock."""
     spelled: Callable[..., str]
     """Returns a call, given as the name of an operation and its arguments, in the user's terms."""
-    stored: Callable[[str], object]
-    """Returns a value in the type that the store is given."""
+    returned: Callable[[str], object]
+    """Returns a value in the type in which the store returns it."""
+    fitted_key: Callable[[str], str]
+    fitted_value: Callable[[str], str]
+    """These two return the text that stands for any text in the store's types."""
     operations: frozenset[str]
     """The names of the operations that it has."""
+    timed: frozenset[str] = frozenset()
+    """The writes that take a time to live."""
+    former_operations: frozenset[str] = frozenset()
+    """The operations that the former machine has recognized, by the fewer names that it knew."""
+    is_private: bool = False
+    """Whether a new store is empty, and shares no data with others."""
+    longest: int = 0
+    """The size in bytes of the entries of which the store has shown to hold a few."""
+    takes_path: bool = False
     features: Features = Features()
     sets_expiry: bool = False
     starts_counters: bool = False

@@ -64,8 +64,6 @@ def _call(store: Calls, operation: Operation) -> Call | None:
         match operation:
             case ("wait", (seconds,)):
                 store.timeline.wait(seconds)
-            case ("set", (key, value, ttl)):
-                store.raw("set", key, value, ttl=ttl)
             case (name, (key, *rest)):
                 store.raw(name, key, *rest)
     return made[0] if made else None

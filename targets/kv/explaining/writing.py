@@ -173,7 +173,7 @@ class Writer:
         values = shape.encoded(name, *operation.arguments)[1:2]
         arguments = [key, *map(literal, values)]
         if name == "set" and (ttl := operation.arguments[2]) is not None:
-            bound = shape.of_set.bind(print, {"ttl": shape.units["set"].of(ttl)})
+            bound = shape.bindings["set"].bind(print, {"ttl": shape.units["set"].of(ttl)})
             arguments += map(literal, bound.args)
             arguments += (f"{it}={literal(value)}" for it, value in bound.keywords.items())
         method = shape.methods[name]

@@ -1,6 +1,7 @@
 """The adapter of the user's own store, which is selected as `kv@MODULE:NAME`.
 
-The signatures of its methods show which operations it has, and samples show the types of its data.
+The signatures of its methods show which operations it may have. Samples confirm them, and show the
+types of its data.
 """
 
 from __future__ import annotations
@@ -9,192 +10,51 @@ import contextlib
 import dataclasses
 import functools
 import inspect
-import math
 import time
 from collections.abc import Iterator, Mapping
-from typing import Any, Final
+from typing import Final
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject import binding
-from fuzzfarm.targets.frontends.pyfunction.as_subject.binding import Binding, Role
+from fuzzfarm.targets.frontends.pyfunction.as_subject import binding, life_cycle
+from fuzzfarm.targets.frontends.pyfunction.as_subject.binding import Role
 from fuzzfarm.targets.frontends.pyfunction.as_subject.code import Code
+from fuzzfarm.targets.frontends.pyfunction.as_subject.life_cycle import Instance
 from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import MisfitError, Sampler, adapter
 from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline, imported
 from fuzzfarm.targets.kv.interface import (
+    OF_WHOLE_STORE,
     REJECTED,
     RESULT_TRAITS,
-    UNKNOWN,
     Features,
     Implementation,
-    Operations,
     Trait,
 )
+from fuzzfarm.targets.kv.subjects import method_names
 from fuzzfarm.targets.kv.subjects.durations import Unit
+from fuzzfarm.targets.kv.subjects.method_samples import LONGEST, TIME_TO_LIVE, MethodSamples
 from fuzzfarm.targets.kv.subjects.python_client import Store
+from fuzzfarm.targets.kv.subjects.shape import Calls, OwnStore, Shape
 from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import remarks
-from fuzzfarm.targets.toolkit.results import RejectionError
+
+__all__ = ["SHAPES", "Calls", "OwnStore", "Shape", "adapt"]
 
 SHAPES: Final = (
-    "a class or function that needs no arguments, and makes a mapping or an object with get(key), "
-    "set(key, value) and delete(key), and optionally set(key, value, ttl), expire(key, seconds), "
-    "ttl(key) and incr(key, by)",
+    "a class or function that needs no arguments but a folder or path, and makes a mapping or an "
+    "object with get(key), set(key, value) and delete(key), or with other names for them in the "
+    "setting `methods`",
 )
-_NAMES: Final = {
-    "get": ("get", "__getitem__"),
-    "set": ("set", "put", "__setitem__"),
-    "delete": ("delete", "remove", "__delitem__"),
-    "expire": ("expire",),
-    "ttl": ("ttl", "get_ttl"),
-    "incr": ("incr", "increment"),
-}
-_ARGUMENTS: Final = {"get": 1, "set": 2, "delete": 1, "expire": 2, "ttl": 1, "incr": 2}
-_OPTIONAL: Final = {
-    Trait.SET_TTL: "set(key, value, ttl)",
-    Trait.EXPIRE: "expire(key, seconds)",
-    Trait.TTL: "ttl(key)",
-    Trait.INCR: "incr(key, by)",
-}
-_TIME_TO_LIVE: Final = Role("ttl", r"(?:ttl|ex|px|expires?|expiry|timeout|seconds)(?:_(?!at)\w+)?")
+_OPTIONAL: Final = ("expire", "ttl", "incr")
+"""The operations that the summary names if the store lacks them."""
+_FURTHER: Final = (
+    *("add", "contains", "pop", "get_many", "set_many", "delete_many"),
+    *OF_WHOLE_STORE,
+)
 _MEMORY_LIMIT: Final = Role("limit", r"max_?(?:memory|bytes|memory_bytes|size_bytes)|memory_limit")
 _CLOCK: Final = Role("clock", keeps_default=True)
 _LONGEST_HISTORY_S: Final = 4000
 _REAL_WAIT_S: Final = 1.2
-
-
-@dataclasses.dataclass(frozen=True, slots=True)
-class Shape:
-    """The way in which one kind of store is called."""
-
-    code: Code
-    make: functools.partial[object]
-    methods: Mapping[str, str]
-    """The name of the method for each operation that the store has."""
-    of_set: Binding
-    units: Mapping[str, Unit]
-    """The unit of the duration that `set` and `expire` take, and of a number that `ttl` returns."""
-    key_type: type = str
-    value_type: type = bytes
-    counter_type: type | None = None
-    reporting: frozenset[str] = frozenset()
-    """The operations whose result shows whether the key existed."""
-    starts_counters: bool = False
-
-    @property
-    def name(self) -> str:
-        """The name that contracts store."""
-        types = f"{self.key_type.__name__}, {self.value_type.__name__}"
-        return f"{self.methods['set']}({types}), {self.methods['get']}, {self.methods['delete']}"
-
-    @property
-    def sets_expiry(self) -> bool:
-        """Whether `set` takes a time to live."""
-        return self.of_set.takes("ttl")
-
-    def encoded(self, name: str, key: str, *rest: Any) -> list[object]:
-        """Return the arguments of an operation in the store's types."""
-        arguments = [key.encode() if self.key_type is bytes else key, *rest]
-        if name == "set":
-            arguments[1] = self.stored(str(rest[0]))
-        elif name == "expire":
-            arguments[1] = self.units[name].of(rest[0])
-        return arguments
-
-    def stored(self, value: str) -> object:
-        """Return a value in the type that the store is given."""
-        kind = self.counter_type if self.counter_type and value.isdecimal() else self.value_type
-        return value.encode("latin-1", "replace") if kind is bytes else kind(value)
-
-    def spelled(self, name: str, key: str, *rest: Any) -> str:
-        """Return a call as the user would write it."""
-        words = [*map(repr, self.encoded(name, key, *rest)[: _ARGUMENTS[name]])]
-        if name == "set" and rest[1] is not None and (ttl := self.of_set.parameter("ttl")):
-            words.append(f"{ttl.name}={self.units['set'].of(rest[1])!r}")
-        return f"{self.methods[name].strip('_')}({', '.join(words)})"
-
-    def open(self, timeline: Timeline) -> Operations:
-        """Return the operations of a new store."""
-        calls = self.calls(timeline)
-        return Operations(**{name: getattr(calls, name) for name in self.methods})
-
-    def calls(self, timeline: Timeline) -> Calls:
-        """Return a new store."""
-        return Calls(self, timeline, self.code.call(self.make, time=timeline, may_reject=False))
-
-
-@dataclasses.dataclass(frozen=True, slots=True, kw_only=True)
-class OwnStore(Implementation):
-    """The user's store, with the shape from which a finding writes its calls."""
-
-    shape: Shape
-
-
-@dataclasses.dataclass(frozen=True, slots=True)
-class Calls:
-    """One store of the user's, whose results are converted to those of `Operations`."""
-
-    shape: Shape
-    timeline: Timeline
-    store: object
-
-    def raw(self, name: str, key: str, *rest: object, ttl: float | None = None) -> Any:
-        """Return the store's own result, or REJECTED."""
-        arguments = self.shape.encoded(name, key, *rest)
-        values = {} if ttl is None else {"ttl": self.shape.units["set"].of(ttl)}
-        method = getattr(self.store, self.shape.methods[name])
-        call = self.shape.of_set.bind(method, values, *arguments)
-        try:
-            return self.shape.code.call(call, time=self.timeline)
-        except RejectionError:
-            return REJECTED
-        except KeyError as error:
-            if name == "set" or error.args != (arguments[0],):
-                raise
-            return REJECTED  # the key is missing
-
-    def get(self, key: str) -> object:
-        """Return the value of a key as text, or None."""
-        value = self.raw("get", key)
-        if isinstance(value, bytes | bytearray | memoryview):
-            return bytes(value).decode("latin-1")
-        return None if value is None or value is REJECTED else str(value)
-
-    def set(self, key: str, value: str, ttl: float | None) -> object:
-        """Write a key. Return REJECTED if the store rejects that."""
-        result = self.raw("set", key, value, ttl=ttl)
-        if result is REJECTED or (result is False and "set" in self.shape.reporting):
-            self.shape.code.note_rejection((key, value, ttl), "a rejected write")
-            return REJECTED
-        return result
-
-    def delete(self, key: str) -> object:
-        """Remove a key. Return whether it existed, or UNKNOWN."""
-        return self._existed("delete", self.raw("delete", key))
-
-    def expire(self, key: str, seconds: float) -> object:
-        """Give a key a time to live. Return whether it existed, or UNKNOWN."""
-        return self._existed("expire", self.raw("expire", key, seconds))
-
-    def _existed(self, name: str, result: object) -> object:
-        if name not in self.shape.reporting:
-            return UNKNOWN  # many stores return None whether or not the key existed
-        return result is not REJECTED and bool(result)
-
-    def ttl(self, key: str) -> object:
-        """Return the seconds that a key has left, or None."""
-        left_s = self.shape.units["ttl"].seconds_in(self.raw("ttl", key))
-        return left_s if left_s is not None and 0 < left_s < math.inf else None
-
-    def incr(self, key: str, by: int) -> object:
-        """Add to a counter. Return its new value, or REJECTED."""
-        try:
-            total = self.raw("incr", key, by)
-        except (ValueError, TypeError):  # the usual errors for a value that is no number
-            if self.get(key) is None:
-                raise
-            return REJECTED
-        if isinstance(total, bytes | str) and total.isdigit():
-            return int(total)
-        return REJECTED if total is None else total
+_KEYS_IN_A_CASE: Final = 3
+_MOST_NAMED: Final = 15
 
 
 @adapter("kv", SHAPES, imported)
@@ -206,45 +66,126 @@ def adapt(sampler: Sampler) -> Implementation:
     if features.max_memory and not takes_memory_limit:
         raise MisfitError("it declares max-memory, but has no parameter such as `max_memory`")
     with Timeline(is_asynchronous=True) as timeline:
-        store = sampler.attempt(lambda: code.call(_factory(code), time=timeline))
-        if isinstance(store, Exception):
-            raise MisfitError
-        methods = _methods_of(store)
-        if missing := [name for name in ("get", "set", "delete") if name not in methods]:
-            kind = type(store).__name__
-            raise MisfitError(f"{kind} has no suitable method {' or '.join(missing)}")
-        candidates = (Calls(shape, timeline, store) for shape in _shapes(code, store, methods))
-        # Only the first counts, because most stores take any type, and their hints may change.
-        first = next((calls for calls in candidates if _works(sampler, calls)), None)
-        calls = sampler.choose([(first.shape.name, first)] if first else [])
-        _require_operations(sampler, calls.shape)
-        shape = _learned(sampler, _with_observed_units(calls))
-        calls = dataclasses.replace(calls, shape=shape)
-        _require_virtual_time(calls)
-        if not features.lifetime:
-            _require_lasting_keys(sampler, calls)
-    functions = (code.function, *(getattr(store, name) for name in methods.values()))
+        samples = _basic_samples(sampler, timeline, features)
+        try:
+            _learn_expiry_and_counters(sampler, samples, features)
+            is_private = samples.is_private()
+            _learn_further_operations(sampler, samples, features, is_private=is_private)
+            longest = _longest(sampler, samples, features)
+        finally:
+            with contextlib.suppress(Exception):  # this is a crash, which the machine will find
+                samples.calls.instance.close()
+    shape, store = samples.calls.shape, samples.calls.store
+    _name_uncalled_methods(shape, store, is_private=is_private)
+    functions = (code.function, *(getattr(store, name) for name in shape.methods.values()))
+    is_awaited = any(
+        inspect.iscoroutinefunction(function) or inspect.isasyncgenfunction(function)
+        for function in functions
+    )
     return OwnStore(
         shape=shape,
-        stored=shape.stored,
+        returned=shape.returned,
+        fitted_key=shape.fitted_key,
+        fitted_value=shape.fitted_value,
         open=shape.open,
         spelled=shape.spelled,
-        operations=frozenset(methods),
+        operations=frozenset(shape.methods),
+        timed=shape.timed,
+        former_operations=frozenset(method_names.basic_methods(store, {})) & {*shape.methods},
+        is_private=is_private,
+        longest=longest,
+        takes_path=life_cycle.takes_path(shape.make),
         features=features,
         sets_expiry=shape.sets_expiry,
         starts_counters=shape.starts_counters,
         takes_memory_limit=takes_memory_limit,
-        is_asynchronous=any(map(inspect.iscoroutinefunction, functions)),
+        is_asynchronous=is_awaited or shape.life.is_asynchronous,
     )
 
 
-def _require_operations(sampler: Sampler, shape: Shape) -> None:
+def _basic_samples(sampler: Sampler, timeline: Timeline, features: Features) -> MethodSamples:
+    """Make a first store, and find the types with which it writes and reads a key."""
+    make = sampler.attempt(lambda: _factory(sampler.code))
+    if isinstance(make, Exception):
+        raise MisfitError
+    instance = life_cycle.learn(sampler, make, timeline, is_persistent=features.persistent)
+    declared = method_names.declared_in(sampler.code.methods, instance.value)
+    methods = method_names.basic_methods(instance.value, declared)
+    if missing := [name for name in ("get", "set", "delete") if name not in methods]:
+        kind = type(instance.value).__name__
+        raise MisfitError(f"{kind} has no suitable method {' or '.join(missing)}")
+    candidates = (Calls(shape, timeline, instance) for shape in _shapes(make, instance, methods))
+    # Only the first counts, because most stores take any type, and their hints may change.
+    first = next((calls for calls in candidates if _works(sampler, calls)), None)
+    calls = sampler.choose([(first.shape.name, first)] if first else [])
+    calls = calls.changed(result_type=str if isinstance(calls.raw("get", "sample"), str) else bytes)
+    return MethodSamples(sampler, _with_observed_units(calls), declared)
+
+
+def _learn_expiry_and_counters(
+    sampler: Sampler, samples: MethodSamples, features: Features
+) -> None:
     """Name the optional operations that the store lacks. It must keep those that it has had."""
-    for trait, call in _OPTIONAL.items():
-        is_there = shape.sets_expiry if trait is Trait.SET_TTL else trait in shape.methods
-        sampler.require(trait, is_observed=is_there, evidence=f"the store has no {call}")
-        if not is_there:
-            remarks.leave_out(call)
+    call, is_there = "set(key, value, ttl)", samples.calls.shape.sets_expiry
+    sampler.require(Trait.SET_TTL, is_observed=is_there, evidence=f"the store has no {call}")
+    if not is_there:
+        remarks.leave_out(call)
+    for operation in _OPTIONAL:
+        if operation not in samples.calls.shape.methods:
+            samples.adopt(operation)
+        samples.require(operation, is_private=True)
+        if operation not in samples.calls.shape.methods:
+            remarks.leave_out(method_names.call_of(operation))
+    calls = _with_observed_units(samples.calls)
+    samples.calls = dataclasses.replace(calls, shape=_learned(sampler, calls))
+    _require_virtual_time(samples.calls)
+    if not features.lifetime:
+        _require_lasting_keys(sampler, samples.calls)
+
+
+def _learn_further_operations(
+    sampler: Sampler, samples: MethodSamples, features: Features, *, is_private: bool
+) -> None:
+    for operation in _FURTHER:
+        if is_private or operation not in OF_WHOLE_STORE:
+            samples.adopt(operation)
+        samples.require(operation, is_private=is_private)
+    if features.persistent and features.buffered:
+        samples.adopt("commit")
+    shape = samples.calls.shape
+    if "add" in shape.methods:
+        is_owed = sampler.owes(Trait.ADD_RESULT, is_observed="add" in shape.reporting)
+        reporting = shape.reporting | {"add"} if is_owed else shape.reporting - {"add"}
+        samples.calls = samples.calls.changed(reporting=reporting)
+
+
+def _longest(sampler: Sampler, samples: MethodSamples, features: Features) -> int:
+    """Return the size of the entries that are no excuse for an eviction."""
+    longest = samples.longest(min(features.capacity or _KEYS_IN_A_CASE, _KEYS_IN_A_CASE))
+    if not features.max_memory and sampler.owes(Trait.LONG_VALUES, is_observed=longest == LONGEST):
+        return LONGEST
+    return longest
+
+
+def _name_uncalled_methods(shape: Shape, store: object, *, is_private: bool) -> None:
+    called = {*shape.methods.values(), shape.life.opening, shape.life.closing}
+    if not is_private:
+        declared = method_names.declared_in(shape.code.methods, store)
+        unsafe = [
+            name
+            for operation in OF_WHOLE_STORE
+            for name in method_names.candidates(store, operation, declared)
+            if name not in called
+        ]
+        if unsafe:
+            names = ", ".join(dict.fromkeys(unsafe))
+            remarks.leave_out(f"{names} (a new store is not empty, or shares its data)")
+        called.update(unsafe)
+    if uncalled := method_names.uncalled(store, called):
+        names = ", ".join(uncalled[:_MOST_NAMED])
+        if len(uncalled) > _MOST_NAMED:
+            names += f" and {len(uncalled) - _MOST_NAMED} more"
+        remarks.unchecked(f"the methods never called: {names}", 'methods = { OPERATION = "NAME" }')
 
 
 def _factory(code: Code) -> functools.partial[object]:
@@ -256,29 +197,12 @@ def _factory(code: Code) -> functools.partial[object]:
     return binding.match(make, [_CLOCK, _MEMORY_LIMIT]).bind(make, values)
 
 
-def _methods_of(store: object) -> dict[str, str]:
-    found = {}
-    for operation, names in _NAMES.items():
-        # In other stores, `add` writes a key only if it is missing.
-        is_add = operation == "incr" and isinstance(store, Store)
-        for name in ("add",) if is_add else names:
-            if operation not in found and _takes(getattr(store, name, None), _ARGUMENTS[operation]):
-                found[operation] = name
-    return found
-
-
-def _takes(method: object, count: int) -> bool:
-    """Return whether a method needs a key, and can be called with this many arguments."""
-    if not callable(method):
-        return False
-    found = binding.match(method, (), leading=count)
-    needs_key = all(key.default is key.empty for key in found.leading[:1])
-    return needs_key and found.takes_leading and not found.unknown
-
-
-def _shapes(code: Code, store: object, methods: Mapping[str, str]) -> Iterator[Shape]:
+def _shapes(
+    make: functools.partial[object], instance: Instance, methods: Mapping[str, str]
+) -> Iterator[Shape]:
     """Yield the types of keys and values to try, beginning with those in the type hints."""
-    of_set = binding.match(getattr(store, methods["set"]), [_TIME_TO_LIVE], leading=2)
+    store, life = instance.value, instance.life
+    of_set = binding.match(getattr(store, methods["set"]), [TIME_TO_LIVE], leading=2)
     ttl = of_set.parameter("ttl")
     units = dict.fromkeys(("set", "expire", "ttl"), Unit.SECONDS)
     if ttl is not None:
@@ -291,7 +215,9 @@ def _shapes(code: Code, store: object, methods: Mapping[str, str]) -> Iterator[S
     wants_text = "str" in value_hint and "bytes" not in value_hint
     for key_type in (bytes, str) if wants_bytes else (str, bytes):
         for value_type in (str, bytes) if wants_text else (bytes, str):
-            yield Shape(code, _factory(code), methods, of_set, units, key_type, value_type)
+            yield Shape(
+                life.code, make, life, methods, {"set": of_set}, units, key_type, value_type
+            )
 
 
 def _works(sampler: Sampler, calls: Calls) -> bool:
@@ -307,7 +233,7 @@ def _learned(sampler: Sampler, calls: Calls) -> Shape:
     """Return the shape with the meaning of the results, and with the type of a counter."""
     reporting, counter_type = set(), None
     # An error in any of these calls is a crash, which the machine will find.
-    written = sampler.attempt(lambda: calls.raw("set", "sample", "value"))
+    written = sampler.attempt(lambda: calls.raw("set", "sample", "value", None))
     if written is True:
         reporting.add("set")
     if not isinstance(written, Exception):
@@ -324,8 +250,7 @@ def _learned(sampler: Sampler, calls: Calls) -> Shape:
     for kind in (None, calls.shape.value_type, int) if "incr" in calls.shape.methods else ():
         with contextlib.suppress(Exception):
             if kind is not None:  # the store counts only from an existing number
-                shape = dataclasses.replace(calls.shape, counter_type=kind)
-                dataclasses.replace(calls, shape=shape).set("counter", "0", None)
+                calls.changed(counter_type=kind).set("counter", "0", None)
             if calls.incr("counter", 1) is not REJECTED:
                 counter_type = type(calls.raw("get", "counter"))
                 starts_counters = kind is None
@@ -347,8 +272,7 @@ def _with_observed_units(calls: Calls) -> Calls:
     """Return the calls with the units that no signature shows."""
 
     def changed(operation: str, unit: Unit) -> Calls:
-        shape = dataclasses.replace(calls.shape, units={**calls.shape.units, operation: unit})
-        return dataclasses.replace(calls, shape=shape)
+        return calls.changed(units={**calls.shape.units, operation: unit})
 
     def succeeds(candidate: Calls, operation: str) -> bool:
         with contextlib.suppress(Exception):  # a wrong type can fail in any way

@@ -278,7 +278,7 @@ class StoreSteps(RuleBasedStateMachine):
 
     def _shown(self, name: str, result: object) -> str:
         if name == "get" and isinstance(result, str):
-            return repr(self.subject.stored(result))
+            return repr(self.subject.returned(result))
         return "an error" if result is REJECTED else repr(result)
 
     def _rule_for(self, name: str, key: str) -> Rule:
