@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 import datetime
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
-from fuzzfarm.targets.kv.checks.machine.in_process import About
+from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operation
+from fuzzfarm.targets.kv.checks.machine.in_process_listings import Bounds
+from fuzzfarm.targets.kv.checks.machine.in_process_steps import About
 from fuzzfarm.targets.kv.interface import REJECTED
-from fuzzfarm.targets.kv.subjects.code import Shape
 from fuzzfarm.targets.kv.subjects.durations import Unit
-from fuzzfarm.targets.toolkit.literals import literal
+from fuzzfarm.targets.kv.subjects.shape import Shape
+from fuzzfarm.targets.toolkit.literals import SHORT, literal
 from fuzzfarm.targets.toolkit.oracles import Violation
 
 
@@ -29,32 +31,117 @@ def within_capacity(count: str, capacity: int) -> Demand:
 def of(
     shape: Shape,
     call: str,
-    name: str,
+    operation: Operation,
     violation: Violation,
     result: object,
     *,
     missing_raises: bool,
 ) -> Demand:
-    """Return the demand on a call that has given `result`. `name` is that of its operation.
+    """Return the demand on a call that has given `result`.
 
     With `missing_raises`, the call raises an error for a missing key.
     """
+    name = operation.name
     correct: Any = violation.facts
-    if name == "set":
-        is_checked = "set" in shape.reporting
-        return Demand("a write that succeeds", [f"assert {call}" if is_checked else call])
-    if name == "ttl":
-        unit = Unit.TIMEDELTA if isinstance(result, datetime.timedelta) else shape.units[name]
-        return _time_left(unit, call, correct, missing_raises=missing_raises)
-    if name == "incr":
-        return _total(call, correct)
-    if name != "get":
-        return Demand(str(correct[0]), [f"assert {'' if correct[0] else 'not '}{call}"])
-    values = [*dict.fromkeys(None if it is None else shape.stored(it) for it in correct)]
-    words = " or ".join("no value" if value is None else repr(value) for value in values)
+    match name:
+        case "set":
+            is_checked = "set" in shape.reporting
+            return Demand("a write that succeeds", [f"assert {call}" if is_checked else call])
+        case "ttl":
+            unit = Unit.TIMEDELTA if isinstance(result, datetime.timedelta) else shape.units[name]
+            return _time_left(unit, call, correct, missing_raises=missing_raises)
+        case "incr":
+            return _total(call, correct)
+        case "get" | "pop":
+            return _value(_returned(shape, correct), call, missing_raises=missing_raises)
+        case "get_many":
+            return _batch(shape, call, operation.arguments[0], correct, result)
+    if isinstance(correct, Bounds):
+        return _listing(shape, call, name, correct, result)
+    return _answer(shape, call, name, is_true=correct[0])
+
+
+def _answer(shape: Shape, call: str, name: str, *, is_true: bool) -> Demand:
+    """Return the demand on a call that reports whether a key is there, or was added."""
+    if name == "add" and is_true and (shape.adds_silently or "add" not in shape.reporting):
+        return Demand("a write that succeeds", [call])
+    if name == "add" and not is_true:  # some stores raise an error for a key that is there
+        answer = f"{call} is None" if shape.adds_silently else call
+        return Demand("no write", [*_or_none("is_added", answer), "assert not is_added"])
+    return Demand(str(is_true), [f"assert {call}" if is_true else f"assert not {_operand(call)}"])
+
+
+def _operand(call: str) -> str:
+    return f"({call})" if call.endswith(" in store") else call
+
+
+def _returned(shape: Shape, values: Sequence[str | None]) -> list[object]:
+    return [*dict.fromkeys(None if value is None else shape.returned(value) for value in values)]
+
+
+def _in_words(values: Sequence[object]) -> str:
+    return " or ".join("no value" if value is None else _shown(value) for value in values)
+
+
+def _shown(value: object) -> str:
+    return repr(value) if len(repr(value)) <= SHORT else literal(value)
+
+
+def _value(values: Sequence[object], call: str, *, missing_raises: bool) -> Demand:
     if missing_raises and None in values:
-        return Demand(words, [*_or_none("value", call), f"assert value {_among(values)}"])
-    return Demand(words, [f"assert {call} {_among(values)}"])
+        return Demand(
+            _in_words(values), [*_or_none("value", call), f"assert value {_among(values)}"]
+        )
+    return Demand(_in_words(values), [f"assert {call} {_among(values)}"])
+
+
+def _batch(
+    shape: Shape,
+    call: str,
+    keys: Sequence[str],
+    correct: Sequence[Sequence[str | None]],
+    result: object,
+) -> Demand:
+    words, statements = [], [f"found = {call}"]
+    if not isinstance(result, Mapping):
+        statements.append(f"assert len(found) == {len(keys)}")
+    for index, (key, texts) in enumerate(zip(keys, correct, strict=True)):
+        values = _returned(shape, texts)
+        words.append(f"{_in_words(values)} for {_shown(shape.key(key))}")
+        if isinstance(result, Mapping):
+            statements.append(f"assert found.get({literal(shape.key(key))}) {_among(values)}")
+        elif not isinstance(result, BaseException):
+            statements.append(f"assert found[{index}] {_among(values)}")
+    return Demand(", and ".join(words) or "no values", statements)
+
+
+def _listing(shape: Shape, call: str, name: str, bounds: Bounds, result: Any) -> Demand:
+    def element(item: Any) -> object:
+        if name == "keys":
+            return shape.key(item)
+        if name == "values":
+            return _returned(shape, [item])[0]
+        return shape.key(item[0]), _returned(shape, [item[1]])[0]
+
+    for item, count in bounds.required.items():
+        wanted = literal(element(item))
+        check = f"{wanted} in {call}" if count == 1 else f"{call}.count({wanted}) >= {count}"
+        times = "" if count == 1 else f" {count} times"
+        return Demand(f"a result with {_shown(element(item))}{times}", [f"assert {check}"])
+    if name != "length" and bounds.least <= len(result) <= bounds.most:
+        allowed = literal(
+            [element(item) for item, count in bounds.allowed.items() for _ in range(count)]
+        )
+        check = f"assert all(found.count(item) <= {allowed}.count(item) for item in found)"
+        return Demand(f"nothing but {allowed}", [f"found = {call}", check])
+    size = call if name == "length" else f"len({call})"
+    noun = "" if name == "length" else f" {name}"
+    if bounds.least == bounds.most:
+        return Demand(f"{bounds.most}{noun}", [f"assert {size} == {bounds.most}"])
+    return Demand(
+        f"{bounds.least} to {bounds.most}{noun}",
+        [f"assert {bounds.least} <= {size} <= {bounds.most}"],
+    )
 
 
 def _among(values: Sequence[object]) -> str:

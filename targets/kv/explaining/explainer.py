@@ -9,11 +9,14 @@ from typing import Final
 from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Log, Operation, can_replay
 from fuzzfarm.targets.frontends.pyfunction.as_subject.spelling import Spelling
 from fuzzfarm.targets.kv.checks import rules
-from fuzzfarm.targets.kv.checks.machine.in_process import KEYS
-from fuzzfarm.targets.kv.explaining.loops import folded, key_of, unfolded
+from fuzzfarm.targets.kv.checks.machine.in_process_data import KEYS, VALUES
+from fuzzfarm.targets.kv.checks.machine.in_process_model import PLAIN_SIZE
+from fuzzfarm.targets.kv.checks.machine.in_process_steps import is_filling
+from fuzzfarm.targets.kv.explaining.loops import folded, keys_of, unfolded, writes_of
 from fuzzfarm.targets.kv.explaining.reducing import reduced
 from fuzzfarm.targets.kv.explaining.writing import Writer
-from fuzzfarm.targets.kv.subjects.code import OwnStore
+from fuzzfarm.targets.kv.interface import LISTINGS
+from fuzzfarm.targets.kv.subjects.shape import WRITES, OwnStore
 from fuzzfarm.targets.toolkit.explanations import Assessment, Explainer, Explanation, FailedCase
 from fuzzfarm.targets.toolkit.oracles import Violation
 
@@ -22,12 +25,24 @@ _CALLS: Final = {
     "expire": "a new deadline",
     "ttl": "a query for the time to live",
     "incr": "a counter",
+    "add": "a write of a missing key",
+    "contains": "a query for a key",
+    "pop": "a deletion that returns the value",
+    "length": "the length",
+    **dict.fromkeys(LISTINGS, "an iteration"),
+    "clear": "a removal of all keys",
+    "sweep": "a removal of expired keys",
+    "get_many": "a batch of reads",
+    "set_many": "a batch of writes",
+    "delete_many": "a batch of deletions",
+    "reopen": "a store that was closed and reopened",
+    "reopen_unclosed": "a store that was reopened without being closed",
 }
 _LONGEST_PLAIN: Final = 8
 
 
 def assess(failed: FailedCase) -> Assessment | None:
-    """Return the assessment for the user's store, which gets only small, valid calls."""
+    """Return the assessment for the user's store, which gets only valid calls."""
     return Assessment() if isinstance(failed.subject, OwnStore) else None
 
 
@@ -58,28 +73,35 @@ def explain(failed: FailedCase) -> Explanation | None:
 def _needs(operations: Sequence[Operation], error: BaseException) -> Iterator[str]:
     """Yield all that a reduced story has, beyond writing a key and reading it."""
     yield from (_CALLS[name] for name, _ in operations if name in _CALLS)
-    writes = [arguments for name, arguments in operations if name == "set"]
-    if any(ttl is not None for _, _, ttl in writes):
+    if any(name in WRITES and arguments[-1] is not None for name, arguments in operations):
         yield "a time to live"
     if any(name == "wait" for name, _ in operations):
         yield "time that passes"
     if isinstance(error, Violation) and error.rule in (rules.HAS_ROOM.name, rules.CAPACITY.name):
         return  # any keys and values fill a store
-    keys = set(filter(None, map(key_of, operations)))
-    if not keys <= set(KEYS):
+    keys = {key for operation in operations for key in keys_of(operation)}
+    if any(map(is_filling, keys)):
         yield "a full store"
         return
+    if not keys <= set(KEYS):
+        yield "an unusual key"
     if len(keys) > 1:
         yield "a second key"
-    if len(writes) > len({key for key, _, _ in writes}):
+    writes = [write for operation in operations for write in writes_of(operation)]
+    if len(writes) > len(dict(writes)):
         yield "a second write of a key"
-    for _, value, _ in writes:
-        if not value:
-            yield "an empty value"
-        elif value == "0":
-            yield "the value 0"
-        elif len(value) > _LONGEST_PLAIN:
-            yield "a long value"
+    yield from filter(None, (_kind_of(value) for _, value in writes))
+
+
+def _kind_of(value: str) -> str:
+    """Return the phrase for a value, which is empty for a plain one."""
+    if not value:
+        return "an empty value"
+    if value == "0":
+        return "the value 0"
+    if len(value) > PLAIN_SIZE or (len(value) > _LONGEST_PLAIN and value.isalpha()):
+        return "a long value"
+    return "" if value in VALUES else "an unusual value"
 
 
 EXPLAINER: Final = Explainer(assess, explain)

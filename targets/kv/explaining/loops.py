@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operation
+from fuzzfarm.targets.kv.checks.machine.in_process_data import KEYS, VALUES
+from fuzzfarm.targets.kv.checks.machine.in_process_steps import is_filling
+from fuzzfarm.targets.kv.interface import Pairs
 
 NUMBERED: Final = "k%d"
 """The key of a loop's operation that has the number of the round."""
@@ -30,17 +32,49 @@ class Loop(NamedTuple):
     def round(self, index: int) -> list[Operation]:
         """Return the operations of one round."""
         key = NUMBERED % (self.first + index)
-        return [with_key(it, key) if key_of(it) == NUMBERED else it for it in self.body]
+        return [renamed(operation, NUMBERED, key) for operation in self.body]
 
 
-def key_of(operation: Operation) -> str:
-    """Return the key of an operation, or an empty string if it has none."""
-    return next((it for it in operation.arguments[:1] if isinstance(it, str)), "")
+def keys_of(operation: Operation) -> tuple[str, ...]:
+    """Return the keys that an operation names."""
+    match operation:
+        case ("set_many", (pairs, _)):
+            return tuple(key for key, _ in pairs)
+        case ("get_many" | "delete_many", (keys,)):
+            return tuple(keys)
+        case (_, (str(key), *_)):
+            return (key,)
+    return ()
 
 
-def with_key(operation: Operation, key: str) -> Operation:
-    """Return the same operation on another key."""
-    return Operation(operation.name, (key, *operation.arguments[1:]))
+def writes_of(operation: Operation) -> Pairs:
+    """Return the keys that an operation may give a value, each with that value."""
+    match operation:
+        case ("set_many", (pairs, _)):
+            return tuple(pairs)
+        case ("set" | "add", (key, value, _)):
+            return ((key, value),)
+    return ()
+
+
+def renamed(operation: Operation, old: str, new: str) -> Operation:
+    """Return the same operation with another key in place of one."""
+    names = {old: new}
+    match operation:
+        case ("set_many", (pairs, ttl)):
+            entries = {names.get(key, key): value for key, value in pairs}
+            return Operation("set_many", (tuple(entries.items()), ttl))
+        case ("get_many" | "delete_many", (keys,)):
+            return Operation(operation.name, (tuple(names.get(key, key) for key in keys),))
+        case (name, (key, *rest)) if key == old:
+            return Operation(name, (new, *rest))
+    return operation
+
+
+def is_unusual(operation: Operation) -> bool:
+    """Return whether an operation has a key or a value that a store need not take."""
+    has_plain_keys = all(key in KEYS or is_filling(key) for key in keys_of(operation))
+    return not (has_plain_keys and all(value in VALUES for _, value in writes_of(operation)))
 
 
 def unfolded(story: Sequence[Loop]) -> Iterator[Operation]:
@@ -67,8 +101,8 @@ def folded(operations: Sequence[Operation]) -> list[Loop]:
 
 
 def _beginnings(operations: list[Operation], start: int) -> Iterator[Loop]:
-    if numbered := re.fullmatch(r"k(\d+)", key_of(operations[start])):
-        yield Loop((with_key(operations[start], NUMBERED),), first=int(numbered[1]))
+    for key in filter(is_filling, keys_of(operations[start])):
+        yield Loop((renamed(operations[start], key, NUMBERED),), first=int(key[1:]))
     for size in range(1, _LONGEST_BODY + 1):
         yield Loop(tuple(operations[start : start + size]))
 

@@ -4,14 +4,19 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
-from collections.abc import Sequence
+import functools
+import inspect
+from collections.abc import AsyncIterable, Callable, Sequence
+from typing import Any
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject import clock_use
 from fuzzfarm.targets.frontends.pyfunction.as_subject.clock_use import ClockUse
 from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operation
 from fuzzfarm.targets.frontends.pyfunction.as_subject.story_scripts import raising_line
+from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
+from fuzzfarm.targets.kv.explaining.loops import keys_of, writes_of
 from fuzzfarm.targets.kv.explaining.reducing import forget
-from fuzzfarm.targets.kv.subjects.code import Calls, OwnStore
+from fuzzfarm.targets.kv.subjects.shape import Calls, OwnStore
 from fuzzfarm.targets.toolkit import calls, source_lines
 from fuzzfarm.targets.toolkit.calls import Call
 from fuzzfarm.targets.toolkit.source_lines import SourceLine
@@ -22,48 +27,93 @@ class Observation:
     """The behaviour of a store in one story."""
 
     store: object
-    calls: Sequence[Call | None]
-    """The call for each operation, or None for one that makes no single call."""
+    calls: Sequence[Sequence[Call]]
+    """The calls for each operation. The reading of an iterator is a call of its own."""
     line: SourceLine | None
     use: ClockUse
     kept: int
     """The number of the written keys that it still has, if the story counts them."""
-    for_missing: dict[str, Call | None]
-    """The calls of `get` and `ttl` for a key that was never written."""
+    for_missing: dict[str, Sequence[Call]]
+    """The calls of `get`, `pop` and `ttl` for a key that was never written."""
+    awaited: set[object]
+    """The functions that have returned an awaitable, which a decorator may hide."""
+
+    def is_awaited(self, method: str) -> bool:
+        """Return whether the result of a method has to be awaited."""
+        function = getattr(self.store, method)
+        return inspect.iscoroutinefunction(function) or _function_of(function) in self.awaited
+
+    def is_iterated_asynchronously(self, method: str) -> bool:
+        """Return whether the result of a method needs `async for`."""
+        function = getattr(self.store, method)
+        return inspect.isasyncgenfunction(function) or any(
+            _function_of(call.function) == _function_of(function)
+            and isinstance(call.value, AsyncIterable)
+            for made in self.calls
+            for call in made
+        )
 
 
 def observe(subject: OwnStore, operations: Sequence[Operation]) -> Observation:
     """Run the operations on a new store, without the model."""
-    shape = subject.shape
+    shape, awaited = subject.shape, set[object]()
     with (
         clock_use.observing(shape.code) as (use, timeline_type),
-        timeline_type(is_asynchronous=subject.is_asynchronous) as timeline,
+        _noting_awaits(timeline_type, awaited)(is_asynchronous=subject.is_asynchronous) as timeline,
     ):
         store = shape.calls(timeline)
-        made = [_call(store, operation) for operation in operations[:-1]]
+        first = store.store
+        made = [_calls(store, operation) for operation in operations[:-1]]
         with source_lines.watching(shape.code.modules) as tracer:
-            made += [_call(store, operation) for operation in operations[-1:]]
+            made += [_calls(store, operation) for operation in operations[-1:]]
         kept = 0
         if Operation("count") in operations:
             kept = sum(store.get(key) is not None for key in written_keys(operations))
-        reads = (name for name in ("get", "ttl") if name in shape.methods)
-        for_missing = {name: _call(store, Operation(name, ("missing",))) for name in reads}
+        reads = (name for name in ("get", "pop", "ttl") if name in shape.methods)
+        for_missing = {name: _calls(store, Operation(name, ("missing",))) for name in reads}
+        _calls(store, Operation("close"))
     forget(subject, operations)
-    errors = (call.value for call in made[-1:] if call is not None)
+    errors = (last[-1].value for last in made[-1:] if last)
     line = raising_line(next(errors, None), shape.code.modules) or tracer.found
-    return Observation(store.store, made, line, use, kept, for_missing)
+    return Observation(first, made, line, use, kept, for_missing, awaited)
 
 
 def written_keys(operations: Sequence[Operation]) -> list[str]:
     """Return the keys to which some operations may have given a value."""
-    return [*dict.fromkeys(it.arguments[0] for it in operations if it.name in ("set", "incr"))]
+    writes = (
+        operation for operation in operations if writes_of(operation) or operation.name == "incr"
+    )
+    return [*dict.fromkeys(key for operation in writes for key in keys_of(operation))]
 
 
-def _call(store: Calls, operation: Operation) -> Call | None:
+def _function_of(call: object) -> object:
+    while isinstance(call, functools.partial):
+        call = call.func
+    return getattr(call, "__func__", None)
+
+
+def _noting_awaits(timeline_type: type[Timeline], awaited: set[object]) -> type[Timeline]:
+    def run(self: Timeline, function: Callable[..., Any], *arguments: object) -> Any:
+        def noted() -> Any:
+            result = function(*arguments)
+            if inspect.isawaitable(result) and _function_of(function):
+                awaited.add(_function_of(function))
+            return result
+
+        return timeline_type.run(self, noted)
+
+    return type("Noting", (timeline_type,), {"run": run})
+
+
+def _calls(store: Calls, operation: Operation) -> list[Call]:
+    name, arguments = operation
     with calls.recording() as made, contextlib.suppress(Exception):  # the record has the error
-        match operation:
-            case ("wait", (seconds,)):
-                store.timeline.wait(seconds)
-            case (name, (key, *rest)):
-                store.raw(name, key, *rest)
-    return made[0] if made else None
+        if name == "wait":
+            store.timeline.wait(*arguments)
+        elif name in store.shape.methods:
+            store.raw(name, *arguments)
+        elif name != "count":
+            if name != "close" and "commit" in store.shape.methods:
+                store.commit()
+            getattr(store.instance, name)()
+    return [*made]

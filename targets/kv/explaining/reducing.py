@@ -16,8 +16,9 @@ from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import (
     replaced,
 )
 from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
-from fuzzfarm.targets.kv.checks.machine.in_process import KEYS, SECONDS, StoreSteps
-from fuzzfarm.targets.kv.explaining.loops import Loop, folded, key_of, unfolded, with_key
+from fuzzfarm.targets.kv.checks.machine.in_process_data import KEYS, SECONDS, VALUES
+from fuzzfarm.targets.kv.checks.machine.in_process_steps import StoreSteps, is_filling
+from fuzzfarm.targets.kv.explaining.loops import Loop, folded, keys_of, renamed, unfolded
 from fuzzfarm.targets.kv.interface import Implementation
 from fuzzfarm.targets.toolkit import same_failure
 
@@ -33,12 +34,11 @@ def reduced(
     subject: Implementation, operations: Sequence[Operation], error: BaseException
 ) -> tuple[list[Loop], BaseException]:
     """Return the simplest story with the same failure, and the error with which it ends."""
-    machine = type("Replay", (StoreSteps,), {"subject": subject})
     story = folded(operations)
     errors = {tuple(story): error}
 
     def replay(candidate: Sequence[Loop]) -> list[Loop] | None:
-        played, raised = _played(machine, [*unfolded(candidate)])
+        played, raised = _played(subject, [*unfolded(candidate)])
         if raised is None or not same_failure.is_same(raised, error):
             return None
         errors[tuple(found := folded(played))] = raised
@@ -54,10 +54,10 @@ def _cost(story: Sequence[Loop]) -> int:
 
 
 def _played(
-    machine: type[StoreSteps], operations: Sequence[Operation]
+    subject: Implementation, operations: Sequence[Operation]
 ) -> tuple[list[Operation], Exception | None]:
     """Return the operations up to the first failure, and its error."""
-    state = machine(stale_keys=())
+    state = StoreSteps(subject)
     state.log.is_kept = True
     try:
         for name, arguments in operations:
@@ -65,18 +65,21 @@ def _played(
     except Exception as error:  # the caller compares it with the failure
         return state.log.operations, error
     finally:
-        state.close()
-        forget(machine.subject, state.log.operations)
+        state.abandon()
+        forget(subject, state.log.operations)
     return state.log.operations, None
 
 
 def forget(subject: Implementation, operations: Sequence[Operation]) -> None:
     """Delete the keys that some operations have left in a store whose instances share data."""
-    keys = dict.fromkeys(filter(None, map(key_of, operations)))
-    with Timeline(is_asynchronous=subject.is_asynchronous) as timeline:
-        store = subject.open(timeline)
+    if subject.is_private:
+        return
+    keys = dict.fromkeys(key for operation in operations for key in keys_of(operation))
+    # An error in deleting or closing may be the bug itself.
+    with contextlib.suppress(Exception), Timeline(is_asynchronous=subject.is_asynchronous) as time:
+        store = subject.open(time)
         for key in keys:
-            with contextlib.suppress(Exception):  # this may be the bug itself
+            with contextlib.suppress(Exception):
                 store.delete(key)
 
 
@@ -99,9 +102,9 @@ def _variants(subject: Implementation, story: list[Loop]) -> Iterator[list[Loop]
 def _ending_with_get(subject: Implementation, story: list[Loop]) -> Iterator[list[Loop]]:
     """Yield stories in which `get` shows the failure, now or after a wait."""
     (last,) = story[-1].body
-    if last.name in ("get", "set", "count", "wait"):
+    if last.name in ("get", "set") or len(keys_of(last)) != 1:
         return
-    read = Loop.of("get", key_of(last))
+    read = Loop.of("get", *keys_of(last))
     yield [*story[:-1], read]
     for seconds in _waits(subject):
         yield [*story[:-1], Loop.of("wait", seconds), read]
@@ -117,12 +120,13 @@ def _waits(subject: Implementation) -> list[float]:
 
 
 def _with_fewer_keys(story: list[Loop]) -> Iterator[list[Loop]]:
-    def renamed(loop: Loop, old: str, new: str) -> Loop:
-        body = (with_key(it, new) if key_of(it) == old else it for it in loop.body)
-        return loop._replace(body=tuple(body))
-
-    for new, old in itertools.combinations(KEYS, 2):
-        yield [renamed(loop, old, new) for loop in story]
+    keys = dict.fromkeys(key for operation in unfolded(story) for key in keys_of(operation))
+    unusual = [key for key in keys if key not in KEYS and not is_filling(key)]
+    for new, old in (*itertools.product(KEYS, unusual), *itertools.combinations(KEYS, 2)):
+        yield [
+            loop._replace(body=tuple(renamed(operation, old, new) for operation in loop.body))
+            for loop in story
+        ]
 
 
 def _simpler_loops(subject: Implementation, loop: Loop) -> Iterator[Loop]:
@@ -142,18 +146,58 @@ def _simpler_operations(subject: Implementation, operation: Operation) -> Iterat
         case ("wait", (seconds,)):
             for plain_s in itertools.takewhile(lambda it: it != seconds, _waits(subject)):
                 yield Operation("wait", (plain_s,))
-        case ("set", (key, value, ttl)):
-            if ttl is not None:
-                yield Operation("set", (key, value, None))
-                yield Operation("set", (key, value, _PLAIN_SECONDS))
-            for plain in itertools.takewhile(lambda it: it != value, _PLAIN_VALUES):
-                yield Operation("set", (key, plain, ttl))
-        case ("expire", (key, _)):
+        case ("set" | "add", _):
+            yield from _simpler_writes(operation)
+        case ("set_many" | "get_many" | "delete_many", _):
+            yield from _simpler_batches(operation)
+        case ("expire", (key, seconds)):
             if subject.sets_expiry:
-                yield Operation("set", (key, _PLAIN_VALUES[0], operation.arguments[1]))
+                yield Operation("set", (key, _PLAIN_VALUES[0], seconds))
             yield Operation("expire", (key, _PLAIN_SECONDS))
         case ("incr", (key, _)):
             yield from (Operation("set", (key, value, None)) for value in _PLAIN_VALUES)
             yield Operation("incr", (key, 1))
-        case ("ttl" | "delete", (key,)):
+        case ("ttl" | "delete" | "contains" | "pop", (key,)):
             yield Operation("get", (key,))
+            if operation.name == "pop":
+                yield Operation("delete", (key,))
+        case ("reopen_unclosed", _):
+            yield Operation("reopen")
+
+
+def _simpler_writes(operation: Operation) -> Iterator[Operation]:
+    name, (key, value, ttl) = operation
+    yield Operation("set", (key, value, ttl))
+    if ttl is not None:
+        yield Operation(name, (key, value, None))
+        yield Operation(name, (key, value, _PLAIN_SECONDS))
+    for simpler in _simpler_values(value):
+        yield Operation(name, (key, simpler, ttl))
+
+
+def _simpler_batches(operation: Operation) -> Iterator[Operation]:
+    name, (items, *rest) = operation
+    for item in items:
+        arguments = (*item, *rest) if name == "set_many" else (item,)
+        yield Operation(name.removesuffix("_many"), arguments)
+    for index in range(len(items)):
+        yield Operation(name, (tuple(replaced(items, index)), *rest))
+    if name != "set_many":
+        return
+    if rest != [None]:
+        yield from (Operation(name, (items, ttl)) for ttl in (None, _PLAIN_SECONDS))
+    for index, (key, value) in enumerate(items):
+        for simpler in _simpler_values(value):
+            yield Operation(name, (tuple(replaced(items, index, (key, simpler))), *rest))
+
+
+def _simpler_values(value: str) -> Iterator[str]:
+    """Yield the plain values, and then the beginnings and ends of an unusual one."""
+    yield from itertools.takewhile(lambda plain: plain != value, _PLAIN_VALUES)
+    if value in VALUES:
+        return
+    yield "x" * len(value)
+    cut = len(value) // 2
+    while cut:
+        yield from (value[:-cut], value[cut:])
+        cut //= 2

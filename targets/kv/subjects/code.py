@@ -21,6 +21,7 @@ from fuzzfarm.targets.frontends.pyfunction.as_subject.life_cycle import Instance
 from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import MisfitError, Sampler, adapter
 from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline, imported
 from fuzzfarm.targets.kv.interface import (
+    LONGEST,
     OF_WHOLE_STORE,
     REJECTED,
     RESULT_TRAITS,
@@ -30,7 +31,7 @@ from fuzzfarm.targets.kv.interface import (
 )
 from fuzzfarm.targets.kv.subjects import method_names
 from fuzzfarm.targets.kv.subjects.durations import Unit
-from fuzzfarm.targets.kv.subjects.method_samples import LONGEST, TIME_TO_LIVE, MethodSamples
+from fuzzfarm.targets.kv.subjects.method_samples import TIME_TO_LIVE, MethodSamples
 from fuzzfarm.targets.kv.subjects.python_client import Store
 from fuzzfarm.targets.kv.subjects.shape import Calls, OwnStore, Shape
 from fuzzfarm.targets.support.errors import FarmError

@@ -9,8 +9,9 @@ from typing import Final
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
 from fuzzfarm.targets.frontends.pyfunction.as_subject.trials import Trial, Trials
-from fuzzfarm.targets.kv.checks.machine.in_process import KEYS, MOST_FILLED, SECONDS, VALUES
-from fuzzfarm.targets.kv.interface import REJECTED, Implementation
+from fuzzfarm.targets.kv.checks.machine.in_process import MOST_FILLED
+from fuzzfarm.targets.kv.checks.machine.in_process_data import KEYS, SECONDS, VALUES
+from fuzzfarm.targets.kv.interface import LISTINGS, REJECTED, Implementation
 
 SMALL_MEMORY: Final = 2048
 """A limit that the machine's few keys stay far below, unless the store miscounts them."""
@@ -19,6 +20,22 @@ SMALL_MEMORY: Final = 2048
 def _features(subject: Implementation) -> Iterator[Trial]:
     if subject.sets_expiry or "expire" in subject.operations or subject.features.lifetime:
         yield Trial("precision", 0, ("machine",))
+        if not subject.operations.isdisjoint(("length", *LISTINGS)):
+            steps = ("outlive", "length", "iterate")
+            yield Trial("exact-length", True, ("machine",), steps=steps)
+    if subject.takes_path:
+        steps = (
+            "set",
+            "set_unusual",
+            "set_many",
+            "add",
+            "incr",
+            "expire",
+            "delete",
+            "pop",
+            "clear",
+        )
+        yield Trial("persistent", True, ("machine",), steps=(*steps, "reopen"))
     if subject.takes_memory_limit:
         yield Trial("max-memory", SMALL_MEMORY, ("machine",))
     # A capacity below the number of the machine's keys would excuse their loss.

@@ -15,14 +15,12 @@ from typing import Any, Final
 from fuzzfarm.targets.frontends.pyfunction.as_subject import accidents, binding
 from fuzzfarm.targets.frontends.pyfunction.as_subject.binding import Role
 from fuzzfarm.targets.frontends.pyfunction.as_subject.sampling import Sampler
-from fuzzfarm.targets.kv.interface import OF_WHOLE_STORE, REJECTED, Trait
+from fuzzfarm.targets.kv.interface import LONGEST, OF_WHOLE_STORE, REJECTED, Trait
 from fuzzfarm.targets.kv.subjects import method_names
 from fuzzfarm.targets.kv.subjects.durations import Unit
 from fuzzfarm.targets.kv.subjects.shape import WRITES, Calls, Shape, report_of
 
 TIME_TO_LIVE: Final = Role("ttl", r"(?:ttl|ex|px|expires?|expiry|timeout|seconds)(?:_(?!at)\w+)?")
-LONGEST: Final = 1 << 17
-"""A size in bytes that no entry of the machine exceeds."""
 _SHORTEST_LONG: Final = 64
 _PAIRS: Final = (("sample", "value"), ("sample2", "other"))
 _KEYS: Final = tuple(key for key, _ in _PAIRS)

@@ -7,7 +7,7 @@ import time
 
 import pytest
 
-from fuzzfarm.targets.kv.checks.machine.in_process import COUNTS, KEEPS, LOSES, WRONG
+from fuzzfarm.targets.kv.checks.machine.in_process_steps import COUNTS, KEEPS, LOSES, WRONG
 from fuzzfarm.targets.kv.checks.machine.stores import machine
 from fuzzfarm.targets.kv.subjects import python_client, reference_store
 from fuzzfarm.targets.support.errors import FarmError
@@ -214,7 +214,7 @@ def test_a_correct_store_passes(code, declarations):
         (Lazy, "", "counts", COUNTS),
         (Lazy, "", "ignores-by", WRONG),
         (Lazy, "", "leak", "rejects a write although it has room"),
-        (Lazy, "precision=0", "late", KEEPS),
+        (Lazy, "precision=0", "late", f"{KEEPS}|{COUNTS}"),
         (InMilliseconds, "", "stale", LOSES),
         (WithDurations, "", "revive", KEEPS),
         (released, "", "revive", KEEPS),

@@ -1,336 +1,286 @@
 """The state machine for a store in this process, whose time is virtual.
 
-Only the rules `get` and `ttl` read a key, because a read may remove an expired key and hide a bug.
+A stored test case selects rules by their positions. A rule for an operation that the store lacks is
+therefore disabled and not removed, and a new rule needs a new revision of the machine.
 """
 
 from __future__ import annotations
 
-import contextlib
-import dataclasses
-import sys
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Sequence
 from typing import Any, ClassVar, Final
 
 from hypothesis import strategies as st
-from hypothesis.stateful import RuleBasedStateMachine, precondition, rule
+from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule
 
-from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Log
-from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
-from fuzzfarm.targets.kv.checks import rules
-from fuzzfarm.targets.kv.checks.machine.in_process_model import Effect, ExpiringValue, Model, State
-from fuzzfarm.targets.kv.interface import REJECTED, RESULT_TRAITS, UNKNOWN, Implementation
-from fuzzfarm.targets.toolkit import stories
-from fuzzfarm.targets.toolkit.oracles import Violation
-from fuzzfarm.targets.toolkit.rules import Rule, depends_on, watches
+from fuzzfarm.targets.kv.checks.machine.in_process_data import (
+    ANY_KEYS,
+    ANY_VALUE,
+    KEYS,
+    SECONDS,
+    SHARED_PREFIX,
+    VALUES,
+    long_value,
+)
+from fuzzfarm.targets.kv.checks.machine.in_process_model import PLAIN_SIZE
+from fuzzfarm.targets.kv.checks.machine.in_process_steps import StoreSteps
+from fuzzfarm.targets.kv.interface import LISTINGS, LONGEST, Implementation
+from fuzzfarm.targets.toolkit import costs, revisions
 
-KEYS: Final = ("a", "b", "ab")
-VALUES: Final = ("x", "y", "5", "0", "", "long" * 10)
-SECONDS: Final = (2, 5, 1, 60)
 ROUNDS: Final = 200
-"""The number of writes with which `repeat` reveals a leak."""
+"""The number of writes with which `repeat` reveals a leak of a few bytes."""
+ROUNDS_OF_LONG: Final = 20
+"""The number of the longest entries that exceeds the limit of a store which has shown one."""
 MOST_FILLED: Final = 2000
-LOSES: Final = "the store loses a key too early"
-KEEPS: Final = "the store keeps a key that should be gone"
-COUNTS: Final = "the store reports that it has deleted a key that was gone"
-WRONG: Final = "the store returns a wrong value"
+_LOTS: Final = 32
+"""Each test case draws one of these lots, which decides on the rules that make many calls."""
+_CHOICES_IN_A_STEP: Final = 4
 _KEYS: Final = st.sampled_from(KEYS)
 _VALUES: Final = st.sampled_from(VALUES)
 _SECONDS: Final = st.sampled_from(SECONDS)
+_TTL: Final = st.none() | _SECONDS
+_ENDINGS: Final = st.sampled_from(("overwrite", "delete", "expire"))
+_MOSTLY_PLAIN: Final = st.one_of(_VALUES, st.sampled_from(VALUES[:2]), ANY_VALUE)
+_BATCH: Final = st.lists(_KEYS, max_size=4)
 
 
-@dataclasses.dataclass(frozen=True, slots=True, eq=False, repr=False)
-class About:
-    """A time to live, which equals any number that is close enough."""
-
-    seconds: float
-    precision: float
-
-    def __eq__(self, other: object) -> bool:
-        if other is None:  # a store may round the rest down to nothing
-            return self.seconds < self.precision or self.seconds <= 0
-        return isinstance(other, int | float) and abs(other - self.seconds) <= self.precision + 1e-3
-
-    def __hash__(self) -> int:
-        return 0
-
-    def __repr__(self) -> str:
-        return f"{self.seconds:g}"
+def _needs(*operations: str) -> Callable[[Any], Any]:
+    """Return the precondition that the store has one of these operations."""
+    return precondition(lambda self: not self.subject.operations.isdisjoint(operations))
 
 
-class StoreSteps(RuleBasedStateMachine):
-    """A state machine that calls a store, and lets deadlines pass between any two calls."""
+def _expires(subject: Implementation, operations: frozenset[str]) -> bool:
+    return subject.sets_expiry or "expire" in operations or bool(subject.features.lifetime)
+
+
+_NEEDS_EXPIRY: Final = precondition(lambda self: _expires(self.subject, self.subject.operations))
+
+
+class _FirstRules(RuleBasedStateMachine):
+    """The rules that both revisions have. Each `key` stands for one of the test case's keys."""
 
     subject: ClassVar[Implementation]
 
-    def __init__(self, stale_keys: Iterable[str] = KEYS) -> None:
-        """Make a store, and delete the keys that it may share with earlier instances."""
+    def __init__(self) -> None:
         super().__init__()
-        self.log = Log()
-        self._has_repeated = self._has_filled = self._is_quiet = False
-        with contextlib.ExitStack() as cleanup:
-            timeline = Timeline(is_asynchronous=self.subject.is_asynchronous)
-            self.timeline = cleanup.enter_context(timeline)
-            self.store = self.subject.open(timeline)
-            self.model = Model(self.subject.features, lambda: timeline.elapsed_s)
-            for key in stale_keys:
-                self.log.add("delete", key)
-                self.store.delete(key)
-            self._cleanup = cleanup.pop_all()
+        self.steps = StoreSteps(self.subject)
+        self._has_repeated = self._has_filled = False
 
     def teardown(self) -> None:
-        """Read each key now and after each deadline, unless a step has failed."""
-        with self._cleanup:
-            if sys.exception() is not None:
-                return
-            self._is_quiet = True
-            after = (deadline_s + self._step_s for deadline_s in self.model.deadlines)
-            for time_s in sorted({self.timeline.elapsed_s, *after}):
-                if time_s >= self.timeline.elapsed_s:
-                    self._advance(time_s - self.timeline.elapsed_s)
-                    for key in KEYS:
-                        self.get(key)
+        """Make the last reads, and close the store."""
+        self.steps.finish()
 
-    def close(self) -> None:
-        """End the test case without further reads."""
-        self._cleanup.close()
+    def _key(self, key: str) -> str:
+        return self.steps.used_keys[KEYS.index(key)]
 
-    def _advance(self, seconds: float) -> None:
-        self.log.add("wait", seconds)
-        self.timeline.wait(seconds)
-
-    @property
-    def _step_s(self) -> float:
-        return max(self.subject.features.precision, 1)
-
-    @rule(key=_KEYS, value=_VALUES, ttl=st.none() | _SECONDS)
+    @rule(key=_KEYS, value=_VALUES, ttl=_TTL)
     def set(self, key: str, value: str, ttl: int | None) -> None:
-        """Write a key. Without a time to live, that removes an earlier deadline."""
-        ttl = ttl if self.subject.sets_expiry else None
-        call = self.subject.spelled("set", key, value, ttl)
-        self._record(call)
-        self.log.add("set", key, value, ttl)
-        if self.store.set(key, value, ttl) is REJECTED:
-            with rules.HAS_ROOM:
-                self._require_full(call, key, value)
-            # Some stores drop the old value, so that it cannot be read after a failed update.
-            self.model.apply(key, UNKNOWN, lambda state: [(None, state), (None, None)])
-            return
-        entry = ExpiringValue(value, self.model.deadline(ttl))
-        self.model.apply(key, UNKNOWN, lambda _: [(None, entry)])
-        self.model.hold(key, value)
+        """Write a plain value."""
+        self.steps.set(self._key(key), value, ttl)
 
     @rule(key=_KEYS)
     def get(self, key: str) -> None:
         """Read a key."""
-        self._read(key)
-
-    def _read(self, key: str) -> object:
-        return self._call("get", (key,), lambda state: [(state and state.value, state)])
+        self.steps.get(self._key(key))
 
     @rule(key=_KEYS)
     def delete(self, key: str) -> None:
         """Remove a key."""
-        if None not in self.model.states(key):
-            self.model.held.pop(key, None)
-        self._call("delete", (key,), lambda state: [(state is not None, None)])
+        self.steps.delete(self._key(key))
 
+    @_needs("expire")
     @rule(key=_KEYS, seconds=_SECONDS)
     def expire(self, key: str, seconds: int) -> None:
-        """Give a key a new deadline. That must not bring an expired key back."""
-        deadline_s = self.model.deadline(seconds)
+        """Give a key a new deadline."""
+        self.steps.expire(self._key(key), seconds)
 
-        def effect(state: State) -> list[tuple[object, State]]:
-            return [
-                (False, None) if state is None else (True, ExpiringValue(state.value, deadline_s))
-            ]
-
-        self._call("expire", (key, seconds), effect)
-
+    @_needs("ttl")
     @rule(key=_KEYS)
     def ttl(self, key: str) -> None:
         """Read the time that a key has left."""
+        self.steps.ttl(self._key(key))
 
-        def effect(state: State) -> list[tuple[object, State]]:
-            if state is None or state.deadline_s is None:
-                return [(None, state)]
-            left_s = state.deadline_s - self.timeline.elapsed_s
-            return [(About(left_s, self.subject.features.precision), state)]
-
-        self._call("ttl", (key,), effect)
-
+    @_needs("incr")
     @rule(key=_KEYS, by=st.sampled_from((1, 2)))
     def incr(self, key: str, by: int) -> None:
-        """Add to a counter. A store may reject that for a missing key, and must for a text."""
-        if any(state and not state.value for state in self.model.states(key)):
-            return  # some stores count from an empty value
-        new_deadline_s = self.model.deadline(None)
+        """Add to a counter."""
+        self.steps.incr(self._key(key), by)
 
-        def effect(state: State) -> list[tuple[object, State]]:
-            if state is None:
-                started = (by, ExpiringValue(str(by), new_deadline_s))
-                # Only a store that holds nothing cannot be full.
-                if self.subject.starts_counters and not self.model.held:
-                    return [started]
-                return [started, (REJECTED, None)]
-            if not state.value.isdigit():
-                return [(REJECTED, state)]
-            total = int(state.value) + by
-            outcomes: list[tuple[object, State]] = [(total, state._replace(value=str(total)))]
-            if len(str(total)) > len(state.value):  # it may not fit into a full store
-                outcomes.append((REJECTED, state))
-            return outcomes
-
-        result = self._call("incr", (key, by), effect)
-        if result is not REJECTED:
-            self.model.hold(key, str(result))
-
+    @_NEEDS_EXPIRY
     @rule(seconds=_SECONDS)
     def wait(self, seconds: int) -> None:
         """Advance the clock."""
-        self._advance(seconds)
+        self.steps.wait(seconds)
 
-    @precondition(lambda self: self.model.deadlines)
+    @precondition(lambda self: self.steps.model.deadlines)
     @rule(late=st.sampled_from((1, 0, -1)))
     def reach_deadline(self, late: int) -> None:
         """Advance the clock to the next deadline, or to just after or before it."""
-        times = (deadline_s + late * self._step_s for deadline_s in self.model.deadlines)
-        now_s = self.timeline.elapsed_s
-        self._advance(min((time_s - now_s for time_s in times if time_s > now_s), default=0))
+        self.steps.reach_deadline(late)
 
-    @precondition(lambda self: not self._has_repeated)  # this rule costs as much as all others
-    @rule(key=_KEYS, value=_VALUES, then=st.sampled_from(("overwrite", "delete", "expire")))
+    @precondition(lambda self: self.may_repeat())
+    @rule(key=_KEYS, value=_VALUES, then=_ENDINGS)
     def repeat(self, key: str, value: str, then: str) -> None:
-        """Write a key many times. A store that miscounts its size then seems to be full."""
-        self._has_repeated = True
-        depends_on("max-memory")
-        ttl = 1 if then == "expire" and self.subject.sets_expiry else None
-        ending = {"delete": ", and delete it", "expire": ", and let it expire" * bool(ttl)}
-        call = self.subject.spelled("set", key, value, ttl)
-        self._record(f"up to {ROUNDS} times: {call}{ending.get(then, '')}")
-        self._is_quiet = True
-        for _ in range(ROUNDS):
-            self.set(key, value, ttl)
-            if then == "delete":
-                self.delete(key)
-            elif ttl:
-                self._advance(ttl + self._step_s)
-                self.get(key)
-        self._is_quiet = False
-        self.model.deadlines = {it for it in self.model.deadlines if it >= self.timeline.elapsed_s}
+        """Write a key many times."""
+        self._repeat(key, value, then, ROUNDS)
 
-    @precondition(lambda self: not self._has_filled)
+    def may_repeat(self) -> bool:
+        """Return whether `repeat` is enabled. It costs as much as ten test cases without it."""
+        return not self._has_repeated
+
+    def _repeat(self, key: str, value: str, then: str, rounds: int) -> None:
+        self._has_repeated = True
+        costs.charge(_CHOICES_IN_A_STEP * rounds)
+        self.steps.repeat(self._key(key), value, then, rounds)
+
+    @precondition(lambda self: self.may_fill())
     @rule(beyond=st.sampled_from((0, 1, 5)))
     def fill(self, beyond: int) -> None:
-        """Write other keys up to the capacity or beyond it, and count those that remain."""
-        self._has_filled = self._is_quiet = True
-        capacity = self.subject.features.capacity
-        depends_on("capacity")
-        keys = [f"k{number}" for number in range(capacity + beyond - len(self.model.held))]
-        stories.add(self._now, f"set {len(keys)} other keys, and read all")
-        self._cleanup.callback(lambda: [self.store.delete(key) for key in keys])
-        for key in keys:
-            self.set(key, "x", None)
-        count = sum(self._read(key) is not None for key in (*KEYS, *keys))
-        self._is_quiet = False
-        self._require_capacity(count)
+        """Write other keys up to the capacity or beyond it."""
+        self._has_filled = True
+        costs.charge(_CHOICES_IN_A_STEP * self.subject.features.capacity)
+        self.steps.fill(beyond)
 
-    def count(self) -> None:
-        """Count the written keys that remain. A replay does that in place of `fill`."""
-        self._require_capacity(sum(self.store.get(key) is not None for key in self.model.held))
+    def may_fill(self) -> bool:
+        """Return whether `fill` is enabled."""
+        return not self._has_filled and 0 < self.subject.features.capacity <= MOST_FILLED
 
-    def _require_capacity(self, count: int) -> None:
-        capacity = self.subject.features.capacity
-        self.log.add("count")
-        with rules.CAPACITY:
-            if count > capacity:
-                raise Violation("the store exceeds its capacity", expected=capacity, actual=count)
 
-    @property
-    def _now(self) -> str:
-        return f"{self.timeline.elapsed_s:g} s"
+class FormerMachine(_FirstRules):
+    """The machine that replays the test cases of earlier releases."""
 
-    def _record(self, what: str) -> None:
-        if not self._is_quiet:
-            stories.add(self._now, what)
-
-    def _call(self, name: str, arguments: tuple[str] | tuple[str, int], effect: Effect) -> object:
-        """Call an operation, and raise Violation unless the model allows its result."""
-        key, call = arguments[0], self.subject.spelled(name, *arguments)
-        self.log.add(name, *arguments)
+    def __init__(self) -> None:
+        super().__init__()
+        self.steps.cleans_up = True  # a stored crash may be one of these deletions
         try:
-            result = getattr(self.store, name)(*arguments)
-        except Exception:  # the story must end with the call that failed
-            stories.add(self._now, call)
+            self.steps.remove_stale(KEYS)
+        except BaseException:  # no teardown follows
+            self.steps.abandon()
             raise
-        line = call if result is UNKNOWN else f"{call} gives {self._shown(name, result)}"
-        applied = self._rule_for(name, key)
-        applied.count()
-        correct = self.model.apply(key, result, effect)
-        if not correct:
-            self._record(line)
-            return result
-        stories.add(self._now, line)
-        expected = " or ".join(dict.fromkeys(self._shown(name, one) for one in correct))
-        symptom = self._symptom(name, arguments, result, effect)
-        summary = "the store reports a wrong time to live" if name == "ttl" else symptom
-        detail = f"{call} should give {expected}"
-        raise applied.broken(Violation(summary, detail, key=symptom, facts=tuple(correct)))
-
-    def _shown(self, name: str, result: object) -> str:
-        if name == "get" and isinstance(result, str):
-            return repr(self.subject.returned(result))
-        return "an error" if result is REJECTED else repr(result)
-
-    def _rule_for(self, name: str, key: str) -> Rule:
-        """Return the rule for a call, with the features and traits that decide its answer."""
-        if not watches:
-            return rules.ANSWERS
-        needs = [*self.model.features_of(key, is_timing=name == "ttl")]
-        if name in RESULT_TRAITS:
-            needs.append(RESULT_TRAITS[name])
-        return dataclasses.replace(rules.ANSWERS, needs=tuple(needs))
-
-    def _symptom(self, name: str, arguments: Sequence[Any], result: object, effect: Effect) -> str:
-        """Return the crash key, which is the same for all calls that can show one bug."""
-        key = arguments[0]
-        entry = next(filter(None, self.model.states(key)), None)
-        if entry is None and name == "incr":
-            old = self.model.held.get(key, "")
-            return KEEPS if old.isdigit() and result == int(old) + arguments[1] else WRONG
-        if entry is None:
-            # This harmless bug is common, and must not hide those that return old data.
-            return COUNTS if name == "delete" else KEEPS
-        if name != "ttl":
-            return LOSES if result in (expected for expected, _ in effect(None)) else WRONG
-        if not isinstance(result, int | float):
-            return LOSES if self.store.get(key) is None else KEEPS
-        is_early = entry.deadline_s is None or self.timeline.elapsed_s + result < entry.deadline_s
-        return LOSES if is_early else KEEPS
-
-    def _require_full(self, call: str, key: str, value: str) -> None:
-        """Raise Violation if a new store takes twice as much as the one that rejected a write."""
-        values = 2 * [*self.model.held.values(), value]
-        keys = [f"other{number}" for number in range(len(values))]
-        other = self.subject.open(self.timeline)
-        results = [other.set(*pair, None) for pair in zip(keys, values, strict=True)]
-        has_room = REJECTED not in results and [*map(other.get, keys)] == values
-        for name in keys:
-            other.delete(name)
-        if not has_room:
-            self._record("the store rejects that")
-            return
-        stories.add(self._now, f"{call} is rejected")
-        raise Violation(
-            "the store rejects a write although it has room",
-            f"a new store takes {key!r} with twice as much data",
-        )
 
 
-def machine_for(subject: Implementation) -> type[StoreSteps]:
-    """Return the state machine with the rules that apply to a store."""
-    unfit = {"expire", "ttl", "incr"} - subject.operations
-    if not (subject.sets_expiry or "expire" in subject.operations or subject.features.lifetime):
+class StoreMachine(_FirstRules):
+    """A state machine that calls a store, and lets deadlines pass between any two calls."""
+
+    _lot = 0
+
+    @initialize(data=st.data())
+    def begin(self, data: st.DataObject) -> None:
+        """Choose the keys of this test case, and whether it may make many calls."""
+        revisions.mark(data)
+        keys: Sequence[str] = data.draw(ANY_KEYS)
+        self._lot = data.draw(st.sampled_from(range(_LOTS)))
+        if keys != KEYS and not self.subject.features.simple_keys:
+            prefix = "" if self.subject.is_private else SHARED_PREFIX
+            self.steps.used_keys = [self.subject.fitted_key(prefix + key) for key in keys]
+            self.steps.remove_later(self.steps.used_keys)
+        if not self.subject.is_private:
+            self.steps.remove_stale(self.steps.used_keys)
+
+    def may_repeat(self) -> bool:
+        """Return whether this is one of the few test cases with `repeat`."""
+        return self._lot == _LOTS // 2 and super().may_repeat()
+
+    def may_repeat_long(self) -> bool:
+        """Return whether the store has shown a limit, and this test case is to exhaust it."""
+        return self.subject.longest < LONGEST and self._lot % 4 == 1 and not self._has_repeated
+
+    @precondition(may_repeat_long)
+    @rule(key=_KEYS, then=_ENDINGS)
+    def repeat_long(self, key: str, then: str) -> None:
+        """Write the longest value that surely fits, often enough to reveal a leak of its size."""
+        size = max(self.subject.longest, PLAIN_SIZE) - len(key)
+        self._repeat(key, long_value(size), then, ROUNDS_OF_LONG)
+
+    @rule(key=_KEYS, value=ANY_VALUE, ttl=_TTL)
+    def set_unusual(self, key: str, value: str, ttl: int | None) -> None:
+        """Write a value that a careless encoding damages."""
+        self.steps.set(self._key(key), self.subject.fitted_value(value), ttl)
+
+    @_NEEDS_EXPIRY
+    @rule(key=_KEYS, value=_VALUES, seconds=_SECONDS)
+    def outlive(self, key: str, value: str, seconds: int) -> None:
+        """Write a key, and let it expire."""
+        self.steps.outlive(self._key(key), value, seconds)
+
+    @_needs("add")
+    @rule(key=_KEYS, value=_MOSTLY_PLAIN, ttl=_TTL)
+    def add(self, key: str, value: str, ttl: int | None) -> None:
+        """Write a key unless it is there."""
+        self.steps.add(self._key(key), self.subject.fitted_value(value), ttl)
+
+    @_needs("contains")
+    @rule(key=_KEYS)
+    def contains(self, key: str) -> None:
+        """Ask whether a key is there."""
+        self.steps.contains(self._key(key))
+
+    @_needs("pop")
+    @rule(key=_KEYS)
+    def pop(self, key: str) -> None:
+        """Remove a key, and read its value."""
+        self.steps.pop(self._key(key))
+
+    @_needs("length")
+    @rule()
+    def length(self) -> None:
+        """Count the keys."""
+        self.steps.length()
+
+    @_needs(*LISTINGS)
+    @rule(listing=st.sampled_from(LISTINGS))
+    def iterate(self, listing: str) -> None:
+        """Iterate over the keys, the values or both. If the store lacks that, take what it has."""
+        name = next(name for name in (listing, *LISTINGS) if name in self.subject.operations)
+        getattr(self.steps, name)()
+
+    @_needs("clear")
+    @rule()
+    def clear(self) -> None:
+        """Remove all keys."""
+        self.steps.clear()
+
+    @_needs("sweep")
+    @rule()
+    def sweep(self) -> None:
+        """Let the store remove expired keys."""
+        self.steps.sweep()
+
+    @_needs("get_many")
+    @rule(keys=_BATCH)
+    def get_many(self, keys: list[str]) -> None:
+        """Read several keys, some of which may be the same."""
+        self.steps.get_many(tuple(map(self._key, keys)))
+
+    @_needs("set_many")
+    @rule(pairs=st.lists(st.tuples(_KEYS, _MOSTLY_PLAIN), max_size=3), ttl=_TTL)
+    def set_many(self, pairs: list[tuple[str, str]], ttl: int | None) -> None:
+        """Write several keys."""
+        entries = {self._key(key): self.subject.fitted_value(value) for key, value in pairs}
+        self.steps.set_many(tuple(entries.items()), ttl)
+
+    @_needs("delete_many")
+    @rule(keys=_BATCH)
+    def delete_many(self, keys: list[str]) -> None:
+        """Remove several keys."""
+        self.steps.delete_many(tuple(dict.fromkeys(map(self._key, keys))))
+
+    @precondition(lambda self: self.subject.features.persistent)
+    @rule(is_killed=st.booleans())
+    def reopen(self, is_killed: bool) -> None:
+        """Open a new store on the same files, after `close` or without it."""
+        needs_close = self.subject.features.buffered and "commit" not in self.subject.operations
+        if is_killed and not needs_close:
+            self.steps.reopen_unclosed()
+        else:
+            self.steps.reopen()
+
+
+def machine_for(subject: Implementation) -> type[StoreMachine]:
+    """Return the state machine for a store."""
+    unfit = {"expire", "ttl", "incr"} - subject.former_operations
+    if not _expires(subject, subject.former_operations):
         unfit |= {"wait", "reach_deadline"}
     if not 0 < subject.features.capacity <= MOST_FILLED:
         unfit.add("fill")
-    return type("Store", (StoreSteps,), {"subject": subject, **dict.fromkeys(unfit)})
+    former = type("Store", (FormerMachine,), {"subject": subject, **dict.fromkeys(unfit)})
+    return type("Store", (StoreMachine,), {"subject": subject, "former": former})

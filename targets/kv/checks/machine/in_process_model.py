@@ -6,9 +6,13 @@ A key may have several states near its deadline, or after an eviction. A result 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from fuzzfarm.targets.kv.interface import UNKNOWN, Features
+
+PLAIN_SIZE: Final = 42
+_FEW: Final = 3
+"""Every store has room for this number of entries of that size, unless it declares a capacity."""
 
 
 class ExpiringValue(NamedTuple):
@@ -18,16 +22,29 @@ class ExpiringValue(NamedTuple):
     deadline_s: float | None = None
 
 
+class Listed(NamedTuple):
+    """The values with which a store may list a key, and whether it has to list it."""
+
+    values: frozenset[str | None]
+    is_certain: bool
+
+
 State = ExpiringValue | None
 Effect = Callable[[State], Iterable[tuple[object, State]]]
 """A function that returns the correct results of a call for a state, each with the next state."""
 
 
 class Model:
-    """The possible contents of a store. `now_s` returns the virtual time."""
+    """The possible contents of a store. `now_s` returns the virtual time.
 
-    def __init__(self, features: Features, now_s: Callable[[], float]) -> None:
-        self._features, self._now_s = features, now_s
+    The store has shown that it holds a few entries of the size `longest`.
+    """
+
+    def __init__(self, features: Features, now_s: Callable[[], float], longest: int = 0) -> None:
+        self._features, self._now_s, self._longest = features, now_s, longest
+        self._largest_written = 0
+        self._traces: dict[str, set[str]] = {}
+        """The values of each key that a lazy store may still list after they have expired."""
         self._states: dict[str, list[State]] = {}
         self.held: dict[str, str] = {}
         """The values that may take up room, which includes expired ones."""
@@ -85,10 +102,49 @@ class Model:
             return False
         return abs(self._now_s() - entry.deadline_s) < self._features.precision
 
-    def hold(self, key: str, value: str) -> None:
-        """Record a write. Beyond the capacity, the store may evict any key."""
-        self.held[key] = value
-        if 0 < self._features.capacity < len(self.held):
+    def hold(self, key: str, value: str, *, is_certain: bool = True) -> None:
+        """Record a write, or one that may have happened. A full store may then evict any key."""
+        if is_certain:
+            self.held[key], self._traces[key] = value, {value}
+        else:
+            self.held[key] = max(value, self.held.get(key, ""), key=len)
+            self._traces.setdefault(key, set()).add(value)
+        self._largest_written = max(self._largest_written, size_of(key + value))
+        if 0 < self._features.capacity < len(self.held) or self._may_lack_memory():
             for states in self._states.values():
                 if None not in states:
                     states.append(None)
+
+    def _may_lack_memory(self) -> bool:
+        if self._largest_written <= PLAIN_SIZE:
+            return False
+        return self._largest_written > self._longest or len(self.held) > _FEW
+
+    def release(self, key: str) -> None:
+        """Record that a key is about to be removed. A lazy store may overlook an expired one."""
+        if None not in self.states(key):
+            self.held.pop(key, None)
+            self._traces.pop(key, None)
+
+    def has_expired_keys(self) -> bool:
+        """Return whether a lazy store may still have a key that has expired."""
+        return any(self.states(key) == [None] for key in self._traces)
+
+    def listed(self) -> dict[str, Listed]:
+        """Return the keys that the length may count, and that an iteration may yield."""
+        found = {}
+        for key, traces in self._traces.items():
+            states = self.states(key)
+            live = {state.value for state in states if state}
+            if None not in states:
+                found[key] = Listed(frozenset(live), is_certain=True)
+            elif not self._features.exact_length:
+                found[key] = Listed(frozenset({*traces, None}), is_certain=False)
+            elif live:
+                found[key] = Listed(frozenset(live), is_certain=False)
+        return found
+
+
+def size_of(text: str) -> int:
+    """Return the bytes that a text takes at most, which is in a format with escapes."""
+    return len(ascii(text)) - len("''")

@@ -1,0 +1,543 @@
+"""Calls a store in this process, and compares each result with the model.
+
+Only a step that reads makes a read, because that may remove an expired key and hide a bug.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import dataclasses
+import re
+import sys
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Any, Final, NoReturn
+
+from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Log
+from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
+from fuzzfarm.targets.kv.checks import rules
+from fuzzfarm.targets.kv.checks.machine import in_process_listings
+from fuzzfarm.targets.kv.checks.machine.in_process_data import KEYS, VALUES
+from fuzzfarm.targets.kv.checks.machine.in_process_model import (
+    PLAIN_SIZE,
+    Effect,
+    ExpiringValue,
+    Model,
+    State,
+    size_of,
+)
+from fuzzfarm.targets.kv.interface import REJECTED, RESULT_TRAITS, UNKNOWN, Implementation, Pairs
+from fuzzfarm.targets.kv.subjects.shape import brief, is_number
+from fuzzfarm.targets.toolkit import stories
+from fuzzfarm.targets.toolkit.oracles import Violation
+from fuzzfarm.targets.toolkit.rules import Rule, depends_on, watches
+
+LOSES: Final = "the store loses a key too early"
+KEEPS: Final = "the store keeps a key that should be gone"
+COUNTS: Final = "the store reports that it has deleted a key that was gone"
+WRONG: Final = "the store returns a wrong value"
+_SUMMARIES: Final = {
+    "ttl": "the store reports a wrong time to live",
+    "add": "add takes a live key for a missing one",
+}
+_LEAST_OVERFLOW: Final = 2**31
+_MOST_SHOWN: Final = 200
+is_filling: Final = re.compile(r"k\d+").fullmatch
+"""Returns a match for the keys that `fill` writes."""
+
+
+@dataclasses.dataclass(frozen=True, slots=True, eq=False, repr=False)
+class About:
+    """A time to live, which equals any number that is close enough."""
+
+    seconds: float
+    precision: float
+
+    def __eq__(self, other: object) -> bool:
+        if other is None:  # a store may round the rest down to nothing
+            return self.seconds < self.precision or self.seconds <= 0
+        return isinstance(other, int | float) and abs(other - self.seconds) <= self.precision + 1e-3
+
+    def __hash__(self) -> int:
+        return 0
+
+    def __repr__(self) -> str:
+        return f"{self.seconds:g}"
+
+
+class StoreSteps:
+    """One test case of a store. A step has the name and the arguments of its entry in the log."""
+
+    def __init__(self, subject: Implementation) -> None:
+        """Make and open a store."""
+        self.subject, self.log = subject, Log()
+        self.used_keys: Sequence[str] = KEYS
+        self.cleans_up = not subject.is_private
+        self._is_quiet = False
+        self._room_for: dict[Pairs, bool] = {}
+        with contextlib.ExitStack() as cleanup:
+            timeline = Timeline(is_asynchronous=subject.is_asynchronous)
+            self.timeline = cleanup.enter_context(timeline)
+            self.store = subject.open(timeline)
+            self.model = Model(subject.features, lambda: timeline.elapsed_s, subject.longest)
+            self._cleanup = cleanup.pop_all()
+
+    def remove_stale(self, keys: Iterable[str]) -> None:
+        """Delete keys that the store may share with earlier instances."""
+        for key in keys:
+            self.log.add("delete", key)
+            self.store.delete(key)
+
+    def remove_later(self, keys: Sequence[str]) -> None:
+        """Delete keys at the end, if the store shares its data."""
+        if self.cleans_up:
+            self._cleanup.callback(lambda: [self.store.delete(key) for key in keys])
+
+    def finish(self) -> None:
+        """Read each key now and after each deadline unless a step has failed, and then close."""
+        with self._cleanup:
+            if sys.exception() is not None:
+                return
+            self._is_quiet = True
+            after = (deadline_s + self._step_s for deadline_s in self.model.deadlines)
+            for time_s in sorted({self.timeline.elapsed_s, *after}):
+                if time_s >= self.timeline.elapsed_s:
+                    self.wait(time_s - self.timeline.elapsed_s)
+                    for key in self.used_keys:
+                        self.get(key)
+            self.close()
+
+    def close(self) -> None:
+        """Close the store. An error in that is a crash."""
+        self.log.add("close")
+        self._cleanup.close()
+
+    def abandon(self) -> None:
+        """End the test case without a verdict."""
+        with contextlib.suppress(Exception):  # a broken store may also fail to close
+            self._cleanup.close()
+
+    @property
+    def _step_s(self) -> float:
+        return max(self.subject.features.precision, 1)
+
+    def wait(self, seconds: float) -> None:
+        """Advance the clock."""
+        self.log.add("wait", seconds)
+        self.timeline.wait(seconds)
+
+    def reach_deadline(self, late: int) -> None:
+        """Advance the clock to the next deadline, or to just after or before it."""
+        times = (deadline_s + late * self._step_s for deadline_s in self.model.deadlines)
+        now_s = self.timeline.elapsed_s
+        self.wait(min((time_s - now_s for time_s in times if time_s > now_s), default=0))
+
+    def set(self, key: str, value: str, ttl: int | None) -> None:
+        """Write a key. Without a time to live, that removes an earlier deadline."""
+        ttl = self._ttl_for("set", ttl)
+        if len(value) > PLAIN_SIZE:
+            depends_on("max-memory")
+        if self._make("set", key, value, ttl) is REJECTED:
+            with rules.HAS_ROOM:
+                self._require_full(key, value, ttl)
+            # Some stores drop the old value, so that it cannot be read after a failed update.
+            self.model.apply(key, UNKNOWN, lambda state: [(None, state), (None, None)])
+            return
+        self._write(key, value, ttl)
+
+    def _ttl_for(self, name: str, ttl: int | None) -> int | None:
+        return ttl if name in self.subject.timed else None
+
+    def _write(self, key: str, value: str, ttl: int | None) -> None:
+        entry = ExpiringValue(value, self.model.deadline(ttl))
+        self.model.apply(key, UNKNOWN, lambda _: [(None, entry)])
+        self.model.hold(key, value)
+
+    def add(self, key: str, value: str, ttl: int | None) -> None:
+        """Write a key unless it is there. One that has expired is not there."""
+        ttl = self._ttl_for("add", ttl)
+        entry = ExpiringValue(value, self.model.deadline(ttl))
+        may_be_missing = None in self.model.states(key)
+        result = self._ask("add", key, value, ttl)
+        if result is REJECTED or result is False:
+            result = False
+            if may_be_missing and not self._has_room(key, value):
+                self._record(f"{self.subject.spelled('add', key, value, ttl)} is rejected")
+                return
+        self._judge(
+            "add", (key, value, ttl), result, lambda state: [(state is None, state or entry)]
+        )
+        if may_be_missing and result is not False:
+            self.model.hold(key, value, is_certain=result is True)
+
+    def get(self, key: str) -> object:
+        """Read a key."""
+        return self._call("get", (key,), _reading)
+
+    def contains(self, key: str) -> None:
+        """Ask whether a key is there."""
+        self._call("contains", (key,), lambda state: [(state is not None, state)])
+
+    def delete(self, key: str) -> None:
+        """Remove a key."""
+        self.model.release(key)
+        self._call("delete", (key,), lambda state: [(state is not None, None)])
+
+    def pop(self, key: str) -> None:
+        """Remove a key, and read its value."""
+        self.model.release(key)
+        self._call("pop", (key,), lambda state: [(state and state.value, None)])
+
+    def expire(self, key: str, seconds: int) -> None:
+        """Give a key a new deadline. That must not bring an expired key back."""
+        deadline_s = self.model.deadline(seconds)
+
+        def effect(state: State) -> list[tuple[object, State]]:
+            return [
+                (False, None) if state is None else (True, ExpiringValue(state.value, deadline_s))
+            ]
+
+        self._call("expire", (key, seconds), effect)
+
+    def ttl(self, key: str) -> None:
+        """Read the time that a key has left."""
+
+        def effect(state: State) -> list[tuple[object, State]]:
+            if state is None or state.deadline_s is None:
+                return [(None, state)]
+            left_s = state.deadline_s - self.timeline.elapsed_s
+            return [(About(left_s, self.subject.features.precision), state)]
+
+        self._call("ttl", (key,), effect)
+
+    def incr(self, key: str, by: int) -> None:
+        """Add to a counter. A store may reject that for a missing key, and must for a text."""
+        if any(state and not _is_clear_cut(state.value) for state in self.model.states(key)):
+            return
+        new_deadline_s = self.model.deadline(None)
+
+        def effect(state: State) -> list[tuple[object, State]]:
+            if state is None:
+                started = (by, ExpiringValue(str(by), new_deadline_s))
+                # Only a store that holds nothing cannot be full, and it may reject an unusual key.
+                if self.subject.starts_counters and not self.model.held and key in KEYS:
+                    return [started]
+                return [started, (REJECTED, None)]
+            if not state.value.isdigit():
+                return [(REJECTED, state)]
+            total = int(state.value) + by
+            outcomes: list[tuple[object, State]] = [(total, state._replace(value=str(total)))]
+            # It may not fit into a full store, or into the store's type of integer.
+            if len(str(total)) > len(state.value) or total >= _LEAST_OVERFLOW:
+                outcomes.append((REJECTED, state))
+            return outcomes
+
+        result = self._call("incr", (key, by), effect)
+        if result is not REJECTED:
+            self.model.hold(key, str(result))
+
+    def outlive(self, key: str, value: str, seconds: int) -> None:
+        """Write a key and let it expire, so that a lazy store still has it."""
+        self.set(key, value, seconds)
+        if self.subject.sets_expiry:
+            self.wait(seconds + self._step_s)
+        elif "expire" in self.subject.operations:
+            self.expire(key, seconds)
+            self.wait(seconds + self._step_s)
+        else:
+            self.wait(self.subject.features.lifetime + self._step_s)
+
+    def get_many(self, keys: Sequence[str]) -> None:
+        """Read several keys at once."""
+        values = self._ask("get_many", keys)
+        if values is REJECTED and not (keys and {*keys} <= {*KEYS}):
+            return  # the store need not take an unusual key, or an empty batch
+        rules.ANSWERS.count()
+        correct = [[state and state.value for state in self.model.states(key)] for key in keys]
+        line = f"{self.subject.spelled('get_many', keys)} gives {self._shown('get', values)}"
+        if isinstance(values, list) and len(values) == len(keys):
+            pairs = zip(keys, values, strict=True)
+            if not any(self.model.apply(key, value, _reading) for key, value in pairs):
+                self._record(line)
+                return
+        self._blame("get_many", keys, line, correct, self._rule_for("get_many", *keys))
+
+    def set_many(self, pairs: Pairs, ttl: int | None) -> None:
+        """Write several keys at once. A store that rejects the batch may have written a part."""
+        ttl = self._ttl_for("set_many", ttl)
+        is_rejected = self._make("set_many", pairs, ttl) is REJECTED
+        for key, value in pairs:
+            if is_rejected:
+                self._write_perhaps(key, ExpiringValue(value, self.model.deadline(ttl)))
+            else:
+                self._write(key, value, ttl)
+
+    def _write_perhaps(self, key: str, entry: ExpiringValue) -> None:
+        self.model.apply(key, UNKNOWN, lambda state: [(None, state), (None, entry), (None, None)])
+        self.model.hold(key, entry.value, is_certain=False)
+
+    def delete_many(self, keys: Sequence[str]) -> None:
+        """Remove several keys at once. A store may stop at one that is missing."""
+        if self._make("delete_many", keys) is not REJECTED:
+            self._remove(keys)
+            return
+        for key in keys:
+            self.model.apply(key, UNKNOWN, lambda state: [(None, state), (None, None)])
+
+    def clear(self) -> None:
+        """Remove all keys."""
+        self._make("clear")
+        self._remove([*self.model.held])
+
+    def _remove(self, keys: Iterable[str]) -> None:
+        for key in keys:
+            self.model.release(key)
+            self.model.apply(key, UNKNOWN, lambda _: [(None, None)])
+
+    def sweep(self) -> None:
+        """Let the store remove expired keys, which must change no other."""
+        self._make("sweep")
+
+    def length(self) -> None:
+        """Count the keys."""
+        self._list("length")
+
+    def keys(self) -> None:
+        """Iterate over the keys."""
+        self._list("keys")
+
+    def values(self) -> None:
+        """Iterate over the values."""
+        self._list("values")
+
+    def items(self) -> None:
+        """Iterate over the keys with their values."""
+        self._list("items")
+
+    def _list(self, name: str) -> None:
+        result = self._ask(name)
+        listed = self.model.listed()
+        applied = self._rule_for(name, *listed)
+        if self.model.has_expired_keys():
+            applied = dataclasses.replace(applied, needs=(*applied.needs, "exact-length"))
+        applied.count()
+        line = f"{self.subject.spelled(name)} gives {brief(result)[:_MOST_SHOWN]}"
+        if bounds := in_process_listings.broken_bounds(name, result, listed):
+            self._blame(name, dict.fromkeys((*self.used_keys, *listed)), line, bounds, applied)
+        self._record(line)
+
+    def reopen(self) -> None:
+        """Close the store, and open a new one on its files."""
+        self._reopen("reopen", "close the store, and open it again")
+
+    def reopen_unclosed(self) -> None:
+        """Open a new store on the files as a killed process would leave them."""
+        self._reopen("reopen_unclosed", "open the store again, without having closed it")
+
+    def _reopen(self, name: str, words: str) -> None:
+        depends_on("persistent", "buffered")
+        self.log.add(name)
+        self._record(words)
+        if self.store.commit is not None:
+            self.store.commit()
+        getattr(self.store, name)()
+
+    def repeat(self, key: str, value: str, then: str, rounds: int) -> None:
+        """Write a key many times. A store that miscounts its size then seems to be full."""
+        depends_on("max-memory")
+        ttl = 1 if then == "expire" and self.subject.sets_expiry else None
+        words = f"up to {rounds} times: {self.subject.spelled('set', key, value, ttl)}"
+        if then == "delete":
+            words += ", and delete it"
+        elif ttl:
+            words += ", and let it expire"
+        self._record(words)
+        with self._quietly():
+            for _ in range(rounds):
+                self.set(key, value, ttl)
+                if then == "delete":
+                    self.delete(key)
+                elif ttl:
+                    self.wait(ttl + self._step_s)
+                    self.get(key)
+        now_s = self.timeline.elapsed_s
+        self.model.deadlines = {time_s for time_s in self.model.deadlines if time_s >= now_s}
+
+    def fill(self, beyond: int) -> None:
+        """Write other keys up to the capacity or beyond it, and count those that remain."""
+        capacity = self.subject.features.capacity
+        depends_on("capacity")
+        keys = [f"k{number}" for number in range(capacity + beyond - len(self.model.held))]
+        self._record(f"set {len(keys)} other keys, and read all")
+        self.remove_later(keys)
+        with self._quietly():
+            for key in keys:
+                self.set(key, "x", None)
+            count = sum(self.get(key) is not None for key in (*self.used_keys, *keys))
+        self._require_capacity(count)
+
+    def count(self) -> None:
+        """Count the written keys that remain. A replay does that in place of `fill`."""
+        self._require_capacity(sum(self.store.get(key) is not None for key in self.model.held))
+
+    def _require_capacity(self, count: int) -> None:
+        capacity = self.subject.features.capacity
+        self.log.add("count")
+        with rules.CAPACITY:
+            if count > capacity:
+                raise Violation("the store exceeds its capacity", expected=capacity, actual=count)
+
+    @property
+    def _now(self) -> str:
+        return f"{self.timeline.elapsed_s:g} s"
+
+    def _record(self, what: str) -> None:
+        if not self._is_quiet:
+            stories.add(self._now, what)
+
+    @contextlib.contextmanager
+    def _quietly(self) -> Iterator[None]:
+        was_quiet, self._is_quiet = self._is_quiet, True
+        try:
+            yield
+        finally:
+            self._is_quiet = was_quiet
+
+    def _make(self, name: str, *arguments: object) -> object:
+        """Call an operation whose result the story does not show."""
+        if not self._is_quiet:
+            self._record(self.subject.spelled(name, *arguments))
+        self.log.add(name, *arguments)
+        return getattr(self.store, name)(*arguments)
+
+    def _ask(self, name: str, *arguments: object) -> object:
+        """Call an operation whose line in the story has to wait for its result."""
+        self.log.add(name, *arguments)
+        try:
+            return getattr(self.store, name)(*arguments)
+        except Exception:  # the story must end with the call that failed
+            stories.add(self._now, self.subject.spelled(name, *arguments))
+            raise
+
+    def _call(self, name: str, arguments: tuple[Any, ...], effect: Effect) -> object:
+        result = self._ask(name, *arguments)
+        self._judge(name, arguments, result, effect)
+        return result
+
+    def _judge(self, name: str, arguments: tuple[Any, ...], result: object, effect: Effect) -> None:
+        """Raise Violation unless the model allows the result of an operation on one key."""
+        key = arguments[0]
+        applied = self._rule_for(name, key)
+        applied.count()
+        correct = self.model.apply(key, result, effect)
+        if not correct and self._is_quiet:
+            return
+        call = self.subject.spelled(name, *arguments)
+        line = call if result is UNKNOWN else f"{call} gives {self._shown(name, result)}"
+        if not correct:
+            self._record(line)
+            return
+        if name == "contains" or (name in ("add", "pop") and result in (None, False)):
+            self._blame(name, [key], line, tuple(correct), applied)
+        stories.add(self._now, line)
+        expected = " or ".join(dict.fromkeys(self._shown(name, one) for one in correct))
+        symptom = self._symptom(name, arguments, result, effect)
+        summary = _SUMMARIES.get(name, symptom)
+        detail = f"{call} should give {expected}"
+        raise applied.broken(Violation(summary, detail, key=symptom, facts=tuple(correct)))
+
+    def _blame(
+        self, name: str, keys: Iterable[str], line: str, facts: object, applied: Rule
+    ) -> NoReturn:
+        """Raise the violation for a wrong result of a call that has changed nothing.
+
+        If `get` is wrong too, the failure is that of `get`, so that one bug is one crash.
+        """
+        stories.add(self._now, line)
+        logged = len(self.log.operations)
+        with self._quietly():
+            for key in keys:
+                self.get(key)
+        del self.log.operations[logged:]
+        raise applied.broken(Violation(f"{name} disagrees with get", line, facts=facts))
+
+    def _shown(self, name: str, result: object) -> str:
+        if isinstance(result, list):
+            return f"[{', '.join(self._shown(name, item) for item in result)}]"
+        if name in ("get", "pop") and isinstance(result, str):
+            return brief(self.subject.returned(result))
+        return "an error" if result is REJECTED else repr(result)
+
+    def _rule_for(self, name: str, *keys: str) -> Rule:
+        """Return the rule for a call, with the features and traits that decide its answer."""
+        if not watches:
+            return rules.ANSWERS
+        needs: list[str] = []
+        for key in keys:
+            needs += self.model.features_of(key, is_timing=name == "ttl")
+            if key not in KEYS and not is_filling(key):
+                needs.append("simple-keys")
+        if name in RESULT_TRAITS:
+            needs.append(RESULT_TRAITS[name])
+        return dataclasses.replace(rules.ANSWERS, needs=tuple(dict.fromkeys(needs)))
+
+    def _symptom(self, name: str, arguments: Sequence[Any], result: object, effect: Effect) -> str:
+        """Return the crash key, which is the same for all calls that can show one bug."""
+        key = arguments[0]
+        entry = next(filter(None, self.model.states(key)), None)
+        if entry is None and name == "incr":
+            old = self.model.held.get(key, "")
+            return KEEPS if is_number(old) and result == int(old) + arguments[1] else WRONG
+        if entry is None:
+            # This harmless bug is common, and must not hide those that return old data.
+            return COUNTS if name == "delete" else KEEPS
+        if name != "ttl":
+            return LOSES if result in (expected for expected, _ in effect(None)) else WRONG
+        if not isinstance(result, int | float):
+            return LOSES if self.store.get(key) is None else KEEPS
+        is_early = entry.deadline_s is None or self.timeline.elapsed_s + result < entry.deadline_s
+        return LOSES if is_early else KEEPS
+
+    def _require_full(self, key: str, value: str, ttl: int | None) -> None:
+        """Raise Violation if a new store takes twice as much as the one that rejected a write."""
+        if not self._has_room(key, value):
+            self._record("the store rejects that")
+            return
+        stories.add(self._now, f"{self.subject.spelled('set', key, value, ttl)} is rejected")
+        raise Violation(
+            "the store rejects a write although it has room",
+            f"a new store takes {brief(key)} with twice as much data",
+        )
+
+    def _has_room(self, key: str, value: str) -> bool:
+        """Return whether a new store takes a write and the held entries twice."""
+        pairs = tuple(
+            (f"other{number}".ljust(size_of(name), "x"), text)
+            for number, (name, text) in enumerate(2 * [*self.model.held.items(), (key, value)])
+        )
+        if key not in KEYS and not is_filling(key):  # the key itself may be the reason
+            if not self.subject.is_private:
+                return False
+            pairs += ((key, value),)
+        if pairs not in self._room_for:
+            self._room_for[pairs] = self._fits_new_store(pairs)
+        return self._room_for[pairs]
+
+    def _fits_new_store(self, pairs: Pairs) -> bool:
+        other = self.subject.open(self.timeline)
+        results = [other.set(key, value, None) for key, value in pairs]
+        fits = REJECTED not in results and all(other.get(key) == value for key, value in pairs)
+        for key, _ in pairs:
+            other.delete(key)
+        return fits
+
+
+def _reading(state: State) -> list[tuple[object, State]]:
+    return [(state and state.value, state)]
+
+
+def _is_clear_cut(value: str) -> bool:
+    """Return whether all stores agree that a value is a number, or that it is none.
+
+    Some count from an empty value, from `007` or from `null`.
+    """
+    return bool(is_number(value)) or (value != "" and value in VALUES)
