@@ -98,7 +98,9 @@ TARGET = Target(
             requires=(ORACLE,),
             changes="writes and deletes keys that begin with fuzzfarm:",
         ),
-        CODE: code_subject("kv", "your store in Python: a class with get, set and delete"),
+        CODE: code_subject(
+            "kv", "your store in Python: a class with get, set and delete", ("concurrent",)
+        ),
     },
     checks={
         "agree": Fuzz(
@@ -120,8 +122,14 @@ TARGET = Target(
             strategy=f"{ME}.checks.concurrent.plan:strategy",
             check=f"{ME}.checks.concurrent.check:check",
             summary="the replies to concurrent clients are linearizable",
-            subjects=RESP_SERVERS,
+            subjects=(*RESP_SERVERS, CODE),
             timeout_s=20.0,
+            for_code=Property(
+                strategy=f"{ME}.checks.concurrent.in_process:strategy",
+                check=f"{ME}.checks.concurrent.in_process:check",
+                summary="concurrent calls have an outcome that some serial order of them has",
+                timeout_s=60.0,  # a replay tries every switch point
+            ),
         ),
         "wire": Wire(
             graph=f"{ME}.checks.wire.graph:build",

@@ -102,6 +102,8 @@ class Features:
     """Whether a new store on the same files has every acknowledged write, even without `close`."""
     buffered: bool = feature(False)
     """Whether a persistent store promises that only after `commit` or `close`."""
+    concurrent: bool = feature(False)
+    """Whether several threads, or the tasks of asynchronous code, may call one store at once."""
 
 
 @dataclasses.dataclass(frozen=True, slots=True, kw_only=True)

@@ -54,7 +54,9 @@ TARGET = Target(
             instrument=("cron_descriptor",),
             requires=("cron-descriptor>=1.2",),
         ),
-        CODE: code_subject("scheduler", "your scheduler, or your function for the next time"),
+        CODE: code_subject(
+            "scheduler", "your scheduler, or your function for the next time", ("concurrent",)
+        ),
     },
     checks={
         "parse": Property(
@@ -144,6 +146,14 @@ TARGET = Target(
             steps=20,
             # A correct search may try each minute of the four years up to a leap day.
             timeout_s=60.0,
+            weight=0.5,
+        ),
+        "concurrent": Property(
+            strategy=f"{ME}.checks.concurrent:strategy",
+            check=f"{ME}.checks.concurrent:check",
+            summary="concurrent calls run each job as often as some serial order of them does",
+            subjects=(CODE,),
+            timeout_s=60.0,  # a replay tries every switch point
             weight=0.5,
         ),
     },

@@ -288,6 +288,8 @@ class Check:
     """
     roots: tuple[str, ...] = ()
     """The folders that a path made from the input must not leave, relative to the project."""
+    for_code: Check | None = None
+    """The check that takes this one's place on the user's code, if that needs other inputs."""
 
     if TYPE_CHECKING:  # a field here would come before the positional fields of each kind
 
@@ -636,6 +638,8 @@ def for_check(subject: Subject, name: str, check: Check) -> Subject:
 
 def for_subject(check: Check, subject: Subject) -> Check:
     """Return the check with the limits that the subject's own code asks for."""
+    if subject.of_target and check.for_code is not None:
+        check = check.for_code
     limits = subject.described.limits if subject.described else None
     return dataclasses.replace(check, **limits) if limits else check
 

@@ -21,6 +21,10 @@ _COMPREHENSION: Final = re.compile(r"(?:\.<locals>)?(?:\.<\w+>)+$")
 class Part(enum.StrEnum):
     """The parts that a line plays in a failure, from the strongest evidence to the weakest."""
 
+    SWITCH = "switch"
+    """The line of a race at which one caller has stopped, and the other has run."""
+    WAITS = "waits"
+    """The line at which a deadlock holds a caller."""
     RAISED = "raised"
     CHANGED = "changed"
     SUSPECTED = "suspected"

@@ -21,6 +21,8 @@ MOST_LISTED: Final = 30
 """The number of further examples that get a line below a finding."""
 MOST_CODE: Final = 70
 """The number of characters that a summary shows of the failing line."""
+MOST_RACE_LINES: Final = 32
+"""The lines that a summary shows of a race, whose second call is in the middle of its session."""
 _VALUE: Final = re.compile(r""".*?: +(?:b?['"]|[\[({<…]|[\w.]+\(|\S*$)""")
 """The beginning of a line that shows a value after a label, rather than a sentence."""
 
@@ -75,6 +77,8 @@ def summary(finding: Finding, width: int | None) -> list[str]:
     Values are cut to `width`. Without one, the summary is verbose.
     """
     limits = FULL if width is None else BRIEF
+    if finding.location and finding.location.part in (Part.SWITCH, Part.WAITS):
+        limits = limits._replace(steps=max(limits.steps, MOST_RACE_LINES))
     if finding.reproducer.is_session:
         return [finding.title, *report(finding, limits)]
     location = finding.location

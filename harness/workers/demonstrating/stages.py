@@ -51,6 +51,8 @@ def of(
     with _optional():
         found = explained(found, explainer.explain(failed), failed, loaded.own, executed)
     yield found
+    if found.line is not None and found.line.part in (Part.SWITCH, Part.WAITS):
+        return  # the line of a race is observed, and needs no guess
     is_returned = failed.violation is not None and not found.is_rejection
     # The many crashes of a shipped library get their suspects together, at the end of a run.
     if loaded.subject.of_target and (is_returned or spec.focus) and found.session:

@@ -7,11 +7,13 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Log, Operation, can_replay
+from fuzzfarm.targets.frontends.pyfunction.as_subject.races.oracle import Race
 from fuzzfarm.targets.frontends.pyfunction.as_subject.spelling import Spelling
 from fuzzfarm.targets.kv.checks import rules
 from fuzzfarm.targets.kv.checks.machine.in_process_data import KEYS, VALUES
 from fuzzfarm.targets.kv.checks.machine.in_process_model import PLAIN_SIZE
 from fuzzfarm.targets.kv.checks.machine.in_process_steps import is_filling
+from fuzzfarm.targets.kv.explaining import races
 from fuzzfarm.targets.kv.explaining.loops import folded, keys_of, unfolded, writes_of
 from fuzzfarm.targets.kv.explaining.reducing import reduced
 from fuzzfarm.targets.kv.explaining.writing import Writer
@@ -51,6 +53,8 @@ def explain(failed: FailedCase) -> Explanation | None:
     subject, log, error = failed.subject, failed.attempt, failed.error
     if not isinstance(subject, OwnStore):
         return None
+    if isinstance(failed.facts, Race):
+        return races.explain(subject, failed.facts)
     function = Spelling.of(subject.shape.code).function
     if not isinstance(log, Log) or not log.operations:
         return Explanation(function=function)

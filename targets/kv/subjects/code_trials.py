@@ -41,6 +41,7 @@ def _features(subject: Implementation) -> Iterator[Trial]:
     # A capacity below the number of the machine's keys would excuse their loss.
     if not subject.features.capacity and len(KEYS) <= (kept := _keys_kept(subject)) <= MOST_FILLED:
         yield Trial("capacity", kept, ("machine",))
+    yield Trial("concurrent", True, ("concurrent",))
 
 
 def _keys_kept(subject: Implementation) -> int:

@@ -15,7 +15,7 @@ from fuzzfarm.targets.support.errors import FarmError
 from fuzzfarm.targets.toolkit import contracts, features
 from fuzzfarm.targets.toolkit.contracts import BrokenSampleError, Contract
 from fuzzfarm.targets.toolkit.features import FeatureResult, Holding
-from fuzzfarm.targets.toolkit.kinds import Fuzz, Machine, Subject, Target
+from fuzzfarm.targets.toolkit.kinds import Fuzz, Machine, Property, Subject, Target
 from fuzzfarm.targets.toolkit.oracles import Violation, shown
 from fuzzfarm.targets.toolkit.references import load
 
@@ -32,6 +32,8 @@ ENOUGH_HISTORIES: Final = 10
 """The cases that must have tested a feature for it to hold. A trial's first inputs are chosen to
 refute it, whereas the histories of a machine are random.
 """
+ENOUGH_PLANS: Final = 30
+"""The same for concurrent plans, each of which has only a few calls."""
 
 
 class Effort(NamedTuple):
@@ -105,10 +107,13 @@ class FeatureTrials:
             misfit = error.__context__ if isinstance(error.__context__, MisfitError) else error
             self._settle(line, Holding.DIFFERS, 0, str(misfit) or "the code then fails its sample")
             return
-        checks = [self.target.checks[name] for name in trial.checks]
+        declared = (self.target.checks[name] for name in trial.checks)
+        checks = [check.for_code or check for check in declared]
         most, enough = effort.cases, ENOUGH_INPUTS
         if isinstance(checks[0], Machine):
             most, enough = effort.cases // MACHINE_COST, ENOUGH_HISTORIES
+        elif isinstance(checks[0], Property):
+            most, enough = effort.cases // MACHINE_COST, ENOUGH_PLANS
         fewest = max(FEWEST_CASES, len(trial.inputs) * len(checks))
         cases = judged = crashes = 0
 
@@ -135,6 +140,9 @@ class FeatureTrials:
 
         if isinstance(checks[0], Machine):
             trial_cases.run_machine(checks[0], subject, trial.steps, self.limit, receive)
+            return
+        if isinstance(checks[0], Property):
+            trial_cases.run_property(checks[0], subject, self.limit, receive)
             return
         inputs = trial_cases.mutations(checks[0].inputs(self.subject), trial.inputs, self.pool)
         of_bytes = [check for check in checks if isinstance(check, Fuzz)]

@@ -121,7 +121,7 @@ class Story:
             before.append(f"frozen = {self._freezing}.start()")
         if not self.is_asynchronous:
             return [*map(Step, before), *self.steps, self.last]
-        ending = f"return {self.last.code}" if _is_expression(self.last.code) else self.last.code
+        ending = f"return {self.last.code}" if is_expression(self.last.code) else self.last.code
         steps = _coroutine([*before, *(step.code for step in self.steps), ending])
         if not self.has_virtual_loop:
             return [Step(steps), Step("asyncio.run(steps())", self.last.outcome)]
@@ -149,7 +149,8 @@ def _coroutine(statements: Sequence[str]) -> str:
     return "\n".join(["async def steps():", *indented(statements)])
 
 
-def _is_expression(code: str) -> bool:
+def is_expression(code: str) -> bool:
+    """Return whether a statement has a value."""
     statement = ast.parse(code).body[0]
     return isinstance(statement, ast.Expr)
 
@@ -167,7 +168,7 @@ def earlier_step(code: str, call: Call | None) -> Step:
         return Step(code)
     if call.ending is not Ending.RESULT:
         return Step("\n".join(["with contextlib.suppress(Exception):", *indented([code])]))
-    return Step(code, outcome_of(call) if _is_expression(code) else "")
+    return Step(code, outcome_of(call) if is_expression(code) else "")
 
 
 def surviving(call: str, error: BaseException, *, may_reject: bool) -> Script:

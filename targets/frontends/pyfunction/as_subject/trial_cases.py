@@ -12,7 +12,7 @@ from typing import Any, Final
 
 from fuzzfarm.targets.toolkit import calls, mutator_errors, rules
 from fuzzfarm.targets.toolkit.calls import Call
-from fuzzfarm.targets.toolkit.kinds import Fuzz, Inputs, Machine
+from fuzzfarm.targets.toolkit.kinds import Fuzz, Inputs, Machine, Property
 from fuzzfarm.targets.toolkit.references import load
 from fuzzfarm.targets.toolkit.rules import FeatureUse
 
@@ -76,6 +76,41 @@ class _Leave(BaseException):
         self.goes_on = goes_on
 
 
+def run_property(check: Property, subject: object, limit: TimeLimit, receive: Receive) -> None:
+    """Run test cases of a property, until `receive` has had enough."""
+    import hypothesis  # checks of bytes do without it
+
+    function = load(check.check)
+
+    def test(value: object) -> None:
+        failure = None
+        with rules.watching() as use, calls.recording() as made, limit():
+            try:
+                function(value, subject)
+            except Exception as error:  # any failure is the outcome of the case
+                failure = error
+        if not receive(TriedCase(use, made, failure)):
+            raise _Leave(goes_on=False)
+
+    generated = _settings()(hypothesis.given(load(check.strategy)())(test))
+    with contextlib.suppress(_Leave):
+        for seed in itertools.count():
+            hypothesis.seed(seed)(generated)()
+
+
+def _settings() -> Any:
+    import hypothesis  # checks of bytes do without it
+
+    return hypothesis.settings(
+        database=None,
+        deadline=None,
+        max_examples=1000,
+        phases=[hypothesis.Phase.generate],
+        stateful_step_count=MOST_STEPS,
+        suppress_health_check=list(hypothesis.HealthCheck),
+    )
+
+
 def run_machine(
     check: Machine, subject: object, steps: Sequence[str], limit: TimeLimit, receive: Receive
 ) -> None:
@@ -89,14 +124,6 @@ def run_machine(
     if steps:
         others = set(rule_names(kind)).difference(steps)
         kind = type(kind.__name__, (kind,), dict.fromkeys(others))
-    settings = hypothesis.settings(
-        database=None,
-        deadline=None,
-        max_examples=1000,
-        phases=[hypothesis.Phase.generate],
-        stateful_step_count=MOST_STEPS,
-        suppress_health_check=list(hypothesis.HealthCheck),
-    )
 
     def make() -> Any:
         use = case.enter_context(rules.watching())
@@ -126,7 +153,7 @@ def run_machine(
         try:
             with contextlib.ExitStack() as case:
                 run: Any = stateful.run_state_machine_as_test
-                run(hypothesis.seed(seed)(make), settings=settings)
+                run(hypothesis.seed(seed)(make), settings=_settings())
         except _Leave as leave:
             if not leave.goes_on:
                 return

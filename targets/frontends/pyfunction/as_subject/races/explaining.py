@@ -1,0 +1,306 @@
+"""Explains a race as its two calls and the line of the switch, and writes a test for it."""
+
+from __future__ import annotations
+
+import dataclasses
+import itertools
+from collections.abc import Callable, Sequence
+from typing import Final, Protocol
+
+from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operation
+from fuzzfarm.targets.frontends.pyfunction.as_subject.races import check, playing, snippets
+from fuzzfarm.targets.frontends.pyfunction.as_subject.races.oracle import Race
+from fuzzfarm.targets.frontends.pyfunction.as_subject.races.plans import REOPEN, WAIT, Operations
+from fuzzfarm.targets.frontends.pyfunction.as_subject.races.playing import (
+    UNCOMPARED,
+    Outcomes,
+    Raised,
+)
+from fuzzfarm.targets.frontends.pyfunction.as_subject.spelling import Spelling
+from fuzzfarm.targets.frontends.pyfunction.as_subject.story_scripts import Story, is_expression
+from fuzzfarm.targets.toolkit.explanations import Explanation
+from fuzzfarm.targets.toolkit.literals import literal
+from fuzzfarm.targets.toolkit.outcomes import of_exception, of_value
+from fuzzfarm.targets.toolkit.scripts import Script, Step, indented
+from fuzzfarm.targets.toolkit.source_lines import SourceLine
+
+_STEPS_PER_POINT: Final = 3
+_SPARE_STEPS: Final = 30
+"""The test counts steps in its own way, and a fix may add some."""
+
+
+class Scripting(Protocol):
+    """A target's writer of statements for one plan."""
+
+    def lines(self, operation: Operation) -> list[str]:
+        """Return the statements for an operation, of which the last one is its call."""
+
+    def closing(self) -> list[str]:
+        """Return the statements that close the instance."""
+
+    def story(
+        self, steps: Sequence[Step], last: Step, check: Sequence[str], *, line: SourceLine | None
+    ) -> Story:
+        """Return the story that makes the instance, and goes on with these steps."""
+
+
+def explain(race: Race, scripting_for: Callable[[Operations], Scripting | None]) -> Explanation:
+    """Return the explanation. Only two calls with one switch between them have a script."""
+    plan, spelled = race.plan, race.contest.spelled
+    calls = plan.concurrent_and_after
+    interrupted = (call for call in (*plan.first, *plan.second) if call.name in race.interrupted)
+    methods = {spelled(call).partition("(")[0] for call in interrupted}
+    script = None
+    is_short = len(plan.first) == len(plan.second) == 1 and len(race.played.course.switches) <= 1
+    if is_short and (shown := _as_scripted(race)) is not None:
+        race = shown
+        scripting = scripting_for((*plan.before, *calls))
+        script = None if scripting is None else _Writer(race, scripting).script()
+    return Explanation(
+        function=Spelling.of(race.contest.code).function,
+        summary=check.summary(race),
+        expected=_expected(race),
+        needs=tuple(f"a switch within {method}" for method in sorted(methods)),
+        script=script,
+    )
+
+
+def _as_scripted(race: Race) -> Race | None:
+    """Return the race as a script shows it, or None if no script can."""
+    course = race.played.course
+    if not race.contest.is_asynchronous:
+        return race if course.switches and course.switches[0].spot else None
+    # A script only gathers the tasks, which usually switch at the same place by themselves.
+    played = playing.freely(race.contest, race.plan)
+    if bool(course.stuck) == bool(played.outcomes) or played.outcomes in race.allowed:
+        return None
+    played.course = course
+    return dataclasses.replace(race, played=played)
+
+
+def _evidence(race: Race) -> tuple[int, ...]:
+    """Return the positions of the fewest calls whose outcomes no serial order has together."""
+    if race.raised_by is not None:
+        return (race.raised_by,)
+    outcomes = race.played.outcomes
+    subsets = (
+        subset
+        for size in range(1, len(outcomes) + 1)
+        for subset in itertools.combinations(range(len(outcomes)), size)
+    )
+    return next(
+        subset
+        for subset in subsets
+        if all(any(outcomes[at] != order[at] for at in subset) for order in race.allowed)
+    )
+
+
+def _expected(race: Race) -> str:
+    if race.played.course.stuck:
+        return "both calls end"
+    if race.raised_by is not None:
+        return "no such exception, which neither order of the calls raises"
+    positions, calls = _evidence(race), race.plan.concurrent_and_after
+    names = " and ".join(race.contest.spelled(calls[position]) for position in positions)
+    orders = (" and ".join(_word(order[at]) for at in positions) for order in race.allowed)
+    return f"{', or '.join(dict.fromkeys(orders))} from {names}"
+
+
+def _word(outcome: object) -> str:
+    if isinstance(outcome, Raised):
+        return outcome.name
+    return "a result" if outcome is UNCOMPARED else repr(outcome)
+
+
+class _Writer:
+    """The writer of a race between two calls."""
+
+    def __init__(self, race: Race, scripting: Scripting) -> None:
+        self._race, self._scripting, self._course = race, scripting, race.played.course
+        self._is_asynchronous = race.contest.is_asynchronous
+        self._positions = () if self._course.stuck else _evidence(race)
+        self._earlier = [
+            step
+            for operation, result in zip(race.plan.before, race.played.earlier, strict=True)
+            for step in self._steps(scripting.lines(operation), result, is_suppressed=True)
+        ]
+        last = max([*self._positions, 1])
+        self._operations = race.plan.concurrent_and_after[: last + 1]
+        self._lines = [scripting.lines(operation) for operation in self._operations]
+
+    def script(self) -> Script | None:
+        """Return the script, unless it is too long."""
+        pauses = (*self._course.stuck, *self._course.switches)
+        line = next((pause.line for pause in pauses if pause.line), None)
+        *steps, last = self._session()
+        story = self._scripting.story([*self._earlier, *steps], last, (), line=line)
+        session = story.script()
+        test = self._scripting.story(self._earlier, last, self._check(), line=line).script()
+        if session is None or test is None:
+            return None
+        helpers = snippets.for_tasks() if self._is_asynchronous else snippets.for_threads(self._own)
+        return dataclasses.replace(
+            session,
+            imports=(*session.imports, *snippets.IMPORTS),
+            definitions=(*session.definitions, *helpers),
+            test=test.test if self._is_asynchronous else self._for_each_step(test.test),
+        )
+
+    @property
+    def _own(self) -> Sequence[str]:
+        return self._race.contest.code.modules
+
+    def _steps(
+        self, lines: Sequence[str], result: object, *, is_suppressed: bool = False
+    ) -> list[Step]:
+        """Return statements, the last of which has this result or exception."""
+        if not lines:
+            return []
+        *before, call = lines
+        if isinstance(result, Exception) and is_suppressed:
+            last = Step("\n".join(["with contextlib.suppress(Exception):", *indented([call])]))
+        elif isinstance(result, Exception):
+            last = Step(call, of_exception(result))
+        else:
+            is_shown = is_expression(call) and (result is not None or not is_suppressed)
+            last = Step(call, of_value(result) if is_shown else "")
+        return [*map(Step, before), last]
+
+    def _callers(self) -> tuple[list[str], list[str]]:
+        """Return the statements that both calls need, and a function or an awaitable for each."""
+        statements, callers = [], []
+        for name, (*before, call) in zip(("first", "second"), self._lines, strict=False):
+            statements += before
+            if self._is_asynchronous and call.startswith("await "):
+                callers.append(call.removeprefix("await "))
+            elif is_expression(call) and not self._is_asynchronous:
+                callers.append(f"lambda: {call}")
+            else:
+                head = f"{'async ' * self._is_asynchronous}def {name}():"
+                statements.append(f"{head}\n    {'return ' * is_expression(call)}{call}")
+                callers.append(f"{name}()" if self._is_asynchronous else name)
+        return statements, callers
+
+    def _gathering(self, outcomes: Sequence[Outcomes]) -> str:
+        """Return the call of both tasks. One that raises in any of `outcomes` returns the name."""
+        tasks = [
+            f"outcome({task})" if any(isinstance(it[position], Raised) for it in outcomes) else task
+            for position, task in enumerate(self._callers()[1])
+        ]
+        return f"asyncio.gather({', '.join(tasks)})"
+
+    def _session(self) -> list[Step]:
+        results = self._race.played.results
+        statements, functions = self._callers()
+        if self._is_asynchronous:
+            return [*map(Step, statements), *self._session_of_tasks()]
+        switch = self._course.switches[0]
+        assert switch.spot is not None, "only such a race is written"
+        if functions[0] == "first":  # the first call is shown by itself
+            statements = [line for line in statements if not line.startswith("def first")]
+        preparation = snippets.switching(switch.spot, functions[1])
+        steps = [*map(Step, (*statements, *preparation))]
+        if self._course.stuck:
+            return [*steps, Step(self._lines[0][-1], "(no answer)")]
+        steps += self._steps(self._lines[0][-1:], results[0])
+        if len(self._operations) > 2 or 1 in self._positions:
+            steps += self._steps([snippets.SECOND_RESULT], results[1])
+        for position, lines in enumerate(self._lines[2:], 2):
+            is_silent = position not in self._positions
+            steps += self._steps(lines, results[position], is_suppressed=is_silent)
+        return steps
+
+    def _session_of_tasks(self) -> list[Step]:
+        """Return the steps of a coroutine, whose result is that of the last one."""
+        gathering = f"await {self._gathering(())}"
+        if self._course.stuck:
+            return [Step(gathering, "(no answer)")]
+        if self._race.raised_by in (0, 1):
+            return self._steps([gathering], self._race.played.results[self._race.raised_by])
+        outcomes = self._race.played.outcomes
+        if len(self._operations) == 2 and UNCOMPARED not in outcomes[:2]:
+            results = of_value([*map(_value, outcomes[:2])])
+            return [Step(f"await {self._gathering([outcomes])}", results)]
+        shown = [_value(outcomes[position]) for position in self._positions]
+        names = ", ".join(f"results[{self._index(position)}]" for position in self._positions)
+        result = of_value(shown[0] if len(shown) == 1 else tuple(shown))
+        return [*map(Step, self._collecting()), Step(names, result)]
+
+    def _index(self, position: int) -> int:
+        """Return the place of a call's outcome in the list `results`."""
+        return position if position < 2 else 2 + sum(2 <= at < position for at in self._positions)
+
+    def _collecting(self) -> list[str]:
+        """Return the statements that make the calls, and put their outcomes into `results`."""
+        if self._is_asynchronous:
+            statements = [f"results = await {self._gathering(self._all_outcomes)}"]
+        else:
+            statements = [f"results = race({', '.join(self._callers()[1])}, step)"]
+        for position, lines in enumerate(self._lines[2:], 2):
+            if self._operations[position].name in (WAIT, REOPEN) or not lines:
+                statements += lines
+                continue
+            *before, call = lines
+            is_evidence = position in self._positions
+            call = f"results.append({call})" if is_evidence else call
+            if any(isinstance(order[position], Raised) for order in self._all_outcomes):
+                handling = "results.append(type(error).__name__)" if is_evidence else "pass"
+                handler = f"except Exception{' as error' * is_evidence}:"
+                call = "\n".join(["try:", *indented([call]), handler, *indented([handling])])
+            statements += (*before, call)
+        return statements
+
+    @property
+    def _all_outcomes(self) -> list[Outcomes]:
+        return [*self._race.allowed, *filter(None, [self._race.played.outcomes])]
+
+    def _check(self) -> list[str]:
+        statements = self._callers()[0]
+        if self._course.stuck and self._is_asynchronous:
+            gathering = self._gathering(self._race.allowed)
+            return [*statements, f"await asyncio.wait_for({gathering}, {snippets.PATIENCE_S})"]
+        if self._course.stuck:
+            return [*statements, *self._collecting(), f'assert "{snippets.STUCK}" not in results']
+        is_closed = any(operation.name == "close" for operation in self._operations)
+        closing = [] if is_closed else self._scripting.closing()
+        return [*statements, *self._collecting(), *closing, f"assert {self._demand()}"]
+
+    def _demand(self) -> str:
+        race = self._race
+        if (position := race.raised_by) is not None:
+            error = literal(_value(race.played.outcomes[position]))
+            return f"results[{self._index(position)}] != {error}"
+        terms, columns = [], []
+        for position in self._positions:
+            term, column = (
+                f"results[{self._index(position)}]",
+                [it[position] for it in race.allowed],
+            )
+            seen = [order[position] for order in self._all_outcomes]
+            if UNCOMPARED in seen:  # only whether it raises an exception can be compared
+                error = next((it for it in seen if isinstance(it, Raised)), None)
+                term += f" == {literal(_value(error))}"
+                column = [outcome == error for outcome in column]
+            terms.append(term)
+            columns.append(map(_value, column))
+        orders = [*dict.fromkeys(zip(*columns, strict=True))]
+        if len(terms) == 1:
+            term = f"({terms[0]})" if " " in terms[0] else terms[0]
+            return f"{term} in {literal([order[0] for order in orders])}"
+        return f"({', '.join(terms)}) in {literal(orders)}"
+
+    def _for_each_step(self, body: Sequence[str]) -> list[str]:
+        """Return a test that tries every place for the switch, so that an edit cannot hide it."""
+        steps = _STEPS_PER_POINT * self._course.points + _SPARE_STEPS
+        has_folder = any("tmp_path" in statement for statement in body)
+        parameters = "step, tmp_path" if has_folder else "step"
+        folder = ", pathlib.Path(tempfile.mkdtemp(dir=tmp_path))" if has_folder else ""
+        attempt = "\n".join([f"def attempt({parameters}):", *indented(body)])
+        return [attempt, "", f"for step in range({steps}):", f"    attempt(step{folder})"]
+
+
+def _value(outcome: object) -> object:
+    """Return an outcome as the scripts' function `outcome` returns it."""
+    if isinstance(outcome, Raised):
+        return outcome.name
+    return None if outcome is UNCOMPARED else outcome

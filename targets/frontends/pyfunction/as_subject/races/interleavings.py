@@ -1,0 +1,41 @@
+"""The record of how two callers, which are threads or tasks, have taken turns."""
+
+from __future__ import annotations
+
+import dataclasses
+from typing import NamedTuple
+
+from fuzzfarm.targets.toolkit.source_lines import SourceLine
+
+
+class Spot(NamedTuple):
+    """A place that a trace function can recognize."""
+
+    function: str
+    line: int
+    offset: int | None
+    """The offset of the next instruction, or None at the beginning of a line."""
+
+
+class Pause(NamedTuple):
+    """The place at which a caller has stopped."""
+
+    caller: int
+    """0 for the caller that begins, and 1 for the other."""
+    call: int
+    """The position of the interrupted call among those of the caller."""
+    line: SourceLine | None
+    spot: Spot | None = None
+    """The exact place, if the thread is there for the first time."""
+
+
+@dataclasses.dataclass(slots=True)
+class Interleaving:
+    """The course of one concurrent run."""
+
+    points: int = 0
+    """The number of points at which the first caller could have been interrupted."""
+    switches: list[Pause] = dataclasses.field(default_factory=list)
+    """The chosen switches that have taken place."""
+    stuck: list[Pause] = dataclasses.field(default_factory=list)
+    """The callers that wait forever."""

@@ -1,0 +1,168 @@
+"""The oracle for races: an outcome is wrong if no serial order of the same calls gives it.
+
+The code is its own model, so that any policy for expiry or eviction is allowed.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import math
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from fuzzfarm.targets.frontends.pyfunction.as_subject import story_scripts
+from fuzzfarm.targets.frontends.pyfunction.as_subject.races import playing, threads
+from fuzzfarm.targets.frontends.pyfunction.as_subject.races.plans import Contest, Plan
+from fuzzfarm.targets.frontends.pyfunction.as_subject.races.playing import Outcomes, Played, Raised
+from fuzzfarm.targets.toolkit import custom_coverage, notes, remarks
+from fuzzfarm.targets.toolkit.rules import Rule
+
+_SOURCE: Final = "Lamport's sequential consistency"
+SERIALIZABLE: Final = Rule(
+    "serializable",
+    "Concurrent calls have an outcome that they can also have one after the other.",
+    _SOURCE,
+    needs=("concurrent",),
+)
+NO_DEADLOCK: Final = Rule(
+    "no-deadlock", "Concurrent calls end if each ends by itself.", _SOURCE, needs=("concurrent",)
+)
+SEARCH_POINTS: Final = 12
+"""The places of the first switch that one test case tries, which share its serial orders."""
+REPLAY_POINTS: Final = 300
+"""The places that a replay tries after those. An edit moves the points, but is not yet a fix."""
+SEARCH_TRIES: Final = 5
+REPLAY_TRIES: Final = 200
+"""The runs in plain threads, if switches cannot be chosen."""
+UNSTEADY: Final = "the same calls give different results: make the code deterministic"
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Race:
+    """A run whose outcome no serial order has."""
+
+    contest: Contest
+    plan: Plan
+    played: Played
+    allowed: Sequence[Outcomes]
+
+    @property
+    def raised_by(self) -> int | None:
+        """The position of a call that raises an exception which it raises in no serial order."""
+        for position, outcome in enumerate(self.played.outcomes):
+            if isinstance(outcome, Raised) and all(outcome != it[position] for it in self.allowed):
+                return position
+        return None
+
+    @property
+    def interrupted(self) -> list[str]:
+        """The operations within which the switches are."""
+        callers = (self.plan.first, self.plan.second)
+        return sorted({callers[it.caller][it.call].name for it in self.played.course.switches})
+
+    @property
+    def key(self) -> str:
+        """The crash key, which names no line, and no call that has only revealed the race."""
+        if stuck := self.played.course.stuck:
+            functions = {pause.line.function for pause in stuck if pause.line}
+            return f"concurrent: deadlock in {' and '.join(sorted(functions))}"
+        if (position := self.raised_by) is not None:
+            error = self.played.results[position]
+            line = story_scripts.raising_line(error, self.contest.code.modules)
+            return f"concurrent: {type(error).__name__} in {line.function if line else 'a call'}"
+        return f"concurrent: no serial order, within {' and '.join(self.interrupted) or 'a call'}"
+
+
+def race_in(contest: Contest, plan: Plan) -> Race | None:
+    """Return the race that a plan shows with the fewest switches, or None."""
+    SERIALIZABLE.count()
+    NO_DEADLOCK.count()
+    custom_coverage.reach("race", *(calls[-1].name for calls in (plan.first, plan.second)))
+    race = next(_races(contest, plan, is_thorough=notes.is_recording()), None)
+    if race is None or race.played.course.stuck:  # its threads may still hold a global lock
+        return race
+    if playing.serial_outcomes(contest, plan) != race.allowed:
+        SERIALIZABLE.excuse("unsteady")
+        remarks.untested(UNSTEADY)
+        return None
+    if len(race.played.course.switches) > 1:
+        single = dataclasses.replace(plan, gaps=plan.gaps[:1])
+        return next(_races(contest, single, is_thorough=True), race)
+    return race
+
+
+def reduced(race: Race) -> Race:
+    """Return the same race with the fewest calls, and with a switch that is easy to show."""
+    if race.played.course.stuck:
+        return _narrowed(race)
+    key, needed = race.key, max(len(race.played.course.switches), 1)
+    race = dataclasses.replace(
+        race, plan=dataclasses.replace(race.plan, gaps=race.plan.gaps[:needed])
+    )
+
+    def same_races(plan: Plan) -> Iterator[Race]:
+        return (found for found in _races(race.contest, plan, is_thorough=True) if found.key == key)
+
+    while True:
+        candidates = (found for plan in race.plan.simpler() for found in same_races(plan))
+        if (simpler := next(candidates, None)) is None:
+            break
+        race = simpler
+    single = dataclasses.replace(race.plan, gaps=(0,))
+    return min([race, *same_races(single)], key=_complexity)
+
+
+def _complexity(race: Race) -> tuple[int, bool, bool]:
+    switches = race.played.course.switches
+    spot = switches[0].spot if switches else None
+    return len(switches), spot is None, spot is not None and spot.offset is not None
+
+
+def _narrowed(race: Race) -> Race:
+    """Return a deadlock without the calls that have not begun. It is not run again."""
+    last = {pause.caller: pause.call for pause in race.played.course.stuck}
+    first, second = (
+        calls[: last.get(caller, len(calls)) + 1]
+        for caller, calls in enumerate((race.plan.first, race.plan.second))
+    )
+    plan = dataclasses.replace(race.plan, first=first, second=second, after=())
+    return dataclasses.replace(race, plan=plan)
+
+
+def _races(contest: Contest, plan: Plan, *, is_thorough: bool) -> Iterator[Race]:
+    allowed = playing.serial_outcomes(contest, plan)
+    for played in _runs(contest, plan, is_thorough=is_thorough):
+        if played.course.stuck or played.outcomes not in allowed:
+            yield Race(contest, plan, played, allowed)
+        if played.course.stuck:
+            return
+
+
+def _runs(contest: Contest, plan: Plan, *, is_thorough: bool) -> Iterator[Played]:
+    """Yield the runs of a plan. Those of a search come first, so that a replay finds the same."""
+    points = 0
+    if contest.is_asynchronous or threads.can_choose_switches():
+        uninterrupted = playing.with_switches(contest, plan, ())
+        yield uninterrupted
+        points = uninterrupted.course.points
+    if not points and not contest.is_asynchronous:
+        remarks.remark("cases in plain threads, whose races may not replay")
+        for _ in range(REPLAY_TRIES if is_thorough else SEARCH_TRIES):
+            yield playing.freely(contest, plan)
+    offset, *later = plan.gaps
+    schedules = [(first, *later) for first in _spread(points, SEARCH_POINTS, offset)]
+    if is_thorough:
+        for rest in dict.fromkeys(((), tuple(later))):
+            schedules += ((first, *rest) for first in _spread(points, REPLAY_POINTS, offset))
+    for gaps in dict.fromkeys(schedules):
+        yield playing.with_switches(contest, plan, gaps)
+
+
+def _spread(points: int, most: int, offset: int) -> range:
+    """Return evenly spaced points, of which the offset chooses the first.
+
+    >>> _spread(5, 12, 7), _spread(30, 12, 7)
+    (range(0, 5), range(1, 30, 3))
+    """
+    step = max(math.ceil(points / most), 1)
+    return range(offset % step, points, step)

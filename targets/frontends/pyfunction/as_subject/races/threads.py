@@ -1,0 +1,278 @@
+"""Runs two lists of calls in real threads, of which only one runs at a time.
+
+Locks are not replaced. The waiting thread takes the turn when the kernel reports that the running
+one sleeps. That covers locks of any kind and age, including those of SQLite and of files, and every
+outcome is one that the real code has produced.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import dis
+import os
+import queue
+import sys
+import threading
+import traceback
+from collections.abc import Callable, Sequence
+from types import FrameType
+from typing import Any, Final
+
+from fuzzfarm.targets.frontends.pyfunction.as_subject.races.interleavings import (
+    Interleaving,
+    Pause,
+    Spot,
+)
+from fuzzfarm.targets.toolkit.source_lines import Part, SourceLine
+from fuzzfarm.targets.toolkit.world import other_threads
+from fuzzfarm.targets.toolkit.world.threads import at_once
+
+Calls = Sequence[Callable[[], None]]
+
+DEADLOCK_S: Final = 1.0
+"""The real seconds for which all threads must sleep to count as a deadlock."""
+SPIN_POINTS: Final = 2000
+"""The points after which a thread gives up its turn, because it may be polling for a lock."""
+_SLEEP_POINTS: Final = 200
+"""The points that a call of `time.sleep` counts as."""
+_POLL_S: Final = 0.0002
+_WATCH_S: Final = 0.05
+_OWN_STATUS: Final = "/proc/thread-self/stat"
+_STORES: Final = frozenset(
+    dis.opmap[name] for name in ("STORE_ATTR", "STORE_SUBSCR", "STORE_GLOBAL", "DELETE_SUBSCR")
+)
+"""The instructions before which a switch separates the read and the write of one line."""
+
+
+class _Abandoned(BaseException):
+    """The signal that ends a thread after its run has ended without it."""
+
+
+def can_choose_switches() -> bool:
+    """Return whether this system shows which threads sleep."""
+    return os.access(_OWN_STATUS, os.R_OK)
+
+
+def run_freely(calls: tuple[Calls, Calls]) -> None:
+    """Run the calls in ordinary threads that start together, and that switch as often as they can.
+
+    That is the fallback for code without switch points, such as a C extension.
+    """
+
+    def work(number: int) -> None:
+        for call in calls[number]:
+            call()
+
+    usual_s = sys.getswitchinterval()
+    sys.setswitchinterval(1e-6)
+    try:
+        at_once(2, work)
+    finally:
+        sys.setswitchinterval(usual_s)
+
+
+class _Caller:
+    """The state of one thread."""
+
+    def __init__(self, number: int, calls: Calls) -> None:
+        self.number, self.calls = number, calls
+        self.call = 0
+        self.points = 0
+        self.gate: queue.SimpleQueue[None] = queue.SimpleQueue()
+        self.status_file: int | None = None
+        self.identifier = 0
+        self.has_begun = number == 0
+        self.is_blocked = self.is_done = self.is_in_sleep = False
+        self.visited: set[Spot] = set()
+
+    def is_waiting(self) -> bool:
+        """Return whether the thread waits for something other than the passing of time.
+
+        A thread that waits for the interpreter's lock also sleeps, but the first read wakes it.
+        """
+        points = self.points
+        for _ in range(2):
+            if self.status_file is None or self.is_in_sleep:
+                return False
+            try:
+                status = os.pread(self.status_file, 128, 0)
+            except OSError:  # the thread has ended
+                return False
+            if not status.rpartition(b") ")[2].startswith(b"S"):
+                return False
+        return points == self.points
+
+
+class Threads:
+    """One run. `gaps` has the number of switch points that pass before each switch.
+
+    The points are in the modules under test: before each line and each write to an attribute or an
+    item, and after each call of a built-in function. With `has_workers`, the subject has threads of
+    its own, for which a caller may wait without giving up its turn.
+    """
+
+    def __init__(
+        self, is_own: Callable[[object], bool], gaps: Sequence[int], *, has_workers: bool
+    ) -> None:
+        self._is_own, self._gaps = is_own, list(gaps)
+        self._passed = self._in_turn = 0
+        self._turn = 0
+        self._is_over = False
+        self._callers: list[_Caller] = []
+        self._ended: queue.SimpleQueue[None] = queue.SimpleQueue()
+        self._has_workers = has_workers
+        self._course = Interleaving()
+
+    def run(self, calls: tuple[Calls, Calls]) -> Interleaving:
+        """Make the calls, which must not raise, and return when they have ended or are stuck."""
+        self._callers = [_Caller(number, own) for number, own in enumerate(calls)]
+        threads = [
+            threading.Thread(target=self._work, args=(caller,), daemon=True)
+            for caller in reversed(self._callers)
+        ]
+        try:
+            for thread in threads:
+                thread.start()
+            if self._wait_for_end():
+                for thread in threads:
+                    thread.join()
+        finally:
+            self._is_over = True
+            for caller in self._callers:
+                status_file, caller.status_file = caller.status_file, None
+                if status_file is not None:
+                    os.close(status_file)
+        self._course.points = self._callers[0].points
+        return self._course
+
+    def _wait_for_end(self) -> bool:
+        """Return True when both threads have ended, or False after a deadlock."""
+        waited_s, points = 0.0, -1
+        while not all(caller.is_done for caller in self._callers):
+            with contextlib.suppress(queue.Empty):
+                self._ended.get(timeout=_WATCH_S)
+                continue
+            running = [each for each in self._callers if each.has_begun and not each.is_done]
+            before, points = points, sum(caller.points for caller in self._callers)
+            is_still = before == points and all(map(self._is_stuck, running))
+            waited_s = waited_s + _WATCH_S if is_still else 0
+            if waited_s >= DEADLOCK_S:
+                self._course.stuck = [self._place_of(caller) for caller in running]
+                return False
+        return True
+
+    def _place_of(self, caller: _Caller) -> Pause:
+        stack = traceback.walk_stack(sys._current_frames()[caller.identifier])
+        own = (found for found in stack if self._is_own(found[0].f_globals.get("__name__")))
+        line = next((SourceLine.of(*found, Part.WAITS) for found in own), None)
+        return Pause(caller.number, caller.call, line)
+
+    def _is_stuck(self, caller: _Caller) -> bool:
+        if not caller.is_waiting():
+            return False
+        if self._has_workers:
+            points = caller.points
+            other_threads.wait_until_idle(lambda: caller.points != points or caller.is_done)
+            return caller.points == points and caller.is_waiting()
+        return True
+
+    def _work(self, caller: _Caller) -> None:
+        caller.identifier = threading.get_ident()
+        caller.status_file = os.open(_OWN_STATUS, os.O_RDONLY)
+        try:
+            with contextlib.suppress(_Abandoned):
+                for position, call in enumerate(caller.calls):
+                    caller.call = position
+                    self._wait_for_turn(caller)
+                    self._traced(caller, call)
+        finally:
+            caller.is_done = True
+            self._give_turn(self._callers[1 - caller.number])
+            self._ended.put(None)
+
+    def _traced(self, caller: _Caller, call: Callable[[], None]) -> None:
+        has_returned = False
+
+        def on_call(frame: FrameType, _event: str, _argument: object) -> Any:
+            if not self._is_own(frame.f_globals.get("__name__")):
+                return None
+            frame.f_trace = on_step  # Python 3.13 enables opcodes only for a frame with a tracer
+            frame.f_trace_opcodes = True
+            return on_step
+
+        def on_step(frame: FrameType, event: str, _argument: object) -> Any:
+            nonlocal has_returned
+            if event == "line":
+                self._point(caller, frame, None)
+            elif event == "opcode" and (
+                has_returned or frame.f_code.co_code[frame.f_lasti] in _STORES
+            ):
+                self._point(caller, frame, frame.f_lasti)
+            has_returned = False
+            return on_step
+
+        def on_profile(frame: FrameType, event: str, function: Any) -> None:
+            nonlocal has_returned
+            if not event.startswith("c_"):
+                return
+            if (function.__module__, function.__name__) == ("time", "sleep"):
+                caller.is_in_sleep = event == "c_call"
+                self._in_turn += _SLEEP_POINTS
+            # A replay is not instrumented, and must have the same points.
+            if event == "c_return" and "atheris" not in str(function.__module__):
+                has_returned = frame.f_trace is on_step
+
+        sys._getframe().f_trace_opcodes = True  # Python 3.12 needs that before `settrace`
+        sys.settrace(on_call)
+        sys.setprofile(on_profile)
+        try:
+            call()
+        finally:
+            sys.setprofile(None)
+            sys.settrace(None)
+
+    def _point(self, caller: _Caller, frame: FrameType, offset: int | None) -> None:
+        """Let the other thread run, if that is chosen for this point."""
+        spot = Spot(frame.f_code.co_name, frame.f_lineno, offset)
+        is_first_visit = spot not in caller.visited
+        caller.visited.add(spot)
+        caller.points += 1
+        self._wait_for_turn(caller)  # a thread that was blocked wakes up out of turn
+        other = self._callers[1 - caller.number]
+        # If the last step has released a lock, the other thread takes it before we go on.
+        while other.is_blocked and not (other.is_done or self._is_over or other.is_waiting()):
+            os.sched_yield()
+        is_chosen = bool(self._gaps) and self._passed == self._gaps[0]
+        self._passed += 1
+        self._in_turn += 1
+        if is_chosen:
+            del self._gaps[0]
+            self._passed = 0
+        is_spinning = self._in_turn > SPIN_POINTS and other.points > 0
+        if not (is_chosen or is_spinning) or other.is_done or other.is_blocked:
+            return
+        if is_chosen:
+            line = SourceLine.of(frame, frame.f_lineno, Part.SWITCH)
+            pause = Pause(caller.number, caller.call, line, spot if is_first_visit else None)
+            self._course.switches.append(pause)
+        self._give_turn(other)
+        self._wait_for_turn(caller)
+
+    def _give_turn(self, caller: _Caller) -> None:
+        self._turn, self._in_turn = caller.number, 0
+        caller.has_begun = True
+        caller.gate.put(None)
+
+    def _wait_for_turn(self, caller: _Caller) -> None:
+        other = self._callers[1 - caller.number]
+        caller.is_blocked = False
+        while self._turn != caller.number and not other.is_done and not self._is_over:
+            try:
+                caller.gate.get(timeout=_POLL_S if caller.has_begun else _WATCH_S)
+            except queue.Empty:
+                # The second thread begins only at a chosen switch, or after the first one.
+                if caller.has_begun and self._is_stuck(other) and self._turn != caller.number:
+                    other.is_blocked, self._turn = True, caller.number
+            caller.is_blocked = False
+        if self._is_over:
+            raise _Abandoned

@@ -1,0 +1,167 @@
+"""The check `concurrent` for the user's store, which two threads or tasks call at once."""
+
+from __future__ import annotations
+
+import dataclasses
+import functools
+from collections.abc import Callable, Iterator
+from typing import Final
+
+from hypothesis import strategies as st
+
+from fuzzfarm.targets.frontends.pyfunction.as_subject.life_cycle import Instance
+from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operation
+from fuzzfarm.targets.frontends.pyfunction.as_subject.races import check as races
+from fuzzfarm.targets.frontends.pyfunction.as_subject.races.plans import (
+    REOPEN,
+    WAIT,
+    Contest,
+    Operations,
+    Plan,
+    plans,
+)
+from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
+from fuzzfarm.targets.kv.interface import OF_WHOLE_STORE
+from fuzzfarm.targets.kv.subjects.shape import Calls, OwnStore
+
+KEYS: Final = ("a", "b")
+SHORT_S: Final = 2
+LONG_S: Final = 60
+MOST_FILLED: Final = 16
+_FILL: Final = "fill"
+_COMPARED: Final = frozenset(("get", "set", "delete", "expire", "incr", "add", "contains", "pop"))
+"""The operations on one key. Few stores promise that a batch or a count sees a single moment."""
+_SUBSTITUTES: Final = {
+    "contains": ("get",),
+    "pop": ("delete",),
+    "clear": ("delete",),
+    "delete_many": ("delete",),
+    "ttl": ("expire", "get"),
+}
+_UPDATES: Final = ("incr", "add", "set")
+"""The operations that may take the place of one which a store lacks, in order of preference."""
+
+
+def _states(key: str) -> list[Operations]:
+    """Return the calls after which a key is missing, lasts, will expire or has expired."""
+    write = Operation("set", (key, "5", None))
+    brief = (write, Operation("expire", (key, SHORT_S)))
+    return [(), (write,), (*brief, Operation(WAIT, (SHORT_S,))), brief]
+
+
+def _calls(key: str) -> list[Operation]:
+    return [
+        Operation("get", (key,)),
+        Operation("set", (key, "1", None)),
+        Operation("incr", (key, 1)),
+        Operation("delete", (key,)),
+        Operation("add", (key, "2", None)),
+        Operation("contains", (key,)),
+        Operation("pop", (key,)),
+        Operation("expire", (key, LONG_S)),
+        Operation("set", (key, "3", LONG_S)),
+        Operation("ttl", (key,)),
+    ]
+
+
+def strategy() -> st.SearchStrategy[Plan]:
+    """Return the strategy for plans, which mostly use one key. It is the same for all stores."""
+    one, other = KEYS
+    others = [*_states(other), (Operation(_FILL),)]
+    before = st.tuples(st.sampled_from(_states(one)), st.sampled_from(others)).map(
+        lambda states: (*states[0], *states[1])
+    )
+    of_several = [
+        *map(Operation, OF_WHOLE_STORE),
+        Operation("get_many", (KEYS,)),
+        Operation("set_many", (((one, "4"),), None)),
+        Operation("delete_many", ((one,),)),
+    ]
+    of_one_key = st.sampled_from(_calls(one))
+    rare = st.sampled_from([*_calls(other), *of_several])
+    return plans(before, st.integers(0, 3).flatmap(lambda kind: rare if kind == 3 else of_one_key))
+
+
+def check(plan: Plan, subject: OwnStore) -> None:
+    """Raise Violation if concurrent calls have an outcome that no serial order of them has."""
+    races.check(contest_of(subject), fitted(plan, subject))
+
+
+def contest_of(subject: OwnStore) -> Contest:
+    """Return the store as the subject of a race."""
+    return Contest(
+        code=subject.shape.code,
+        is_asynchronous=subject.is_asynchronous,
+        timeline=functools.partial(Timeline, is_asynchronous=subject.is_asynchronous),
+        open=functools.partial(_opened, subject),
+        compared=_COMPARED,
+        spelled=lambda operation: subject.spelled(operation.name, *operation.arguments),
+    )
+
+
+def fitted(plan: Plan, subject: OwnStore) -> Plan:
+    """Return a plan that has only the store's operations, and that ends by reading its state."""
+    operations = subject.operations
+    used = {argument for call in (*plan.first, *plan.second) for argument in call.arguments[:1]}
+    if KEYS[1] in used:  # `clear` may remove the keys one by one
+        operations -= {"clear"}
+    plan = plan.mapped(functools.partial(_supported, subject, operations))
+    reads = [Operation("get", (key,)) for key in KEYS]
+    after = [*reads]
+    if subject.features.persistent:
+        after += [*([Operation("commit")] if "commit" in operations else []), Operation(REOPEN)]
+        after += reads
+    if subject.sets_expiry or "expire" in operations:
+        after += [Operation(WAIT, (2 * LONG_S,)), *reads]
+    return dataclasses.replace(plan, after=tuple(after))
+
+
+def _supported(
+    subject: OwnStore, operations: frozenset[str], operation: Operation
+) -> Iterator[Operation]:
+    """Yield the operation, or those that come closest to it in a store that lacks it."""
+    name, arguments = operation
+    features = subject.features
+    key = next((argument for argument in arguments if argument in KEYS), KEYS[0])
+    if name == _FILL:  # a write of the other key then evicts the first
+        count = features.capacity - 1 if features.capacity <= MOST_FILLED else 0
+        yield from (Operation("set", (f"k{number}", "5", None)) for number in range(count))
+    elif name == WAIT:
+        sets_deadlines = subject.sets_expiry or "expire" in operations
+        if seconds := SHORT_S if sets_deadlines else features.lifetime:
+            yield Operation(WAIT, (seconds + 2 * max(features.precision, 1),))
+    elif name == "set" or (name == "expire" and name not in operations):
+        value = arguments[1] if name == "set" else "5"
+        yield Operation("set", (key, value, arguments[-1] if subject.sets_expiry else None))
+    elif name in operations:
+        yield operation
+    else:
+        substitute = next(
+            other for other in _SUBSTITUTES.get(name, _UPDATES) if other in operations
+        )
+        yield next(call for call in _calls(key) if call.name == substitute)
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class _Store:
+    """An open store, which two callers share."""
+
+    calls: Calls
+
+    @property
+    def instance(self) -> Instance:
+        return self.calls.instance
+
+    def bound(self, operation: Operation) -> Callable[[], object]:
+        return self.calls.bound(operation.name, *operation.arguments)
+
+    def wait(self, seconds: float) -> None:
+        self.calls.timeline.wait(seconds)
+
+
+def _opened(subject: OwnStore, timeline: Timeline) -> _Store:
+    calls = subject.shape.calls(timeline)
+    if not subject.is_private:
+        for key in KEYS:
+            calls.delete(key)
+    return _Store(calls)

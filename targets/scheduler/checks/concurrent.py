@@ -1,0 +1,174 @@
+"""The check `concurrent`, in which two threads or tasks call the user's scheduler at once.
+
+Only one job becomes due, because a correct tick may run several jobs one at a time.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import datetime
+import functools
+import inspect
+from collections.abc import Awaitable, Callable, Iterator
+from typing import Any, Final
+
+from hypothesis import strategies as st
+
+from fuzzfarm.targets.frontends.pyfunction.as_subject import life_cycle
+from fuzzfarm.targets.frontends.pyfunction.as_subject.life_cycle import Instance
+from fuzzfarm.targets.frontends.pyfunction.as_subject.operations import Operation
+from fuzzfarm.targets.frontends.pyfunction.as_subject.races import check as races
+from fuzzfarm.targets.frontends.pyfunction.as_subject.races.plans import (
+    REOPEN,
+    WAIT,
+    Contest,
+    Operations,
+    Plan,
+    plans,
+)
+from fuzzfarm.targets.frontends.pyfunction.as_subject.timeline import Timeline
+from fuzzfarm.targets.scheduler.checks.due.timelines import timeline_of
+from fuzzfarm.targets.scheduler.inputs.portable_expressions import moment_of
+from fuzzfarm.targets.scheduler.interface import ADDING
+from fuzzfarm.targets.scheduler.subjects.code import OwnParts
+from fuzzfarm.targets.scheduler.subjects.code_scheduler import OwnScheduler
+from fuzzfarm.targets.support.errors import FarmError
+
+BEGIN_S: Final = 1_709_294_430  # 2024-03-01 12:00:30
+DUE_JOB, OTHER_JOB = "a", "b"
+DUE_S: Final = 30
+RUNS: Final = "runs"
+"""The operation that counts the calls of the due job's callback so far."""
+_EXPRESSIONS: Final = {DUE_JOB: "* * * * *", OTHER_JOB: "0 0 2 3 *"}
+_DELAYS_S: Final = {DUE_JOB: DUE_S, OTHER_JOB: 100_000}
+_TICK: Final = Operation("run_due")
+_CLOSE: Final = Operation("close")
+
+
+def strategy() -> st.SearchStrategy[Plan]:
+    """Return the strategy for plans. It is the same for all schedulers."""
+    add, add_other = (Operation("add", (name,)) for name in (DUE_JOB, OTHER_JOB))
+    pause, wait = Operation("pause", (DUE_JOB,)), Operation(WAIT, (DUE_S,))
+    states: list[Operations] = [(add, wait), (), (add,), (add, pause, wait)]
+    states += [(add_other, *state) for state in states]
+    calls = [
+        _TICK,
+        add,
+        Operation("remove", (DUE_JOB,)),
+        _TICK,
+        pause,
+        Operation("resume", (DUE_JOB,)),
+        add_other,
+        Operation("remove", (OTHER_JOB,)),
+        _CLOSE,
+    ]
+    return plans(st.sampled_from(states), st.sampled_from(calls))
+
+
+def check(plan: Plan, subject: OwnParts) -> None:
+    """Raise Violation if concurrent calls have an outcome that no serial order of them has."""
+    if subject.scheduler is None:
+        raise FarmError(
+            f"{subject.code.name} only computes a time, so it has no jobs to race on: "
+            "select a scheduler for the check concurrent"
+        )
+    races.check(contest_of(subject), fitted(plan, subject))
+
+
+def contest_of(parts: OwnParts) -> Contest:
+    """Return the scheduler as the subject of a race."""
+
+    def spelled(operation: Operation) -> str:
+        if operation.name == RUNS:
+            return f"counting the runs of {DUE_JOB!r}"
+        name = parts.shape.life.closing if operation == _CLOSE else parts.names[operation.name]
+        return f"{name}({', '.join(map(repr, operation.arguments))})"
+
+    return Contest(
+        code=parts.code,
+        is_asynchronous=parts.is_asynchronous,
+        timeline=functools.partial(timeline_of, parts, BEGIN_S),
+        open=functools.partial(_Scheduler, parts),
+        compared=frozenset(("remove", RUNS if parts.shape.has_callbacks else "run_due")),
+        spelled=spelled,
+    )
+
+
+def fitted(plan: Plan, parts: OwnParts) -> Plan:
+    """Return a plan that has only the scheduler's operations, and that ends by counting runs."""
+    adding = next(name for name in ADDING if name in parts.names)
+    # Closing may have to wait for a thread's timer, and virtual time stands still in a race.
+    may_close = bool(parts.shape.life.closing) and not parts.has_threads
+
+    def supported(operation: Operation) -> Iterator[Operation]:
+        name, arguments = operation
+        if name == WAIT or name in parts.names or (operation == _CLOSE and may_close):
+            yield Operation(adding if name == "add" else name, arguments)
+        elif name in ("pause", "close"):
+            yield Operation("remove", (DUE_JOB,))
+        else:
+            yield Operation(adding, arguments or (DUE_JOB,))
+
+    plan = plan.mapped(supported)
+    counting = [_TICK] if "run_due" in parts.names else []
+    counting += [Operation(RUNS)] if parts.shape.has_callbacks else []
+    after = [*counting, *([Operation(REOPEN)] if parts.features.persistent else [])]
+    after += [Operation(WAIT, (2 * DUE_S,)), *counting, Operation("remove", (OTHER_JOB,))]
+    if _CLOSE in (*plan.first, *plan.second):
+        after = [operation for operation in counting if operation != _TICK]
+    return dataclasses.replace(plan, after=tuple(after))
+
+
+def values_of(operation: Operation, now_s: float) -> dict[str, Any]:
+    """Return the values for the parameters of an operation's method."""
+    now = moment_of(now_s)
+    if not operation.arguments:
+        return {"now": now}
+    (name,) = operation.arguments
+    delay_s = _DELAYS_S[name]
+    timing = {
+        "add": {"expression": _EXPRESSIONS[name], "zone": "UTC"},
+        "add_interval": {"interval": delay_s},
+        "add_once": {"due": now + datetime.timedelta(seconds=delay_s)},
+    }
+    return {"name": name, "now": now, **timing.get(operation.name, {})}
+
+
+class _Scheduler:
+    """An open scheduler, which two callers share."""
+
+    def __init__(self, parts: OwnParts, timeline: Timeline) -> None:
+        self._timeline = timeline
+        self._scheduler = OwnScheduler(parts.shape, timeline)
+        self._runs = 0
+
+    @property
+    def instance(self) -> Instance:
+        return self._scheduler.instance
+
+    def wait(self, seconds: float) -> None:
+        self._scheduler.wait(seconds)
+
+    def bound(self, operation: Operation) -> Callable[[], object]:
+        if operation.name == RUNS:
+            self.wait(0)  # a callback may run in a task of its own
+            self._runs += sum(run.name == DUE_JOB for run in self._scheduler.take_runs())
+            return lambda: self._runs
+        if operation == _CLOSE:
+            self.instance.is_open = False
+            return life_cycle.bound(self.instance.value, self.instance.life.closing)
+        call = self._scheduler.bound(operation.name, **values_of(operation, self._timeline.time()))
+        return functools.partial(self._count_runs, call) if operation == _TICK else call
+
+    def _count_runs(self, tick: Callable[[], object]) -> object:
+        """Tick, and return the number of runs in the result, which may be a generator."""
+
+        async def awaited(result: Awaitable[object]) -> int:
+            return len(self._scheduler.names_in(await result))
+
+        result = tick()
+        return (
+            awaited(result)
+            if inspect.isawaitable(result)
+            else len(self._scheduler.names_in(result))
+        )
